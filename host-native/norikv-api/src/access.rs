@@ -5,7 +5,7 @@
 //! Token ids are 8 hexadecimal digits. In key prefixes, `%`, control characters and non-ASCII bytes
 //! are percent-encoded, so a prefix can contain arbitrary bytes.
 
-use norikv_placement::{Access, AccessMode, Scope, Token, TokenId};
+use norikv_placement::{Access, AccessMode, NarrowScope, Scope, Token, TokenId};
 use norikv_types::WallMs;
 use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
 use serde::de::Error as _;
@@ -65,6 +65,19 @@ pub struct CreateTokenBody {
         deserialize_with = "crate::whole::some_number"
     )]
     pub minutes: Option<u32>,
+}
+
+impl TokenBody {
+    /// The scope that replaces [`scope`](Self::scope) and the prefixes, if it has one.
+    #[must_use]
+    pub fn narrow_scope(&self) -> Option<NarrowScope> {
+        let prefixes: Result<Vec<_>, _> = self
+            .prefixes
+            .iter()
+            .map(|text| path::decode(text))
+            .collect();
+        NarrowScope::of(self.scope, &prefixes.ok()?)
+    }
 }
 
 impl CreateTokenBody {

@@ -1,26 +1,14 @@
 //! Authenticates the client of a request and authorises its calls.
-//!
-//! **Invariant: only authorised calls reach the node.** Handlers reach the node only through
-//! [`Guarded`], which checks each call against the node's latest cluster map. A watch consists of
-//! many calls, so it ends soon after its token is revoked.
 
-use std::collections::BTreeMap;
-use std::convert::Infallible;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
-
-use axum::extract::FromRequestParts;
+use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
-use axum::http::request::Parts;
-use axum::http::{Extensions, HeaderMap};
 use bytes::Bytes;
-use norikv_api::{BearerToken, HealthBody, prefix_text};
-use norikv_placement::{Access, AccessMode, Token};
-use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
-use norikv_types::{ErrorKind, NodeId, WallMs};
+use norikv_api::{BearerToken, prefix_text};
+use norikv_placement::{Access, AccessMode, NarrowScope, Scope, Tenant, Token};
+use norikv_protocol::{Call, Failure, KnownAccess};
+use norikv_types::{ErrorKind, WallMs};
 
-use crate::connections::{Account, Plaintext};
-use crate::{Budget, RateLimit, Service, Visitor};
+use crate::connections::Plaintext;
 
 /// The client that sent a request, as identified by the request headers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -107,8 +95,13 @@ impl Caller {
         };
         let (id, name, scope) = (token.id, &token.name, call.scope());
         let forbidden = |why| Err(Failure::refused(ErrorKind::Forbidden, why));
-        if token.scope < scope {
-            let (own, scope) = (token.scope.word(), scope.word());
+        let narrow = token.narrow_scope();
+        if let (Some(NarrowScope::Join(_)), Call::Map) = (narrow, call) {
+            return Ok(());
+        }
+        if token.scope < scope || narrow.is_some() {
+            let own = narrow.map_or(token.scope.word(), NarrowScope::word);
+            let scope = scope.word();
             return forbidden(format!(
                 "the token {id} ({name}) has scope {own}, but this request needs {scope}; \
                  `norikv token create NAME --scope {scope}` makes one that has it"
@@ -124,6 +117,55 @@ impl Caller {
             }
             None => Ok(()),
         }
+    }
+
+    /// Checks that this client may read the cluster's health: with the scope `admin` or `monitor`.
+    ///
+    /// # Errors
+    /// As [`authorize`](Self::authorize).
+    pub fn authorize_health(&self, known: &KnownAccess, now: WallMs) -> Result<(), Failure> {
+        match self.admit(known, now)? {
+            Some(token) if token.scope != Scope::Admin && token.narrow_scope().is_none() => {
+                let (id, name, own) = (token.id, &token.name, token.scope.word());
+                let why = format!(
+                    "the token {id} ({name}) has scope {own}, but this request needs admin or monitor; \
+                     `norikv token create NAME --scope monitor` makes one that has it"
+                );
+                Err(Failure::refused(ErrorKind::Forbidden, why))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Like [`identify`](Self::identify), but refuses the token of an invitation.
+    pub(crate) fn admit<'a>(
+        &self,
+        known: &'a KnownAccess,
+        now: WallMs,
+    ) -> Result<Option<&'a Token>, Failure> {
+        let token = self.identify(known, now)?;
+        if let Some(NarrowScope::Join(_)) = token.and_then(Token::narrow_scope) {
+            let why = "the token of an invitation allows only `norikv start --join`";
+            return Err(Failure::refused(ErrorKind::Forbidden, why));
+        }
+        Ok(token)
+    }
+
+    /// The token whose id this client presents. Its secret is not checked.
+    pub(crate) fn claimed<'a>(&self, known: &'a KnownAccess) -> Option<&'a Token> {
+        match (self, known) {
+            (Self::Bearer(bearer), KnownAccess::Founding(access) | KnownAccess::Map(access)) => {
+                access.token(bearer.id())
+            }
+            _ => None,
+        }
+    }
+
+    /// The tenant of an authorised client. It does not depend on the access mode, so a retry is
+    /// recognised while the mode changes.
+    pub(crate) fn tenant(&self, known: &KnownAccess) -> Tenant {
+        let token = self.claimed(known);
+        token.map_or(Tenant::ANONYMOUS, |token| Tenant::named(&token.name))
     }
 }
 
@@ -157,154 +199,6 @@ pub(crate) fn check_tls(known: &KnownAccess, plaintext: Option<&Plaintext>) -> R
     let why = "this cluster accepts requests only over TLS; use https://, and trust the cluster's authority \
                (`norikv --ca FILE`)";
     Err(Failure::refused(ErrorKind::Forbidden, why))
-}
-
-/// The node's service, limited to what one client may do.
-#[derive(Debug)]
-pub struct Guarded<S> {
-    pub(crate) service: Arc<S>,
-    pub(crate) caller: Caller,
-    /// The client's connection, for the rate limit and the memory budget.
-    visitor: Option<Arc<Visitor>>,
-}
-
-impl<S: Service> Guarded<S> {
-    /// Wraps `service` so that it accepts only the calls that `caller` may make.
-    #[must_use]
-    pub const fn new(service: Arc<S>, caller: Caller) -> Self {
-        Self {
-            service,
-            caller,
-            visitor: None,
-        }
-    }
-
-    /// Counts the calls against the rate limit and the memory budget of `visitor`'s connection.
-    #[must_use]
-    pub fn visited_by(self, visitor: Option<&Arc<Visitor>>) -> Self {
-        let visitor = visitor.cloned();
-        Self { visitor, ..self }
-    }
-
-    /// The memory budget of the client's connection, if it came through one.
-    #[must_use]
-    pub fn budget(&self) -> Option<&Budget> {
-        self.visitor.as_deref().map(Visitor::budget)
-    }
-
-    /// Wraps `service` for the client whose request has these `extensions`.
-    #[must_use]
-    pub fn for_request(service: Arc<S>, extensions: &Extensions) -> Self {
-        let caller = extensions.get::<Caller>().cloned();
-        Self::new(service, caller.unwrap_or_default()).visited_by(extensions.get())
-    }
-
-    /// Counts one request against the node's rate limit, if it has one. A request may make several
-    /// calls.
-    ///
-    /// # Errors
-    /// Returns `overloaded` if the client is over the limit, or an error of [`Caller::identify`].
-    pub fn count_request(&self) -> Result<(), Failure> {
-        let Some(limit) = self.service.rate_limit() else {
-            return Ok(());
-        };
-        // Account by token only after verifying it. Otherwise a client could evade the limit by
-        // inventing a new token for each request.
-        let access = self.service.access();
-        let address = self.visitor.as_deref().map(Visitor::address);
-        let account = match self.caller.identify(&access, self.cluster_time())? {
-            Some(token) => Account::Token(token.id),
-            None => address.map_or(Account::Others, Account::Address),
-        };
-        limit.count(account, Instant::now())
-    }
-
-    /// The cluster's health, for a client that may read the map.
-    ///
-    /// # Errors
-    /// As [`Caller::authorize`] and [`Service::gather_health`].
-    pub async fn health(&self, timeout: Duration) -> Result<HealthBody, Failure> {
-        let access = self.service.access();
-        self.caller
-            .authorize(&access, &Call::Map, self.cluster_time())?;
-        self.service.gather_health(&self.caller, timeout).await
-    }
-
-    /// [`HealthBody::groups`] and the number of missing members, for a client that may read metrics.
-    ///
-    /// # Errors
-    /// As [`Caller::identify`] and [`Service::gather_health`].
-    pub async fn health_counts(
-        &self,
-        timeout: Duration,
-    ) -> Result<(BTreeMap<String, u64>, usize), Failure> {
-        self.check()?;
-        let health = self.service.gather_health(&self.caller, timeout).await?;
-        Ok((health.groups, health.missing.len()))
-    }
-
-    /// Checks that the client is still authenticated. Reading the node's status is not a [`Call`],
-    /// so it needs this separate check.
-    ///
-    /// # Errors
-    /// As [`Caller::identify`].
-    pub fn check(&self) -> Result<(), Failure> {
-        let access = self.service.access();
-        self.caller
-            .identify(&access, self.cluster_time())
-            .map(|_limit| ())
-    }
-}
-
-impl<S: Service> Service for Guarded<S> {
-    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
-        let access = self.service.access();
-        self.caller.authorize(&access, &call, self.cluster_time())?;
-        match self.budget() {
-            Some(budget) => budget.call(&*self.service, call, timeout).await,
-            None => self.service.call(call, timeout).await,
-        }
-    }
-
-    async fn status(&self) -> Option<NodeStatus> {
-        self.service.status().await
-    }
-
-    fn access(&self) -> Arc<KnownAccess> {
-        self.service.access()
-    }
-
-    async fn disk(&self) -> Option<norikv_api::DiskBody> {
-        self.service.disk().await
-    }
-
-    fn cluster_time(&self) -> WallMs {
-        self.service.cluster_time()
-    }
-
-    fn rate_limit(&self) -> Option<&RateLimit> {
-        self.service.rate_limit()
-    }
-
-    fn founders(&self) -> &[NodeId] {
-        self.service.founders()
-    }
-
-    fn names(&self) -> &[String] {
-        self.service.names()
-    }
-
-    fn metrics(&self) -> String {
-        self.service.metrics()
-    }
-}
-
-impl<S: Service> FromRequestParts<Arc<S>> for Guarded<S> {
-    type Rejection = Infallible;
-
-    async fn from_request_parts(parts: &mut Parts, service: &Arc<S>) -> Result<Self, Infallible> {
-        Ok(Self::for_request(Arc::clone(service), &parts.extensions))
-    }
 }
 
 #[cfg(test)]

@@ -4,24 +4,27 @@
 #![forbid(unsafe_code)]
 
 mod access;
+mod audit;
 mod batch;
 mod budget;
 #[cfg(feature = "compat")]
 pub mod compat;
 mod connections;
 pub mod defaults;
+mod guarded;
 mod origin;
 mod port;
 pub mod reply;
 mod service;
 mod watch;
 
-pub use access::{Caller, Guarded, accepts_plaintext};
+pub use access::{Caller, accepts_plaintext};
 pub use batch::Batch;
 pub use budget::{Budget, Charge, Charged};
 pub use connections::{
     Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, RateLimit, Visitor, serve,
 };
+pub use guarded::Guarded;
 pub use port::{Api, ErrorFormat, Port, refuse_operators};
 pub use service::Service;
 pub use watch::{Pages, Stopping};

@@ -16,7 +16,7 @@ use norikv_api::ErrorBody;
 use norikv_types::ErrorKind;
 
 use crate::connections::Plaintext;
-use crate::{Caller, Guarded, Service, Visitor, access, origin, reply};
+use crate::{Caller, Guarded, Service, Visitor, access, audit, origin, reply};
 
 /// A protocol on the HTTP port.
 pub trait Api: Send + Sync + fmt::Debug + 'static {
@@ -31,6 +31,12 @@ pub trait Api: Send + Sync + fmt::Debug + 'static {
     /// Whether `path` is a fixed file that a browser loads before it has a token. TLS is needed as
     /// for any request, so that nobody types a token into a page that came without it.
     fn is_public_file(&self, path: &str) -> bool {
+        let _ = path;
+        false
+    }
+
+    /// Whether an invited node needs `path`. The token of an invitation reaches no other.
+    fn is_for_joining(&self, path: &str) -> bool {
         let _ = path;
         false
     }
@@ -147,11 +153,17 @@ async fn check_request<S: Service>(
     } else {
         let (access, plaintext) = (service.access(), request.extensions().get::<Plaintext>());
         (access::check_tls(&access, plaintext)).and_then(|()| {
-            caller
-                .identify(&access, service.cluster_time())
-                .map(|_limit| ())
+            if apis.iter().any(|api| api.is_for_joining(path)) {
+                caller.identify(&access, service.cluster_time()).map(drop)
+            } else {
+                caller.admit(&access, service.cluster_time()).map(drop)
+            }
         })
     };
+    if let Err(refusal) = &known {
+        let visitor = request.extensions().get::<Arc<Visitor>>();
+        audit::refused(&caller, visitor.map(Arc::as_ref), refusal);
+    }
     if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
         match &known {
             Err(failure) if failure.kind == ErrorKind::Unauthenticated => visitor.refused().await,

@@ -26,7 +26,7 @@ use keys::{GET_HELP, SCAN_HELP, TXN_HELP};
 use lock::LOCK_HELP;
 pub(crate) use lock::Lock;
 pub(crate) use sim::{Sim, SimWorld};
-pub(crate) use token::{AccessArg, CreateToken, Token};
+pub(crate) use token::{AccessArg, CreateToken, ScopeArg, Token};
 pub(crate) use transfer::{ExportArgs, FileFormat, ImportArgs, ImportFormat};
 use values::{groups, number, seconds};
 

@@ -54,6 +54,10 @@ impl Api for Http {
         matches!(path, "/livez" | "/readyz")
     }
 
+    fn is_for_joining(&self, path: &str) -> bool {
+        path == "/admin/map"
+    }
+
     fn is_for_operators(&self, request: &Request) -> bool {
         let path = request.uri().path();
         matches!(path, "/metrics" | "/metrics/cluster")

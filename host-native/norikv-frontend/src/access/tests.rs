@@ -3,7 +3,7 @@ use norikv_placement::{MapChange, Scope, TokenId};
 use norikv_protocol::{
     Admin, Check, Compare, Consistency, Get, Put, Scan, Step, Transact, Transaction, Watch,
 };
-use norikv_types::GroupId;
+use norikv_types::{GroupId, NodeId};
 
 use super::*;
 

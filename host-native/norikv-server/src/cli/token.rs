@@ -16,7 +16,7 @@ pub(crate) enum Token {
     Create(CreateToken),
     /// Show what each token allows.
     List,
-    /// Revoke a token, so that clients can no longer use it.
+    /// Revoke a token, so that clients can no longer use it. Names the nodes that have not confirmed it.
     Revoke {
         /// Its id, as `token list` shows it: 8 hexadecimal digits.
         #[arg(value_parser = parse_id)]
@@ -26,9 +26,9 @@ pub(crate) enum Token {
 
 #[derive(Debug, Args)]
 pub(crate) struct CreateToken {
-    /// A name that describes the token's purpose.
+    /// The application that uses it. Tokens with one name share their idempotency keys.
     pub(crate) name: String,
-    /// The token's permissions. Each scope includes the ones listed before it.
+    /// The token's permissions. Write includes read, and admin includes all.
     #[arg(long)]
     pub(crate) scope: ScopeArg,
     /// Allow only keys that begin with this; may be repeated.
@@ -51,6 +51,8 @@ pub(crate) enum ScopeArg {
     Write,
     /// Change the cluster.
     Admin,
+    /// Read metrics, status and health, but no keys.
+    Monitor,
 }
 
 /// Whether clients need a token.
@@ -68,7 +70,7 @@ pub(crate) enum AccessArg {
 impl From<ScopeArg> for Scope {
     fn from(scope: ScopeArg) -> Self {
         match scope {
-            ScopeArg::Read => Self::Read,
+            ScopeArg::Read | ScopeArg::Monitor => Self::Read,
             ScopeArg::Write => Self::Write,
             ScopeArg::Admin => Self::Admin,
         }
@@ -87,4 +89,4 @@ impl From<AccessArg> for AccessMode {
 
 const CREATE_HELP: &str = "Examples:
   norikv token create shop --scope write --prefix cart: --prefix order: --out shop.token
-  norikv token create prometheus --scope read --days 365 --out prometheus.token";
+  norikv token create prometheus --scope monitor --days 365 --out prometheus.token";

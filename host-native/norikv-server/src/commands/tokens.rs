@@ -1,5 +1,7 @@
 //! `token`: manages the tokens of clients.
 
+mod revoke;
+
 use std::fs;
 use std::os::unix::ffi::OsStringExt;
 use std::process::ExitCode;
@@ -8,10 +10,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Result, ensure};
 use norikv_api::{MapChangeBody, TokenBody};
 use norikv_client::Client;
-use norikv_placement::{AccessMode, TokenId};
+use norikv_placement::{AccessMode, NarrowScope, Refusal};
 use serde_json::json;
 
-use crate::cli::{CreateToken, Token};
+use crate::cli::{CreateToken, ScopeArg, Token};
 use crate::output::{self, Output};
 use crate::token;
 
@@ -20,7 +22,7 @@ pub(super) async fn run(client: &Client, args: Token, output: Output) -> Result<
     match args {
         Token::Create(args) => create(client, args, output).await?,
         Token::List => list(&client.map().await?.access.tokens, output)?,
-        Token::Revoke { id } => revoke(client, id).await?,
+        Token::Revoke { id } => revoke::run(client, id).await?,
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -30,6 +32,22 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
     body.prefixes = (args.prefixes.into_iter())
         .map(OsStringExt::into_vec)
         .collect();
+    // A node of an older release would accept what is refused here.
+    ensure!(
+        !body.prefixes.iter().any(Vec::is_empty),
+        Refusal::EmptyPrefix
+    );
+    if matches!(args.scope, ScopeArg::Monitor) {
+        ensure!(
+            body.prefixes.is_empty(),
+            "a monitor token reads no keys; leave --prefix out"
+        );
+        ensure!(
+            client.map().await?.version >= NarrowScope::CLUSTER_VERSION_MIN,
+            Refusal::ScopeTooNew(NarrowScope::Monitor)
+        );
+        body.prefixes.push(NarrowScope::Monitor.prefix());
+    }
     body.minutes = args.days.map(|days| days * 24 * 60);
     // Write the file first, so that a failure leaves no token in the cluster.
     if let Some(path) = &args.out {
@@ -71,7 +89,8 @@ fn list(tokens: &[TokenBody], output: Output) -> Result<()> {
     }
     let mut table = output::table(["ID", "NAME", "SCOPE", "PREFIXES", "ENDS"]);
     for token in tokens {
-        let prefixes = if token.prefixes.is_empty() {
+        let narrow = token.narrow_scope();
+        let prefixes = if token.prefixes.is_empty() || narrow.is_some() {
             "-".to_owned()
         } else {
             token.prefixes.join(" ")
@@ -79,7 +98,9 @@ fn list(tokens: &[TokenBody], output: Output) -> Result<()> {
         table.add_row([
             token.id.to_string(),
             token.name.clone(),
-            token.scope.word().to_owned(),
+            narrow
+                .map_or(token.scope.word(), NarrowScope::word)
+                .to_owned(),
             prefixes,
             token
                 .expires_ms
@@ -98,16 +119,4 @@ fn format_expiry(at_ms: u64) -> String {
         minutes @ 120..2_880 => format!("in {} hours", minutes / 60),
         minutes => format!("in {} days", minutes / 1_440),
     }
-}
-
-async fn revoke(client: &Client, id: TokenId) -> Result<()> {
-    // The cluster accepts any id, so that a retried revocation succeeds. The check that the token
-    // exists therefore has to happen here.
-    let known = client.map().await?.access.tokens;
-    ensure!(
-        known.iter().any(|token| token.id == id),
-        "there is no token {id}; `norikv token list` shows them"
-    );
-    client.change_map(MapChangeBody::RevokeToken(id)).await?;
-    output::line(format!("token {id} is revoked"))
 }

@@ -1,5 +1,7 @@
 //! Access by tokens, and how an open cluster becomes one that requires them.
 
+mod tenants;
+
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

@@ -81,13 +81,13 @@ impl Node {
         Ok((client, map))
     }
 
-    /// The data of the live page, for a client that may read the map.
+    /// The data of the live page, for an administrator or a monitor.
     pub(super) async fn overview(
         &self,
         caller: &Caller,
         timeout: Duration,
     ) -> Result<Overview, Failure> {
-        caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
+        caller.authorize_health(&self.access(), self.cluster_time())?;
         let (client, map) = self.prepare_survey(caller, timeout).await?;
         let survey = Survey::at_node(&client, map).await;
         Ok(Overview::of(&survey.map_err(survey_failure)?))

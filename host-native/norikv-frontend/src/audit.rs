@@ -1,0 +1,203 @@
+//! Logs who changed the cluster, and who was refused.
+//!
+//! **Invariant: the rate of lines is bounded, and refusals never displace a change.** No line holds
+//! a secret or its hash.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use norikv_api::prefix_text;
+use norikv_placement::{MapChange, Token};
+use norikv_protocol::{Admin, Answer, Call, Failure, KnownAccess};
+use norikv_types::{ErrorKind, NodeId};
+use tracing::field::display;
+
+use crate::{Caller, Visitor};
+
+// A process has one log, so it has one limit for each kind of line.
+static REFUSALS: Limit = Limit::new("refusals", 20);
+/// `cluster recover` changes every group at once.
+static CHANGES: Limit = Limit::new("changes", 2_048);
+
+/// Logs `refusal` if it concerns the client's rights.
+pub(crate) fn refused(caller: &Caller, visitor: Option<&Visitor>, refusal: &Failure) {
+    let is_denied = matches!(
+        refusal.kind,
+        ErrorKind::Unauthenticated | ErrorKind::Forbidden
+    );
+    if is_denied && REFUSALS.allows() {
+        let from = visitor.map(|visitor| display(visitor.address()));
+        let reason: String = refusal.message.chars().take(REASON_CHARS_MAX).collect();
+        tracing::info!(target: "audit", token = %token_id(caller), from, reason, "refused a request");
+    }
+}
+
+/// A change of the cluster in progress. It is logged when it is dropped, so a client cannot hide
+/// it by disconnecting.
+pub(crate) struct Change {
+    what: String,
+    token: String,
+    name: Option<String>,
+    from: Option<std::net::IpAddr>,
+    outcome: String,
+}
+
+impl Change {
+    /// Returns `None` if `call` does not change the cluster.
+    pub(crate) fn begin(
+        call: &Call,
+        caller: &Caller,
+        access: &KnownAccess,
+        visitor: Option<&Visitor>,
+    ) -> Option<Box<Self>> {
+        let what = match call {
+            Call::ChangeMap(change) => describe_change(change),
+            Call::Admin(admin) => describe_admin(admin),
+            _ => return None,
+        };
+        let is_proven =
+            |token: &&Token| matches!(caller, Caller::Bearer(bearer) if bearer.is(token));
+        Some(Box::new(Self {
+            what,
+            token: token_id(caller),
+            name: caller
+                .claimed(access)
+                .filter(is_proven)
+                .map(|token| token.name.clone()),
+            from: visitor.map(Visitor::address),
+            outcome: "unknown: the client did not wait".to_owned(),
+        }))
+    }
+
+    pub(crate) fn end(mut self, result: &Result<Answer, Failure>) {
+        self.outcome = result
+            .as_ref()
+            .map_or_else(ToString::to_string, |_| "done".to_owned());
+    }
+}
+
+impl Drop for Change {
+    fn drop(&mut self) {
+        if CHANGES.allows() {
+            let Self {
+                what,
+                token,
+                name,
+                from,
+                outcome,
+            } = &*self;
+            tracing::info!(target: "audit", %token, name, from = from.map(display), outcome, "{what:.CHANGE_CHARS_MAX$}");
+        }
+    }
+}
+
+fn token_id(caller: &Caller) -> String {
+    match caller {
+        Caller::Anybody => "none".to_owned(),
+        Caller::Bearer(bearer) => bearer.id().to_string(),
+        Caller::Unreadable => "unreadable".to_owned(),
+    }
+}
+
+fn describe_change(change: &MapChange) -> String {
+    match change {
+        MapChange::Invite { .. } => "invite a node".to_owned(),
+        MapChange::Introduce(entry) => format!("introduce {}", entry.node),
+        MapChange::Drain(node) => format!("drain {node}"),
+        MapChange::Restore(node) => format!("restore {node}"),
+        MapChange::Remove(node) => format!("remove {node}"),
+        MapChange::GiveUp(node) => format!("give up {node}"),
+        MapChange::SetReplication(replicas) => format!("set replication {replicas}"),
+        MapChange::Pause(true) => "pause moves".to_owned(),
+        MapChange::Pause(false) => "resume moves".to_owned(),
+        MapChange::Rebalance => "rebalance".to_owned(),
+        MapChange::Place { group, add, remove } => format!("move {group}: {}", moves(add, remove)),
+        MapChange::Lead { group, node } => format!("transfer {group} to {node}"),
+        MapChange::CreateToken(token) => format!(
+            "create token {} {:?}: {}",
+            token.id,
+            token.name,
+            rights(token)
+        ),
+        MapChange::RevokeToken(id) => format!("revoke token {id}"),
+        MapChange::SetAccess(mode) => format!("set access {mode:?}").to_lowercase(),
+    }
+}
+
+fn describe_admin(admin: &Admin) -> String {
+    match admin {
+        Admin::ChangeReplicas { group, add, remove } => {
+            format!("move {group}: {}", moves(add, remove))
+        }
+        Admin::Transfer { group, to } => format!("transfer {group} to {to}"),
+        Admin::Flush { group } => format!("flush {group}"),
+        Admin::Recover { group, .. } => format!("recover {group}"),
+        other => format!("{other:?}"),
+    }
+}
+
+fn moves(add: &[NodeId], remove: &[NodeId]) -> String {
+    let [add, remove] = [add, remove].map(|nodes| Vec::from_iter(nodes.iter().map(|node| node.0)));
+    format!("add {add:?}, remove {remove:?}")
+}
+
+fn rights(token: &Token) -> String {
+    let prefixes = Vec::from_iter(token.prefixes.iter().map(|it| prefix_text(it)));
+    match token.narrow_scope() {
+        Some(scope) => scope.word().to_owned(),
+        None if prefixes.is_empty() => token.scope.word().to_owned(),
+        None => format!("{} {prefixes:?}", token.scope.word()),
+    }
+}
+
+/// Allows a number of lines in each window, and then logs how many it left out.
+struct Limit {
+    kind: &'static str,
+    lines_max: u64,
+    seen: AtomicU64,
+}
+
+impl Limit {
+    const fn new(kind: &'static str, lines_max: u64) -> Self {
+        Self {
+            kind,
+            lines_max,
+            seen: AtomicU64::new(0),
+        }
+    }
+
+    fn allows(&'static self) -> bool {
+        let seen = self.seen.fetch_add(1, Ordering::Relaxed);
+        if seen == 0 {
+            let window = Window(self);
+            if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+                runtime.spawn(async move {
+                    tokio::time::sleep(WINDOW).await;
+                    drop(window);
+                });
+            }
+        }
+        seen < self.lines_max
+    }
+}
+
+/// Ends a window when it is dropped, also if its runtime shuts down.
+struct Window(&'static Limit);
+
+impl Drop for Window {
+    fn drop(&mut self) {
+        let Limit {
+            kind,
+            lines_max,
+            seen,
+        } = self.0;
+        if let omitted @ 1.. = seen.swap(0, Ordering::Relaxed).saturating_sub(*lines_max) {
+            tracing::info!(target: "audit", "left out {omitted} {kind}");
+        }
+    }
+}
+
+const WINDOW: Duration = Duration::from_secs(10);
+const REASON_CHARS_MAX: usize = 300;
+/// Enough for every valid token.
+const CHANGE_CHARS_MAX: usize = 1_024;

@@ -1,0 +1,197 @@
+//! The node, as one client may use it.
+//!
+//! **Invariant: only authorised calls reach the node.** Handlers reach the node only through
+//! [`Guarded`], which checks each call against the node's latest cluster map. Each page of a watch
+//! is checked again when it arrives, since the token may have been revoked during the wait.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::extract::FromRequestParts;
+use axum::http::Extensions;
+use axum::http::request::Parts;
+use norikv_api::HealthBody;
+use norikv_placement::{NarrowScope, Token};
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus, Watch};
+use norikv_types::{NodeId, WallMs};
+
+use crate::connections::Account;
+use crate::{Budget, Caller, RateLimit, Service, Visitor, audit};
+
+/// The node's service, limited to what one client may do.
+#[derive(Debug)]
+pub struct Guarded<S> {
+    pub(crate) service: Arc<S>,
+    pub(crate) caller: Caller,
+    /// The client's connection, for the rate limit and the memory budget.
+    visitor: Option<Arc<Visitor>>,
+}
+
+impl<S: Service> Guarded<S> {
+    /// Wraps `service` so that it accepts only the calls that `caller` may make.
+    #[must_use]
+    pub const fn new(service: Arc<S>, caller: Caller) -> Self {
+        Self {
+            service,
+            caller,
+            visitor: None,
+        }
+    }
+
+    /// Counts the calls against the rate limit and the memory budget of `visitor`'s connection.
+    #[must_use]
+    pub fn visited_by(self, visitor: Option<&Arc<Visitor>>) -> Self {
+        let visitor = visitor.cloned();
+        Self { visitor, ..self }
+    }
+
+    /// The memory budget of the client's connection, if it came through one.
+    #[must_use]
+    pub fn budget(&self) -> Option<&Budget> {
+        self.visitor.as_deref().map(Visitor::budget)
+    }
+
+    /// Wraps `service` for the client whose request has these `extensions`.
+    #[must_use]
+    pub fn for_request(service: Arc<S>, extensions: &Extensions) -> Self {
+        let caller = extensions.get::<Caller>().cloned();
+        Self::new(service, caller.unwrap_or_default()).visited_by(extensions.get())
+    }
+
+    /// Counts one request against the node's rate limit, if it has one. A request may make several
+    /// calls.
+    ///
+    /// # Errors
+    /// Returns `overloaded` if the client is over the limit, or an error of [`Caller::identify`].
+    pub fn count_request(&self) -> Result<(), Failure> {
+        let Some(limit) = self.service.rate_limit() else {
+            return Ok(());
+        };
+        // Account by token only after verifying it. Otherwise a client could evade the limit by
+        // inventing a new token for each request.
+        let access = self.service.access();
+        let address = self.visitor.as_deref().map(Visitor::address);
+        let account = match self.caller.identify(&access, self.cluster_time())? {
+            Some(token) => Account::Token(token.id),
+            None => address.map_or(Account::Others, Account::Address),
+        };
+        limit.count(account, Instant::now())
+    }
+
+    /// The cluster's health, for an administrator or a monitor.
+    ///
+    /// # Errors
+    /// As [`Caller::authorize_health`] and [`Service::gather_health`].
+    pub async fn health(&self, timeout: Duration) -> Result<HealthBody, Failure> {
+        let access = self.service.access();
+        self.audited(self.caller.authorize_health(&access, self.cluster_time()))?;
+        self.service.gather_health(&self.caller, timeout).await
+    }
+
+    /// [`HealthBody::groups`] and the number of missing members, for a client that may read metrics.
+    ///
+    /// # Errors
+    /// As [`Caller::identify`] and [`Service::gather_health`].
+    pub async fn health_counts(
+        &self,
+        timeout: Duration,
+    ) -> Result<(BTreeMap<String, u64>, usize), Failure> {
+        self.check()?;
+        let health = self.service.gather_health(&self.caller, timeout).await?;
+        Ok((health.groups, health.missing.len()))
+    }
+
+    /// Checks that the client is still authenticated. Reading the node's status is not a [`Call`],
+    /// so it needs this separate check.
+    ///
+    /// # Errors
+    /// As [`Caller::identify`].
+    pub fn check(&self) -> Result<(), Failure> {
+        let access = self.service.access();
+        self.audited(self.caller.admit(&access, self.cluster_time()).map(drop))
+    }
+
+    /// Logs `verdict` if it is a refusal.
+    fn audited(&self, verdict: Result<(), Failure>) -> Result<(), Failure> {
+        verdict
+            .inspect_err(|refusal| audit::refused(&self.caller, self.visitor.as_deref(), refusal))
+    }
+}
+
+impl<S: Service> Service for Guarded<S> {
+    async fn call(&self, mut call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        let access = self.service.access();
+        self.audited(self.caller.authorize(&access, &call, self.cluster_time()))?;
+        if let Some(idempotency) = call.idempotency_mut() {
+            idempotency.tenant = self.caller.tenant(&access);
+        }
+        let change = audit::Change::begin(&call, &self.caller, &access, self.visitor.as_deref());
+        let watch = match &call {
+            Call::Watch(call) => Some(Call::Watch(Watch::new(call.prefix.clone(), Vec::new(), 0))),
+            _ => None,
+        };
+        let mut result = match self.budget() {
+            Some(budget) => budget.call(&*self.service, call, timeout).await,
+            None => self.service.call(call, timeout).await,
+        };
+        if let Some(change) = change {
+            change.end(&result);
+        }
+        if let Some(watch) = watch {
+            self.audited(
+                self.caller
+                    .authorize(&self.access(), &watch, self.cluster_time()),
+            )?;
+        }
+        if let Ok(Answer::Map(map)) = &mut result
+            && let Some(NarrowScope::Join(_)) =
+                self.caller.claimed(&access).and_then(Token::narrow_scope)
+        {
+            // An invited node needs only the members.
+            map.access.tokens.clear();
+        }
+        result
+    }
+
+    async fn status(&self) -> Option<NodeStatus> {
+        self.service.status().await
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        self.service.access()
+    }
+
+    async fn disk(&self) -> Option<norikv_api::DiskBody> {
+        self.service.disk().await
+    }
+
+    fn cluster_time(&self) -> WallMs {
+        self.service.cluster_time()
+    }
+
+    fn rate_limit(&self) -> Option<&RateLimit> {
+        self.service.rate_limit()
+    }
+
+    fn founders(&self) -> &[NodeId] {
+        self.service.founders()
+    }
+
+    fn names(&self) -> &[String] {
+        self.service.names()
+    }
+
+    fn metrics(&self) -> String {
+        self.service.metrics()
+    }
+}
+
+impl<S: Service> FromRequestParts<Arc<S>> for Guarded<S> {
+    type Rejection = Infallible;
+
+    async fn from_request_parts(parts: &mut Parts, service: &Arc<S>) -> Result<Self, Infallible> {
+        Ok(Self::for_request(Arc::clone(service), &parts.extensions))
+    }
+}

@@ -1,0 +1,74 @@
+//! `token revoke`: removes a token, and asks every node whether it knows that.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use futures::future::join_all;
+use norikv_api::{ClusterBody, MapBody, MapChangeBody, MapMemberBody};
+use norikv_client::{Client, Error};
+use norikv_placement::TokenId;
+use norikv_types::ErrorKind;
+use tokio::time::{sleep, timeout};
+
+use crate::output;
+
+pub(super) async fn run(client: &Client, id: TokenId) -> Result<()> {
+    // The cluster accepts any id, so that a retried revocation succeeds. The check that the token
+    // exists therefore has to happen here.
+    let known = client.map().await?.access.tokens;
+    ensure!(
+        known.iter().any(|token| token.id == id),
+        "there is no token {id}; `norikv token list` shows them"
+    );
+    let map = client.change_map(MapChangeBody::RevokeToken(id)).await?;
+    output::line(format!("token {id} is revoked"))?;
+    for node in unconfirmed(client, &map).await {
+        output::note(format!(
+            "node {node} has not confirmed it, and may serve stale reads to this token until it \
+             reaches another node; reconnect it, or keep it stopped"
+        ));
+    }
+    Ok(())
+}
+
+/// The members that are not known to have `map`.
+async fn unconfirmed(client: &Client, map: &MapBody) -> Vec<u64> {
+    let has_map = |node, view: &ClusterBody| {
+        view.node == node
+            && view
+                .map
+                .as_ref()
+                .is_some_and(|own| own.revision >= map.revision)
+    };
+    // If this client has revoked its own token, a refusal is the confirmation.
+    let is_own = client
+        .map()
+        .await
+        .is_err_and(|why| is_unauthenticated(&why));
+    let ask = async |member: &MapMemberBody| loop {
+        match client.status_of(member.client_address.as_ref()?).await {
+            Ok(view) if has_map(member.node, &view) => break Some(()),
+            Err(why) if is_own && is_unauthenticated(&why) => break Some(()),
+            _ => sleep(POLL_INTERVAL).await,
+        }
+    };
+    let joined = map.members.iter().filter(|member| member.role != "invited");
+    let asked = joined.map(async |member| {
+        let confirmed = timeout(CONFIRM_TIMEOUT, ask(member)).await;
+        (confirmed != Ok(Some(()))).then_some(member.node)
+    });
+    let mut nodes: Vec<u64> = join_all(asked).await.into_iter().flatten().collect();
+    if !nodes.is_empty() {
+        // A node may reach members that this machine does not.
+        let reports = client.health().await.unwrap_or_default().reports;
+        nodes.retain(|node| !reports.iter().any(|report| has_map(*node, &report.view)));
+    }
+    nodes
+}
+
+fn is_unauthenticated(error: &Error) -> bool {
+    matches!(error, Error::Refused(body) if body.code == ErrorKind::Unauthenticated)
+}
+
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
