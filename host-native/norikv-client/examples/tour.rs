@@ -2,13 +2,21 @@
 #![expect(clippy::print_stdout, reason = "a program for a terminal")]
 
 use std::time::Duration;
+use std::{env, fs};
 
-use norikv_client::{Client, Config, Consistency, Expect, Expiry, PutOptions, Write};
+use norikv_client::{
+    BearerToken, Client, Config, Consistency, Expect, Expiry, PutOptions, Security, Write,
+};
 
 #[tokio::main]
-async fn main() -> Result<(), norikv_client::Error> {
-    let endpoints = std::env::args().skip(1); // such as 127.0.0.1:8001 127.0.0.1:8002
-    let client = Client::new(Config::new(endpoints));
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let endpoints = env::args().skip(1); // such as 10.0.0.1:7000 10.0.0.2:7000
+    let variable = |name| env::var(name).map_err(|why| format!("{name}: {why}"));
+    let authority = fs::read_to_string(variable("NORIKV_CA")?)?;
+    let token = BearerToken::parse(&variable("NORIKV_TOKEN")?)?;
+    let security = Security::trusting(&authority)?.with_token(token);
+    // For `norikv dev`, `Client::new(config)` is enough.
+    let client = Client::secured(Config::new(endpoints), security);
 
     let version = client.put(b"hello", "world", Expect::Any).await?;
     let found = client.get(b"hello", Consistency::Linearizable).await?;

@@ -1,7 +1,7 @@
 //! Compiles and links applications, which are components supplied by users.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -90,7 +90,9 @@ impl BucketArgs {
         let read = |path: &Path| {
             fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))
         };
-        let security = match &self.ca {
+        let named = std::env::var_os(CA_ENV_VAR).filter(|path| !path.is_empty());
+        let named = named.map(PathBuf::from);
+        let security = match self.ca.as_ref().or(named.as_ref()) {
             Some(path) => Security::trusting(&read(path)?)
                 .with_context(|| format!("in {}", path.display()))?,
             None => Security::default(),
@@ -124,6 +126,7 @@ impl LimitArgs {
     }
 }
 
+const CA_ENV_VAR: &str = "NORIKV_CA";
 const TOKEN_ENV_VAR: &str = "NORIKV_TOKEN";
 const PACKAGES: [&str; 8] = [
     "wasi:cli/",

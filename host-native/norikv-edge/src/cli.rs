@@ -90,7 +90,8 @@ pub(crate) struct BucketArgs {
     /// A file with the access token for the cluster [default: NORIKV_TOKEN]
     #[arg(long, value_name = "FILE", requires = "cluster")]
     pub(crate) token_file: Option<PathBuf>,
-    /// Connect with TLS, and trust node certificates issued by a CA in this file (PEM).
+    /// Connect with TLS, and trust node certificates issued by a CA in this PEM file
+    /// [default: NORIKV_CA]
     #[arg(long, value_name = "FILE", requires = "cluster")]
     pub(crate) ca: Option<PathBuf>,
     /// Grant this bucket, besides "" and "default". May be repeated.

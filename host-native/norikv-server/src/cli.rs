@@ -77,7 +77,7 @@ pub(crate) struct Target {
     )]
     pub(crate) data_dir: PathBuf,
     /// Use TLS, and trust the certificate authorities in this PEM file [default, with a token:
-    /// `authority/ca.crt` in --data-dir]
+    /// `authority/ca.crt` or `tls/ca.crt` in --data-dir]
     #[arg(long, value_name = "FILE", global = true, env = "NORIKV_CA")]
     pub(crate) ca: Option<PathBuf>,
     /// A file with the access token, if the cluster requires one [default: NORIKV_TOKEN, or the

@@ -167,12 +167,11 @@ fn client_with(target: &Target, adjust: impl FnOnce(&mut Config)) -> Result<Clie
 /// The trusted authorities and the token that the command line selects.
 fn security(target: &Target) -> Result<Security> {
     let token = token::of(target)?;
-    // The operator's data directory has both the token and the authority.
-    let own = target
-        .data_dir
-        .join(AUTHORITY)
-        .join(Authority::CERTIFICATE_FILE);
-    let own = Some(own).filter(|own| token.is_some() && own.exists());
+    // The operator's folder has the authority's certificate, and so has the folder of a node.
+    let own = [AUTHORITY, "tls"]
+        .into_iter()
+        .map(|it| target.data_dir.join(it).join(Authority::CERTIFICATE_FILE))
+        .find(|own| token.is_some() && own.exists());
     let security = match target.ca.as_ref().or(own.as_ref()) {
         Some(path) => {
             let authorities = fs::read_to_string(path);

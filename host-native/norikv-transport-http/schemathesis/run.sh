@@ -3,6 +3,8 @@
 # were fewer than 5,000 cases for each 300 EXAMPLES. Installs schemathesis into the Python environment VENV.
 #   run.sh NORIKV VENV SEED EXAMPLES
 set -euo pipefail
+# These belong to another cluster.
+unset NORIKV_ENDPOINTS NORIKV_CA NORIKV_TOKEN
 norikv=$(realpath "$1") venv=$(realpath -m "$2") seed=$3 examples=$4 here=$(dirname "$(realpath "$0")")
 [ -x "$venv/bin/pip" ] || python3 -m venv --clear "$venv"
 "$venv/bin/pip" install --quiet --disable-pip-version-check schemathesis==4.32.5
@@ -23,8 +25,8 @@ run() {
     done
     local address token
     address=$(sed -n '1s/.*"http":"\([^"]*\)".*/\1/p' out)
-    # With TLS and an admin token, the run goes on after one of its requests has closed the cluster.
     token=$("$norikv" --data-dir data token create schemathesis --scope admin)
+    NORIKV_TOKEN=$token "$norikv" --data-dir data cluster set access required
     SCHEMATHESIS_HOOKS=$here/hooks.py PYTHONDONTWRITEBYTECODE=1 \
         "$venv/bin/schemathesis" --config-file "$here/schemathesis.toml" run "https://$address/openapi.json" \
         --tls-verify data/authority/ca.crt --header "Authorization: Bearer $token" \

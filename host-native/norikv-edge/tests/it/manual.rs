@@ -1,23 +1,18 @@
-//! The examples of `docs/edge.md`, line by line.
+//! The examples of `docs/edge.md` that need no cluster, line by line.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
 use std::process::{Child, Command, Stdio};
 
-use crate::binary::norikv;
 use crate::component_path;
-use crate::server::Cluster;
 
 const EDGE: &str = include_str!("../../../../docs/edge.md");
 
 /// Runs the first console of the section `title`; `changes` are made to its text.
-fn run_console_example(title: &str, cluster: Option<&Cluster>, changes: &[(&str, &str)]) {
+fn run_console_example(title: &str, changes: &[(&str, &str)]) {
     let folder = tempfile::tempdir().unwrap();
     let link = |from, name| symlink(from, folder.path().join(name)).unwrap();
     link(env!("CARGO_BIN_EXE_norikv-edge").into(), "norikv-edge");
-    if cluster.is_some() {
-        link(norikv(), "norikv");
-    }
     for guest in ["visits.wasm", "command.wasm"] {
         link(component_path(guest), guest);
     }
@@ -30,9 +25,6 @@ fn run_console_example(title: &str, cluster: Option<&Cluster>, changes: &[(&str,
         let mut shell = Command::new("sh");
         shell.args(["-c", &format!("exec {line}")]);
         shell.current_dir(&folder).env("PATH", &path);
-        if let Some(cluster) = cluster {
-            shell.env("NORIKV_ENDPOINTS", &cluster.endpoint);
-        }
         shell
     };
     let (_, section) = EDGE.split_once(&format!("\n## {title}\n")).unwrap();
@@ -82,28 +74,10 @@ fn free_address() -> String {
 #[test]
 fn an_application_is_served() {
     let address = free_address();
-    run_console_example(
-        "Serve an application",
-        None,
-        &[("127.0.0.1:8080", &address)],
-    );
+    run_console_example("Serve an application", &[("127.0.0.1:8080", &address)]);
 }
 
 #[test]
 fn a_command_is_run() {
-    run_console_example("Command guests", None, &[]);
-}
-
-#[test]
-fn an_application_is_served_from_a_cluster() {
-    let (cluster, address) = (Cluster::start(), free_address());
-    let changes = [
-        ("norikv dev &\n$ ", ""),
-        (
-            "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003",
-            &*cluster.endpoint,
-        ),
-        ("127.0.0.1:8080", &*address),
-    ];
-    run_console_example("From a cluster", Some(&cluster), &changes);
+    run_console_example("Command guests", &[]);
 }

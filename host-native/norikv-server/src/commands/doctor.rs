@@ -12,6 +12,8 @@ mod sync;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use norikv_client::Error;
+use norikv_types::ErrorKind::{Forbidden, Unauthenticated};
 
 use crate::cli::Target;
 use crate::config::{self, NodeFile};
@@ -50,6 +52,14 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
         let client = super::client(&target)?;
         match Survey::take(&client).await {
             Ok(survey) => findings.extend(survey.findings()),
+            Err(Error::Refused(why)) if matches!(why.code, Forbidden | Unauthenticated) => {
+                findings.push(Finding::problem(
+                    "nodes",
+                    client.endpoints().join(", "),
+                    format!("the cluster was not checked: {}", why.message),
+                    "name a token with --token-file, or run `doctor` with the operator's folder",
+                ));
+            }
             Err(why) => findings.push(Finding::problem(
                 "nodes",
                 client.endpoints().join(", "),

@@ -100,6 +100,29 @@ impl World {
             .insert(machine.to_owned(), Started(shell.spawn().unwrap()));
     }
 
+    /// Asserts that the node in `folder` on `machine` serves a client with TLS and a token, and no other.
+    fn assert_closed(&mut self, machine: &str, folder: &str) {
+        let curl = "curl -sS --retry 10 --cacert cluster/authority/ca.crt";
+        let key = format!("{machine}:7000/kv/hello");
+        let node = format!("--data-dir ../{machine}/{folder}");
+        for (line, expected) in [
+            (format!("{curl} http://{key}"), "only over TLS"),
+            (format!("{curl} -i https://{key}"), " 401"),
+            (
+                format!("{curl} --oauth2-bearer $(cat cluster/token) https://{key}"),
+                "world",
+            ),
+            (
+                format!("norikv {node} --token-file cluster/token get hello"),
+                "world",
+            ),
+            (format!("! norikv {node} doctor"), "--token-file"),
+        ] {
+            let said = self.operate(&line);
+            assert!(said.contains(expected), "{line}: {said}");
+        }
+    }
+
     /// Waits until the other nodes have noticed that the nodes `gone` ended.
     fn wait_until_missed(&self, gone: &str) {
         wait_for("the others to miss them", || {
@@ -141,6 +164,7 @@ fn every_command_of_the_manual_works() {
     let mut summary = "every replica is where it belongs";
     for line in page.lines() {
         if line.starts_with("## A machine that is lost") {
+            world.assert_closed(&format!("{network}.4"), "node-4");
             world.running.remove(&format!("{network}.2")).unwrap();
         }
         if line.starts_with("## When a majority is lost") {
@@ -172,6 +196,7 @@ fn every_command_of_the_manual_works() {
     assert_eq!(world.operate("norikv get hello"), "world");
     let status = world.operate("norikv cluster status");
     assert!(!status.contains(&format!("{network}.2:")), "{status}");
+    world.assert_closed(&format!("{network}.1"), "node-1");
 }
 
 /// The command that a unit of systemd starts.
