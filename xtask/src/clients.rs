@@ -6,8 +6,8 @@
 use anyhow::Result;
 use xshell::{Shell, cmd};
 
-use crate::manual::notes::Note::{Given, Needs, Saved, Stays, Then, With};
-use crate::manual::notes::Page;
+use crate::manual::notes::Note::{Needs, Saved, Stays, Then, With};
+use crate::manual::notes::{ONE_NODE, Page};
 use crate::{manual, tools};
 
 /// Follows both pages.
@@ -30,19 +30,17 @@ const GRPC: Page = Page {
     scene: &[
         "PATH=$TARGET/clients/grpc/bin:$PATH",
         "cp -r host-native/norikv-protobuf/proto proto && echo {} >package.json",
-        "norikv dev --nodes 1 --output json >dev.json &",
-        "norikv init --nodes $OWN:7000 --groups 1 --out cluster && cp cluster/token token",
-        "norikv start --config cluster/node-1/norikv.toml &",
-        "ready && serves $OWN:7000",
+        ONE_NODE[0],
+        "ready && connect",
     ],
     notes: &[
-        ("grpcurl", &[Needs("grpcurl")]),
+        ("kvgrpc ", &[Needs("grpcurl")]),
         ("$HTTP list", &[Then("said norikv.v1.Kv")]),
         ("describe", &[Then("said 'message PutRequest'")]),
         ("Kv/Put", &[Then("holds hello world")]),
         ("WatchCluster", &[Stays("leader")]),
         (
-            "grpc.insecure_channel",
+            "grpc.secure_channel",
             &[Saved("client.py"), Then("test $(python client.py) = world")],
         ),
         (
@@ -56,18 +54,6 @@ const GRPC: Page = Page {
                 Then("test $(npx tsx client.ts) = world"),
             ],
         ),
-        ("-cacert", &[With("$HTTP", "$OWN:7000")]),
-        (
-            "grpc.secure_channel",
-            &[
-                Given("head -n 2 client.py >secure.py"),
-                Saved("secure.py"),
-                Then(
-                    "echo 'kv_pb2_grpc.KvStub(channel).Put(v1.PutRequest(key=b\"k\"))' >>secure.py",
-                ),
-                Then("HTTP=$OWN:7000 python secure.py && norikv --data-dir cluster get k"),
-            ],
-        ),
     ],
     prose: &[],
 };
@@ -76,40 +62,30 @@ const REDIS: Page = Page {
     path: "docs/redis.md",
     scene: &[
         "PATH=$TARGET/clients/redis/bin:$PATH",
-        "norikv init --nodes $OWN:7000 --groups 8 --out cluster && NORIKV_DATA_DIR=cluster",
+        "norikv init --nodes $OWN:7000 --groups 8 --out cluster",
         "sed -i \"1i redis = \\\"$OWN:6379\\\"\" cluster/node-1/norikv.toml",
         "norikv start --config cluster/node-1/norikv.toml &",
-        "serves $OWN:7000 && eventually norikv cluster set access optional",
-        "HTTP=$OWN:7000 REDIS_URL=redis://$OWN:6379 && eventually curl -fs http://$HTTP/kv",
+        "ready && connect",
     ],
     notes: &[
         (
             "redis = ",
             &[Saved("part.toml"), Then("accepts_part part.toml")],
         ),
-        ("redis-", &[Then("! grep -E 'ERR|WARN' $SAID")]),
+        ("export REDIS_URL", &[With("10.0.0.1", "$OWN")]),
         ("SET hello", &[Then("said OK")]),
         ("INCRBY", &[Then("grep -x 2 $SAID")]),
         ("--scan", &[Then("said hello")]),
         (
             "redis-benchmark",
-            &[Then(
-                "said PING_INLINE: PING_MBULK: SET: GET: INCR: 'MSET ('",
-            )],
+            &[
+                Then("! grep -E 'ERR|WARN' $SAID"),
+                Then("said PING_INLINE: PING_MBULK: SET: GET: INCR: 'MSET ('"),
+            ],
         ),
         (
             "redis.Redis",
             &[Saved("client.py"), Then("test $(python client.py) = world")],
-        ),
-        (
-            "--tls",
-            &[
-                Given("norikv cluster set access required && norikv put cart:7 apple"),
-                Given("norikv token create shop --scope write --prefix cart: --out shop.token"),
-                Given("eventually norikv --token-file shop.token get cart:7"),
-                With("db1.example", "$OWN"),
-                Then("said apple"),
-            ],
         ),
     ],
     prose: &[],

@@ -4,11 +4,15 @@
 //! [`pages::ELSEWHERE`] names, [`builds`], or this step. The tests of this module fail on any other
 //! block.
 //!
+//! **Invariant: a page's nodes require TLS and tokens**, unless it has the note [`notes::Note::Open`].
+//! They are asked before and after each command.
+//!
 //! To add a block, write it into its page. If the page is not in [`pages::PAGES`] yet, add it. If a
 //! command needs files or a cluster, or does not end by itself, add a note on it there.
 
 pub(crate) mod builds;
 mod cargo;
+mod closed;
 mod markdown;
 pub(crate) mod notes;
 mod pages;

@@ -46,6 +46,8 @@ pub(crate) enum Note {
     Saved(&'static str),
     /// It runs only if this program is installed. The summary says if it is not.
     Needs(&'static str),
+    /// Its cluster need not require TLS and tokens, because an open cluster is its subject.
+    Open,
 }
 
 impl Page {
@@ -64,8 +66,14 @@ impl Page {
     }
 }
 
-/// Starts a cluster of one node in `norikv-data`; `$HTTP` is its address.
-pub(crate) const ONE_NODE: &[&str] = &["norikv dev --nodes 1 --output json >dev.json &", "ready"];
+/// Starts a cluster of one node in `cluster`, for its operator; `$HTTP` is its address.
+pub(crate) const ONE_NODE: &[&str] = &["bash -c 'run_cluster 1' &", "ready"];
+
+/// The same for an application, which has no admin token.
+pub(crate) const APPLICATION: &[&str] = &[ONE_NODE[0], ONE_NODE[1], "connect"];
+
+/// The entry for a page about `norikv dev`, or about a tool that makes open clusters of its own.
+pub(crate) const ALL_OPEN: (&str, &[Note]) = ("", &[Note::Open]);
 
 /// The notes on `cargo xtask web`.
 pub(crate) const SERVES_THE_PAGE: &[Note] = &[

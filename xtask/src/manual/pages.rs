@@ -49,7 +49,6 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/deploy.md", "$ ", SERVER_TESTS),
     ("docs/edge.md", "serve visits.wasm --data", EDGE_TESTS),
     ("docs/edge.md", "run command.wasm --data", EDGE_TESTS),
-    ("docs/edge.md", "serve visits.wasm --cluster", EDGE_TESTS),
 ];
 const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";
 const SERVER_TESTS: &str = "host-native/norikv-server/tests/it/manual.rs";

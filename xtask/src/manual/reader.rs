@@ -104,6 +104,7 @@ impl<'a> Reader<'a> {
                 _ => {}
             }
         }
+        self.check_access(notes)?;
         if let Some(path) = file {
             let mut file = File::options().create(true).append(true).open(path)?;
             file.write_all(command.text.as_bytes())?;
@@ -115,7 +116,15 @@ impl<'a> Reader<'a> {
                 self.terminal.ensure(line)?;
             }
         }
+        self.check_access(notes)?;
         Ok(treatment)
+    }
+
+    fn check_access(&self, notes: &[Note]) -> Result<()> {
+        if notes.contains(&Note::Open) {
+            return Ok(());
+        }
+        self.terminal.ensure_closed()
     }
 
     /// Runs a command with the built programs and small sizes.

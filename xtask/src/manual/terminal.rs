@@ -13,11 +13,13 @@ use anyhow::{Context, Result, bail, ensure};
 use tempfile::TempDir;
 
 use super::cargo::Workspace;
+use super::closed;
 use crate::{artifacts, setup};
 
 /// Runs command lines one after the other. Variables and aliases carry over.
 pub(super) struct Terminal {
     folder: TempDir,
+    own: Ipv4Addr,
     variables: Vec<(&'static str, String)>,
     /// The commands that keep running, oldest first.
     started: Vec<Child>,
@@ -62,6 +64,7 @@ impl Terminal {
         ];
         Ok(Self {
             folder,
+            own,
             variables,
             started: Vec::new(),
         })
@@ -118,6 +121,11 @@ impl Terminal {
                 let _ended_already = child.wait();
             }
         }
+    }
+
+    /// Fails if a node of this terminal does not require TLS and tokens.
+    pub(super) fn ensure_closed(&self) -> Result<()> {
+        closed::check(self.folder.path(), self.own)
     }
 
     /// Writes the file `$SAID`.

@@ -6,6 +6,8 @@
 #   $STATE  a file with the variables and aliases of the earlier commands
 set -a
 shopt -s expand_aliases
+# A command that keeps running follows `exec env`. The final spaces let it be an alias.
+alias exec='exec ' env='env '
 . "$STATE"
 trap '{ export -p; alias; } >"$STATE.new" && mv "$STATE.new" "$STATE"' EXIT
 
@@ -14,16 +16,34 @@ eventually() {
     until "$@"; do sleep 0.1; done
 }
 
-# Waits for `norikv dev --output json >dev.json`, and sets $HTTP to the first node's address.
-ready() {
-    eventually grep -qs '"ready":true' dev.json
-    HTTP=$(sed -n '1s/.*"http":"\([^"]*\)".*/\1/p' dev.json)
+# Makes a cluster of $1 nodes in the folder `cluster`, on the ports from 7000, and runs it.
+run_cluster() {
+    norikv init --nodes "$(seq -s , -f "$OWN:%g" 7000 $((6999 + $1)))" --groups 8 --out cluster || return
+    for node in cluster/node-*; do
+        norikv start --config "$node/norikv.toml" &
+        echo $! >"${node#*/}.pid"
+    done
+    # The nodes get the signal too, and their ports are free only when they have ended.
+    trap '' TERM
+    wait
 }
 
-# Kills this node of `norikv dev`, and waits until it has ended.
+# Waits for that cluster, points `norikv` at it, and sets $HTTP to the first node's address.
+ready() {
+    NORIKV_DATA_DIR=cluster HTTP=$OWN:7000
+    serves "$HTTP" && eventually norikv token list
+}
+
+# Runs the commands under "Connect" in docs/http.md, to which the other pages for clients refer.
+connect() {
+    eval "$(sed -n "/^## Connect/,/^## /{ s/10.0.0.1/$OWN/; s/^[$] //p; }" "$ROOT/docs/http.md")"
+    test -n "$NORIKV_TOKEN" && eventually norikv scan any
+}
+
+# Kills this node of that cluster, and waits until it has ended.
 kill_node() {
     local pid
-    pid=$(sed -n "$1"'s/.*"pid":\([0-9]*\).*/\1/p' dev.json)
+    pid=$(cat "node-$1.pid")
     kill -9 "$pid" && eventually test ! -d "/proc/$pid"
 }
 
@@ -67,6 +87,16 @@ serves() {
 # Succeeds if the program $1 is the example $2 without its header.
 is_example() {
     sed '1,/^$/d' "$2" | diff - "$1"
+}
+
+# Passes requests from $OWN:8080 on to the node with TLS and the token, as the server of a web page would.
+run_proxy() {
+    exec node -e 'const { HTTP, NORIKV_CA, NORIKV_TOKEN, OWN } = process.env;
+        http.createServer((request, answer) => {
+            const headers = { ...request.headers, authorization: `Bearer ${NORIKV_TOKEN}` };
+            https.get(`https://${HTTP}${request.url}`, { headers, ca: fs.readFileSync(NORIKV_CA) },
+                (got) => got.pipe(answer.writeHead(got.statusCode, got.headers)));
+        }).listen(8080, OWN)'
 }
 
 # Prints a port that is free on 127.0.0.1.

@@ -1,3 +1,5 @@
+use std::io::{BufRead, BufReader, Write};
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::{fs, mem};
 
@@ -88,6 +90,47 @@ fn the_named_tests_read_their_pages() {
         let source = shell.read_file(Path::new(test)).unwrap();
         assert!(source.contains(&format!("/{page}\");")), "{test}: {page}");
     }
+}
+
+#[test]
+fn the_named_tests_start_no_open_cluster() {
+    let shell = tools::at_root().unwrap();
+    for (page, _, test) in pages::ELSEWHERE {
+        let mut code = shell.read_file(test).unwrap();
+        let blocks = markdown::blocks(&shell.read_file(page).unwrap());
+        code.extend(blocks.into_iter().map(|block| block.text));
+        for opens in [
+            "Cluster::start",
+            "norikv dev",
+            "\"dev\"",
+            "access off",
+            "access optional",
+        ] {
+            assert!(!code.contains(opens), "{test} or {page} has `{opens}`");
+        }
+    }
+}
+
+#[test]
+fn a_node_that_serves_strangers_fails_its_page() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let node = folder.path().join("cluster/node-1");
+    fs::create_dir_all(node.join("store")).unwrap();
+    let file = format!("http = \"{}\"", listener.local_addr().unwrap());
+    fs::write(node.join("norikv.toml"), file).unwrap();
+    thread::spawn(move || {
+        for status in [403, 200] {
+            let (mut client, _) = listener.accept().unwrap();
+            let mut request = BufReader::new(&client).lines();
+            while !request.next().unwrap().unwrap().is_empty() {}
+            write!(client, "HTTP/1.1 {status}").unwrap();
+        }
+    });
+    closed::check(folder.path(), Ipv4Addr::LOCALHOST).unwrap();
+    let refusal = |own| closed::check(folder.path(), own).unwrap_err().to_string();
+    assert!(refusal(Ipv4Addr::LOCALHOST).contains("serves without a token"));
+    assert!(refusal(Ipv4Addr::new(127, 0, 0, 2)).contains("is not at $OWN"));
 }
 
 #[test]

@@ -1,14 +1,15 @@
 //! Notes on the pages about clusters and their clients.
 
 use crate::manual::notes::Note::{
-    Alone, Eventually, Except, Exits, Given, Meanwhile, Needs, OtherNumbers, Saved, Smaller, Stays,
-    Then, With,
+    Alone, Eventually, Except, Exits, Given, Meanwhile, Needs, Open, OtherNumbers, Saved, Smaller,
+    Stays, Then, With,
 };
-use crate::manual::notes::{ONE_NODE, Page};
+use crate::manual::notes::{ALL_OPEN, APPLICATION, ONE_NODE, Page};
 
 pub(super) const README: Page = Page {
     path: "README.md",
     notes: &[
+        ALL_OPEN,
         ("-- dev", &[Stays("ready; Ctrl-C")]),
         // The whole command runs this step.
         ("xtask test", &[Smaller("test", "test --only format")]),
@@ -20,6 +21,7 @@ pub(super) const GETTING_STARTED: Page = Page {
     path: "docs/getting-started.md",
     scene: &[],
     notes: &[
+        ALL_OPEN,
         ("-- dev", &[Stays("ready; Ctrl-C")]),
         ("get hello", &[Then("said world")]),
         ("scan h", &[Then("said hello")]),
@@ -68,7 +70,7 @@ pub(super) const HTTP: Page = Page {
     path: "docs/http.md",
     scene: ONE_NODE,
     notes: &[
-        ("curl", &[With("curl", "curl --silent")]),
+        ("export HTTP", &[With("10.0.0.1", "$OWN"), Then("eventually norikv scan any")]),
         ("?key=..", &[Then("holds .. v")]),
         ("/batch", &[OtherNumbers, Then("holds a 1")]),
         (
@@ -78,10 +80,12 @@ pub(super) const HTTP: Page = Page {
         (
             "new EventSource",
             &[
+                Given("bash -c run_proxy &"),
+                Given("serves $OWN:8080"),
                 // Node has no page whose origin completes the URL.
                 Given(
                     "echo 'class EventSource extends globalThis.EventSource {
-                    constructor(path) { super(`http://${process.env.HTTP}${path}`) } }' >watch.mjs",
+                    constructor(path) { super(`http://${process.env.OWN}:8080${path}`) } }' >watch.mjs",
                 ),
                 Saved("watch.mjs"),
                 Then("node --experimental-eventsource watch.mjs >events &"),
@@ -110,6 +114,7 @@ pub(super) const IMPORT_EXPORT: Page = Page {
     scene: &[
         ONE_NODE[0],
         ONE_NODE[1],
+        "connect",
         r#"echo '{"id":"bash"}' >packages.ndjson && echo '{"id":"7"}' >users.ndjson"#,
         "printf 'email,name\\nann@shop,Ann\\n' >customers.csv",
         "printf 'hello\\tworld\\n' | gzip >dump.tsv.gz",
@@ -151,9 +156,15 @@ pub(super) const IMPORT_EXPORT: Page = Page {
 
 pub(super) const KEYS_AND_VALUES: Page = Page {
     path: "docs/keys-and-values.md",
-    scene: &[ONE_NODE[0], ONE_NODE[1], "norikv put {shop}.stock 5"],
+    scene: APPLICATION,
     notes: &[
-        ("/txn", &[Then("holds {shop}.stock 4")]),
+        (
+            "/txn",
+            &[
+                Given("norikv put {shop}.stock 5"),
+                Then("holds {shop}.stock 4"),
+            ],
+        ),
         ("./backup.sh", &[Given("ln -s /bin/true backup.sh")]),
         (
             "watch user:",
@@ -172,14 +183,14 @@ pub(super) const KEYS_AND_VALUES: Page = Page {
 
 pub(super) const MONITORING: Page = Page {
     path: "docs/monitoring.md",
-    scene: &["norikv dev --output json >dev.json &", "ready"],
+    scene: &["bash -c 'run_cluster 3' &", "ready"],
     notes: &[
         (
             "scrape_configs",
             &[
                 Needs("promtool"),
                 Given(
-                    "cp $ROOT/docs/deploy/alerts.yml norikv-data/node-1/tls/ca.crt . && touch prometheus.token",
+                    "cp $ROOT/docs/deploy/alerts.yml cluster/node-1/tls/ca.crt . && touch prometheus.token",
                 ),
                 Saved("prometheus.yml"),
                 Then("promtool check config prometheus.yml"),
@@ -192,8 +203,8 @@ pub(super) const MONITORING: Page = Page {
         (
             "norikv doctor",
             &[
-                Given("kill_node 3"),
-                With("/var/lib/norikv", "norikv-data/node-1"),
+                Given("eventually settled && kill_node 3 && cp cluster/token operator.token"),
+                With("/var/lib/norikv", "cluster/node-1"),
                 Eventually,
                 Exits(&[1]),
                 OtherNumbers,
@@ -211,33 +222,33 @@ pub(super) const OPERATIONS: Page = Page {
     scene: &[ONE_NODE[0], ONE_NODE[1], "norikv put hello world"],
     notes: &[
         // A node writes a table when it stops.
-        ("norikv inspect", &[Alone, OtherNumbers]),
+        (
+            "norikv inspect",
+            &[Alone, Given("ln -s cluster/node-1 ."), OtherNumbers],
+        ),
         (
             "norikv verify",
             &[
                 Given(
-                    "printf damage | dd of=$(ls norikv-data/node-1/store/data/*.sst) bs=1 seek=8 conv=notrunc",
+                    "printf damage | dd of=$(ls node-1/store/data/*.sst) bs=1 seek=8 conv=notrunc",
                 ),
                 Exits(&[1]),
                 OtherNumbers,
             ],
         ),
         (
-            "norikv dev",
-            &[Given("rm -r norikv-data"), Stays("ready; Ctrl-C")],
-        ),
-        (
             "tiny.tsv",
-            &[Smaller("300000", "3000"), Then("holds k3000 v")],
+            &[
+                Given("rm -r cluster"),
+                Given("bash -c 'run_cluster 4' &"),
+                Given("ready"),
+                Smaller("300000", "3000"),
+                Then("holds k3000 v"),
+            ],
         ),
         (
             "shard list",
-            &[
-                Alone,
-                Given("rm -r norikv-data dev.json"),
-                Given("norikv dev --nodes 4 --output json >dev.json &"),
-                Given("ready && eventually settled && eventually voters 0 '1 2 3'"),
-            ],
+            &[Given("eventually settled && eventually voters 0 '1 2 3'")],
         ),
         // The page says to run a command again if its deadline passes.
         ("norikv shard", &[Eventually]),
@@ -249,12 +260,10 @@ pub(super) const OPERATIONS: Page = Page {
         (
             "norikv start",
             &[
-                Given("kill_node 3 && rm -r norikv-data/node-3/store"),
-                With("norikv.toml", "norikv-data/node-3/norikv.toml"),
+                Given("kill_node 3 && rm -r cluster/node-3/store"),
+                With("norikv.toml", "cluster/node-3/norikv.toml"),
                 Stays(""),
-                Then(
-                    "serves $(sed -n 's/^http = \"\\(.*\\)\"/\\1/p' norikv-data/node-3/norikv.toml)",
-                ),
+                Then("serves $OWN:7002"),
                 Then("eventually voters 0 '1 3 4'"),
             ],
         ),
@@ -264,11 +273,7 @@ pub(super) const OPERATIONS: Page = Page {
 
 pub(super) const SECURITY: Page = Page {
     path: "docs/security.md",
-    scene: &[
-        "norikv init --nodes $OWN:7000 --groups 1 --out cluster",
-        "norikv start --config cluster/node-1/norikv.toml &",
-        "NORIKV_DATA_DIR=cluster HTTP=$OWN:7000 && serves $HTTP",
-    ],
+    scene: ONE_NODE,
     notes: &[
         (
             "cert node",
@@ -284,9 +289,11 @@ pub(super) const SECURITY: Page = Page {
                 Then("while norikv --token-file shop.token put cart:1 v; do sleep 0.1; done"),
             ],
         ),
+        ("set access", &[Open]),
         (
             "create operator",
             &[
+                Open,
                 Given("norikv cluster set access off && rm cluster/token"),
                 Given("eventually curl -fs http://$HTTP/kv"),
             ],

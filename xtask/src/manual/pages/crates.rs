@@ -1,11 +1,11 @@
 //! Notes on the READMEs whose program needs a server, so that it cannot run as a doctest.
 
 use crate::manual::notes::Note::{Given, Saved, Stays, Then, With};
-use crate::manual::notes::{ONE_NODE, Page};
+use crate::manual::notes::{APPLICATION, Page};
 
 pub(super) const CLIENT: Page = Page {
     path: "host-native/norikv-client/README.md",
-    scene: ONE_NODE,
+    scene: APPLICATION,
     notes: &[
         (
             "fn main",
@@ -16,10 +16,9 @@ pub(super) const CLIENT: Page = Page {
         ),
         (
             "--example tour",
-            &[
-                With("127.0.0.1:8001", "$HTTP"),
-                Then("said '1 visits' '1 users' '1 events' elected && holds hello world"),
-            ],
+            &[Then(
+                "said '1 visits' '1 users' '1 events' elected && holds hello world",
+            )],
         ),
     ],
     prose: &[],

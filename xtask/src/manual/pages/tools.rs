@@ -1,7 +1,7 @@
 //! Notes on the pages about the simulator, the harnesses, the benchmarks and WebAssembly.
 
-use crate::manual::notes::Note::{Exits, Given, Needs, Saved, Smaller, Stays, Then, With};
-use crate::manual::notes::{Note, Page, SERVES_THE_PAGE};
+use crate::manual::notes::Note::{Exits, Given, Needs, Open, Saved, Smaller, Stays, Then, With};
+use crate::manual::notes::{ALL_OPEN, APPLICATION, Note, Page, SERVES_THE_PAGE};
 
 pub(super) const CONTRIBUTING: Page = Page {
     path: "CONTRIBUTING.md",
@@ -11,6 +11,7 @@ pub(super) const CONTRIBUTING: Page = Page {
         (
             "norikv dev",
             &[
+                Open,
                 Stays("ready; Ctrl-C"),
                 Then("grep DEBUG norikv-data/node-1/log/norikv.log"),
             ],
@@ -107,7 +108,10 @@ pub(super) const MEMBERSHIP: Page = Page {
 
 pub(super) const CHAOS: Page = Page {
     path: "host-native/norikv-chaos/README.md",
-    notes: &[("older", &[With("path/to/older", "target/release")])],
+    notes: &[
+        ALL_OPEN,
+        ("older", &[With("path/to/older", "target/release")]),
+    ],
     ..Page::PLAIN
 };
 
@@ -119,6 +123,7 @@ pub(super) const REAL_PROCESSES: Page = Page {
 pub(super) const BENCH: Page = Page {
     path: "host-native/norikv-bench/README.md",
     notes: &[
+        ALL_OPEN,
         ("/mnt/fast", &[With("/mnt/fast", ".")]),
         ("--also", &[With("old/norikv", "target/release/norikv")]),
         (
@@ -187,8 +192,14 @@ const ONE_COMPONENT: (&str, &[Note]) = (
 
 pub(super) const EDGE: Page = Page {
     path: "docs/edge.md",
+    scene: APPLICATION,
     notes: &[
         ONE_COMPONENT,
+        ("--cluster", &[With("127.0.0.1", "$OWN"), Stays("serves")]),
+        (
+            "curl",
+            &[With("curl http://127.0.0.1", "curl --silent http://$OWN")],
+        ),
         (
             "store::open",
             &[
