@@ -40,6 +40,7 @@ const fn tool(name: &'static str, probe: &'static str, source: Source) -> Tool {
 
 pub(crate) const GIT: Tool = tool("git", "git --version", Source::Apt("git"));
 pub(crate) const CURL: Tool = tool("curl", "curl --version", Source::Apt("curl"));
+pub(crate) const OPENSSL: Tool = tool("openssl", "openssl version", Source::Apt("openssl"));
 pub(crate) const KILL: Tool = tool("kill", "env kill -l", Source::Apt("procps"));
 pub(crate) const SCRIPT: Tool = tool("script", "script --version", Source::Apt("bsdutils"));
 pub(crate) const UNSHARE: Tool = tool("unshare", "unshare --version", Source::Apt("util-linux"));

@@ -123,7 +123,7 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
             "start a new watch from now and scan for the missed changes; the response contains the oldest position"
         }
         (ErrorKind::Unauthenticated, _) => {
-            "send a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` takes it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir"
+            "send a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` takes it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir; if every admin token is lost, `norikv token recover` makes one"
         }
         (ErrorKind::Forbidden, _) => "use a token that allows it",
         (ErrorKind::TooLarge, _) => "make it smaller, or split it",

@@ -22,6 +22,7 @@ mod map;
 pub mod path;
 mod status;
 mod text;
+pub mod token_recovery;
 mod transaction;
 pub mod ttl;
 mod watch;

@@ -1,5 +1,7 @@
 //! Calls that change the cluster's map, and that move replicas and leaders.
 
+mod token_recovery;
+
 use hyper::Method;
 use norikv_api::{
     ChangeReplicasBody, HealthBody, MapBody, MapChangeBody, RecoverBody, ReplicasBody, TransferBody,

@@ -13,8 +13,8 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::version::TLS13;
 use rustls::{
-    ClientConfig, ConfigBuilder, DigitallySignedStruct, RootCertStore, SignatureScheme,
-    WantsVerifier,
+    ClientConfig, ConfigBuilder, DigitallySignedStruct, DistinguishedName, RootCertStore,
+    SignatureScheme, WantsVerifier,
 };
 
 use crate::Error;
@@ -42,11 +42,12 @@ impl Security {
             let certificate = certificate.map_err(|why| unusable(&why))?;
             roots.add(certificate).map_err(|why| unusable(&why))?;
         }
+        let names = (roots.len() <= NAMED_AUTHORITIES_MAX).then(|| roots.subjects());
         let provider = Arc::new(ring::default_provider());
         let roots = WebPkiServerVerifier::builder_with_provider(roots.into(), provider);
         let roots = roots.build().map_err(|why| unusable(&why))?;
         let trust = |tls: ConfigBuilder<ClientConfig, WantsVerifier>| {
-            (tls.dangerous()).with_custom_certificate_verifier(Arc::new(AnyNode(roots)))
+            (tls.dangerous()).with_custom_certificate_verifier(Arc::new(AnyNode { roots, names }))
         };
         Ok(Self {
             tls: Some(trust(tls13()).with_no_client_auth()),
@@ -119,7 +120,11 @@ impl fmt::Debug for Security {
 
 /// Accepts a certificate for the dialled host, or for any node of the cluster.
 #[derive(Debug)]
-struct AnyNode(Arc<WebPkiServerVerifier>);
+struct AnyNode {
+    roots: Arc<WebPkiServerVerifier>,
+    /// The authorities' names. A node with two certificates chooses by them.
+    names: Option<Vec<DistinguishedName>>,
+}
 
 impl ServerCertVerifier for AnyNode {
     fn verify_server_cert(
@@ -131,7 +136,7 @@ impl ServerCertVerifier for AnyNode {
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
         let for_name = |name: &ServerName<'_>| {
-            (self.0).verify_server_cert(end_entity, intermediates, name, ocsp, now)
+            (self.roots).verify_server_cert(end_entity, intermediates, name, ocsp, now)
         };
         for_name(host).or_else(|why| match ServerName::try_from(CLUSTER_NAME) {
             Ok(cluster) => for_name(&cluster).map_err(|_also| why),
@@ -145,7 +150,8 @@ impl ServerCertVerifier for AnyNode {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.0.verify_tls12_signature(message, certificate, signed)
+        self.roots
+            .verify_tls12_signature(message, certificate, signed)
     }
 
     fn verify_tls13_signature(
@@ -154,10 +160,18 @@ impl ServerCertVerifier for AnyNode {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.0.verify_tls13_signature(message, certificate, signed)
+        self.roots
+            .verify_tls13_signature(message, certificate, signed)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.supported_verify_schemes()
+        self.roots.supported_verify_schemes()
+    }
+
+    fn root_hint_subjects(&self) -> Option<&[DistinguishedName]> {
+        self.names.as_deref()
     }
 }
+
+/// A longer list, such as a system's, is not sent: it would add many packets to each handshake.
+const NAMED_AUTHORITIES_MAX: usize = 32;

@@ -197,7 +197,7 @@ pub(crate) fn check_tls(known: &KnownAccess, plaintext: Option<&Plaintext>) -> R
         return Ok(());
     }
     let why = "this cluster accepts requests only over TLS; use https://, and trust the cluster's authority \
-               (`norikv --ca FILE`)";
+               (`norikv --ca FILE`); if every admin token is lost, `norikv token recover` makes one";
     Err(Failure::refused(ErrorKind::Forbidden, why))
 }
 

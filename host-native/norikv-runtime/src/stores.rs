@@ -11,6 +11,8 @@
 //! <data_dir>/data/      the storage
 //! ```
 
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -233,12 +235,22 @@ fn check_log_is_there(directory: &Path) -> Result<(), Error> {
     Ok(())
 }
 
+/// Closes an empty directory to other users. One with data keeps the mode that its owner gave it.
+fn make_private_if_new(path: &Path) {
+    let is_new = path.read_dir().is_ok_and(|mut all| all.next().is_none());
+    // A mount point may belong to another user, and some file systems have no modes.
+    if is_new && let Err(error) = fs::set_permissions(path, Permissions::from_mode(0o700)) {
+        tracing::warn!(path = %path.display(), %error, "cannot close the directory to other users");
+    }
+}
+
 fn open_locked(path: &Path, owner: Owner) -> Result<DirStore, Error> {
     let failed = |source| Error::Store {
         path: path.to_path_buf(),
         source,
     };
     let store = DirStore::open(path).map_err(failed)?;
+    make_private_if_new(path);
     match store.acquire(owner) {
         Ok(()) => Ok(store),
         Err(error) if error.kind == IoErrorKind::Fenced => Err(Error::Locked {

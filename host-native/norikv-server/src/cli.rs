@@ -5,6 +5,7 @@ mod cluster;
 mod doctor;
 mod keys;
 mod lock;
+mod recover_token;
 mod sim;
 mod token;
 mod transfer;
@@ -25,6 +26,7 @@ pub(crate) use keys::{Freshness, Put, Scan, Txn, Watch};
 use keys::{GET_HELP, SCAN_HELP, TXN_HELP};
 use lock::LOCK_HELP;
 pub(crate) use lock::Lock;
+pub(crate) use recover_token::RecoverToken;
 pub(crate) use sim::{Sim, SimWorld};
 pub(crate) use token::{AccessArg, CreateToken, ScopeArg, Token};
 pub(crate) use transfer::{ExportArgs, FileFormat, ImportArgs, ImportFormat};
@@ -313,8 +315,8 @@ pub(crate) enum Cert {
         /// The node's number.
         #[arg(long, value_parser = number(1..=u64::MAX))]
         node: u64,
-        /// A name or address at which peers reach the node. May be repeated.
-        #[arg(long = "address", default_values_t = ["127.0.0.1".to_owned()])]
+        /// A name or address at which clients reach the node. May be repeated.
+        #[arg(long = "address", visible_alias = "host", default_values_t = ["127.0.0.1".to_owned()])]
         addresses: Vec<String>,
     },
 }

@@ -89,7 +89,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             let command = cluster::run(&client, args, &target, output);
             tokio::join!(command, members::remember(&client, &target.data_dir)).0
         }
-        Command::Token(args) => tokens::run(&client(&target)?, args, output).await,
+        Command::Token(args) => tokens::run(&target, args, output).await,
         Command::Shard(crate::cli::Shard::Locate { key, groups }) => {
             shard::locate(&key, groups, &target, output).await
         }
@@ -113,7 +113,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         }
         Command::Inspect(what) => inspect::run(&what, output),
         Command::Verify { dir, json } => verify::run(&dir, output.or_json(json)),
-        Command::Doctor(args) => doctor::run(target, output.or_json(args.json)).await,
+        Command::Doctor(args) => doctor::run(target, &args, output).await,
         Command::Bench(bench) => {
             let mut out = std::io::stdout().lock();
             match bench {

@@ -33,13 +33,26 @@ impl Site {
     fn hosts(&self) -> Vec<String> {
         let client_address = self.advertise.http.clone();
         let client_address = client_address.unwrap_or_else(|| self.http.into());
-        [host(&self.peer_address()), host(&client_address)].into()
+        [
+            bare(self.peer_address().host()),
+            bare(client_address.host()),
+        ]
+        .into()
     }
 
     fn peer_address(&self) -> HostPort {
         let advertised = self.advertise.quic.clone();
         advertised.unwrap_or_else(|| self.quic.into())
     }
+}
+
+/// How the certificates of a new cluster are issued.
+#[derive(Debug, Default)]
+pub(crate) struct Issuing {
+    /// By default, a new authority.
+    pub(crate) authority: Option<Authority>,
+    /// Further hosts of every node.
+    pub(crate) hosts: Vec<String>,
 }
 
 /// Creates a cluster in `folder` with one node per site, numbered from 1. Without `access`, the
@@ -53,9 +66,13 @@ pub(crate) fn make(
     groups: u32,
     access: Option<&FoundingAccess>,
     begin: Option<Begin>,
+    issuing: Issuing,
 ) -> Result<()> {
     let cluster = config::draw()?;
-    let authority = Authority::create(cluster).context("making the cluster's authority")?;
+    let authority = match issuing.authority {
+        Some(authority) => authority,
+        None => Authority::create(cluster).context("making the cluster's authority")?,
+    };
     let authority_folder = folder.join(AUTHORITY);
     if authority_folder.exists() {
         fs::remove_dir_all(&authority_folder)?;
@@ -81,12 +98,16 @@ pub(crate) fn make(
             founders: Vec::new(),
             access: access.cloned(),
             begin,
-            advertise: site.advertise.clone(),
+            advertise: Advertise {
+                names: host_names(&issuing.hosts),
+                ..site.advertise.clone()
+            },
             tuning: Tuning::default(),
             telemetry: None,
             peers: peers.collect(),
         };
-        let credentials = issue(&authority, node, &site.hosts())?;
+        let hosts = [site.hosts(), issuing.hosts.clone()].concat();
+        let credentials = issue(&authority, node, &hosts)?;
         write(&of_node(folder, node), &file, &credentials)?;
     }
     fs::write(folder.join(MADE), "").with_context(|| format!("writing to {}", folder.display()))
@@ -113,10 +134,29 @@ pub(crate) fn write(folder: &Path, file: &NodeFile, credentials: &Credentials) -
 /// When a host is not valid in a certificate.
 pub(crate) fn issue(authority: &Authority, node: u64, hosts: &[String]) -> Result<Credentials> {
     let everywhere = [CLUSTER_NAME, "localhost", "127.0.0.1", "::1"].map(str::to_owned);
-    let names: BTreeSet<String> = hosts.iter().cloned().chain(everywhere).collect();
+    let names: BTreeSet<String> = hosts.iter().map(|it| bare(it)).chain(everywhere).collect();
     let names = Vec::from_iter(names);
-    let issued = authority.issue(NodeId(node), &names);
-    issued.with_context(|| format!("a certificate for {}", hosts.join(", ")))
+    Ok(authority.issue(NodeId(node), &names)?)
+}
+
+/// Reads the authority of a command that has `--authority`.
+///
+/// # Errors
+/// When its files cannot be read or do not match.
+pub(crate) fn authority(folder: &Path) -> Result<Authority> {
+    Authority::load(folder).with_context(|| {
+        let folder = folder.display();
+        format!("the cluster's authority in {folder}; name its folder with --authority")
+    })
+}
+
+/// Those of a certificate's `hosts` that belong in `names` under `[advertise]`.
+pub(crate) fn host_names(hosts: &[String]) -> Vec<String> {
+    let is_name = |host: &String| {
+        let address = format!("{host}:1").parse::<HostPort>();
+        address.is_ok_and(|address| address.ip_address().is_none())
+    };
+    hosts.iter().map(|it| bare(it)).filter(is_name).collect()
 }
 
 /// Creates a file that only its owner can read.
@@ -137,9 +177,11 @@ pub(crate) fn of_node(folder: &Path, node: u64) -> std::path::PathBuf {
     folder.join(format!("node-{node}"))
 }
 
-/// Returns the host of `address`, without the port and without IPv6 brackets.
-fn host(address: &HostPort) -> String {
-    address.host().trim_matches(['[', ']']).to_owned()
+/// A host as certificates have it: without IPv6 brackets and without a final dot.
+fn bare(host: &str) -> String {
+    host.trim_matches(['[', ']'])
+        .trim_end_matches('.')
+        .to_owned()
 }
 
 /// Marks the folder of a complete cluster.

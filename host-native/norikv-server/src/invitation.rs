@@ -33,6 +33,9 @@ pub(crate) struct Invitation {
     pub(crate) members: Vec<PeerEntry>,
     /// The addresses at which these members serve clients.
     pub(crate) endpoints: Vec<String>,
+    /// Further host names of the new node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) names: Vec<String>,
     /// An admin token that expires with the invitation. Absent if the cluster does not use tokens.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) token: Option<String>,

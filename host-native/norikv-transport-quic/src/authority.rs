@@ -3,6 +3,10 @@
 //! **Invariant: a certificate names exactly one node**, as `node-<id>.norikv`. Any other names in
 //! the certificate are the node's addresses.
 
+mod key;
+mod statement;
+pub(crate) mod x509;
+
 use core::fmt;
 use std::fs;
 use std::io::Write;
@@ -13,20 +17,22 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use norikv_types::NodeId;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
-    Issuer, KeyPair, KeyUsagePurpose,
+    KeyPair, KeyUsagePurpose,
 };
-use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls_pki_types::{CertificateDer, ServerName};
 
-use crate::credentials::{certificates, name_of};
-use crate::{CredentialTexts, Credentials, Error};
+use self::key::Key;
+use crate::credentials::{certificates, name_of, no_pem};
+use crate::{Credentials, Error};
 
 /// Issues the certificates of one cluster's nodes. The authority is needed to create nodes, but not
 /// to run them.
 pub struct Authority {
-    /// The authority's own certificate. It may be followed by the certificates of other authorities
-    /// that the nodes should trust.
-    certificate: String,
-    issuer: Issuer<'static, KeyPair>,
+    /// The certificates that the nodes should trust, in PEM. One is the authority's own.
+    trusted: String,
+    /// The authority's own certificate, followed by its issuers among those. Never empty.
+    chain: Vec<CertificateDer<'static>>,
+    key: Key,
 }
 
 impl Authority {
@@ -41,10 +47,11 @@ impl Authority {
         params.distinguished_name = common_name(format!("norikv cluster {cluster:016x}"));
         valid_for(&mut params, 20);
         let key = KeyPair::generate()?;
-        let certificate = params.self_signed(&key)?.pem();
+        let certificate = params.self_signed(&key)?;
         Ok(Self {
-            certificate,
-            issuer: Issuer::new(params, key),
+            trusted: certificate.pem(),
+            chain: vec![certificate.der().clone()],
+            key: Key::from_pem(key.serialize_pem()).map_err(Error::Tls)?,
         })
     }
 
@@ -59,39 +66,35 @@ impl Authority {
             path: folder.to_path_buf(),
             source,
         })?;
-        write_new(
-            &folder.join(Self::KEY_FILE),
-            &self.issuer.key().serialize_pem(),
-            0o600,
-        )?;
-        write_new(
-            &folder.join(Self::CERTIFICATE_FILE),
-            &self.certificate,
-            0o644,
-        )
+        write_new(&folder.join(Self::KEY_FILE), &self.key.pem, 0o600)?;
+        write_new(&folder.join(Self::CERTIFICATE_FILE), &self.trusted, 0o644)
     }
 
-    /// Reads the files that [`save`](Self::save) wrote into `folder`.
+    /// Reads the files that [`save`](Self::save) wrote into `folder`, or those of a company's
+    /// authority. The key is in PKCS#1, SEC1 or PKCS#8. Its certificate may be anywhere in the file.
     ///
     /// # Errors
-    /// `File` or `Pem`, which name the file.
+    /// `File` or `Pem`, which name the file; `Tls` when the key has no certificate.
     pub fn load(folder: &Path) -> Result<Self, Error> {
         let path = folder.join(Self::CERTIFICATE_FILE);
-        let certificate = read(&path)?;
         let key_path = folder.join(Self::KEY_FILE);
-        let key = KeyPair::from_pem(&read(&key_path)?).map_err(|error| Error::Pem {
-            path: key_path,
-            expected: "private key",
-            detail: error.to_string(),
-        })?;
-        let issuer = Issuer::from_ca_cert_pem(&certificate, key).map_err(|error| Error::Pem {
-            path,
-            expected: "certificate",
-            detail: error.to_string(),
-        })?;
+        let all = certificates(read(&path)?.as_bytes());
+        let all = all.map_err(|why| no_pem(&path, "certificate", &why))?;
+        let key = Key::from_pem(read(&key_path)?);
+        let key = key.map_err(|why| no_pem(&key_path, "usable private key", &why))?;
+        let chain = x509::chain_of(&key, &all).map_err(|why| no_pem(&path, "certificate", &why))?;
+        if chain.is_empty() {
+            let (key, path) = (key_path.display(), path.display());
+            return Err(Error::Tls(format!(
+                "{key} belongs to no certificate in {path}"
+            )));
+        }
+        // The file may hold more, even the key. Only the certificates go to the nodes.
+        let trusted = all.iter().map(|der| x509::to_pem(der)).collect();
         Ok(Self {
-            certificate,
-            issuer,
+            trusted,
+            chain,
+            key,
         })
     }
 
@@ -104,8 +107,12 @@ impl Authority {
     /// node's host names and IP addresses, which clients may check. Peers check only the node id.
     ///
     /// # Errors
-    /// `Certificate` when an address is neither a name nor an IP address.
+    /// `Host` when an address is neither a name nor an IP address. `Issuer` when the certificate
+    /// would not be accepted: it is verified before it is returned.
     pub fn issue(&self, node: NodeId, addresses: &[String]) -> Result<Credentials, Error> {
+        if let Some(other) = addresses.iter().find(|it| !is_host_of(node, it)) {
+            return Err(Error::Host(other.clone()));
+        }
         let mut names = vec![name_of(node)];
         names.extend_from_slice(addresses);
         let mut params = CertificateParams::new(names)?;
@@ -115,22 +122,44 @@ impl Authority {
             ExtendedKeyUsagePurpose::ServerAuth,
             ExtendedKeyUsagePurpose::ClientAuth,
         ];
-        params.use_authority_key_identifier_extension = true;
         valid_for(&mut params, 10);
-        let key = KeyPair::generate()?;
-        let certificate = params.signed_by(&key, &self.issuer)?;
-        let authorities = certificates(self.certificate.as_bytes()).map_err(Error::Tls)?;
-        Ok(Credentials::issued(
-            authorities,
-            certificate.der().clone(),
-            PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.serialize_der())),
-            CredentialTexts {
-                authorities: self.certificate.clone(),
-                certificate: certificate.pem(),
-                key: key.serialize_pem(),
-            },
-        ))
+        self.certify(params)
     }
+
+    /// Makes a key and its certificate, and verifies them.
+    fn certify(&self, params: CertificateParams) -> Result<Credentials, Error> {
+        let key = KeyPair::generate()?;
+        let own = x509::parse(&self.chain[0]).map_err(Error::Issuer)?;
+        let mut chain = x509::to_pem(&x509::sign(params, &key, &own, &self.key)?);
+        let mut top = String::new();
+        for der in &self.chain {
+            let issuer = x509::parse(der).map_err(Error::Issuer)?;
+            x509::check_issuer(&issuer).map_err(Error::Issuer)?;
+            top = x509::to_pem(der);
+            // A client that trusts only the root needs the certificates below it.
+            if !x509::is_root(&issuer) {
+                chain.push_str(&top);
+            }
+        }
+        let key = key.serialize_pem();
+        // Verified from the top, so that the constraints of every issuer count.
+        match Credentials::from_pem(&top, &chain, &key)?.verify() {
+            Err(Error::Tls(why)) => Err(Error::Issuer(format!(
+                "{why}; it must allow serverAuth, clientAuth, the node's hosts, and names under `norikv`"
+            ))),
+            verified => verified.and_then(|()| Credentials::from_pem(&self.trusted, &chain, &key)),
+        }
+    }
+}
+
+/// Whether `host` is an IP address, a name or a wildcard, and does not stand for another node.
+fn is_host_of(node: NodeId, host: &str) -> bool {
+    let host = host.to_ascii_lowercase();
+    let label = host.strip_suffix(".norikv").filter(|it| !it.contains('.'));
+    if label.is_some_and(|label| label == "*" || label.starts_with("node-")) {
+        return host == name_of(node);
+    }
+    ServerName::try_from(host.strip_prefix("*.").unwrap_or(&host)).is_ok()
 }
 
 impl fmt::Debug for Authority {

@@ -4,7 +4,9 @@
 //! cluster, and for the peer's node id.** A cluster has more than one authority during a CA
 //! rotation.
 
+mod clients;
 mod texts;
+mod verify;
 
 use core::fmt;
 use std::fs;
@@ -13,6 +15,7 @@ use std::sync::Arc;
 
 use norikv_types::NodeId;
 use rustls::client::verify_server_name;
+use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, InconsistentKeys, RootCertStore, ServerConfig};
@@ -26,7 +29,7 @@ pub use texts::CredentialTexts;
 /// A node's certificate and key, and the authorities that it trusts.
 #[derive(Clone)]
 pub struct Credentials {
-    authorities: Vec<CertificateDer<'static>>,
+    pub(crate) authorities: Vec<CertificateDer<'static>>,
     chain: Vec<CertificateDer<'static>>,
     key: Arc<PrivateKeyDer<'static>>,
     /// `None` for credentials that were loaded from files.
@@ -86,13 +89,7 @@ impl Credentials {
             ParsedCertificate::try_from(certificate)
                 .map_err(|error| invalid("certificate", error.to_string()))?;
         }
-        let provider = rustls::crypto::ring::default_provider();
-        CertifiedKey::from_der(
-            credentials.chain.clone(),
-            credentials.key.clone_key(),
-            &provider,
-        )
-        .map_err(|error| match error {
+        credentials.certified_key().map_err(|error| match error {
             rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
                 invalid("key", "it belongs to another certificate".to_owned())
             }
@@ -106,20 +103,6 @@ impl Credentials {
     #[must_use]
     pub fn texts(&self) -> Option<CredentialTexts> {
         self.texts.as_deref().cloned()
-    }
-
-    pub(crate) fn issued(
-        authorities: Vec<CertificateDer<'static>>,
-        certificate: CertificateDer<'static>,
-        key: PrivateKeyDer<'static>,
-        texts: CredentialTexts,
-    ) -> Self {
-        Self {
-            authorities,
-            chain: vec![certificate],
-            key: Arc::new(key),
-            texts: Some(Arc::new(texts)),
-        }
     }
 
     /// Writes the credentials into `folder` as [`AUTHORITY_FILE`](Self::AUTHORITY_FILE),
@@ -189,36 +172,15 @@ impl Credentials {
 
     pub(crate) fn server(&self) -> Result<ServerConfig, Error> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let verifier = WebPkiClientVerifier::builder_with_provider(
-            Arc::new(self.roots().map_err(tls)?),
-            Arc::clone(&provider),
-        )
-        .build()
-        .map_err(|error| Error::Tls(error.to_string()))?;
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(tls)?
-            .with_client_cert_verifier(verifier)
+            .with_client_cert_verifier(self.caller_verifier()?)
             .with_single_cert(self.chain.clone(), self.key.clone_key())
             .map_err(tls)?;
         config.alpn_protocols = ALPN.map(<[u8]>::to_vec).to_vec();
+        // A resumed session would skip the check of the certificate.
         config.send_tls13_tickets = 0;
-        Ok(config)
-    }
-
-    /// The TLS configuration for clients over TCP. Clients need no certificate.
-    ///
-    /// # Errors
-    /// `Tls` when the key does not match the certificate.
-    pub fn for_clients(&self) -> Result<ServerConfig, Error> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let mut config = ServerConfig::builder_with_provider(provider)
-            .with_protocol_versions(&[&rustls::version::TLS13])
-            .map_err(tls)?
-            .with_no_client_auth()
-            .with_single_cert(self.chain.clone(), self.key.clone_key())
-            .map_err(tls)?;
-        config.alpn_protocols = [b"h2".to_vec(), b"http/1.1".to_vec()].into();
         Ok(config)
     }
 
@@ -233,6 +195,20 @@ impl Credentials {
         config.alpn_protocols = ALPN.map(<[u8]>::to_vec).to_vec();
         config.resumption = rustls::client::Resumption::disabled();
         Ok(config)
+    }
+
+    fn caller_verifier(&self) -> Result<Arc<dyn ClientCertVerifier>, Error> {
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        WebPkiClientVerifier::builder_with_provider(Arc::new(self.roots().map_err(tls)?), provider)
+            // A peer has only one certificate, and a long list would overflow the handshake.
+            .clear_root_hint_subjects()
+            .build()
+            .map_err(|error| Error::Tls(error.to_string()))
+    }
+
+    fn certified_key(&self) -> Result<CertifiedKey, rustls::Error> {
+        let provider = rustls::crypto::ring::default_provider();
+        CertifiedKey::from_der(self.chain.clone(), self.key.clone_key(), &provider)
     }
 
     fn roots(&self) -> Result<RootCertStore, rustls::Error> {
@@ -286,7 +262,7 @@ fn read(path: &Path) -> Result<Vec<u8>, Error> {
     })
 }
 
-fn no_pem(path: &Path, expected: &'static str, detail: &dyn fmt::Display) -> Error {
+pub(crate) fn no_pem(path: &Path, expected: &'static str, detail: &dyn fmt::Display) -> Error {
     Error::Pem {
         path: path.to_path_buf(),
         expected,

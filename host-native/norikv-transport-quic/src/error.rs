@@ -50,6 +50,14 @@ pub enum Error {
     /// A certificate could not be created.
     #[error("cannot create a certificate: {0}")]
     Certificate(#[from] rcgen::Error),
+    /// A host cannot be put into a node's certificate.
+    #[error(
+        "{0:?} cannot be a node's host; write a name such as db.example or an IP address, without a port"
+    )]
+    Host(String),
+    /// The authority's certificates would be refused.
+    #[error("the authority cannot issue a valid certificate: {0}")]
+    Issuer(String),
     /// The certificate was issued for another node.
     #[error("the certificate was not issued for {node} but for another: {detail}")]
     ForeignCertificate {

@@ -45,6 +45,7 @@ pub(super) const ALONE: &[Page] = &[
 /// The `console` blocks that a crate's tests run: the page, a part of the block, and the test's file.
 pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/backup.md", "$ ", BACKUP_TESTS),
+    ("docs/certificates.md", "$ ", TLS_TESTS),
     ("docs/cluster.md", "$ ", SERVER_TESTS),
     ("docs/deploy.md", "$ ", SERVER_TESTS),
     ("docs/edge.md", "serve visits.wasm --data", EDGE_TESTS),
@@ -52,6 +53,7 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
 ];
 const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";
 const SERVER_TESTS: &str = "host-native/norikv-server/tests/it/manual.rs";
+const TLS_TESTS: &str = "host-native/norikv-server/tests/it/tls/manual.rs";
 const EDGE_TESTS: &str = "host-native/norikv-edge/tests/it/manual.rs";
 
 /// The file of the test that runs this block of `page`, if [`ELSEWHERE`] has it.

@@ -58,6 +58,15 @@ pub(super) fn open_store(storage: &Storage) -> Result<Lsm> {
 }
 
 fn open_directory(path: &Path, options: Options) -> Result<Lsm, Error> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::PermissionsExt;
+        DirStore::open(path)?;
+        // A new store is private, where the file system allows it.
+        if path.read_dir().is_ok_and(|mut all| all.next().is_none()) {
+            let _no_modes = std::fs::set_permissions(path, PermissionsExt::from_mode(0o700));
+        }
+    }
     let lsm = Lsm::open(path, options)?;
     shorten_log(&lsm, &DirStore::open_read_only(path)?);
     Ok(lsm)

@@ -51,8 +51,11 @@ pub(crate) struct Invite {
     #[arg(long, default_value_t = 60, value_parser = number(1..=100_000_u32))]
     pub(crate) minutes: u32,
     /// A name or IP address at which clients will reach the node, to include in its certificate.
-    /// Not needed for `norikv` or `norikv-client` if they trust the cluster's certificate
-    /// authority.
+    /// May be repeated. Not needed for `norikv` or `norikv-client` if they trust the cluster's
+    /// certificate authority.
+    #[arg(long = "host", value_name = "NAME", value_delimiter = ',')]
+    pub(crate) hosts: Vec<String>,
+    /// The same as --host.
     #[arg(long = "address", value_name = "HOST", value_delimiter = ',')]
     pub(crate) addresses: Vec<String>,
     /// The folder of the cluster's authority [default: `authority` in --data-dir].
@@ -129,6 +132,14 @@ pub(crate) struct Init {
     /// clients and over UDP for the other nodes.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required = true)]
     pub(crate) nodes: Vec<HostPort>,
+    /// A further name or IP address at which clients reach the nodes, such as a load balancer's, to
+    /// include in every certificate. May be repeated.
+    #[arg(long = "host", value_name = "NAME", value_delimiter = ',')]
+    pub(crate) hosts: Vec<String>,
+    /// Use the authority in this folder instead of a new one. Its `ca.crt` and `ca.key` are copied
+    /// to --out.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) authority: Option<PathBuf>,
     /// The folder to create. It will hold the certificate authority and one folder per machine.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) out: PathBuf,

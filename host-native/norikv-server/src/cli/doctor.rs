@@ -4,6 +4,9 @@ use clap::Args;
 
 #[derive(Debug, Args)]
 pub(crate) struct Doctor {
+    /// Also check that this folder of backups is private to its owner.
+    #[arg(long, value_name = "STORE", env = "NORIKV_BACKUPS")]
+    pub(crate) backups: Option<String>,
     /// The same as --output json.
     #[arg(long)]
     pub(crate) json: bool,

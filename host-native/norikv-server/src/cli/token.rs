@@ -22,6 +22,8 @@ pub(crate) enum Token {
         #[arg(value_parser = parse_id)]
         id: TokenId,
     },
+    /// Create an admin token when all are lost, with the key of the cluster's authority.
+    Recover(super::RecoverToken),
 }
 
 #[derive(Debug, Args)]

@@ -7,6 +7,7 @@ mod certificates;
 mod configuration;
 mod disk;
 mod open_files;
+mod permissions;
 mod sync;
 
 use std::process::ExitCode;
@@ -15,14 +16,14 @@ use anyhow::Result;
 use norikv_client::Error;
 use norikv_types::ErrorKind::{Forbidden, Unauthenticated};
 
-use crate::cli::Target;
+use crate::cli::{Doctor, Target};
 use crate::config::{self, NodeFile};
 use crate::health::{Finding, Survey};
 use crate::output::{self, Output};
 
 /// Checks the node folders in `--data-dir`, then the cluster. The cluster is reached through
 /// `--endpoint` or, by default, through the addresses in those folders.
-pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> {
+pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Result<ExitCode> {
     let files = config::files_in(&target.data_dir)?;
     let mut findings = Vec::new();
     if !files.is_empty() {
@@ -32,12 +33,14 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
         let folder = path.parent().unwrap_or(path);
         findings.push(configuration::check(path));
         findings.extend(certificates::check(&folder.join("tls")));
+        findings.extend(permissions::check_store(folder));
         // An operator's folder has copies of the nodes' folders, without their data.
         if files.len() == 1 || folder.join("store").exists() {
             findings.extend(disk::check(folder));
             findings.push(sync::check(folder));
         }
     }
+    findings.extend(args.backups.as_deref().and_then(permissions::check_backups));
     if target.endpoints.is_empty() {
         // Contact the nodes whose files are valid. They may know the addresses of the others.
         let sound = files.iter().filter_map(|path| NodeFile::load(path).ok());
@@ -70,7 +73,7 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
     }
     // Print problems last, so that they remain visible in a terminal.
     findings.sort_by_key(|finding| finding.remedy.is_some());
-    report(&findings, output)
+    report(&findings, output.or_json(args.json))
 }
 
 fn report(findings: &[Finding], output: Output) -> Result<ExitCode> {

@@ -10,7 +10,7 @@ use norikv_placement::Scope;
 
 use crate::cli::Init;
 use crate::config::{Advertise, Begin, FILE_NAME, FoundingAccess};
-use crate::folders::{self, Site};
+use crate::folders::{self, Issuing, Site};
 use crate::{output, shell, token};
 
 /// Writes the folders. The logs of the cluster's groups start after the position `begin`.
@@ -24,6 +24,11 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
         "--nodes names a machine twice; write each HOST:PORT once"
     );
     let sites = nodes.iter().map(site).collect::<Result<Vec<Site>>>()?;
+    let authority = args.authority.as_deref().map(folders::authority);
+    let issuing = Issuing {
+        authority: authority.transpose()?,
+        hosts: args.hosts.clone(),
+    };
     std::fs::create_dir(out).with_context(|| {
         format!(
             "creating {}; --out takes a folder that does not exist yet",
@@ -33,7 +38,10 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     let (token, founding) = token::draw("operator".to_owned(), Scope::Admin)?;
     token::write(&out.join(token::FILE_NAME), &token)?;
     let access = FoundingAccess::closed(founding);
-    folders::make(out, &sites, *groups, Some(&access), begin)?;
+    folders::make(out, &sites, *groups, Some(&access), begin, issuing).inspect_err(|_| {
+        // The folder was created above, and would be in the way of the corrected command.
+        let _stays = std::fs::remove_dir_all(out);
+    })?;
     let mut table = output::table(["MACHINE", "FOLDER", "START IT THERE WITH"]);
     for (number, node) in (1..).zip(nodes) {
         table.add_row([

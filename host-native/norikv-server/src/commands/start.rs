@@ -7,6 +7,7 @@ mod open;
 mod open_files;
 mod service;
 mod service_manager;
+mod token_recovery;
 mod tuning;
 mod ui;
 mod wildcard;
@@ -37,6 +38,7 @@ use tokio::sync::watch;
 
 use self::client_threads::ClientThreads;
 use self::service::Node;
+use self::token_recovery::TokenRecovery;
 use self::ui::Ui;
 use crate::cli::Start;
 use crate::commands::listen::Listen;
@@ -154,7 +156,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         threads.spawn(served.serve_protocol(listener, redis, stopped()))
     });
     let port = Port::new(Arc::clone(&service));
-    let port = port.with(&Http).with(&Grpc).with(&Ui);
+    let port = port.with(&Http).with(&Grpc).with(&Ui).with(&TokenRecovery);
     let mut routes = port.router();
     let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
         routes = Telemetry::layer(core::mem::take(&mut routes));

@@ -1,5 +1,6 @@
 //! `token`: manages the tokens of clients.
 
+mod recover;
 mod revoke;
 
 use std::fs;
@@ -13,16 +14,18 @@ use norikv_client::Client;
 use norikv_placement::{AccessMode, NarrowScope, Refusal};
 use serde_json::json;
 
-use crate::cli::{CreateToken, ScopeArg, Token};
+use crate::cli::{CreateToken, ScopeArg, Target, Token};
 use crate::output::{self, Output};
 use crate::token;
 
 /// Carries out a command.
-pub(super) async fn run(client: &Client, args: Token, output: Output) -> Result<ExitCode> {
+pub(super) async fn run(target: &Target, args: Token, output: Output) -> Result<ExitCode> {
+    let client = || super::client(target);
     match args {
-        Token::Create(args) => create(client, args, output).await?,
-        Token::List => list(&client.map().await?.access.tokens, output)?,
-        Token::Revoke { id } => revoke::run(client, id).await?,
+        Token::Create(args) => create(&client()?, args, output).await?,
+        Token::List => list(&client()?.map().await?.access.tokens, output)?,
+        Token::Revoke { id } => revoke::run(&client()?, id).await?,
+        Token::Recover(args) => recover::run(target, args, output).await?,
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -15,6 +15,7 @@ fn invitation(node: u64) -> Invitation {
             quic: "db1.example:7001".parse().unwrap(),
         }],
         endpoints: vec!["db1.example:8001".to_owned()],
+        names: vec!["db.example".to_owned()],
         token: None,
         authorities: String::new(),
         certificate: String::new(),

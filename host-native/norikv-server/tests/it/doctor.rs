@@ -1,6 +1,7 @@
 //! `norikv doctor` on a healthy cluster, and on clusters with problems.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
 use serde_json::Value;
 
@@ -96,6 +97,36 @@ fn down_node_and_its_groups_are_reported_with_remedies() {
         "findings need",
     ] {
         assert!(table.contains(words), "{words}: {table}");
+    }
+}
+
+#[test]
+fn new_store_is_private_and_open_stores_and_backups_are_named() {
+    let flags = ["--nodes", "1", "--groups", "1"];
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &flags);
+    let store = cluster.nodes[0].folder.join("store");
+    let backups = cluster.folder.path().join("saved");
+    let location = backups.to_str().unwrap();
+    assert!(cluster.run(&["put", "a", "1"]).status.success());
+    assert!(
+        cluster
+            .run(&["backup", "create", location])
+            .status
+            .success()
+    );
+    let is_named = |folder: &std::path::Path| {
+        let said = output_text(&cluster.run(&["doctor", "--json", "--backups", location]));
+        said.contains(&format!("chmod go= {}", folder.display()))
+    };
+    let chmod = |path, mode| fs::set_permissions(path, PermissionsExt::from_mode(mode)).unwrap();
+    for folder in [store, backups.clone()] {
+        let mode = fs::metadata(&folder).unwrap().permissions().mode();
+        assert_eq!(mode & 0o777, 0o700, "{}", folder.display());
+        chmod(folder.clone(), 0o755);
+        chmod(folder.join("data"), 0o755);
+        assert!(is_named(&folder));
+        chmod(folder.clone(), 0o700);
+        assert!(!is_named(&folder));
     }
 }
 

@@ -1,5 +1,11 @@
 //! Clients that speak TLS, on the port that all clients use.
 
+mod company;
+mod hosts;
+mod manual;
+mod scene;
+mod token_recovery;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -55,6 +61,5 @@ fn tls_client_verifies_the_authority_and_sees_a_renewed_certificate() {
     wait_for("the new certificate", || {
         (get(&cluster, &plain, &foreign) == "world").then_some(())
     });
-    let refused = get(&cluster, &plain, &own);
-    assert!(refused.contains("certificate"), "{refused}");
+    assert_eq!(get(&cluster, &plain, &own), "world");
 }

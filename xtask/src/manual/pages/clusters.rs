@@ -275,10 +275,6 @@ pub(super) const SECURITY: Page = Page {
     path: "docs/security.md",
     scene: ONE_NODE,
     notes: &[
-        (
-            "cert node",
-            &[With("db1.example", "$OWN"), Then("test -s new/node.crt")],
-        ),
         ("norikv token", &[Eventually]),
         ("token list", &[Then("said shop cart:")]),
         (
@@ -309,5 +305,5 @@ pub(super) const SECURITY: Page = Page {
             &[Saved("part.toml"), Then("accepts_part part.toml")],
         ),
     ],
-    prose: &["norikv cert node cluster/authority new --node 1 --address db1.example"],
+    prose: &[],
 };

@@ -9,7 +9,6 @@ use anyhow::{Context, Result, anyhow, ensure};
 use norikv_api::{InviteBody, MapChangeBody};
 use norikv_client::Client;
 use norikv_placement::{AccessMode, Scope};
-use norikv_transport_quic::Authority;
 
 use super::first_answer;
 use crate::cli::Invite;
@@ -30,7 +29,8 @@ pub(in crate::commands) async fn run(
     let authority = authority.unwrap_or_else(|| data_dir.join(AUTHORITY));
     // Open the file first, so that a failure does not waste a node number.
     let mut file = args.out.as_deref().map(private_file).transpose()?;
-    let made = make(client, &authority, args.minutes, &args.addresses).await;
+    let hosts = [args.hosts.as_slice(), &args.addresses].concat();
+    let made = make(client, &authority, args.minutes, &hosts).await;
     if let (Err(_), Some(path)) = (&made, &args.out) {
         let _empty = std::fs::remove_file(path);
     }
@@ -62,14 +62,11 @@ pub(in crate::commands) async fn make(
     client: &Client,
     authority: &Path,
     minutes: u32,
-    addresses: &[String],
+    hosts: &[String],
 ) -> Result<Invitation> {
-    let issuer = Authority::load(authority).with_context(|| {
-        format!(
-            "the cluster's authority in {}; name its folder with --authority",
-            authority.display()
-        )
-    })?;
+    let issuer = folders::authority(authority)?;
+    // A trial, so that a bad host or authority leaves no member and no token behind.
+    folders::issue(&issuer, 0, hosts)?;
     let seen = first_answer(client).await?.1;
     ensure!(
         !seen.founders.is_empty(),
@@ -107,7 +104,7 @@ pub(in crate::commands) async fn make(
             Some(token.reveal())
         }
     };
-    let texts = folders::issue(&issuer, node, addresses)?.texts();
+    let texts = folders::issue(&issuer, node, hosts)?.texts();
     let texts = texts.ok_or_else(|| anyhow!("the certificate of node {node} has no text"))?;
     let invitation = Invitation {
         cluster: seen.cluster,
@@ -116,6 +113,7 @@ pub(in crate::commands) async fn make(
         founders: seen.founders,
         members,
         endpoints,
+        names: folders::host_names(hosts),
         token,
         authorities: String::new(),
         certificate: String::new(),

@@ -128,7 +128,8 @@ fn make(data_dir: &Path, count: u64, groups: u32, begin: Option<Begin>) -> Resul
         })
     });
     let sites = sites.collect::<Result<Vec<Site>>>()?;
-    folders::make(data_dir, &sites, groups, None, begin)
+    let issuing = folders::Issuing::default();
+    folders::make(data_dir, &sites, groups, None, begin, issuing)
 }
 
 /// How many nodes a new cluster gets.

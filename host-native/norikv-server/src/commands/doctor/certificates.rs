@@ -1,4 +1,4 @@
-//! Checks when the certificates of a node expire.
+//! Checks that the certificates of a node fit together, and when they expire.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::commands::start::certificates::CERTIFICATE_FILE;
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |since| since.as_secs().cast_signed());
-    let authority = "make a new authority, and have the nodes trust both for a while";
+    let authority = "replace the authority, as certificates.md in the manual describes";
     let own = "replace the certificate; a running node reloads it automatically";
     let files = [
         (Credentials::AUTHORITY_FILE, authority),
@@ -33,7 +33,20 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
                 }
             }
         })
+        .chain(mismatch(folder))
         .collect()
+}
+
+/// Files that cannot be read are no mismatch. The key may be closed to this user.
+fn mismatch(folder: &Path) -> Option<Finding> {
+    let why = Credentials::load_from(folder).ok()?.verify().err()?;
+    let remedy = "issue the node's files again with `norikv cert node`";
+    Some(Finding::problem(
+        "certificates",
+        folder.display(),
+        why.to_string(),
+        remedy,
+    ))
 }
 
 fn evaluate(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {

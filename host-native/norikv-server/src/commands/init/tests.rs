@@ -6,6 +6,8 @@ fn init(nodes: &[&str]) -> (tempfile::TempDir, Result<ExitCode>) {
     let args = Init {
         nodes: nodes.iter().map(|node| node.parse().unwrap()).collect(),
         out: folder.path().join("cluster"),
+        hosts: Vec::new(),
+        authority: None,
         groups: 64,
         after_backup: None,
     };

@@ -13,55 +13,71 @@ use norikv_runtime::RuntimeHandle;
 use norikv_transport_quic::Credentials;
 use tokio::sync::watch;
 
-/// Returns the certificate for clients: [`CERTIFICATE_FILE`] if it exists, otherwise the node's
-/// own. Also starts a task that reloads the client and peer certificates when their files change.
+/// Returns the certificates for clients: the node's own, and [`CERTIFICATE_FILE`] if it exists. Also
+/// starts a task that reloads the client and peer certificates when their files change.
 ///
 /// # Errors
 /// When a file cannot be read or its certificate is unusable.
 pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certificate> {
-    let mut seen = read_files(&folder);
-    let (sender, certificate) = watch::channel(Arc::new(for_clients(&folder)?));
+    let mut in_use = read_files(&folder);
+    let own = Credentials::load_from(&folder)?;
+    let (sender, certificate) = watch::channel(Arc::new(for_clients(&folder, &own)?));
+    // The files may have changed while the node recovered its store.
+    node.renew(&own)?;
+    if let Err(why) = own.verify() {
+        tracing::warn!(folder = %folder.display(), "others may refuse this node: {why}");
+    }
     tokio::spawn(async move {
+        let mut refused = None;
         loop {
             tokio::select! {
                 () = sender.closed() => return,
                 () = tokio::time::sleep(POLL_INTERVAL) => {}
             }
-            let now = read_files(&folder);
-            if now == seen {
+            let files = read_files(&folder);
+            let was_refused = refused.take().is_some_and(|refused| refused == files);
+            if files == in_use {
                 continue;
             }
-            seen = now;
-            let renewed = for_clients(&folder).and_then(|certificate| {
-                node.renew(&Credentials::load_from(&folder)?)?;
-                Ok(certificate)
-            });
-            match renewed {
+            // Refused files are tried again: a certificate's time may not have begun yet.
+            match renew(&folder, &node) {
                 Ok(certificate) => {
+                    in_use = files;
                     sender.send_replace(Arc::new(certificate));
                     tracing::info!(folder = %folder.display(), "certificates renewed");
                 }
-                Err(why) => tracing::warn!("the certificates stay as they are: {why:#}"),
+                Err(why) => {
+                    refused = Some(files);
+                    if !was_refused {
+                        tracing::warn!("the certificates stay as they are: {why:#}");
+                    }
+                }
             }
         }
     });
     Ok(certificate)
 }
 
-fn for_clients(folder: &Path) -> Result<rustls::ServerConfig> {
+/// Gives `node` the certificate for its peers, and returns those for its clients.
+fn renew(folder: &Path, node: &RuntimeHandle) -> Result<rustls::ServerConfig> {
+    let own = Credentials::load_from(folder)?;
+    own.verify()
+        .with_context(|| format!("in {}", folder.display()))?;
+    let for_clients = for_clients(folder, &own)?;
+    node.renew(&own)?;
+    Ok(for_clients)
+}
+
+fn for_clients(folder: &Path, own: &Credentials) -> Result<rustls::ServerConfig> {
     let certificate = folder.join(CERTIFICATE_FILE);
-    let own = certificate.exists();
-    let credentials = if own {
-        Credentials::load(
-            &folder.join(Credentials::AUTHORITY_FILE),
-            &certificate,
-            &folder.join(KEY_FILE),
-        )
+    let config = if certificate.exists() {
+        let authority = folder.join(Credentials::AUTHORITY_FILE);
+        Credentials::load(&authority, &certificate, &folder.join(KEY_FILE))
+            .and_then(|shown| own.for_clients_showing(&shown))
     } else {
-        Credentials::load_from(folder)
+        own.for_clients()
     };
-    let shown = credentials.and_then(|credentials| credentials.for_clients());
-    shown.with_context(|| format!("the certificate for clients, in {}", folder.display()))
+    config.with_context(|| format!("the certificate for clients, in {}", folder.display()))
 }
 
 /// Reads the certificate and key files. Contents are compared because modification times could miss

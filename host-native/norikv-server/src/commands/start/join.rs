@@ -86,7 +86,10 @@ pub(in crate::commands) fn file_of(
         weight: None,
         founders: invitation.founders.clone(),
         access: None,
-        advertise: Advertise::default(),
+        advertise: Advertise {
+            names: invitation.names.clone(),
+            ..Advertise::default()
+        },
         begin: None,
         tuning: Tuning::default(),
         telemetry: None,

@@ -25,8 +25,8 @@ pub(super) struct Node {
     is_stopping: AtomicBool,
     founders: Vec<NodeId>,
     names: Vec<String>,
-    file: NodeFile,
-    folder: PathBuf,
+    pub(super) file: NodeFile,
+    pub(super) folder: PathBuf,
     rate_limit: Option<RateLimit>,
     telemetry: Option<Arc<Telemetry>>,
 }

@@ -1,0 +1,190 @@
+//! The node's side of `norikv token recover`.
+//!
+//! **Invariant: without a token, only a signature by an authority's own key changes anything.** It
+//! covers this cluster, an open challenge of this node, and the new token.
+
+mod challenges;
+
+use std::any::Any;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::http::header::CACHE_CONTROL;
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use base64::prelude::{BASE64_STANDARD, Engine};
+use norikv_api::token_recovery::{ChallengeBody, PATH, ProofBody};
+use norikv_api::{CreateTokenBody, ErrorBody, MapChangeBody};
+use norikv_frontend::{Api, Service, Visitor, reply};
+use norikv_placement::Scope;
+use norikv_protocol::{Call, Failure};
+use norikv_transport_quic::Credentials;
+use norikv_types::ErrorKind;
+use serde_json::json;
+use tokio::sync::Mutex;
+
+use self::challenges::Challenges;
+use super::service::Node;
+
+/// The route, for the port of a [`Node`].
+#[derive(Debug)]
+pub(super) struct TokenRecovery;
+
+impl Api for TokenRecovery {
+    fn routes<S: Service>(&self, service: &Arc<S>) -> Router<Arc<S>> {
+        let service: Arc<dyn Any + Send + Sync> = Arc::<S>::clone(service);
+        let Ok(node) = service.downcast::<Node>() else {
+            return Router::new();
+        };
+        let recovery = Arc::new(Recovery {
+            cluster: node.file.cluster.to_ascii_lowercase(),
+            tls: node.folder.join("tls"),
+            node,
+            challenges: Mutex::default(),
+            refusals: Mutex::default(),
+            verifying: Mutex::default(),
+        });
+        Router::new().route(PATH, get(challenge).post(recover).with_state(recovery))
+    }
+
+    fn is_health_check(&self, _path: &str) -> bool {
+        false
+    }
+
+    /// The route needs what a public file needs: TLS, but no token.
+    fn is_public_file(&self, path: &str) -> bool {
+        path == PATH
+    }
+
+    fn is_for_operators(&self, request: &Request) -> bool {
+        request.uri().path() == PATH
+    }
+}
+
+struct Recovery {
+    node: Arc<Node>,
+    cluster: String,
+    tls: PathBuf,
+    challenges: Mutex<Challenges>,
+    refusals: Mutex<Refusals>,
+    /// Anybody may send a proof, so they take turns on one thread.
+    verifying: Mutex<()>,
+}
+
+async fn challenge(State(recovery): State<Arc<Recovery>>) -> Response {
+    let challenge = recovery.challenges.lock().await.current(Instant::now());
+    let response = match challenge.map(|it| ChallengeBody::new(recovery.cluster.clone(), it)) {
+        Ok(body) => reply::json(StatusCode::OK, &body),
+        Err(why) => reply::refused(ErrorKind::Internal, format!("no random bytes: {why}")),
+    };
+    ([(CACHE_CONTROL, "no-store")], response).into_response()
+}
+
+async fn recover(State(recovery): State<Arc<Recovery>>, request: Request) -> Response {
+    // Throttled as if it failed, and before the work: a caller need not wait for the answer.
+    if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
+        visitor.refused().await;
+    }
+    let token = match recovery.proven(request.into_body()).await {
+        Ok(token) => token,
+        Err(failure) => {
+            let mut body = ErrorBody::from(&failure);
+            recovery.refusals.lock().await.log(&body.message);
+            "run `norikv token recover` with the cluster's authority".clone_into(&mut body.next);
+            return reply::of_error(&body);
+        }
+    };
+    // Logged first: the change may apply even if the caller hangs up or this node stops.
+    let id = token.id;
+    tracing::warn!(target: "audit", token = %id, name = ?token.name, "the authority's key was used to recover an admin token");
+    let change = MapChangeBody::CreateToken(token).at(recovery.node.cluster_time());
+    match recovery
+        .node
+        .call(Call::ChangeMap(change), CHANGE_TIMEOUT)
+        .await
+    {
+        Ok(_map) => reply::json(StatusCode::OK, &json!({ "id": id.to_string() })),
+        Err(failure) => {
+            let body = ErrorBody::from(&failure);
+            tracing::warn!(target: "audit", token = %id, why = ?body.message, "the cluster did not confirm the recovered token");
+            reply::of_error(&body)
+        }
+    }
+}
+
+impl Recovery {
+    /// The token in `body`, if its proof holds. Only then is the challenge used up.
+    async fn proven(&self, body: Body) -> Result<CreateTokenBody, Failure> {
+        let proof = read(body).await.map_err(|why| {
+            Failure::refused(ErrorKind::Invalid, format!("this is no proof: {why}"))
+        })?;
+        let is_signed = self.is_signed(&proof).await.map_err(|_has_paths| {
+            let why = "this node cannot read its folder `tls`; see its log";
+            Failure::refused(ErrorKind::Internal, why)
+        })?;
+        if !is_signed {
+            let why = "this is not signed by the key of an authority in the node's tls/ca.crt";
+            return Err(Failure::refused(ErrorKind::Forbidden, why));
+        }
+        if !self
+            .challenges
+            .lock()
+            .await
+            .take(&proof.challenge, Instant::now())
+        {
+            let why = "the challenge is used, too old, or another node's";
+            return Err(Failure::refused(ErrorKind::PreconditionFailed, why));
+        }
+        Ok(proof.token)
+    }
+
+    async fn is_signed(&self, proof: &ProofBody) -> anyhow::Result<bool> {
+        let Ok(signature) = BASE64_STANDARD.decode(&proof.signature) else {
+            return Ok(false);
+        };
+        let asked = ChallengeBody::new(self.cluster.clone(), proof.challenge.clone());
+        let (statement, tls) = (asked.statement(&proof.token), self.tls.clone());
+        let _turn = self.verifying.lock().await;
+        // The files are read each time, so that a removed authority loses this right at once.
+        let verified = tokio::task::spawn_blocking(move || {
+            Ok(Credentials::load_from(&tls)?.authority_has_signed(&statement, &signature))
+        });
+        verified.await?
+    }
+}
+
+async fn read(body: Body) -> anyhow::Result<ProofBody> {
+    let bytes = tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, BODY_BYTES_MAX)).await??;
+    let proof: ProofBody = serde_json::from_slice(&bytes)?;
+    anyhow::ensure!(proof.token.scope == Scope::Admin, "its scope must be admin");
+    Ok(proof)
+}
+
+/// Keeps strangers from filling the log.
+#[derive(Default)]
+struct Refusals {
+    logged: Option<Instant>,
+    since_start: u64,
+}
+
+impl Refusals {
+    fn log(&mut self, why: &str) {
+        self.since_start += 1;
+        if self.logged.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
+            self.logged = Some(Instant::now());
+            tracing::warn!(target: "audit", ?why, since_start = self.since_start, "refused to recover an admin token");
+        }
+    }
+}
+
+/// A proof by the largest key takes about 1 KiB.
+const BODY_BYTES_MAX: usize = 4 << 10;
+const BODY_TIMEOUT: Duration = Duration::from_secs(5);
+/// Shorter than a client's attempt.
+const CHANGE_TIMEOUT: Duration = Duration::from_millis(2_500);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
