@@ -8,7 +8,8 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, anyhow, ensure};
 use norikv_api::{InviteBody, MapChangeBody};
 use norikv_client::Client;
-use norikv_placement::{AccessMode, Scope};
+use norikv_placement::{AccessMode, NarrowScope, Scope};
+use norikv_types::NodeId;
 
 use super::first_answer;
 use crate::cli::Invite;
@@ -97,11 +98,7 @@ pub(in crate::commands) async fn make(
     let token = match map.access.mode {
         AccessMode::Off => None,
         AccessMode::Optional | AccessMode::Required => {
-            let (token, mut body) =
-                token::draw(format!("invitation of node {node}"), Scope::Admin)?;
-            body.minutes = Some(minutes);
-            client.change_map(MapChangeBody::CreateToken(body)).await?;
-            Some(token.reveal())
+            Some(join_token(client, map.version, node, minutes).await?)
         }
     };
     let texts = folders::issue(&issuer, node, hosts)?.texts();
@@ -120,6 +117,23 @@ pub(in crate::commands) async fn make(
         key: String::new(),
     };
     Ok(invitation.with_credentials(texts))
+}
+
+/// Creates the token of an invitation. The cluster revokes it when the invitation ends.
+async fn join_token(client: &Client, version: u16, node: u64, minutes: u32) -> Result<String> {
+    let (token, mut body) = token::draw(format!("invitation of node {node}"), Scope::Read)?;
+    body.minutes = Some(minutes);
+    if version >= NarrowScope::CLUSTER_VERSION_MIN {
+        body.prefixes.push(NarrowScope::Join(NodeId(node)).prefix());
+    } else {
+        body.scope = Scope::Admin;
+        output::note(format!(
+            "a member runs an older release, so the invitation holds the admin token {}",
+            body.id
+        ));
+    }
+    client.change_map(MapChangeBody::CreateToken(body)).await?;
+    Ok(token.reveal())
 }
 
 /// Maximum number of members in an invitation. The new node needs only one that answers.

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use norikv_client::{BearerToken, Client, Config, Security};
+use norikv_client::{BearerToken, Client, Config, Error, Security};
+use norikv_types::ErrorKind;
 
 use crate::cli::Join;
 use crate::config::{Advertise, FILE_NAME, NodeFile, Tuning};
@@ -108,6 +109,11 @@ async fn check_valid(invitation: &Invitation) -> Result<()> {
         security = security.with_token(token);
     }
     let map = Client::secured(config, security).map().await;
+    // The token ends with the invitation.
+    ensure!(
+        !matches!(&map, Err(Error::Refused(body)) if body.code == ErrorKind::Unauthenticated),
+        "the invitation of node {node} was used before, or has ended; make another one with `norikv cluster invite`, or start that node with its own folder"
+    );
     let map = map.context("asking the cluster whether the invitation is still valid")?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now_ms = now.map_or(0, |since| since.as_millis());

@@ -4,6 +4,8 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+
 use super::{SecuredCluster, status};
 use crate::cluster::{Cluster, Started};
 use crate::{output_text, wait_for};
@@ -160,4 +162,35 @@ fn messages_escape_the_control_characters_of_keys_and_columns() {
             "{said:?}"
         );
     }
+}
+
+#[test]
+#[ignore = "needs curl"]
+fn token_of_an_invitation_can_only_join_and_ends_with_it() {
+    let cluster = SecuredCluster::start(236);
+    let line = cluster.run(&["cluster", "invite"]).stdout;
+    let json = BASE64_URL_SAFE_NO_PAD
+        .decode(&line.trim_ascii()[7..])
+        .unwrap();
+    let invitation: serde_json::Value = serde_json::from_slice(&json).unwrap();
+    let token = invitation["token"].as_str().unwrap();
+    let map = output_text(&curl(&cluster, token, "/admin/map").output().unwrap());
+    assert!(
+        map.contains("invited") && !map.contains("operator"),
+        "{map}"
+    );
+    for request in [
+        "GET /kv/k",
+        "GET /metrics",
+        "GET /admin/health",
+        r#"`POST /admin/map` `{"pause":true}`"#,
+    ] {
+        assert_eq!(
+            status(&cluster.http, request, Some(token)),
+            403,
+            "{request}"
+        );
+    }
+    assert!(cluster.run(&["cluster", "remove", "2"]).status.success());
+    assert_eq!(status(&cluster.http, "GET /admin/map", Some(token)), 401);
 }
