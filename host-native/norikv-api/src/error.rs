@@ -125,7 +125,7 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
         (ErrorKind::Unauthenticated, _) => {
             "send a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` takes it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir; if every admin token is lost, `norikv token recover` makes one"
         }
-        (ErrorKind::Forbidden, _) => "use a token that allows it",
+        (ErrorKind::Forbidden, _) => "use TLS, the right socket, and a token that allows it",
         (ErrorKind::TooLarge, _) => "make it smaller, or split it",
         (ErrorKind::Invalid, _) => "correct the request",
         (ErrorKind::NoSpace, _) => "free space on the node's disk and restart it",
