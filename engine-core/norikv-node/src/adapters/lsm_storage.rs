@@ -245,15 +245,17 @@ impl Inner {
     ) -> Answer {
         let mut page = WatchPage::default();
         let limit = usize::try_from(limit.max(1)).unwrap_or(usize::MAX);
+        let mut bytes_left = u64::from(bytes_max.max(1));
         for &(group, after) in positions {
-            if page.events.len() >= limit {
+            if page.events.len() >= limit || bytes_left == 0 {
                 page.cursor.push((group, after));
                 continue;
             }
             let history = self.replica(group).history.lock();
             let left = limit - page.events.len();
-            match history.events_after(after, prefix, left, u64::from(bytes_max)) {
+            match history.events_after(after, prefix, left, bytes_left) {
                 Ok(seen) => {
+                    bytes_left = bytes_left.saturating_sub(seen.bytes);
                     page.events.extend(seen.events);
                     page.cursor.push((group, seen.up_to));
                 }

@@ -47,7 +47,7 @@ impl Node {
         deadline: Mono,
     ) -> Result<(), Failure> {
         limits::check(&self.cx, &call)?;
-        self.check_load()?;
+        self.check_load(matches!(call, Call::Watch(_)))?;
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,
             Call::Map => {
@@ -82,8 +82,13 @@ impl Node {
         Ok(())
     }
 
-    pub(super) fn check_load(&self) -> Result<(), Failure> {
-        limits::check_load(&self.cx, self.requests.table().len() + self.watches.len())
+    pub(super) fn check_load(&self, is_watch: bool) -> Result<(), Failure> {
+        let calls = self.requests.table().len() + self.watches.len();
+        if is_watch {
+            limits::check_watch_load(&self.cx, calls)
+        } else {
+            limits::check_load(&self.cx, calls)
+        }
     }
 
     pub(super) fn start(&mut self, request: impl Into<Option<NewRequest>>) {

@@ -7,7 +7,7 @@ use norikv_types::{ErrorKind, NodeId, Term, Version};
 use super::Node;
 use crate::parts::requests::Action;
 use crate::parts::{clocks, lifecycle};
-use crate::wire::{FrameReader, Item, Reply, Request};
+use crate::wire::{FrameReader, Item, Reply, Request, Work};
 use crate::{Event, FrameRefusal};
 
 impl Node {
@@ -155,7 +155,7 @@ impl Node {
             return;
         }
         let admitted = if self.cx.has_group(request.group) {
-            self.check_load()
+            self.check_load(matches!(request.work, Work::Watch { .. }))
         } else {
             let message = "the group does not exist here";
             Err(Failure::refused(ErrorKind::Internal, message))

@@ -105,6 +105,16 @@ pub(crate) fn check_load(cx: &Context, calls: usize) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Refuses a watch sooner than other calls. Watches never end, so they could keep a node full.
+pub(crate) fn check_watch_load(cx: &Context, calls: usize) -> Result<(), Failure> {
+    let calls_max = cx.config.limits.calls_max;
+    if calls as u64 >= u64::from(calls_max - calls_max / 4) {
+        let message = format!("{calls} calls are under way here, which is the limit for watches");
+        return Err(Failure::refused(ErrorKind::Overloaded, message));
+    }
+    Ok(())
+}
+
 fn check_key(cx: &Context, key: &Bytes) -> Result<(), Failure> {
     if key.is_empty() {
         return Err(Failure::refused(ErrorKind::Invalid, "the key is empty"));

@@ -231,7 +231,7 @@ pub enum Query {
         /// The maximum number of events. All events of the last index are returned, even beyond the
         /// limit.
         limit: u32,
-        /// The size limit of each group's events, in bytes.
+        /// The size limit of all groups' events, in bytes. The last index may exceed it too.
         bytes_max: u32,
     },
     /// Like `Scan`, but reads shard by shard, starting at `shard`. Keys are in byte order within

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Scan};
+use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Scan, Watch};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, Term, Version};
 
 use crate::cluster::{Cluster, put, put_if, written};
@@ -255,6 +255,18 @@ fn calls_above_the_bound_are_refused_and_the_others_answered() {
         .count();
     assert_eq!(overloaded, 5);
     assert_eq!(results.iter().filter(|result| result.is_ok()).count(), 10);
+}
+
+#[test]
+fn watches_leave_room_for_other_calls() {
+    let mut cluster = Cluster::with(3, 9, |config| config.limits.calls_max = 8);
+    cluster.until_ready();
+    let cursor = vec![(GroupId(0), LogIndex(1))];
+    let watch = Call::Watch(Watch::new(Bytes::from_static(b"quiet"), cursor, 1));
+    let watches = cluster.begin_all(NodeId(1), vec![watch; 8]);
+    cluster.put(NodeId(1), "hello", "v");
+    let refused = cluster.finish(watches[6]).unwrap_err();
+    assert_eq!(refused.kind, ErrorKind::Overloaded);
 }
 
 #[test]

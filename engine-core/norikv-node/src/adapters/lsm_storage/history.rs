@@ -31,6 +31,8 @@ pub(super) struct EventPage {
     pub(super) events: Vec<WatchEvent>,
     /// The page has all matching events up to this index.
     pub(super) up_to: LogIndex,
+    /// The size of the events.
+    pub(super) bytes: u64,
 }
 
 impl History {
@@ -95,8 +97,8 @@ impl History {
         let mut page = EventPage {
             events: Vec::new(),
             up_to: after.max(self.seen),
+            bytes: 0,
         };
-        let mut bytes = 0;
         let first = self
             .events
             .partition_point(|event| event.version.index <= after);
@@ -107,7 +109,7 @@ impl History {
                 continue;
             }
             let last = page.events.last().map(|event| event.version.index);
-            let full = page.events.len() >= limit.max(1) || bytes >= bytes_max;
+            let full = page.events.len() >= limit.max(1) || page.bytes >= bytes_max;
             if full
                 && let Some(last) = last
                 && last != event.version.index
@@ -115,7 +117,7 @@ impl History {
                 page.up_to = last;
                 break;
             }
-            bytes += cost(event);
+            page.bytes += cost(event);
             page.events.push(event.clone());
         }
         #[cfg(feature = "mutants")]
