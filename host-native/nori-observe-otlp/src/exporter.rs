@@ -10,6 +10,7 @@ use opentelemetry_proto::tonic::resource::v1::Resource;
 use tokio::time::MissedTickBehavior;
 
 use crate::collector::Collector;
+use crate::failure::Failure;
 use crate::metrics::Period;
 use crate::outage::{Outage, Transition};
 use crate::{Span, metrics, spans};
@@ -57,6 +58,8 @@ pub struct Exporter {
     /// Start time of the meter's counters, in nanoseconds since 1970.
     start: u64,
     outage: Outage,
+    /// Spans that wait for the next push, oldest first.
+    unsent: Vec<Span>,
 }
 
 impl Exporter {
@@ -83,6 +86,7 @@ impl Exporter {
             },
             start: unix_ns(),
             outage: Outage::default(),
+            unsent: Vec::new(),
         })
     }
 
@@ -98,9 +102,13 @@ impl Exporter {
                 () = &mut stop => true,
             };
             let outcome = self.push(read()).await;
+            let pause = outcome.as_ref().err().and_then(|it| it.retry_after);
+            if let Some(pause) = pause {
+                due.reset_after(pause.max(self.interval));
+            }
             let endpoint = self.collector.endpoint();
             match (self.outage.record(outcome.is_ok(), Instant::now()), outcome) {
-                (Some(Transition::Began), Err(why)) => {
+                (Some(Transition::Began), Err(Failure { why, .. })) => {
                     tracing::warn!(endpoint, "telemetry export failed: {why}");
                 }
                 (Some(Transition::Ended), _) => {
@@ -114,20 +122,33 @@ impl Exporter {
         }
     }
 
-    async fn push(&self, reading: Reading) -> Result<(), String> {
+    /// Stops at the first request that may be repeated, and keeps the latest spans for later.
+    async fn push(&mut self, reading: Reading) -> Result<(), Failure> {
         let Reading { samples, spans } = reading;
         let period = Period {
             start: self.start,
             end: unix_ns(),
         };
         let metrics = metrics::request(&samples, self.resource.clone(), period);
-        let pushed = self.collector.post("/v1/metrics", &metrics).await;
-        if spans.is_empty() {
-            return pushed;
+        let mut outcome = self.collector.post("/v1/metrics", &metrics).await;
+        self.unsent.extend(spans);
+        while !self.unsent.is_empty() && !is_retryable(&outcome) {
+            let count = self.unsent.len().min(SPANS_PER_REQUEST);
+            let spans = spans::request(self.unsent[..count].to_vec(), self.resource.clone());
+            let sent = self.collector.post("/v1/traces", &spans).await;
+            if !is_retryable(&sent) {
+                self.unsent.drain(..count);
+            }
+            outcome = sent.and(outcome);
         }
-        let spans = spans::request(spans, self.resource.clone());
-        pushed.and(self.collector.post("/v1/traces", &spans).await)
+        let excess = self.unsent.len().saturating_sub(UNSENT_SPANS_MAX);
+        self.unsent.drain(..excess);
+        outcome
     }
+}
+
+const fn is_retryable(outcome: &Result<(), Failure>) -> bool {
+    matches!(outcome, Err(failure) if failure.retry_after.is_some())
 }
 
 /// Names this crate as the source of the telemetry.
@@ -155,3 +176,8 @@ fn unix_ns() -> u64 {
         u64::try_from(since.as_nanos()).unwrap_or(u64::MAX)
     })
 }
+
+/// A collector may forward a request over gRPC as it is, so it stays far below 4 MiB.
+const SPANS_PER_REQUEST: usize = 512;
+/// How many spans are kept while the collector is away.
+const UNSENT_SPANS_MAX: usize = 2_048;

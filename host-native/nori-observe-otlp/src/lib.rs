@@ -7,6 +7,7 @@
 mod collector;
 mod context;
 mod exporter;
+mod failure;
 mod metrics;
 mod outage;
 mod spans;

@@ -33,13 +33,19 @@ pub(crate) struct Sent {
 
 impl Collector {
     pub(crate) fn start(at: SocketAddr) -> Self {
+        Self::answering(at, &[])
+    }
+
+    /// A collector that answers its first requests with these statuses, and later ones with 200.
+    pub(crate) fn answering(at: SocketAddr, statuses: &'static [&str]) -> Self {
         let listener = TcpListener::bind(at).expect("a free port");
         let endpoint = format!("http://{}", listener.local_addr().expect("bound"));
         let (sender, pushes) = channel();
         thread::spawn(move || {
-            for client in listener.incoming().flatten() {
+            for (nth, client) in listener.incoming().flatten().enumerate() {
+                let status = statuses.get(nth).unwrap_or(&"200 OK");
                 let sender = sender.clone();
-                thread::spawn(move || handle_request(&client, &sender));
+                thread::spawn(move || handle_request(&client, status, &sender));
             }
         });
         Self { endpoint, pushes }
@@ -52,7 +58,7 @@ impl Collector {
     }
 }
 
-fn handle_request(client: &TcpStream, sender: &Sender<Push>) -> Option<()> {
+fn handle_request(client: &TcpStream, status: &str, sender: &Sender<Push>) -> Option<()> {
     let mut from = BufReader::new(client);
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {
@@ -73,7 +79,7 @@ fn handle_request(client: &TcpStream, sender: &Sender<Push>) -> Option<()> {
     };
     let _test_has_ended = sender.send(push);
     let mut client = client;
-    let answer = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+    let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
     client.write_all(answer.as_bytes()).ok()
 }
 

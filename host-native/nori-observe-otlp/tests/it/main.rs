@@ -3,7 +3,8 @@
 mod collector;
 
 use std::net::TcpListener;
-use std::time::Duration;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
 use nori_observe::Meter;
 use nori_observe_otlp::{
@@ -179,4 +180,39 @@ fn non_http_endpoint_and_zero_interval_are_refused() {
         Exporter::new(config).expect_err("no interval"),
         Error::Interval
     );
+}
+
+#[test]
+fn spans_go_in_batches_and_are_repeated_only_when_the_collector_allows() {
+    let statuses = &["200 OK", "503 Busy\r\nretry-after: 1", "200 OK", "400 Bad"];
+    let collector = Collector::answering(([127, 0, 0, 1], 0).into(), statuses);
+    let span = |nth| Span {
+        context: SpanContext {
+            trace: TraceId(1),
+            span: SpanId(1),
+        },
+        parent: None,
+        link: None,
+        name: "apply",
+        kind: SpanKind::Internal,
+        start_unix_ns: nth,
+        end_unix_ns: nth,
+        attributes: Vec::new(),
+        failure: None,
+    };
+    let reading = Mutex::new(Reading {
+        spans: (0..600).map(span).collect(),
+        ..Reading::default()
+    });
+    let read = move || std::mem::take(&mut *reading.lock().expect("no panic"));
+    let exporter = Exporter::new(config(&collector.endpoint)).expect("an exporter");
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    let started = Instant::now();
+    runtime.spawn(exporter.run(read, std::future::pending()));
+    let batches = (0..5).filter_map(|_| match collector.next() {
+        Push::Spans(spans) => Some((spans[0].span.start_time_unix_nano, spans.len())),
+        Push::Metrics(_) => None,
+    });
+    assert_eq!(batches.collect::<Vec<_>>(), [(0, 512), (0, 512), (512, 88)]);
+    assert!(started.elapsed() >= Duration::from_secs(1));
 }
