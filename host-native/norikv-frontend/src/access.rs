@@ -100,7 +100,7 @@ impl Caller {
             return Ok(());
         }
         if token.scope < scope || narrow.is_some() {
-            let own = narrow.map_or(token.scope.word(), NarrowScope::word);
+            let own = narrow.map_or_else(|| token.scope.word(), NarrowScope::word);
             let scope = scope.word();
             return forbidden(format!(
                 "the token {id} ({name}) has scope {own}, but this request needs {scope}; \

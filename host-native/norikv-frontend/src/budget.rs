@@ -2,7 +2,7 @@
 //!
 //! **Invariant: a read starts only when there is room for its largest possible answer.** The answer
 //! then counts with its real size until it is written to the socket. A client that does not read
-//! fills its connection's budget, and only its own reads wait.
+//! fills its connection's budget, and only its own reads wait. Watches stop at half of it.
 //!
 //! | part of the node's budget | holds | when it is used up |
 //! |---|---|---|
@@ -14,15 +14,16 @@ mod answers;
 mod body;
 mod charge;
 mod node;
+mod streams;
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use norikv_protocol::{Answer, Call, Failure};
 use norikv_types::ErrorKind;
-use tokio::sync::{Mutex, Notify};
+use tokio::sync::{Mutex, MutexGuard, Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
 pub use self::body::Charged;
@@ -31,13 +32,15 @@ pub use self::charge::Charge;
 use self::charge::Kind;
 pub(crate) use self::node::NodeBudget;
 use self::node::Usage;
+pub(crate) use self::streams::OPEN_STREAMS_MAX;
+pub use self::streams::StreamSlot;
 use crate::Service;
 
 /// The memory budget of one connection. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct Budget(Arc<Connection>);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Connection {
     usage: Usage,
     /// Room that is set aside for the answers of reads in progress.
@@ -45,6 +48,13 @@ struct Connection {
     /// Lets reads wait for room one at a time, in the order of their arrival.
     turn: Mutex<()>,
     released: Notify,
+    /// Watches wait in a queue of their own, so that no read waits behind one.
+    watch_turn: Mutex<()>,
+    released_for_watch: Notify,
+    /// Room for large uploads, in bytes.
+    uploads: Arc<Semaphore>,
+    /// The number of [`StreamSlot`]s.
+    streams: AtomicU32,
 }
 
 /// Room in a connection's budget. Dropping it returns the room.
@@ -56,12 +66,16 @@ struct Reservation<'a> {
 impl Budget {
     /// Opens the budget of a new connection to `node`.
     pub(crate) fn new(node: &Arc<NodeBudget>) -> Self {
-        Self(Arc::new(Connection {
-            usage: Usage::new(node),
-            reserved: AtomicUsize::new(0),
-            turn: Mutex::new(()),
-            released: Notify::new(),
-        }))
+        Self(Arc::new(Connection::new(Usage::new(node))))
+    }
+
+    /// Waits until the connection's earlier uploads leave room for one of `bytes`. Never `None`: the
+    /// semaphore is never closed.
+    pub(crate) async fn admit_upload(self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        let bytes = bytes.min(upload_bytes(&self.0.usage));
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
+        let uploads = Arc::clone(&self.0.uploads);
+        uploads.acquire_many_owned(bytes).await.ok()
     }
 
     /// Counts `bytes` of requests until the charge is dropped. Requests never make reads wait: a
@@ -126,7 +140,7 @@ impl Budget {
         Ok(answer)
     }
 
-    /// Fetches a page of a watch. A watch waits most of the time, so it reserves nothing at first.
+    /// Fetches a page of a watch. A watch waits most of the time, so it reserves nothing.
     /// A page that does not fit is dropped, and fetched again when there is room for it.
     async fn watch<S: Service>(
         &self,
@@ -134,7 +148,7 @@ impl Budget {
         call: &Call,
         limit: Duration,
     ) -> Result<Answer, Failure> {
-        let mut reservation = None;
+        let mut turn = None;
         loop {
             let mut answer = node.call(call.clone(), limit).await?;
             // One write wakes many watches before the connection's task can close it.
@@ -143,17 +157,50 @@ impl Budget {
                 return Err(Failure::refused(ErrorKind::Overloaded, why));
             }
             let bytes = answers::size(&mut answer);
-            if bytes == 0 || reservation.is_some() || self.0.has_capacity(bytes) {
+            if bytes == 0 || turn.is_some() || self.0.has_room_for_page(bytes) {
                 answers::charge(&mut answer, self);
                 return Ok(answer);
             }
             drop(answer);
-            reservation = Some(self.0.reserve(bytes).await);
+            turn = Some(self.0.room_for_page(bytes).await);
         }
     }
 }
 
+impl Default for Connection {
+    fn default() -> Self {
+        Self::new(Usage::default())
+    }
+}
+
 impl Connection {
+    fn new(usage: Usage) -> Self {
+        Self {
+            reserved: AtomicUsize::new(0),
+            turn: Mutex::new(()),
+            released: Notify::new(),
+            watch_turn: Mutex::new(()),
+            released_for_watch: Notify::new(),
+            uploads: Arc::new(Semaphore::new(upload_bytes(&usage))),
+            streams: AtomicU32::new(0),
+            usage,
+        }
+    }
+
+    /// Waits for room for a watch's page. The next watch waits until the guard is dropped.
+    async fn room_for_page(&self, bytes: usize) -> MutexGuard<'_, ()> {
+        let turn = self.watch_turn.lock().await;
+        while !self.has_room_for_page(bytes) {
+            self.released_for_watch.notified().await;
+        }
+        turn
+    }
+
+    fn has_room_for_page(&self, bytes: usize) -> bool {
+        let half = self.usage.node().connection_bytes() / 2;
+        self.usage.answers() + bytes.min(half) <= half
+    }
+
     async fn reserve(&self, bytes: usize) -> Reservation<'_> {
         let bytes = bytes.min(self.usage.node().connection_bytes());
         // Awaiting a free lock would spend the task's cooperative budget, and split its batch.
@@ -187,6 +234,11 @@ impl Drop for Reservation<'_> {
         self.connection.reserved.fetch_sub(self.bytes, SeqCst);
         self.connection.released.notify_one();
     }
+}
+
+/// How many bytes of large uploads a connection may have in progress.
+fn upload_bytes(usage: &Usage) -> usize {
+    (usage.node().connection_bytes() / 4).min(Semaphore::MAX_PERMITS)
 }
 
 fn budget_exhausted(waited: Duration) -> Failure {

@@ -1,7 +1,7 @@
 //! Accepts client connections and enforces the connection limit and the idle timeout.
 //!
 //! **Invariant: a connection is served only if enough file descriptors remain for the node's own
-//! files.** Excess connections get a 503 response and are closed.
+//! files.** Excess connections get a 503 response and are closed, unless they are an operator's.
 //!
 //! A connection ends when the client closes it, when it has been idle for too long, or when the
 //! server stops. In-flight requests are answered first. A connection that holds too much memory is
@@ -10,54 +10,53 @@
 //! HTTP/1.1, HTTP/2 and TLS share one port. The protocol is detected from the first bytes of a
 //! connection.
 
+mod framing;
 mod host;
+mod http;
 mod limits;
 mod lingering;
+mod operators;
+mod overflow;
 mod protocol;
 mod rate;
 mod refusal;
+mod settings;
 mod tls;
 mod unauthenticated;
+mod upload;
 
-use std::convert::Infallible;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::AsRawFd;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::middleware::from_fn;
 use axum::{Extension, Router};
-use hyper::Version;
-use hyper::body::Incoming;
-use hyper::service::{Service as _, service_fn};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
 use nori_observe::{Counter, Gauge, Meter};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
-use tokio::time::Instant;
-use tokio_util::either::Either;
 
-use crate::Budget;
-use crate::budget::{ChargedBody, NodeBudget};
+use crate::budget::NodeBudget;
 use crate::watch::Stopping;
+use crate::{Budget, Service};
+use http::HttpConnection;
 pub use limits::ConnectionLimits;
 use lingering::Unread;
+use operators::Operators;
+use overflow::Overflow;
 pub use protocol::{Client, Duplex, Protocol};
 pub(crate) use rate::Account;
 pub use rate::RateLimit;
 pub(crate) use refusal::LogThrottle;
-use refusal::Refusals;
 pub use tls::Certificate;
 pub(crate) use tls::Plaintext;
-use tls::Stream;
 use unauthenticated::UnauthenticatedSlots;
 pub use unauthenticated::Visitor;
+pub use upload::Stalled;
 
 /// Serves `router` on `listener` until `stop` completes, then lets in-flight requests finish. The
 /// number of connections is unlimited. Use [`Connections`] to set a limit.
@@ -74,6 +73,7 @@ pub async fn serve(
         limits,
         budget: NodeBudget::new(limits, Gauge::default(), Counter::default()),
         tls: None,
+        operators: Operators::default(),
         open: Gauge::default(),
         refused: Counter::default(),
     };
@@ -86,6 +86,7 @@ pub struct Connections {
     limits: ConnectionLimits,
     budget: Arc<NodeBudget>,
     tls: Option<Certificate>,
+    operators: Operators,
     open: Gauge,
     refused: Counter,
 }
@@ -115,6 +116,7 @@ impl Connections {
             limits,
             budget: NodeBudget::new(limits, held, evictions),
             tls: None,
+            operators: Operators::default(),
             open: meter.gauge(
                 "norikv_connections",
                 "Connections of clients that are open.",
@@ -133,6 +135,22 @@ impl Connections {
     pub fn with_tls(self, certificate: Certificate) -> Self {
         let tls = Some(certificate);
         Self { tls, ..self }
+    }
+
+    /// Keeps a few connections above the limit for the admins of `service`, to observe and change
+    /// the cluster.
+    #[must_use]
+    pub fn with_reserve(mut self, service: Arc<impl Service>) -> Self {
+        self.operators.identify_by(service);
+        self
+    }
+
+    /// Opens [the reserve](Self::with_reserve) to all requests of admins, for a socket that clients
+    /// do not use.
+    #[must_use]
+    pub const fn for_operators(mut self) -> Self {
+        self.operators.own_socket = true;
+        self
     }
 
     /// Serves `router` on `listener` until `stop` completes, then lets in-flight requests finish.
@@ -170,13 +188,7 @@ impl Connections {
             .layer(Extension(Stopping(stopped.clone())))
             .layer(from_fn(host::check));
         let all_ended = watch::Sender::new(());
-        let tls = self.tls;
-        let mut refusals = Refusals::new(
-            self.limits,
-            router.clone(),
-            tls.clone(),
-            self.refused.clone(),
-        );
+        let overflow = Overflow::new(self.limits, self.operators, self.refused);
         let mut failures = LogThrottle::default();
         let unauthenticated = UnauthenticatedSlots::default();
         loop {
@@ -185,38 +197,23 @@ impl Connections {
                 () = &mut stop => break,
             };
             let visitor = unauthenticated.visitor(address.ip(), Budget::new(&self.budget));
-            if let Some(exceeded) = self
-                .limits
-                .exceeded_by(self.open.value(), stream.as_raw_fd())
-            {
-                refusals.refuse(stream, visitor, exceeded);
-                continue;
-            }
-            self.open.add(1);
-            let guard = ConnectionGuard(self.open.clone());
-            let (router, stopped) = (router.clone(), stopped.clone());
-            let (limits, ended) = (self.limits, all_ended.subscribe());
-            let tls = tls.clone();
+            let open = self.open.value();
+            let (guard, excess) = match self.limits.exceeded_by(open, stream.as_raw_fd()) {
+                None => (Some(ConnectionGuard::new(&self.open)), None),
+                Some(exceeded) => (None, Some(overflow.enter(exceeded).await)),
+            };
+            let connection = HttpConnection {
+                routes: TowerToHyperService::new(router.clone()),
+                limits: self.limits,
+                tls: self.tls.clone(),
+                stopped: stopped.clone(),
+                visitor: Arc::clone(&visitor),
+                excess,
+                unread: Unread::default(),
+            };
+            let ended = all_ended.subscribe();
             tokio::spawn(async move {
-                let unread = Unread::default();
-                let opened = tls::open(stream, &unread, tls.as_ref(), &visitor);
-                let opened = tokio::time::timeout(limits.first_request, opened);
-                let mut ends = stopped.clone();
-                let opened = tokio::select! {
-                    opened = opened => opened,
-                    _ = ends.wait_for(|stop| *stop) => return,
-                };
-                // A failed or timed-out handshake is not logged, because the client sees the
-                // failure.
-                if let Ok(Ok(stream)) = opened {
-                    let plaintext = tls.is_some() && matches!(stream, Either::Left(_));
-                    let plaintext = plaintext.then_some(Plaintext);
-                    let client = (Arc::clone(&visitor), plaintext);
-                    tokio::select! {
-                        () = serve_one(stream, unread, client, router, limits, stopped) => {}
-                        () = visitor.budget().evicted() => {}
-                    }
-                }
+                connection.serve(stream).await;
                 drop((guard, ended));
                 visitor.leave().await;
             });
@@ -248,84 +245,6 @@ async fn accept(listener: &TcpListener, failures: &mut LogThrottle) -> (TcpStrea
     }
 }
 
-/// Serves one connection until it closes.
-async fn serve_one(
-    stream: Stream,
-    unread: Unread,
-    (visitor, plaintext): (Arc<Visitor>, Option<Plaintext>),
-    router: Router,
-    limits: ConnectionLimits,
-    mut stopped: watch::Receiver<bool>,
-) {
-    let requests = Arc::new(AtomicU64::new(0));
-    let service = {
-        let (requests, routes) = (Arc::clone(&requests), TowerToHyperService::new(router));
-        service_fn(move |mut request: hyper::Request<Incoming>| {
-            request.extensions_mut().insert(Arc::clone(&visitor));
-            if let Some(plaintext) = plaintext {
-                request.extensions_mut().insert(plaintext);
-            }
-            requests.fetch_add(1, Ordering::Relaxed);
-            // An HTTP/2 stream can end while its connection stays open.
-            let unread = match request.version() {
-                Version::HTTP_2 => None,
-                _ => Some(unread.clone()),
-            };
-            let track = unread.clone().unwrap_or_default();
-            let budget = visitor.budget().clone();
-            let (request, charge) = ChargedBody::request(track.track(request), &budget);
-            let answer = routes.call(request);
-            async move {
-                let mut answer = answer.await?;
-                drop(charge);
-                if let Some(unread) = unread {
-                    unread.close_if_unread(&mut answer);
-                }
-                Ok::<_, Infallible>(ChargedBody::response(answer, budget))
-            }
-        })
-    };
-    let protocols = protocols(limits);
-    let mut connection = pin!(protocols.serve_connection(TokioIo::new(stream), service));
-    let mut idle_timer = pin!(tokio::time::sleep(limits.first_request));
-    let (mut requests_seen, mut stopping) = (0, false);
-    loop {
-        tokio::select! {
-            // An error affects only this client, which sees it too, so it is not logged.
-            _ended = connection.as_mut() => return,
-            () = &mut idle_timer => {
-                idle_timer.as_mut().reset(Instant::now() + limits.idle);
-                let now = requests.load(Ordering::Relaxed);
-                if now == requests_seen {
-                    connection.as_mut().graceful_shutdown();
-                }
-                requests_seen = now;
-            }
-            _ = stopped.wait_for(|stop| *stop), if !stopping => {
-                stopping = true;
-                connection.as_mut().graceful_shutdown();
-            }
-        }
-        // A connection without any request has nothing to finish.
-        if requests.load(Ordering::Relaxed) == 0 {
-            return;
-        }
-    }
-}
-
-/// Configures HTTP/1.1 and HTTP/2 with the timeouts in `limits`.
-fn protocols(limits: ConnectionLimits) -> auto::Builder<TokioExecutor> {
-    let mut protocols = auto::Builder::new(TokioExecutor::new());
-    let mut http1 = protocols.http1();
-    http1.timer(TokioTimer::new());
-    http1.header_read_timeout(limits.idle);
-    let mut http2 = protocols.http2();
-    http2.timer(TokioTimer::new());
-    // Detects clients that vanished without closing the connection.
-    http2.keep_alive_interval(limits.idle);
-    protocols
-}
-
 /// Whether accepting failed for one client only.
 fn is_connection_error(error: &io::Error) -> bool {
     matches!(
@@ -334,6 +253,13 @@ fn is_connection_error(error: &io::Error) -> bool {
             | io::ErrorKind::ConnectionAborted
             | io::ErrorKind::ConnectionReset
     )
+}
+
+impl ConnectionGuard {
+    fn new(open: &Gauge) -> Self {
+        open.add(1);
+        Self(open.clone())
+    }
 }
 
 impl Drop for ConnectionGuard {

@@ -20,9 +20,10 @@ mod watch;
 
 pub use access::{Caller, accepts_plaintext};
 pub use batch::Batch;
-pub use budget::{Budget, Charge, Charged};
+pub use budget::{Budget, Charge, Charged, StreamSlot};
 pub use connections::{
-    Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, RateLimit, Visitor, serve,
+    Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, RateLimit, Stalled,
+    Visitor, serve,
 };
 pub use guarded::Guarded;
 pub use port::{Api, ErrorFormat, Port, refuse_operators};

@@ -166,7 +166,11 @@ async fn check_request<S: Service>(
     }
     if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
         match &known {
-            Err(failure) if failure.kind == ErrorKind::Unauthenticated => visitor.refused().await,
+            Err(failure) if failure.kind == ErrorKind::Unauthenticated => {
+                // An unread body would pile up in HTTP/2's buffers during the wait.
+                *request.body_mut() = Body::empty();
+                visitor.refused().await;
+            }
             Ok(()) if !is_open => visitor.welcome(),
             _ => {}
         }

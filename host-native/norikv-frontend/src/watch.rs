@@ -12,7 +12,7 @@ use norikv_protocol::{Answer, Call, Failure, Watch, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 use tokio::sync::watch;
 
-use crate::{Guarded, Service};
+use crate::{Budget, Guarded, Service, StreamSlot};
 
 /// An extension of every request that [`Connections`](crate::Connections) serves.
 #[derive(Debug, Clone)]
@@ -35,6 +35,7 @@ pub struct Pages<S> {
     limit: u32,
     cursor: Vec<(GroupId, LogIndex)>,
     ended: bool,
+    slot: Option<StreamSlot>,
 }
 
 impl<S: Service> Pages<S> {
@@ -56,16 +57,18 @@ impl<S: Service> Pages<S> {
             limit,
             cursor,
             ended: false,
+            slot: None,
         }
     }
 
     /// Starts the watch and returns its pages as a stream. The stream ends after its first error.
     ///
     /// # Errors
-    /// Fails if the first page cannot be read.
+    /// Fails if the connection has too many watches, or the first page cannot be read.
     pub async fn begin(
         mut self,
     ) -> Result<impl Stream<Item = Result<WatchPage, Failure>> + Send + use<S>, Failure> {
+        self.slot = self.service.budget().map(Budget::open_stream).transpose()?;
         let Some(first) = self.next(Duration::ZERO).await else {
             return Err(Failure::refused(
                 ErrorKind::Internal,

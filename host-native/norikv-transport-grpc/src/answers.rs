@@ -6,6 +6,7 @@ use norikv_api::cursor;
 use norikv_protocol::{Answer, Call, Page, StepAnswer};
 
 use crate::requests::{self, UnaryRequest};
+use crate::sizes;
 use crate::v1::{
     self, DeleteRequest, DeleteResponse, GetRequest, GetResponse, IncrementRequest,
     IncrementResponse, PutRequest, PutResponse, ScanRequest, ScanResponse, TransactRequest,
@@ -130,10 +131,10 @@ impl UnaryRequest for ScanRequest {
         else {
             return None;
         };
-        Some(ScanResponse {
+        Some(sizes::fit_page(ScanResponse {
             items: items.into_iter().map(v1::Item::from).collect(),
             more,
             cursor: cursor::format(&cursor),
-        })
+        }))
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::Extensions;
 use futures::{Stream, stream};
-use norikv_frontend::{Guarded, Service, Stopping};
+use norikv_frontend::{Budget, Guarded, Service, Stopping};
 use norikv_protocol::{Failure, NodeStatus};
 use tokio::sync::watch;
 use tonic::Status;
@@ -13,24 +13,29 @@ use crate::errors;
 
 /// Applies `project` to the node's status and yields the result immediately, then again whenever it
 /// changes. The stream ends when the server stops or the client loses access.
+///
+/// # Errors
+/// If the connection has too many streams.
 pub(crate) fn changes<S: Service, T>(
     node: Guarded<S>,
     stopping: Option<watch::Receiver<bool>>,
     project: impl Fn(&NodeStatus) -> T + Send + 'static,
-) -> impl Stream<Item = Result<T, Status>> + Send
+) -> Result<impl Stream<Item = Result<T, Status>> + Send, Status>
 where
     T: Clone + PartialEq + Send + 'static,
 {
-    let state = Some((node, stopping, None::<T>, project));
-    stream::unfold(state, |state| async {
-        let (node, mut stopping, last, project) = state?;
+    let slot = node.budget().map(Budget::open_stream).transpose();
+    let slot = slot.map_err(|failure| errors::status(&failure))?;
+    let state = Some((node, stopping, None::<T>, project, slot));
+    Ok(stream::unfold(state, |state| async {
+        let (node, mut stopping, last, project, slot) = state?;
         loop {
             let seen = match status(&node).await {
                 Ok(status) => project(&status),
                 Err(failure) => return Some((Err(errors::status(&failure)), None)),
             };
             if last.as_ref() != Some(&seen) {
-                let next = (node, stopping, Some(seen.clone()), project);
+                let next = (node, stopping, Some(seen.clone()), project, slot);
                 return Some((Ok(seen), Some(next)));
             }
             let next = tokio::time::sleep(POLL_INTERVAL);
@@ -44,7 +49,7 @@ where
                 None => next.await,
             }
         }
-    })
+    }))
 }
 
 async fn status<S: Service>(node: &Guarded<S>) -> Result<NodeStatus, Failure> {

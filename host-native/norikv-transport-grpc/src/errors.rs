@@ -8,9 +8,16 @@ use norikv_types::ErrorKind;
 use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt};
 
+use crate::{sizes, v1};
+
 /// The status of a call that failed.
 pub(crate) fn status(failure: &Failure) -> Status {
     with_details(code(failure.kind), ErrorBody::from(failure))
+}
+
+/// The error of one request on a stream.
+pub(crate) fn message(failure: &Failure) -> v1::Error {
+    sizes::fit_error(failure.into()).into()
 }
 
 /// A status with this `code` and the contents of `body` as details.
@@ -36,7 +43,7 @@ pub(crate) fn with_details(code: Code, body: ErrorBody) -> Status {
         .collect();
     let reason = body.code.code().to_uppercase();
     let details = ErrorDetails::with_error_info(reason, DOMAIN, known);
-    Status::with_error_details(code, body.message, details)
+    Status::with_error_details(code, sizes::fit_text(body.message), details)
 }
 
 /// The error that terminates a long-lived stream when the server stops.

@@ -12,6 +12,7 @@ use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
 use crate::changes::{changes, stopping};
 use crate::routes::GrpcService;
+use crate::sizes;
 use crate::v1::admin_server::AdminServer;
 use crate::v1::kv_server::KvServer;
 use crate::v1::meta_server::MetaServer;
@@ -40,7 +41,7 @@ impl<S: Service> Health for GrpcService<S> {
         let (_metadata, extensions, request) = request.into_parts();
         if !Self::has(&request.service) {
             let why = format!("there is no service {:?} here", request.service);
-            return Err(Status::not_found(why));
+            return Err(Status::not_found(sizes::fit_text(why)));
         }
         let status = self.node(&extensions).status().await;
         let ready = status.is_some_and(|status| status.ready);
@@ -63,7 +64,7 @@ impl<S: Service> Health for GrpcService<S> {
                 }
             }
         };
-        let seen = changes(self.node(&extensions), stopping(&extensions), project);
+        let seen = changes(self.node(&extensions), stopping(&extensions), project)?;
         Ok(Response::new(seen.boxed()))
     }
 }

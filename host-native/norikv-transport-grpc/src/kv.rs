@@ -18,7 +18,7 @@ use crate::v1::{
     IncrementRequest, IncrementResponse, Operation, Outcome, PutRequest, PutResponse, ScanRequest,
     ScanResponse, TransactRequest, TransactResponse, WatchRequest, WatchResponse,
 };
-use crate::{changes, deadline, errors, operations};
+use crate::{changes, deadline, errors, operations, sizes};
 
 impl<S: Service> GrpcService<S> {
     /// Executes a request that maps to a single call to the node.
@@ -78,7 +78,10 @@ impl<S: Service> Kv for GrpcService<S> {
             .map_err(|why| errors::status(&Failure::refused(ErrorKind::Invalid, why)))?;
         let answers = batch.execute(&self.node(&extensions)).await;
         let answers = answers.map_err(|why| errors::with_details(errors::code(why.code), *why))?;
-        let results = answers.into_iter().map(Into::into).collect();
+        let results = answers
+            .into_iter()
+            .map(|answer| answer.map_err(sizes::fit_error).into())
+            .collect();
         Ok(Response::new(BatchResponse { results }))
     }
 

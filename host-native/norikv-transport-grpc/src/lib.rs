@@ -16,6 +16,8 @@ mod meta;
 mod operations;
 mod requests;
 mod routes;
+mod sizes;
+mod uploads;
 
 #[cfg(feature = "compat")]
 pub use compat::*;

@@ -24,7 +24,7 @@ impl<S: Service> Meta for GrpcService<S> {
         request: Request<ClusterView>,
     ) -> Result<Response<Self::WatchClusterStream>, Status> {
         let (_metadata, extensions, request) = request.into_parts();
-        let views = changes(self.node(&extensions), stopping(&extensions), view);
+        let views = changes(self.node(&extensions), stopping(&extensions), view)?;
         // Clients ignore a view unless its epoch is higher than that of their last view, which may
         // have come from another node. The epoch is therefore the wall-clock time in milliseconds,
         // raised if necessary to exceed the epoch in the request.

@@ -17,7 +17,7 @@ use tonic::Status;
 
 use crate::requests::{self, UnaryRequest};
 use crate::v1::outcome::Answer;
-use crate::v1::{Error, Operation, Outcome, operation};
+use crate::v1::{Operation, Outcome, operation};
 use crate::{deadline, errors};
 
 /// Executes `operations` and yields their outcomes in completion order. The stream ends after the
@@ -105,7 +105,7 @@ async fn execute_one<S: Service>(node: &Guarded<S>, operation: Operation) -> Out
         None => {
             let why = "the operation has no request that this version knows";
             let failure = Failure::refused(ErrorKind::Invalid, why);
-            Answer::Error(Error::from(&failure))
+            Answer::Error(errors::message(&failure))
         }
     };
     Outcome {
@@ -121,11 +121,11 @@ async fn ask<S: Service, A: UnaryRequest>(
     answer: impl FnOnce(A::Response) -> Answer,
 ) -> Answer {
     if let Err(failure) = node.count_request() {
-        return Answer::Error(Error::from(&failure));
+        return Answer::Error(errors::message(&failure));
     }
     match requests::ask(node, request, timeout).await {
         Ok(response) => answer(response),
-        Err(failure) => Answer::Error(Error::from(&failure)),
+        Err(failure) => Answer::Error(errors::message(&failure)),
     }
 }
 

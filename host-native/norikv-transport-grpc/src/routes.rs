@@ -8,6 +8,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{Extensions, HeaderMap, Response, StatusCode};
+use axum::middleware::map_request;
 use axum::response::IntoResponse;
 use norikv_api::ErrorBody;
 use norikv_frontend::{Api, ErrorFormat, Guarded, Service};
@@ -16,10 +17,11 @@ use tonic::{Code, Status};
 use tonic_health::pb::health_server::HealthServer;
 use tower::Service as Tower;
 
-use crate::errors;
+use crate::sizes::MESSAGE_BYTES_MAX;
 use crate::v1::admin_server::AdminServer;
 use crate::v1::kv_server::KvServer;
 use crate::v1::meta_server::MetaServer;
+use crate::{errors, uploads};
 
 /// The gRPC API, for a [`Port`](norikv_frontend::Port).
 #[derive(Debug, Clone, Copy, Default)]
@@ -37,7 +39,7 @@ impl<S: Service> GrpcService<S> {
 
 impl Api for Grpc {
     fn routes<S: Service>(&self, service: &Arc<S>) -> Router<Arc<S>> {
-        routes(service)
+        routes(service).route_layer(map_request(uploads::prepare))
     }
 
     fn is_health_check(&self, path: &str) -> bool {
@@ -55,22 +57,35 @@ impl Api for Grpc {
     }
 }
 
+/// Limits a service's requests to `$bytes`. tonic's generated servers share no trait for this.
+macro_rules! limited {
+    ($server:expr, $bytes:expr) => {
+        $server
+            .max_decoding_message_size($bytes)
+            .max_encoding_message_size(MESSAGE_BYTES_MAX)
+    };
+}
+
 fn routes<S: Service>(service: &Arc<S>) -> Router<Arc<S>> {
     let front = || GrpcService(Arc::clone(service));
     let router = Router::new();
-    let router = add(router, KvServer::new(front()));
-    let router = add(router, MetaServer::new(front()));
-    let router = add(router, AdminServer::new(front()));
-    // Health checks need no token, so their requests must not take the memory of other clients.
-    let health = HealthServer::new(front()).max_decoding_message_size(HEALTH_REQUEST_BYTES_MAX);
-    let router = add(router, health);
+    let router = add(router, limited!(KvServer::new(front()), MESSAGE_BYTES_MAX));
+    let router = add(
+        router,
+        limited!(MetaServer::new(front()), MESSAGE_BYTES_MAX),
+    );
+    let router = add(
+        router,
+        limited!(AdminServer::new(front()), MESSAGE_BYTES_MAX),
+    );
+    let router = add(router, limited!(HealthServer::new(front()), NAME_BYTES_MAX));
     // grpcurl and similar tools use v1; the Python package and older tools use v1alpha.
     let router = match reflection().build_v1() {
-        Ok(reflection) => add(router, reflection),
+        Ok(reflection) => add(router, limited!(reflection, NAME_BYTES_MAX)),
         Err(why) => unreachable!("the build made the descriptors: {why}"),
     };
     match reflection().build_v1alpha() {
-        Ok(reflection) => add(router, reflection),
+        Ok(reflection) => add(router, limited!(reflection, NAME_BYTES_MAX)),
         Err(why) => unreachable!("the build made the descriptors: {why}"),
     }
 }
@@ -111,5 +126,6 @@ fn refusal(status: StatusCode, body: Option<ErrorBody>) -> Response<Body> {
     errors::with_details(code, body).into_http()
 }
 
-/// A health check names one service.
-const HEALTH_REQUEST_BYTES_MAX: usize = 1 << 10;
+/// A request for health or reflection holds a name. Health checks need no token, so they must not
+/// take the memory of other clients. Reflection repeats the request in its answer.
+const NAME_BYTES_MAX: usize = 1 << 10;

@@ -1,10 +1,11 @@
 //! Reads the parts of a request that several routes have: key, idempotency key and body.
 
 use axum::body::{Body, HttpBody};
-use axum::http::{HeaderMap, Response, Uri};
+use axum::http::{HeaderMap, Response, StatusCode, Uri};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Collected, LengthLimitError, Limited};
 use norikv_api::{IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, path};
+use norikv_frontend::Stalled;
 use norikv_protocol::Idempotency;
 use norikv_types::ErrorKind;
 
@@ -65,6 +66,9 @@ pub(crate) async fn read_body(body: Body) -> Result<Bytes, Refused> {
     read.map(Collected::to_bytes).map_err(|why| {
         if why.is::<LengthLimitError>() {
             too_large()
+        } else if let Some(failure) = Stalled::failure(&*why) {
+            let response = reply::of_result(Err(failure));
+            Box::new(reply::with_status(response, StatusCode::REQUEST_TIMEOUT))
         } else {
             invalid(format!("the body did not arrive whole: {why}"))
         }

@@ -51,6 +51,7 @@ impl Charge {
         if before > 0 {
             self.budget.0.usage.remove(self.kind, before);
             self.budget.0.released.notify_one();
+            self.budget.0.released_for_watch.notify_one();
         }
         self.add(bytes);
     }

@@ -135,3 +135,13 @@ async fn watches_woken_together_stay_within_budget_and_all_get_a_page() {
     futures::future::join_all(watches).await;
     assert!(!is_evicted(&budget));
 }
+
+#[tokio::test]
+async fn unread_watches_leave_room_for_gets() {
+    let ([budget, ..], _) = connections();
+    let watch = Call::Watch(Watch::new(Bytes::new(), Vec::new(), 1));
+    let watches = (0..20).map(|_| budget.call(&Node, watch.clone(), SOON));
+    let mut unread = pin!(futures::future::join_all(watches));
+    assert!(unread.as_mut().now_or_never().is_none());
+    assert!(get(&budget).now_or_never().is_some_and(|got| got.is_ok()));
+}

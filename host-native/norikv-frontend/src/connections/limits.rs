@@ -16,6 +16,8 @@ pub struct ConnectionLimits {
     /// connection after 90 s. The server's limit is longer, so the server does not close a
     /// connection just as the client reuses it.
     pub idle: Duration,
+    /// How long a client may send nothing in the middle of a request's body.
+    pub stalled_upload: Duration,
     /// The bytes of unread answers at which a connection's reads wait. A connection that holds
     /// twice as much is closed.
     pub connection_bytes: usize,
@@ -40,6 +42,7 @@ impl ConnectionLimits {
             open_files,
             first_request: Duration::from_secs(10),
             idle: Duration::from_secs(120),
+            stalled_upload: Duration::from_secs(30),
             connection_bytes: 128 << 20,
             node_bytes: 1 << 30,
         }
@@ -59,6 +62,11 @@ impl ConnectionLimits {
         usize::try_from(half).map_or(CONCURRENT_REFUSALS_MAX, |half| {
             half.clamp(CONCURRENT_REFUSALS_MIN, CONCURRENT_REFUSALS_MAX)
         })
+    }
+
+    /// The number of connections beyond the limit that only operators get.
+    pub(super) fn operators_max(&self) -> usize {
+        (self.concurrent_refusals_max() / 4).max(CONCURRENT_REFUSALS_MIN)
     }
 
     /// Returns the limit that a new connection would exceed, if any. `open` is the number of

@@ -78,8 +78,7 @@ impl Connections {
                 let _gone = stream.write_all(P::FULL).await;
                 continue;
             }
-            self.open.add(1);
-            let guard = ConnectionGuard(self.open.clone());
+            let guard = ConnectionGuard::new(&self.open);
             let (limits, tls) = (self.limits, self.tls.clone());
             let (protocol, ended) = (Arc::clone(&protocol), all_ended.subscribe());
             let visitor = unauthenticated.visitor(address.ip(), Budget::new(&self.budget));

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod refusals;
+mod sizes;
 mod stream;
 
 use axum::body::Body;

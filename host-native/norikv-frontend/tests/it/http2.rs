@@ -20,7 +20,7 @@ use crate::connections::Server;
 use crate::{recorder, written};
 
 /// A connection, and the task that ends when the connection does.
-async fn connect<B>(server: &Server) -> (SendRequest<B>, JoinHandle<()>)
+pub(crate) async fn connect<B>(server: &Server) -> (SendRequest<B>, JoinHandle<()>)
 where
     B: Body<Data = Bytes, Error = Infallible> + Send + Unpin + 'static,
 {

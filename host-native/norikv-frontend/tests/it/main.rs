@@ -4,6 +4,7 @@
 mod access;
 mod batch;
 mod budget;
+mod channel;
 mod connections;
 mod error_reference;
 mod events;
@@ -15,6 +16,7 @@ mod operations;
 mod origin;
 mod preconditions;
 mod released;
+mod uploads;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

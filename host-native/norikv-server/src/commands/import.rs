@@ -140,7 +140,7 @@ fn show(preview: Preview, output: Output) -> Result<ExitCode> {
         match (output, record) {
             (Output::Json, record) => output::json(&Shown::of(line, record))?,
             (Output::Table, Err(why)) => {
-                output::note(format!("line {line}: {}", output::text(why.as_bytes())))
+                output::note(format!("line {line}: {}", output::text(why.as_bytes())));
             }
             (Output::Table, Ok(record)) => {
                 let ends = record.expires_at_ms.map(|at| at.to_string());

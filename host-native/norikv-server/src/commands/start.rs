@@ -147,6 +147,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     };
     let service = Node::new(&file, folder, handle.clone(), telemetry.clone());
     let service = Arc::new(service);
+    let connections = connections.with_reserve(Arc::clone(&service));
     let threads = ClientThreads::start(file.tuning.client_threads, &handle)
         .context("starting the threads for clients")?;
     let threads = threads.handle();
@@ -165,6 +166,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let operators = operators.map(|listener| {
         let served = connections
             .clone()
+            .for_operators()
             .serve(listener, routes.clone(), stopped());
         routes = refuse_operators(core::mem::take(&mut routes), port.apis());
         tokio::spawn(served)

@@ -102,7 +102,7 @@ fn list(tokens: &[TokenBody], output: Output) -> Result<()> {
             token.id.to_string(),
             token.name.clone(),
             narrow
-                .map_or(token.scope.word(), NarrowScope::word)
+                .map_or_else(|| token.scope.word(), NarrowScope::word)
                 .to_owned(),
             prefixes,
             token

@@ -6,9 +6,10 @@ use futures::stream;
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
+use norikv_placement::shard_of;
 use norikv_transport_grpc::v1::kv_client::KvClient;
 use norikv_transport_grpc::v1::{
-    GetRequest, Operation, PutRequest, PutResponse, WatchRequest, operation, outcome,
+    GetRequest, Operation, PutRequest, PutResponse, ScanRequest, WatchRequest, operation, outcome,
 };
 use prost_reflect::prost_types::FileDescriptorProto;
 use prost_reflect::{DescriptorPool, DynamicMessage, Value};
@@ -161,4 +162,62 @@ async fn watch_sees_every_write_of_a_request_stream() {
         let page = watched.message().await.unwrap().unwrap();
         seen.extend(page.events.into_iter().map(|event| event.key));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn large_values_of_many_groups_reach_a_client_with_default_limits() {
+    for groups in ["64", "1024"] {
+        let flags = ["--nodes", "1", "--groups", groups];
+        let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &flags);
+        let mut kv = kv(&cluster.nodes[0]);
+        let empty = kv.scan(patient(ScanRequest::default())).await;
+        let cursor = empty.unwrap().into_inner().cursor;
+        // One key a group, since a group's history keeps only one value of this size.
+        let mut taken = BTreeSet::new();
+        let keys = (0..1_000).map(|nth| bytes::Bytes::from(format!("{nth:01024}")));
+        let keys = keys.filter(|key| taken.insert(shard_of(key).0 / 16));
+        let keys: Vec<_> = keys.take(9).collect();
+        for key in &keys {
+            let put = PutRequest {
+                key: key.clone(),
+                value: vec![0; 1 << 20].into(),
+                ..PutRequest::default()
+            };
+            kv.put(patient(put)).await.unwrap();
+        }
+
+        let (mut scanned, mut more) = (Vec::new(), true);
+        while more {
+            let scan = ScanRequest {
+                after: scanned.last().cloned().unwrap_or_default(),
+                ..ScanRequest::default()
+            };
+            let page = kv.scan(patient(scan)).await.unwrap().into_inner();
+            scanned.extend(page.items.into_iter().map(|item| item.key));
+            more = page.more;
+        }
+        assert_eq!(scanned, keys);
+
+        // Each page comes from a new watch, so that each cursor is put to the test.
+        let mut watch = WatchRequest {
+            cursor,
+            ..WatchRequest::default()
+        };
+        let mut watched = Vec::new();
+        let started = std::time::Instant::now();
+        while watched.len() < keys.len() && started.elapsed().as_secs() < 60 {
+            let mut pages = kv.watch(watch.clone()).await.unwrap().into_inner();
+            let page = pages.message().await.unwrap().unwrap();
+            watched.extend(page.events.into_iter().map(|event| event.key));
+            watch.cursor = page.cursor;
+        }
+        watched.sort();
+        assert_eq!(watched, keys);
+    }
+}
+
+fn patient<T>(message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    request.set_timeout(std::time::Duration::from_secs(60));
+    request
 }

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::cluster::{Cluster, Started};
-use crate::{http, wait_for};
+use crate::members::address;
+use crate::{http, norikv, output_text, wait_for};
 
 /// Runs `norikv start` on `config` with a hard limit of `files` open files.
 fn start_with(files: u32, config: &Path) -> Started {
@@ -115,4 +116,49 @@ fn node_refuses_to_start_with_a_low_open_file_limit() {
         "{output_text}"
     );
     assert!(output_text.contains("ulimit -n"), "{output_text}");
+}
+
+#[test]
+fn operators_get_through_while_clients_hold_every_connection() {
+    for (host, has_own_socket) in [(171, true), (172, false)] {
+        let (folder, clients) = (tempfile::tempdir().unwrap(), address(host));
+        let cluster = folder.path().join("cluster");
+        let init = ["init", "--groups", "1", "--nodes", &clients, "--out"];
+        let made = norikv().args(init).arg(&cluster).output().unwrap();
+        assert!(made.status.success(), "{}", output_text(&made));
+        let config = cluster.join("node-1/norikv.toml");
+        let mut operators = clients.clone();
+        if has_own_socket {
+            operators = clients.replace(":7000", ":7001");
+            let text = std::fs::read_to_string(&config).unwrap();
+            std::fs::write(&config, format!("operators = \"{operators}\"\n{text}")).unwrap();
+        }
+        let _node = start_with(256, &config);
+        let run = |args: &[&str]| {
+            wait_for(&args.join(" "), || {
+                let mut command = norikv();
+                command.args(["--endpoint", &operators, "--data-dir"]);
+                let output = command.arg(&cluster).args(args).output().unwrap();
+                output.status.success().then_some(output.stdout)
+            })
+        };
+        let token = run(&["token", "create", "leaky", "--scope", "read"]);
+        let token = String::from_utf8(token).unwrap();
+
+        let connect = || TcpStream::connect(&clients).unwrap();
+        let mut leaked = Vec::new();
+        while http::get(&clients, "/kv/k").is_none_or(|reply| reply.status != 503) {
+            for mut client in std::iter::repeat_with(connect).take(70) {
+                let _closed = client.write_all(b"GET /livez HTTP/1.1\r\nhost: x\r\n\r\n");
+                leaked.push(client);
+            }
+        }
+        // Silent connections fill the lobby too.
+        leaked.extend(std::iter::repeat_with(connect).take(40));
+        run(&["token", "revoke", token.split('_').nth(1).unwrap()]);
+        run(&["cluster", "status"]);
+        if has_own_socket {
+            run(&["put", "k", "v"]);
+        }
+    }
 }

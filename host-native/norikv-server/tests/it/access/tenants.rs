@@ -24,7 +24,7 @@ fn curl(cluster: &SecuredCluster, token: &str, path: &str) -> Command {
 #[test]
 #[ignore = "needs curl"]
 fn idempotency_keys_belong_to_the_name_of_a_token() {
-    let cluster = SecuredCluster::start(231);
+    let cluster = SecuredCluster::start(71);
     let load = |name: &str| {
         let token = cluster.create(&[name, "--scope", "write"]);
         let body = format!(r#"{{"writes":[{{"op":"put","key":"{name}","value":"v"}}]}}"#);
@@ -42,7 +42,7 @@ fn idempotency_keys_belong_to_the_name_of_a_token() {
 #[test]
 #[ignore = "needs curl"]
 fn watch_sends_nothing_that_was_written_after_the_revocation() {
-    let cluster = SecuredCluster::start(232);
+    let cluster = SecuredCluster::start(72);
     let token = cluster.create(&["leaked", "--scope", "read"]);
     let mut watch = curl(&cluster, &token, "/watch");
     let mut watch = Started(watch.stdout(Stdio::piped()).spawn().unwrap());
@@ -81,7 +81,7 @@ fn revocation_names_the_nodes_that_have_not_confirmed_it() {
 #[test]
 #[ignore = "needs curl"]
 fn monitor_token_reads_the_health_and_no_keys() {
-    let cluster = SecuredCluster::start(233);
+    let cluster = SecuredCluster::start(73);
     let token = cluster.create(&["prometheus", "--scope", "monitor"]);
     let get = |path| status(&cluster.http, &format!("GET {path}"), Some(&token));
     for path in [
@@ -115,7 +115,7 @@ fn monitor_token_reads_the_health_and_no_keys() {
 #[test]
 #[ignore = "needs curl"]
 fn flood_of_refusals_hides_no_change_from_the_log() {
-    let cluster = SecuredCluster::start(234);
+    let cluster = SecuredCluster::start(74);
     let token = cluster.create(&["shop", "--scope", "read", "--prefix", "cart:"]);
     let id = id_of(&token);
     let flood = curl(&cluster, &token, "/kv/%1b%0a[1-300]").output();
@@ -142,7 +142,7 @@ fn flood_of_refusals_hides_no_change_from_the_log() {
 
 #[test]
 fn messages_escape_the_control_characters_of_keys_and_columns() {
-    let cluster = SecuredCluster::start(235);
+    let cluster = SecuredCluster::start(75);
     let name = "a\x1b[2J\u{9b}\nforged";
     let file = cluster.folder.path().join("rows.csv");
     fs::write(&file, format!("id,\"{name}\",\"{name}\"\n1,2,3\n")).unwrap();
@@ -167,7 +167,7 @@ fn messages_escape_the_control_characters_of_keys_and_columns() {
 #[test]
 #[ignore = "needs curl"]
 fn token_of_an_invitation_can_only_join_and_ends_with_it() {
-    let cluster = SecuredCluster::start(236);
+    let cluster = SecuredCluster::start(76);
     let line = cluster.run(&["cluster", "invite"]).stdout;
     let json = BASE64_URL_SAFE_NO_PAD
         .decode(&line.trim_ascii()[7..])

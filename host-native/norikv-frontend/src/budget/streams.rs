@@ -1,0 +1,49 @@
+//! Limits the calls of a connection that never end by themselves, such as watches.
+//!
+//! **Invariant: they never take all streams of an HTTP/2 connection.** A client that has no stream
+//! left queues its next call without an error.
+
+use std::sync::atomic::Ordering::SeqCst;
+
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
+
+use super::Budget;
+
+/// Counts one endless call against its connection, until this is dropped.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct StreamSlot(Budget);
+
+impl Budget {
+    /// Takes a slot for a call that never ends by itself.
+    ///
+    /// # Errors
+    /// `overloaded` if the connection has none left.
+    pub fn open_stream(&self) -> Result<StreamSlot, Failure> {
+        let before = self.0.streams.fetch_add(1, SeqCst);
+        let slot = StreamSlot(self.clone());
+        if before < OPEN_STREAMS_MAX {
+            return Ok(slot);
+        }
+        let why = format!(
+            "this connection has {OPEN_STREAMS_MAX} watches and streams open, which is the limit; \
+             watch a common prefix, or open another connection"
+        );
+        Err(Failure::refused(ErrorKind::Overloaded, why))
+    }
+
+    pub(crate) fn has_open_streams(&self) -> bool {
+        self.0.streams.load(SeqCst) > 0
+    }
+}
+
+impl Drop for StreamSlot {
+    fn drop(&mut self) {
+        let Self(Budget(connection)) = self;
+        connection.streams.fetch_sub(1, SeqCst);
+    }
+}
+
+/// The number of slots of a connection.
+pub(crate) const OPEN_STREAMS_MAX: u32 = 1_024;

@@ -1,0 +1,153 @@
+//! Serves one connection of the HTTP port.
+
+use std::convert::Infallible;
+use std::future::pending;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use axum::Router;
+use axum::body::Body;
+use hyper::body::Incoming;
+use hyper::service::{Service as _, service_fn};
+use hyper::{Request, Response, Version};
+use hyper_util::rt::TokioIo;
+use hyper_util::service::TowerToHyperService;
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::either::Either;
+
+use super::lingering::Unread;
+use super::overflow::Excess;
+use super::tls::{self, Certificate, Plaintext, Stream};
+use super::upload::Upload;
+use super::{ConnectionLimits, Visitor, settings};
+use crate::budget::ChargedBody;
+
+/// A connection that was accepted.
+pub(super) struct HttpConnection {
+    pub(super) routes: TowerToHyperService<Router>,
+    pub(super) limits: ConnectionLimits,
+    pub(super) tls: Option<Certificate>,
+    pub(super) stopped: watch::Receiver<bool>,
+    pub(super) visitor: Arc<Visitor>,
+    /// Set if the connection is above the limit.
+    pub(super) excess: Option<Arc<Excess>>,
+    pub(super) unread: Unread,
+}
+
+impl HttpConnection {
+    /// Serves the connection until it closes.
+    pub(super) async fn serve(self, stream: TcpStream) {
+        let served = async {
+            if let Some(stream) = self.open(stream).await {
+                self.serve_requests(stream).await;
+            }
+        };
+        tokio::select! {
+            () = served => {}
+            () = self.visitor.budget().evicted() => {}
+            () = or_never(self.excess.as_deref().map(Excess::expired)) => {}
+        }
+    }
+
+    /// A failed or timed-out handshake is not logged, because the client sees the failure.
+    async fn open(&self, stream: TcpStream) -> Option<Stream> {
+        let opened = tls::open(stream, &self.unread, self.tls.as_ref(), &self.visitor);
+        tokio::select! {
+            opened = timeout(self.limits.first_request, opened) => opened.ok()?.ok(),
+            () = self.closing() => None,
+        }
+    }
+
+    /// Completes when the connection is to take no further requests.
+    async fn closing(&self) {
+        let mut stopped = self.stopped.clone();
+        tokio::select! {
+            _ = stopped.wait_for(|stop| *stop) => {}
+            () = or_never(self.excess.as_deref().map(Excess::asked)) => {}
+        }
+    }
+
+    async fn serve_requests(&self, stream: Stream) {
+        let is_plaintext = self.tls.is_some() && matches!(stream, Either::Left(_));
+        let requests = AtomicU64::new(0);
+        let service = service_fn(|mut request: Request<Incoming>| {
+            requests.fetch_add(1, Ordering::Relaxed);
+            request.extensions_mut().insert(Arc::clone(&self.visitor));
+            if is_plaintext {
+                request.extensions_mut().insert(Plaintext);
+            }
+            self.answer(request)
+        });
+        let mut server = settings::server(self.limits);
+        server.http1().keep_alive(self.excess.is_none());
+        let mut connection = pin!(server.serve_connection(TokioIo::new(stream), service));
+        let mut idle_timer = pin!(sleep(self.limits.first_request));
+        let mut closing = pin!(self.closing());
+        let (mut requests_seen, mut is_closing) = (0, false);
+        loop {
+            tokio::select! {
+                // An error affects only this client, which sees it too, so it is not logged.
+                _ended = connection.as_mut() => return,
+                () = &mut idle_timer => {
+                    idle_timer.as_mut().reset(Instant::now() + self.limits.idle);
+                    let now = requests.load(Ordering::Relaxed);
+                    if now == requests_seen && !self.visitor.budget().has_open_streams() {
+                        connection.as_mut().graceful_shutdown();
+                    }
+                    requests_seen = now;
+                }
+                () = &mut closing, if !is_closing => {
+                    is_closing = true;
+                    connection.as_mut().graceful_shutdown();
+                }
+            }
+            // A connection without any request has nothing to finish.
+            if requests.load(Ordering::Relaxed) == 0 {
+                return;
+            }
+        }
+    }
+
+    fn answer(
+        &self,
+        request: Request<Incoming>,
+    ) -> impl Future<Output = Result<Response<ChargedBody<Body>>, Infallible>> + Send + use<> {
+        // An HTTP/2 stream can end while its connection stays open.
+        let unread = (request.version() != Version::HTTP_2).then(|| self.unread.clone());
+        let request = unread.clone().unwrap_or_default().track(request);
+        let budget = self.visitor.budget().clone();
+        let head = budget.charge_request(head_bytes(&request));
+        let (request, turn) = Upload::pace(request, &budget, self.limits.stalled_upload);
+        let (request, body) = ChargedBody::request(request, &budget);
+        let refusal = self.excess.as_ref().and_then(|it| it.refusal(&request));
+        let answer = match refusal {
+            Some(refusal) => Either::Left(std::future::ready(Ok(refusal))),
+            None => Either::Right(self.routes.call(request)),
+        };
+        async move {
+            let mut answer = answer.await?;
+            drop((head, body, turn));
+            if let Some(unread) = unread {
+                unread.close_if_unread(&mut answer);
+            }
+            Ok(ChargedBody::response(answer, budget))
+        }
+    }
+}
+
+fn head_bytes<B>(request: &Request<B>) -> usize {
+    let target = request.uri().path_and_query();
+    let headers = request.headers().iter();
+    let headers = headers.map(|(name, value)| name.as_str().len() + value.len());
+    target.map_or(0, |target| target.as_str().len()) + headers.sum::<usize>()
+}
+
+async fn or_never(future: Option<impl Future<Output = ()>>) {
+    match future {
+        Some(future) => future.await,
+        None => pending().await,
+    }
+}

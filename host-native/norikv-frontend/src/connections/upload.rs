@@ -1,0 +1,184 @@
+//! Paces the body of a request. hyper and tonic read all bodies at once, and wait for ever.
+//!
+//! **Invariant: a body fails if the client stops in the middle of it.** Only the time counts in
+//! which the node waits for the client. A body that is still read after its response has begun is
+//! a stream, and may pause between two messages.
+//!
+//! The large uploads of a connection take turns. Flow control holds back those that wait.
+
+use std::error::Error;
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock, Weak};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+use std::{fmt, iter};
+
+use axum::BoxError;
+use axum::body::{Bytes, HttpBody};
+use axum::http::Request;
+use hyper::body::{Frame, SizeHint};
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::{Sleep, sleep};
+
+use super::Boxed;
+use super::framing::Framing;
+use super::settings::STREAM_WINDOW_BYTES;
+use crate::{Budget, Charge};
+
+/// The error of a request's body that has stopped arriving.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct Stalled(Duration);
+
+/// The room of a large upload. It is dropped when the response begins.
+pub(super) type Turn = OnceLock<Option<OwnedSemaphorePermit>>;
+
+/// The body of a request.
+pub(super) struct Upload<B> {
+    body: B,
+    framing: Option<Framing>,
+    received: usize,
+    budget: Budget,
+    turn: Weak<Turn>,
+    admission: Option<Boxed<Option<OwnedSemaphorePermit>>>,
+    /// Counts what HTTP/2 may buffer while the body is not read.
+    window: Charge,
+    timeout: Duration,
+    timer: Option<Pin<Box<Sleep>>>,
+}
+
+impl<B: HttpBody> Upload<B> {
+    /// Wraps the body of `request`. The caller keeps the turn until it has the response.
+    pub(super) fn pace(
+        request: Request<B>,
+        budget: &Budget,
+        timeout: Duration,
+    ) -> (Request<Self>, Arc<Turn>) {
+        let (framing, turn) = (Framing::of(request.headers()), Arc::default());
+        let request = request.map(|body| Self {
+            body,
+            framing,
+            received: 0,
+            budget: budget.clone(),
+            turn: Arc::downgrade(&turn),
+            admission: None,
+            window: budget.charge_request(0),
+            timeout,
+            timer: None,
+        });
+        (request, turn)
+    }
+
+    fn is_stream(&self) -> bool {
+        self.turn.strong_count() == 0
+    }
+
+    /// The size of the body, as far as the client has announced it.
+    fn expected_bytes(&self) -> usize {
+        let missing = match (&self.framing, self.body.size_hint().exact()) {
+            (Some(framing), _) => framing.missing(),
+            (None, Some(missing)) => usize::try_from(missing).unwrap_or(usize::MAX),
+            (None, None) if self.received <= SMALL_BYTES => 0,
+            (None, None) => usize::MAX,
+        };
+        self.received.saturating_add(missing).min(LARGEST_BYTES)
+    }
+
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let bytes = self.expected_bytes();
+        if bytes > SMALL_BYTES
+            && let Some(turn) = self.turn.upgrade()
+            && turn.get().is_none()
+        {
+            self.window.set(bytes.min(STREAM_WINDOW_BYTES as usize));
+            let admit = || -> Boxed<_> { Box::pin(self.budget.clone().admit_upload(bytes)) };
+            let room = ready!(self.admission.get_or_insert_with(admit).as_mut().poll(cx));
+            turn.get_or_init(|| room);
+        }
+        self.admission = None;
+        self.window.set(0);
+        Poll::Ready(())
+    }
+
+    fn poll_stalled(&mut self, cx: &mut Context<'_>) -> Poll<Stalled> {
+        if self.is_stream()
+            && self
+                .framing
+                .as_ref()
+                .is_some_and(Framing::is_between_messages)
+        {
+            return Poll::Pending;
+        }
+        let timeout = self.timeout;
+        let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(timeout)));
+        timer.as_mut().poll(cx).map(|()| Stalled(timeout))
+    }
+
+    fn record(&mut self, data: &[u8]) {
+        self.timer = None;
+        self.received = self.received.saturating_add(data.len());
+        if let Some(framing) = &mut self.framing {
+            framing.advance(data);
+        }
+        // A stream's handler stops reading while the client is behind with the answers.
+        if self.is_stream() {
+            self.window.set(STREAM_WINDOW_BYTES as usize);
+        }
+    }
+}
+
+impl<B: HttpBody<Data = Bytes, Error = hyper::Error> + Unpin> HttpBody for Upload<B> {
+    type Data = Bytes;
+    type Error = BoxError;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
+        ready!(self.poll_turn(cx));
+        let Poll::Ready(frame) = Pin::new(&mut self.body).poll_frame(cx)? else {
+            return self.poll_stalled(cx).map(|why| Some(Err(why.into())));
+        };
+        if let Some(data) = frame.as_ref().and_then(Frame::data_ref) {
+            self.record(data);
+        }
+        Poll::Ready(frame.map(Ok))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_end_stream()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.size_hint()
+    }
+}
+
+impl Stalled {
+    /// What to tell the client, if a stall caused `error`.
+    #[must_use]
+    pub fn failure(error: &(dyn Error + 'static)) -> Option<Failure> {
+        let mut causes = iter::successors(Some(error), |&error| error.source());
+        let stalled = causes.find(|cause| cause.is::<Self>())?;
+        Some(Failure::refused(ErrorKind::TimedOut, stalled.to_string()))
+    }
+}
+
+impl fmt::Display for Stalled {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "the request is incomplete, and nothing arrived for {:?}",
+            self.0
+        )
+    }
+}
+
+impl Error for Stalled {}
+
+/// An upload of at most this size needs no turn.
+const SMALL_BYTES: usize = 16 << 10;
+/// No protocol reads a larger request.
+const LARGEST_BYTES: usize = 4 << 20;
