@@ -18,12 +18,61 @@ groups:
           summary: "{{ $labels.instance }} misses nodes of its cluster: {{ $value }}"
           description: "Groups go on as long as a majority of their replicas is there. Bring the nodes back before another one goes."
 
+      - alert: NorikvNodeNotReady
+        expr: norikv_ready == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but cannot serve"
+          description: "Its /readyz says why. Stop no other node."
+
       - alert: NorikvNodeHalted
-        expr: norikv_halted > 0
+        # The node ends after the one scrape that shows this.
+        expr: max_over_time(norikv_halted[15m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} stopped for a failure of its disk"
-          description: "It acknowledges nothing any more. See its log/norikv.log, replace the disk, and start the node on an empty folder."
+          description: "Its standard error names the cause. If the disk is full, make room. If it is broken, start the node on an empty one."
+
+      - alert: NorikvDiskAlmostFull
+        expr: norikv_disk_free_bytes / norikv_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free"
+          description: "A node stops when its disk is full. Enlarge the disk, or add nodes."
+
+      - alert: NorikvStoreOutgrowsDisk
+        expr: deriv(norikv_store_bytes[6h]) * 86400 > norikv_disk_free_bytes
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "At this rate the store of {{ $labels.instance }} fills its disk within a day"
+          description: "Look for a client that writes more than usual, or enlarge the disk."
+
+      - alert: NorikvKeysVanished
+        expr: max by (job) (norikv_keys) < (max by (job) (norikv_keys offset 1h) >= 1000) / 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than half of the keys were deleted or expired within an hour"
+          description: "If nobody meant that, stop `norikv backup prune` before it removes the backups that have them."
+
+      - alert: NorikvCertificateEndsSoon
+        expr: norikv_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          description: "Replace it in the node's folder tls. If the alert stays, the node's log says why it refused the new one."
+
+      - alert: NorikvClockWrong
+        expr: norikv_clock_ahead_seconds != 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the majority's by {{ $value | humanizeDuration }}"
+          description: "Check its time service. If a majority of the clocks is wrong, values expire at the wrong time."
 
       - alert: NorikvLogDamaged
         expr: increase(norikv_log_damaged_total[1h]) > 0
@@ -59,9 +108,12 @@ groups:
           description: "Heartbeats come too late: the network or the processors are overloaded, or election_timeout_ms is too short for them."
 
       - alert: NorikvNodesStrange
-        expr: sum by (instance) (increase(norikv_frames_refused_total[10m])) > 0
+        # A peer that is refused again for the same reason counts once.
+        expr: |-
+          sum by (instance) (increase(norikv_frames_refused_total[10m])) > 0
+            or sum by (instance) (increase(norikv_peers_refused_total[1h])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops frames of other nodes"
-          description: "A node of another cluster, or one that was removed, still talks to it. Its log/norikv.log names it."
+          summary: "{{ $labels.instance }} refuses other nodes, or they refuse it"
+          description: "A node belongs to another cluster, or has a wrong certificate. log/norikv.log names it."

@@ -1,8 +1,13 @@
-# Three nodes. Their folders are made first, and given to the cluster as a secret:
-#
-#   norikv init --nodes norikv-0.norikv:7000,norikv-1.norikv:7000,norikv-2.norikv:7000 --out cluster
-#   tar --create --directory cluster node-1 node-2 node-3 | kubectl create secret generic norikv --from-file=nodes.tar=/dev/stdin
-#   kubectl apply --filename docs/deploy/kubernetes.yaml
+# Three nodes, whose folders come from the secret `norikv`. ../containers.md has the commands.
+apiVersion: v1
+kind: Service
+metadata:
+  name: norikv-clients
+spec:
+  selector: { app: norikv }
+  ports:
+    - { name: clients, port: 7000, protocol: TCP }
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -38,49 +43,93 @@ spec:
       labels: { app: norikv }
     spec:
       terminationGracePeriodSeconds: 30
-      securityContext: { runAsUser: 10000, runAsGroup: 10000, fsGroup: 10000 }
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10000
+        runAsGroup: 10000
+        fsGroup: 10000
+        # Otherwise each mount opens the node's key and data to the group.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: { matchLabels: { app: norikv } }
       initContainers:
-        # The first start of a pod takes the node's folder out of the secret.
+        # Takes a founder's folder out of the secret. norikv.toml comes last, and marks it as complete.
         - name: folder
-          image: norikv
-          command: ["sh", "-c"]
+          image: &image registry.example/norikv:0.1.0
+          command: ["sh", "-ec"]
           args:
             - |
-              cd /var/lib/norikv && test -e norikv.toml && exit
-              node=node-$((${HOSTNAME##*-} + 1))
-              tar --extract --file /nodes/nodes.tar --strip-components 1 --exclude norikv.toml "$node"
-              tar --extract --file /nodes/nodes.tar --strip-components 1 "$node/norikv.toml"
+              cd /var/lib/norikv
+              if test -e norikv.toml || test -e "/invitations/$POD"; then exit; fi
+              node=node-$((${POD##*-} + 1))
+              if ! tar --list --file /nodes/nodes.tar | grep --quiet "^$node/"; then
+                echo "$POD is no founder: put an invitation named $POD into the secret norikv-invitations" >&2
+                exit 1
+              fi
+              tar --extract --no-same-owner --file /nodes/nodes.tar --strip-components 1 --exclude norikv.toml "$node"
+              tar --extract --no-same-owner --file /nodes/nodes.tar --strip-components 1 "$node/norikv.toml"
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+          resources: &resources
+            requests: { cpu: "1", memory: 2Gi }
+            # No limit on the processor: a throttled leader misses its heartbeats.
+            limits: { memory: 2Gi }
+          securityContext: &restricted
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/norikv }
             - { name: nodes, mountPath: /nodes, readOnly: true }
+            - { name: invitations, mountPath: /invitations, readOnly: true }
       containers:
         - name: norikv
-          image: norikv
-          args: ["start", "--config", "/var/lib/norikv/norikv.toml"]
+          image: *image
+          command: ["sh", "-ec"]
+          args:
+            - |
+              if test -e /var/lib/norikv/norikv.toml; then
+                exec norikv start --config /var/lib/norikv/norikv.toml
+              fi
+              own=$POD.norikv.$NAMESPACE.svc:7000
+              exec norikv start --join "/invitations/$POD" --data-dir /var/lib/norikv \
+                --http 0.0.0.0:7000 --quic 0.0.0.0:7000 --advertise-http "$own" --advertise-quic "$own"
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+          resources: *resources
+          securityContext: *restricted
           ports:
             - { containerPort: 7000, protocol: TCP }
             - { containerPort: 7000, protocol: UDP }
+          # A node answers only when it has read its log back.
+          startupProbe:
+            httpGet: { path: /livez, port: 7000 }
+            periodSeconds: 5
+            failureThreshold: 720
           readinessProbe:
             httpGet: { path: /readyz, port: 7000 }
             periodSeconds: 5
           livenessProbe:
             httpGet: { path: /livez, port: 7000 }
-            # A long log is read back first.
-            initialDelaySeconds: 60
+            timeoutSeconds: 5
             failureThreshold: 10
           lifecycle:
             # Time for others to stop sending requests here.
             preStop: { sleep: { seconds: 3 } }
           volumeMounts:
             - { name: data, mountPath: /var/lib/norikv }
+            - { name: invitations, mountPath: /invitations, readOnly: true }
       volumes:
         - name: nodes
           secret: { secretName: norikv }
+        - name: invitations
+          secret: { secretName: norikv-invitations, optional: true }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

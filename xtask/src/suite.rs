@@ -20,7 +20,13 @@ use crate::steps::Skipped;
 use crate::tools;
 
 /// The tools that single tests need.
-pub(crate) const TOOLS: [Tool; 4] = [setup::CURL, setup::OPENSSL, setup::SCRIPT, setup::UNSHARE];
+pub(crate) const TOOLS: [Tool; 5] = [
+    setup::CURL,
+    setup::OPENSSL,
+    setup::PROMTOOL,
+    setup::SCRIPT,
+    setup::UNSHARE,
+];
 
 /// Which ignored tests run.
 #[derive(Debug, Clone, Copy)]

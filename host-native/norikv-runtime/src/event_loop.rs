@@ -232,6 +232,7 @@ impl EventLoop {
                 if dialled && matches!(reason, Refusal::IdInUse(_)) && self.is_newcomer() {
                     self.shared.fail(format!("{reason}; {ID_IN_USE_REMEDY}"));
                 }
+                self.shared.metrics.peers_refused.add(1);
                 self.shared.notify(Notice::PeerRefused {
                     peer,
                     address,

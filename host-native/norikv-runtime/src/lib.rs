@@ -36,6 +36,7 @@ pub use compat::RuntimeConfig;
 pub use config::{Settings, StorageOptions};
 pub use error::Error;
 pub use handle::RuntimeHandle;
+pub use metrics::keys::{KeyCount, KeyCounter};
 pub use ports::Ports;
 pub use runtime::Runtime;
 pub use shared::Notice;

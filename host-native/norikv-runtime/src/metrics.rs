@@ -1,5 +1,7 @@
 //! Metrics of the runtime that hosts the node. The node registers its own metrics separately.
 
+pub(crate) mod keys;
+
 use std::collections::BTreeMap;
 
 use nori_observe::{Counter, Gauge, Histogram, Meter};
@@ -21,6 +23,8 @@ pub(crate) struct HostMetrics {
     pub(crate) flushes: Counter,
     /// Number of inputs processed in one turn of the event loop.
     pub(crate) loop_inputs: Histogram,
+    /// Connections with peers that either side refused.
+    pub(crate) peers_refused: Counter,
     peers_up: Gauge,
     dropped: BTreeMap<Lane, Counter>,
     /// The number of dropped frames for each peer and lane at the last refresh. The next refresh
@@ -66,6 +70,11 @@ impl HostMetrics {
             loop_inputs: required(meter.histogram(
                 "norikv_loop_inputs",
                 "Number of inputs processed in one turn of the event loop.",
+                &[],
+            )),
+            peers_refused: required(meter.counter(
+                "norikv_peers_refused",
+                "Connections with peers that were refused for their cluster, certificate or version.",
                 &[],
             )),
             peers_up: required(meter.gauge(

@@ -26,7 +26,7 @@ use crate::stores::Stores;
 use crate::traces::Proposals;
 use crate::transport::Transport;
 use crate::workers::{self, PanicGuard};
-use crate::{Error, Ports, RuntimeHandle, Settings};
+use crate::{Error, KeyCounter, Ports, RuntimeHandle, Settings};
 
 /// A running node. Dropping it stops the node without waiting. Use [`shutdown`](Self::shutdown) for
 /// a clean stop.
@@ -133,6 +133,12 @@ impl Runtime {
     #[must_use]
     pub const fn handle(&self) -> &RuntimeHandle {
         &self.handle
+    }
+
+    /// A counter of the cluster's keys. It does not keep the storage open.
+    #[must_use]
+    pub fn key_counter(&self) -> KeyCounter {
+        KeyCounter(self.stores.as_ref().map(|own| Arc::downgrade(&own.storage)))
     }
 
     /// Stops the node. It refuses new calls, fails pending calls and disconnects from its peers. It

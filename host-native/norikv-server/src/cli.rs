@@ -105,6 +105,15 @@ pub(crate) enum Command {
   norikv start --config node-1/norikv.toml
   norikv start --join node.invitation --data-dir norikv --quic 10.0.0.4:7000 --http 10.0.0.4:7000")]
     Start(Start),
+    /// Print the settings with which a node starts in this environment, and where each comes from.
+    #[command(after_help = "Examples:
+  norikv config --config node-1/norikv.toml
+  NORIKV_TUNING_HEARTBEAT_MS=100 norikv config --data-dir /var/lib/norikv")]
+    Config {
+        /// The node's norikv.toml [default: the one in --data-dir]
+        #[arg(long, env = "NORIKV_CONFIG")]
+        config: Option<PathBuf>,
+    },
     /// Create a certificate authority or a node's certificate.
     #[command(subcommand)]
     Cert(Cert),
@@ -269,8 +278,8 @@ pub(crate) enum DevMore {
 
 #[derive(Debug, Args)]
 pub(crate) struct Start {
-    /// The node's norikv.toml.
-    #[arg(long, required_unless_present = "join")]
+    /// The node's norikv.toml. Variables such as `NORIKV_ZONE` override its keys.
+    #[arg(long, env = "NORIKV_CONFIG", required_unless_present = "join")]
     pub(crate) config: Option<PathBuf>,
     /// Join the cluster with the invitation in this file (see `norikv cluster invite`), or - for
     /// standard input. Writes the new node's folder to --data-dir. Use --config for later starts.

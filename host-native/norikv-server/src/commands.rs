@@ -3,6 +3,7 @@
 mod backup;
 mod cert;
 mod cluster;
+mod config;
 mod dev;
 mod doctor;
 mod export;
@@ -59,6 +60,10 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
                 let _gone = output::line(output::sentence(error));
             }
             outcome
+        }
+        Command::Config { config } => {
+            let own = || target.data_dir.join(crate::config::FILE_NAME);
+            config::run(&config.unwrap_or_else(own), output)
         }
         Command::Cert(args) => cert::run(args),
         Command::Put(args) => kv::put(&client(&target)?, args, output).await,

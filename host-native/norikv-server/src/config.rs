@@ -6,6 +6,7 @@
 mod access;
 mod advertise;
 mod begin;
+pub(crate) mod environment;
 mod member;
 mod telemetry;
 

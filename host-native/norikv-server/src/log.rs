@@ -1,46 +1,86 @@
-//! The node's own log: a file in its folder, and warnings on standard error.
+//! The node's own log: a file in its folder, and on standard error its warnings, start and stop.
+//!
+//! **Invariant: one event is one line,** whatever a client or a peer put into its fields.
 
-use std::fs::{self, OpenOptions};
+mod file;
+
+use std::io::{self, Write};
 use std::path::Path;
-use std::sync::Mutex;
+use std::sync::Arc;
 
 use anyhow::{Context, Result};
+use tokio::signal::unix::Signal;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer, fmt};
 
+use self::file::LogFile;
 use crate::output;
 
 /// The target of events that do not go to standard error.
 pub(crate) const FILE_ONLY: &str = "file_only";
+/// The target of events that go to standard error although they are no warnings.
+pub(crate) const LIFECYCLE: &str = "lifecycle";
+/// The variable with the levels of the file.
+pub(crate) const LEVELS_VARIABLE: &str = "NORIKV_LOG";
+pub(crate) const DEFAULT_LEVELS: &str = "info";
 
-/// Writes events to `folder/norikv.log`, with the levels in `NORIKV_LOG` (`info` by default).
+/// The size at which the file is set aside.
+const FILE_BYTES_MAX: u64 = 64 << 20;
+
+/// Writes events to `folder/norikv.log`, and reopens that file at each of `hangups`.
 ///
 /// # Errors
 /// When the file cannot be opened.
-pub(crate) fn start(folder: &Path) -> Result<()> {
+pub(crate) fn start(folder: &Path, mut hangups: Signal) -> Result<()> {
     let path = folder.join("norikv.log");
-    let file = fs::create_dir_all(folder)
-        .and_then(|()| OpenOptions::new().create(true).append(true).open(&path))
-        .with_context(|| format!("opening {}", path.display()))?;
-    let levels = EnvFilter::try_from_env("NORIKV_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
+    let file = LogFile::open(&path, FILE_BYTES_MAX);
+    let file = Arc::new(file.with_context(|| format!("opening {}", path.display()))?);
+    let appended = Arc::clone(&file);
+    let to_file = Lines(move |line: &[u8]| appended.append(line));
+    let to_stderr = Lines(|line: &[u8]| io::stderr().write_all(line));
+    let in_file = EnvFilter::new(levels().as_deref().unwrap_or(DEFAULT_LEVELS));
+    let on_stderr = EnvFilter::new(format!("warn,{LIFECYCLE}=info,{FILE_ONLY}=off"));
     // An event that cannot be written, for example to a full disk, is dropped silently. Reporting
     // the failure would panic if standard error cannot be written either.
+    let layer = || fmt::layer().with_ansi(false).log_internal_errors(false);
+    let to_file = layer().with_writer(Arc::new(to_file));
+    let to_stderr = layer().with_writer(Arc::new(to_stderr));
     tracing_subscriber::registry()
-        .with(
-            fmt::layer()
-                .with_ansi(false)
-                .log_internal_errors(false)
-                .with_writer(Mutex::new(file))
-                .with_filter(levels),
-        )
-        .with(
-            fmt::layer()
-                .with_ansi(output::has_colours())
-                .log_internal_errors(false)
-                .with_writer(std::io::stderr)
-                .with_filter(EnvFilter::new(format!("warn,{FILE_ONLY}=off"))),
-        )
+        .with(vec![
+            to_file.with_filter(in_file).boxed(),
+            to_stderr.with_filter(on_stderr).boxed(),
+        ])
         .try_init()
-        .context("setting up the log")
+        .context("setting up the log")?;
+    tokio::spawn(async move {
+        let path = path.display();
+        while hangups.recv().await.is_some() {
+            match file.reopen() {
+                Ok(()) => tracing::info!("log reopened"),
+                Err(why) => tracing::warn!(%path, %why, "the log stays in its old file"),
+            }
+        }
+    });
+    Ok(())
+}
+
+/// The levels in [`LEVELS_VARIABLE`], if they are valid.
+pub(crate) fn levels() -> Option<String> {
+    let levels = std::env::var(LEVELS_VARIABLE).ok();
+    levels.filter(|levels| !levels.is_empty() && EnvFilter::try_new(levels).is_ok())
+}
+
+/// Escapes each event, and passes it to a function. `fmt` writes a whole event with one call.
+struct Lines<F>(F);
+
+impl<F: Fn(&[u8]) -> io::Result<()>> Write for &Lines<F> {
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let line = output::text(event.strip_suffix(b"\n").unwrap_or(event)) + "\n";
+        (self.0)(line.as_bytes()).map(|()| event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }

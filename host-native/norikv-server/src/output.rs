@@ -3,7 +3,6 @@
 //! **Invariant: no line and no note can control a terminal.** Only values and JSON are printed as
 //! they are.
 
-use std::ffi::OsStr;
 use std::io::{self, IsTerminal, Write};
 
 use anyhow::Context;
@@ -77,17 +76,6 @@ fn printable(message: &str) -> String {
         }
     }
     text
-}
-
-/// Whether to use colours on standard error. It must be a terminal, and `NO_COLOR` must not disable
-/// them.
-pub(crate) fn has_colours() -> bool {
-    io::stderr().is_terminal() && allows_colours(std::env::var_os("NO_COLOR").as_deref())
-}
-
-/// Any non-empty value of `NO_COLOR` disables colours. See <https://no-color.org>.
-fn allows_colours(no_color: Option<&OsStr>) -> bool {
-    no_color.is_none_or(OsStr::is_empty)
 }
 
 /// Prints `bytes` as they are.

@@ -47,11 +47,13 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/backup.md", "$ ", BACKUP_TESTS),
     ("docs/certificates.md", "$ ", TLS_TESTS),
     ("docs/cluster.md", "$ ", SERVER_TESTS),
+    ("docs/containers.md", "$ ", CONTAINER_TESTS),
     ("docs/deploy.md", "$ ", SERVER_TESTS),
     ("docs/edge.md", "serve visits.wasm --data", EDGE_TESTS),
     ("docs/edge.md", "run command.wasm --data", EDGE_TESTS),
 ];
 const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";
+const CONTAINER_TESTS: &str = "host-native/norikv-server/tests/it/deploy/stage.rs";
 const SERVER_TESTS: &str = "host-native/norikv-server/tests/it/manual.rs";
 const TLS_TESTS: &str = "host-native/norikv-server/tests/it/tls/manual.rs";
 const EDGE_TESTS: &str = "host-native/norikv-edge/tests/it/manual.rs";

@@ -3,7 +3,7 @@
 //! **Invariant: exit code 0 means that no check found a problem.** The command changes nothing. It
 //! deletes the temporary file with which it measures a disk.
 
-mod certificates;
+pub(super) mod certificates;
 mod configuration;
 mod disk;
 mod open_files;

@@ -2,7 +2,10 @@
 
 pub(super) mod certificates;
 mod client_threads;
+pub(super) mod defaults;
+mod gauges;
 pub(super) mod join;
+mod last_scrape;
 mod open;
 mod open_files;
 mod service;
@@ -34,16 +37,19 @@ use norikv_types::NodeId;
 use sd_notify::NotifyState;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use self::client_threads::ClientThreads;
+use self::gauges::Measurements;
 use self::service::Node;
 use self::token_recovery::TokenRecovery;
 use self::ui::Ui;
-use crate::cli::Start;
+use crate::cli::{Join, Start};
 use crate::commands::listen::Listen;
 use crate::commands::signals::StopSignals;
 use crate::config::NodeFile;
+use crate::config::environment::Overrides;
 use crate::log;
 use crate::telemetry::Telemetry;
 
@@ -64,22 +70,28 @@ const FINAL_PUSH_TIMEOUT: Duration = Duration::from_secs(1);
 ///
 /// With `--join`, the configuration file is first created from the invitation.
 pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
+    // First of all: without a handler, SIGHUP ends the process.
+    let hangups = signal(SignalKind::hangup()).context("installing the handler of SIGHUP")?;
+    let overrides = overrides(&args.joining)?;
     let config = match (&args.config, &args.join) {
         (Some(config), _) => config.clone(),
         (None, Some(source)) => join::prepare(&args.joining, source, data_dir).await?,
         (None, None) => unreachable!("clap asks for one of them"),
     };
-    let mut file = NodeFile::load(&config)?;
+    let mut file = overrides.load(&config)?;
     tokio::join!(
         wildcard::follow_advertised(&mut file.http, file.advertise.http.as_ref()),
         wildcard::follow_advertised(&mut file.quic, file.advertise.quic.as_ref()),
     );
     let folder = config.parent().unwrap_or_else(|| Path::new("."));
-    log::start(&folder.join("log"))?;
+    log::start(&folder.join("log"), hangups)?;
     let node = file.node;
+    if let Some(names) = overrides.names() {
+        tracing::info!(target: log::LIFECYCLE, node, "the environment overrides the file: {names}");
+    }
     let outcome = run_node(file, &config, folder, args).await;
     match &outcome {
-        Ok(()) => tracing::info!(node, "stopped"),
+        Ok(()) => tracing::info!(target: log::LIFECYCLE, node, "stopped"),
         // `main` also prints it to standard error.
         Err(error) => tracing::error!(target: log::FILE_ONLY, node, "{error:#}"),
     }
@@ -135,10 +147,10 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let handle = runtime.handle().clone();
     let connections = Connections::new(limits, handle.metrics()).context("counting connections")?;
     let certificate = certificates::keep_current(folder.join("tls"), handle.clone())?;
-    let connections = connections.with_tls(certificate);
+    let connections = connections.with_tls(certificate.clone());
     let connections_max = limits.connections_max();
     tokio::spawn(open::warn(node, file.http, file.redis, handle.clone()));
-    tracing::info!(node, http = %file.http, quic = %file.quic, advertised, open_files, connections_max, "started");
+    tracing::info!(target: log::LIFECYCLE, node, http = %file.http, quic = %file.quic, advertised, open_files, connections_max, "started");
 
     let stop = watch::Sender::new(false);
     let stopped = || {
@@ -148,6 +160,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let service = Node::new(&file, folder, handle.clone(), telemetry.clone());
     let service = Arc::new(service);
     let connections = connections.with_reserve(Arc::clone(&service));
+    let measurements = Measurements::start(&runtime, &service, folder, certificate);
     let threads = ClientThreads::start(file.tuning.client_threads, &handle)
         .context("starting the threads for clients")?;
     let threads = threads.handle();
@@ -159,6 +172,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let port = Port::new(Arc::clone(&service));
     let port = port.with(&Http).with(&Grpc).with(&Ui).with(&TokenRecovery);
     let mut routes = port.router();
+    let (last_connections, last_routes) = (connections.clone(), routes.clone());
     let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
         routes = Telemetry::layer(core::mem::take(&mut routes));
         tokio::spawn(telemetry.push(exporter, handle.clone(), stopped()))
@@ -179,8 +193,12 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         why = handle.failed() => Some(why),
     };
     tracing::info!(node, "stopping");
-    service_manager::notify(node, NotifyState::Stopping);
+    // After this notice systemd would not wait for the last scrape of a failed node.
+    if failed.is_none() {
+        service_manager::notify(node, NotifyState::Stopping);
+    }
     service.begin_stop();
+    measurements.stop().await;
     if failed.is_none() && !handle.hand_over(HANDOVER_TIMEOUT).await {
         tracing::warn!(
             node,
@@ -210,9 +228,32 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let closed = runtime.shutdown().await;
     // The first failure is the cause; others follow from it.
     if let Some(why) = failed {
+        let address = file.operators.unwrap_or(file.http);
+        tokio::select! {
+            () = service.scrapes.serve_last(address, last_connections, last_routes) => {}
+            () = signals.received() => {}
+            () = end_of_stdin(), if args.until_stdin_ends => {}
+        }
         bail!("node {node} cannot go on: {why}");
     }
     closed.with_context(|| format!("node {node} did not stop cleanly"))
+}
+
+/// The settings in the environment, except for those that a flag gives.
+fn overrides(flags: &Join) -> Result<Overrides> {
+    let mut overrides = Overrides::read()?;
+    for (key, is_given) in [
+        ("http", flags.http.is_some()),
+        ("quic", flags.quic.is_some()),
+        ("advertise.http", flags.advertise_http.is_some()),
+        ("advertise.quic", flags.advertise_quic.is_some()),
+        ("zone", flags.zone.is_some()),
+    ] {
+        if is_given {
+            overrides.remove(key);
+        }
+    }
+    Ok(overrides)
 }
 
 /// Builds the runtime's settings from the configuration file.

@@ -22,13 +22,6 @@ fn truncated_excerpt_ends_with_an_ellipsis() {
 }
 
 #[test]
-fn no_color_forbids_colours_unless_it_is_empty() {
-    for (value, allowed) in [(None, true), (Some(""), true), (Some("1"), false)] {
-        assert_eq!(allows_colours(value.map(OsStr::new)), allowed, "{value:?}");
-    }
-}
-
-#[test]
 fn an_error_names_each_cause_once() {
     let denied = io::Error::from(io::ErrorKind::PermissionDenied);
     let error = anyhow::Error::from(denied).context("reading node-1/tls: permission denied");

@@ -16,6 +16,7 @@ mod cluster;
 mod collector;
 mod command_line;
 mod damage;
+mod deploy;
 mod dev;
 mod doctor;
 mod failures;

@@ -213,7 +213,9 @@ fn started_by(unit: &Path) -> String {
 fn every_command_of_the_deployment_guide_works() {
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();
-    let page = DEPLOY.replace("10.0.0.", &format!("{network}."));
+    // The page begins with the folders that the first block of the other one makes.
+    let (folders, _) = CLUSTER.split_once("\n```\n").unwrap();
+    let page = format!("{folders}\n```\n{DEPLOY}").replace("10.0.0.", &format!("{network}.1"));
     let mut world = World::new();
     let unit = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/deploy/norikv.service");
     fs::copy(unit, world.machine("operator").join("norikv.service")).unwrap();

@@ -10,9 +10,6 @@ use crate::cluster::{Cluster, Node};
 use crate::collector::{Collector, Push, Sent};
 use crate::{http, wait_for};
 
-const ALERTS: &str = include_str!("../../../../docs/deploy/alerts.yml");
-const DASHBOARD: &str = include_str!("../../../../docs/deploy/dashboard.json");
-
 /// The lines of `/metrics` that are samples.
 fn samples(node: &Node) -> Vec<String> {
     let page = http::get(&node.http, "/metrics").unwrap().body;
@@ -51,65 +48,6 @@ fn node_has_at_most_300_series_after_a_mixed_workload() {
         let series: BTreeSet<&str> = series.filter_map(|line| line.rsplit(' ').nth(1)).collect();
         assert!((50..=300).contains(&series.len()), "{}", series.len());
     }
-}
-
-/// The metrics that a text names.
-fn names(text: &str) -> BTreeSet<&str> {
-    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-    words.filter(|word| word.starts_with("norikv_")).collect()
-}
-
-/// The alerts that compare a metric with a number and hold on a page of samples.
-fn firing(samples: &[String]) -> BTreeSet<&'static str> {
-    let mut alert = "";
-    let mut firing = BTreeSet::new();
-    for line in ALERTS.lines().map(str::trim) {
-        if let Some(name) = line.strip_prefix("- alert: ") {
-            alert = name;
-        }
-        let Some((metric, limit)) = line
-            .strip_prefix("expr: norikv_")
-            .and_then(|comparison| comparison.split_once(" > "))
-        else {
-            continue;
-        };
-        let limit: f64 = limit.parse().unwrap();
-        let of_metric = samples.iter().filter_map(|sample| {
-            let (name, value) = sample.strip_prefix("norikv_")?.split_once(' ')?;
-            (name == metric).then(|| value.parse::<f64>().unwrap())
-        });
-        if of_metric.into_iter().any(|value| value > limit) {
-            firing.insert(alert);
-        }
-    }
-    firing
-}
-
-#[test]
-fn alerts_and_panels_use_existing_metrics_and_a_killed_node_fires_an_alert() {
-    let cluster = Cluster::start();
-    let [victim, witness, _] = &cluster.nodes[..] else {
-        panic!("three nodes")
-    };
-    let panels: Value = serde_json::from_str(DASHBOARD).unwrap();
-    assert!(panels["panels"].as_array().unwrap().len() > 5);
-    let known = samples(witness);
-    for name in names(ALERTS).union(&names(DASHBOARD)) {
-        let is_known = known.iter().any(|sample| {
-            let rest = sample.strip_prefix(name);
-            rest.is_some_and(|rest| rest.starts_with(['{', ' ']))
-        });
-        assert!(is_known, "no node has {name}");
-    }
-    wait_for("a cluster without alerts", || {
-        firing(&samples(witness)).is_empty().then_some(())
-    });
-    victim.kill();
-    wait_for("the alert of a lost node", || {
-        firing(&samples(witness))
-            .contains("NorikvNodeLost")
-            .then_some(())
-    });
 }
 
 /// A cluster that sends a trace of every write to the collector at `otlp`.

@@ -145,6 +145,7 @@ impl Nodes {
             .arg("--config")
             .arg(&config)
             .arg("--until-stdin-ends")
+            .envs(crate::config::environment::layout_variables().map(|name| (name, "")))
             .stdin(Stdio::piped())
             // The node reports its last error here, since the disk with its log may be full.
             .stdout(Stdio::piped())

@@ -63,7 +63,7 @@ fn evaluate(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
 }
 
 /// Returns the earliest expiry time of the certificates in a file, in seconds since 1970.
-fn earliest_expiry(path: &Path) -> Result<i64, String> {
+pub(in crate::commands) fn earliest_expiry(path: &Path) -> Result<i64, String> {
     let text = fs::read(path).map_err(|why| why.to_string())?;
     let ends = Pem::iter_from_buffer(&text).map(|pem| {
         let pem = pem.map_err(|why| why.to_string())?;

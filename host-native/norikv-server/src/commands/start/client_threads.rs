@@ -16,8 +16,7 @@ pub(super) struct ClientThreads {
 impl ClientThreads {
     /// Starts the `configured` number of threads, or as many as suit this machine.
     pub(super) fn start(configured: Option<u8>, node: &RuntimeHandle) -> io::Result<Self> {
-        let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-        let own = match configured.map_or_else(|| default_threads(processors), usize::from) {
+        let own = match configured.map_or_else(default_threads, usize::from) {
             0 => None,
             threads => {
                 let mut builder = Builder::new_multi_thread();
@@ -50,6 +49,7 @@ impl Drop for ClientThreads {
 
 /// The default number of client threads. With two processors, the node and its log use one each,
 /// and a third thread would only add handoffs between threads.
-const fn default_threads(processors: usize) -> usize {
+pub(super) fn default_threads() -> usize {
+    let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     if processors <= 2 { 0 } else { processors - 1 }
 }

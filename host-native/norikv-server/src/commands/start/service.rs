@@ -14,6 +14,7 @@ use norikv_runtime::RuntimeHandle;
 use norikv_transport_quic::Credentials;
 use norikv_types::{ErrorKind, NodeId};
 
+use super::last_scrape::Scrapes;
 use super::wildcard;
 use crate::config::NodeFile;
 use crate::health::{Overview, Survey};
@@ -29,6 +30,7 @@ pub(super) struct Node {
     pub(super) folder: PathBuf,
     rate_limit: Option<RateLimit>,
     telemetry: Option<Arc<Telemetry>>,
+    pub(super) scrapes: Scrapes,
 }
 
 impl Node {
@@ -48,6 +50,7 @@ impl Node {
             folder: folder.to_owned(),
             rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
             telemetry,
+            scrapes: Scrapes::default(),
         }
     }
 
@@ -155,6 +158,7 @@ impl Service for Node {
     }
 
     fn metrics(&self) -> String {
+        self.scrapes.note();
         nori_observe_prom::encode(self.handle.metrics())
     }
 }

@@ -1,0 +1,213 @@
+//! Each alert fires on the metrics of a node that really has its fault.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::Write;
+use std::os::unix::fs::FileExt;
+use std::process::Command;
+use std::time::{Duration, UNIX_EPOCH};
+
+use rustix::fs::fstatvfs;
+
+use super::nodes::Nodes;
+use super::promtool::{Then, assert_fires};
+use super::{doc, succeed, wait_until};
+use crate::{http, norikv, wait_for};
+
+#[test]
+fn every_alert_has_a_test_and_a_line_in_the_manual() {
+    let (rules, manual) = (doc("deploy/alerts.yml"), doc("monitoring.md"));
+    for rule in rules.split("- alert: ").skip(1) {
+        let alert = rule.lines().next().unwrap();
+        assert!(include_str!("alerts.rs").contains(alert), "{alert}");
+        assert!(manual.contains(alert), "{alert}");
+    }
+}
+
+#[test]
+#[ignore = "needs curl"]
+fn alerts_and_panels_name_only_metrics_that_exist() {
+    let nodes = Nodes::init(1);
+    let _node = nodes.start(1, &mut norikv());
+    let known = nodes.healthy(1);
+    let panels: serde_json::Value = doc("deploy/dashboard.json").parse().unwrap();
+    let text = doc("deploy/alerts.yml") + &panels.to_string();
+    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+    for name in words.filter(|word| word.starts_with("norikv_")) {
+        let mut names = known.keys().filter_map(|series| series.split('{').next());
+        assert!(names.any(|known| known == name), "no node has {name}");
+    }
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn lost_nodes_and_a_stranger_raise_alerts() {
+    let nodes = Nodes::init(3);
+    let [_first, second, third] = [1, 2, 3].map(|node| nodes.start(node, &mut norikv()));
+    nodes.healthy(1);
+    let leading = nodes.scrape_when(3, "norikv_groups_led", |led| led > 0.0);
+    let before = nodes.healthy(1);
+
+    drop(third);
+    assert_fires(
+        "NorikvNodeUnreachable",
+        &leading,
+        &nodes.scrape(3),
+        Then::Stays,
+    );
+    let changes = "norikv_leader_changes_total";
+    let after = nodes.scrape_when(1, changes, |count| count > before[changes]);
+    assert_fires("NorikvLeadersKeepChanging", &before, &after, Then::Repeats);
+    let after = nodes.scrape_when(1, "norikv_members{state=\"faulty\"}", |lost| lost > 0.0);
+    assert_fires("NorikvNodeLost", &before, &after, Then::Stays);
+
+    drop(second);
+    let after = nodes.scrape_when(1, "norikv_ready", |ready| ready < 1.0);
+    assert_fires("NorikvNodeNotReady", &before, &after, Then::Stays);
+    let put = format!("--endpoint {} --timeout 1 put a 1", nodes.addresses[0]);
+    let puts = "norikv_request_seconds_count{kind=\"put\"}";
+    let after = wait_for("a write that fails", || {
+        assert!(!nodes.command(&put).output().unwrap().status.success());
+        Some(nodes.scrape(1)).filter(|after| after[puts] > 0.0)
+    });
+    assert_fires("NorikvRequestsFail", &before, &after, Then::Repeats);
+
+    let others = Nodes::at(nodes.addresses.clone());
+    let _stranger = others.start(3, &mut norikv());
+    let after = nodes.scrape_when(1, "norikv_peers_refused_total", |count| count > 0.0);
+    assert_fires("NorikvNodesStrange", &before, &after, Then::Stays);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn a_wrong_clock_and_a_slow_and_rotting_disk_raise_alerts() {
+    const VALUE: &str = "this-value-will-rot";
+    let nodes = Nodes::init(3);
+    fs::write(nodes.path("faults.c"), include_str!("faults.c")).unwrap();
+    let flags = ["-shared", "-fPIC", "-o", "faults.so", "faults.c"];
+    succeed(Command::new("cc").args(flags).current_dir(nodes.path("")));
+    let _faulty = nodes.start(1, norikv().env("LD_PRELOAD", nodes.path("faults.so")));
+    let _others = [2, 3].map(|node| nodes.start(node, &mut norikv()));
+    let before = nodes.healthy(1);
+
+    fs::write(nodes.path("node-1/late-clock"), "").unwrap();
+    let after = nodes.scrape_when(1, "norikv_clock_ahead_seconds", |ahead| ahead < -30.0);
+    assert_fires("NorikvClockWrong", &before, &after, Then::Stays);
+
+    fs::write(nodes.path("node-1/slow-disk"), "").unwrap();
+    let (fast, time) = (nodes.scrape(1), "norikv_log_sync_seconds_sum");
+    nodes.run(&format!("put a {VALUE}"));
+    let after = nodes.scrape_when(1, time, |seconds| seconds >= fast[time] + 0.2);
+    assert_fires("NorikvSyncSlow", &fast, &after, Then::Repeats);
+    fs::remove_file(nodes.path("node-1/slow-disk")).unwrap();
+
+    let (segment, at) = wait_for("the value in the log", || {
+        let files = nodes.path("node-1/store/log").read_dir().unwrap();
+        files.flatten().find_map(|file| {
+            let bytes = fs::read(file.path()).ok()?;
+            let at = bytes
+                .windows(VALUE.len())
+                .position(|it| it == VALUE.as_bytes())?;
+            Some((file.path(), at as u64))
+        })
+    });
+    let segment = OpenOptions::new().write(true).open(segment).unwrap();
+    segment.write_all_at(b"X", at).unwrap();
+    let after = nodes.scrape_when(1, "norikv_log_damaged_total", |count| count > 0.0);
+    assert_fires("NorikvLogDamaged", &before, &after, Then::Stays);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn a_disk_that_fills_up_raises_alerts_until_the_node_halts() {
+    let nodes = Nodes::init(1);
+    let script = "mkdir disk && mount -t tmpfs -o size=128m none disk && mkdir disk/store \
+        && ln -s disk/store store && exec \"$0\" \"$@\"";
+    let mut small = Command::new("unshare");
+    small.args(["--map-root-user", "--mount", "sh", "-c", script]);
+    small.arg(norikv().get_program());
+    let mut node = nodes.start(1, small.env("NORIKV_TUNING_MEMTABLE_BYTES", "1048576"));
+    let before = nodes.healthy(1);
+
+    let mut incompressible = vec![0; 500_000];
+    getrandom::fill(&mut incompressible).unwrap();
+    fs::write(nodes.path("value"), incompressible).unwrap();
+    for key in 0..8 {
+        nodes.run(&format!("put {key} --file value"));
+    }
+    let stored = "norikv_store_bytes";
+    nodes.scrape_when(1, stored, |bytes| bytes > before[stored] + 2e6);
+
+    // Somebody else takes most of the disk, and then the rest.
+    let mut filler = File::create(format!("/proc/{}/cwd/disk/filler", node.0.id())).unwrap();
+    let after = wait_for("a disk that is almost full", || {
+        while fstatvfs(&filler).is_ok_and(|disk| disk.f_bavail * disk.f_frsize > 12_000_000) {
+            filler.write_all(&[0; 8_192]).unwrap();
+        }
+        Some(nodes.scrape(1)).filter(|after| after["norikv_disk_free_bytes"] < 13e6)
+    });
+    assert_fires("NorikvStoreOutgrowsDisk", &before, &after, Then::Stays);
+    assert_fires("NorikvDiskAlmostFull", &before, &after, Then::Stays);
+
+    while filler.write_all(&[0; 8_192]).is_ok() {}
+    let mut keys = 8..;
+    wait_until("the node to fail", || {
+        let put = format!("--timeout 1 put {} --file value", keys.next().unwrap());
+        nodes.command(&put).output().unwrap();
+        nodes.read("node-1/stderr").contains("for a last scrape")
+    });
+    let status = |path| http::get(&nodes.addresses[0], path).unwrap().status;
+    assert_eq!(["/readyz", "/kv/a", "/livez"].map(status), [503, 503, 200]);
+    assert_ne!(status("/metrics"), 200, "without a token");
+    assert_fires("NorikvNodeHalted", &before, &nodes.scrape(1), Then::Ends);
+    let end = wait_for("the node to end", || node.0.try_wait().unwrap());
+    assert_eq!(end.code(), Some(1));
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn keys_are_counted_and_their_loss_raises_an_alert() {
+    let nodes = Nodes::init(1);
+    let _node = nodes.start(1, &mut norikv());
+    let import = |name: &str, count: u32| {
+        let rows = Vec::from_iter((0..count).map(|key| format!("{key}\tv\n")));
+        fs::write(nodes.path(name), rows.concat()).unwrap();
+        nodes.run(&format!("import {name} --format tsv"));
+    };
+    nodes.healthy(1);
+    import("few", 1_100);
+    let before = nodes.scrape_when(1, "norikv_keys", |keys| keys == 1_100.0);
+    let mut delete = Command::new("curl");
+    delete.args(["--fail", "--noproxy", "*", "--parallel", "-X", "DELETE"]);
+    delete.arg("--cacert").arg(nodes.path("authority/ca.crt"));
+    delete.args(["--oauth2-bearer", nodes.read("token").trim()]);
+    succeed(delete.arg(format!("https://{}/kv/[1-600]", nodes.addresses[0])));
+    let after = nodes.scrape_when(1, "norikv_keys", |keys| keys == 500.0);
+    assert_fires("NorikvKeysVanished", &before, &after, Then::Stays);
+
+    // More than a sample has.
+    import("many", 30_000);
+    nodes.scrape_when(1, "norikv_keys", |keys| (keys - 30_000.0).abs() < 900.0);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn a_certificate_that_ends_soon_raises_an_alert() {
+    let nodes = Nodes::init(1);
+    let _node = nodes.start(1, &mut norikv());
+    let before = nodes.healthy(1);
+
+    let host = nodes.addresses[0].replace(":7000", "");
+    let mut request = rcgen::CertificateParams::new([host]).unwrap();
+    let end = UNIX_EPOCH.elapsed().unwrap() + Duration::from_secs(29 * 86_400);
+    request.not_after = rcgen::date_time_ymd(1970, 1, 1) + end;
+    let key = rcgen::KeyPair::generate().unwrap();
+    let certificate = request.self_signed(&key).unwrap().pem();
+    fs::write(nodes.path("node-1/tls/clients.key"), key.serialize_pem()).unwrap();
+    fs::write(nodes.path("node-1/tls/clients.crt"), &certificate).unwrap();
+    let trusted = nodes.read("authority/ca.crt") + &certificate;
+    fs::write(nodes.path("authority/ca.crt"), trusted).unwrap();
+
+    let series = "norikv_certificate_expiry_timestamp_seconds{certificate=\"clients\"}";
+    let after = nodes.scrape_when(1, series, |at| at == end.as_secs_f64().floor());
+    assert_fires("NorikvCertificateEndsSoon", &before, &after, Then::Stays);
+}
