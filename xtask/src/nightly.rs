@@ -62,6 +62,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
         steps.add(name, move || miri(shell, &[package, "--lib"], filter));
     }
     steps.add("loom: the skiplist", || loom(shell));
+    steps.add("a month of backups", || month_of_backups(shell));
     // Listing the bodies compiles them.
     if (options.only.as_ref()).is_none_or(|part| part.starts_with("fuzz")) {
         for body in bodies(shell)? {
@@ -225,6 +226,13 @@ fn crash_points(shell: &Shell) -> Result<()> {
         "cargo test --quiet -p nori-lsm --test it exhaustive:: -- --ignored"
     )
     .run()?)
+}
+
+/// The backup units with their own numbers.
+fn month_of_backups(shell: &Shell) -> Result<()> {
+    let _scale = shell.push_env("NORIKV_BACKUPS_A_DAY", "144");
+    let test = cmd!(shell, "cargo test --profile ci -p norikv-server --test it");
+    Ok(test.arg("backup::month").run()?)
 }
 
 /// Compares the simulator's hashes in Node, in Chromium, under wasmtime and natively.

@@ -1,6 +1,6 @@
 //! JSON bodies for access tokens.
 //!
-//! **Invariant: no response contains a token's hash, and no request body contains its secret.**
+//! **Invariant: only `GET /admin/tokens` returns a token's hash, and no body contains its secret.**
 //!
 //! Token ids are 8 hexadecimal digits. In key prefixes, `%`, control characters and non-ASCII bytes
 //! are percent-encoded, so a prefix can contain arbitrary bytes.

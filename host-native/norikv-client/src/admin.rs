@@ -78,7 +78,7 @@ impl Client {
         self.admin(Method::POST, &path, Some(body)).await
     }
 
-    async fn admin<A: DeserializeOwned>(
+    pub(crate) async fn admin<A: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,

@@ -14,6 +14,7 @@ mod leaders;
 mod link;
 mod routes;
 mod security;
+mod tokens;
 
 pub use client::{
     Client, DeleteOptions, Expiry, Lock, PutOptions, Scan, StoredValue, Transacted, Watch, Watched,

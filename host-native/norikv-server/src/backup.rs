@@ -11,28 +11,42 @@
 //! on. An incremental backup holds only the changes since the previous backup.
 //! `docs/formats/backup.md` describes the format.
 
+mod bucket;
+mod catalog;
 mod changes;
+mod choice;
 mod create;
+mod directory;
 mod errors;
+mod existing;
 mod gather;
-mod http;
 mod lead;
 mod location;
 mod manifest;
 mod merge;
+mod names;
 mod prune;
+mod publish;
 mod restore;
+mod retention;
 mod run;
 mod seen;
+mod spool;
 mod store;
+mod tokens;
 mod verify;
 mod writers;
 
+use std::time::{SystemTime, UNIX_EPOCH};
+
+pub(crate) use catalog::Catalog;
+pub(crate) use choice::Choice;
 pub(crate) use create::{Created, Series};
 pub(crate) use manifest::Manifest;
 pub(crate) use prune::{Pruned, prune};
-pub(crate) use restore::{Restored, restore};
+pub(crate) use restore::{Keys, Request, Restored, restore};
 pub(crate) use store::Store;
+pub(crate) use tokens::Tokens;
 pub(crate) use verify::{Verified, verify};
 
 /// Receives the progress of a backup or a restore.
@@ -42,4 +56,9 @@ pub(crate) trait Progress {
 
     /// Reports that the scan of all keys has restarted.
     fn restarted(&self);
+}
+
+fn now_ms() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH);
+    u64::try_from(since.unwrap_or_default().as_millis()).unwrap_or(u64::MAX)
 }

@@ -15,6 +15,7 @@ mod reply;
 mod request;
 mod routes;
 mod status;
+mod tokens;
 mod transactions;
 mod watch;
 

@@ -12,7 +12,7 @@ use norikv_types::ErrorKind;
 
 use crate::transactions::{increment, transact};
 use crate::watch::watch;
-use crate::{admin, batch, health, keys, openapi, reply, status};
+use crate::{admin, batch, health, keys, openapi, reply, status, tokens};
 
 /// The HTTP API, for a [`Port`](norikv_frontend::Port).
 #[derive(Debug, Clone, Copy, Default)]
@@ -39,6 +39,7 @@ impl Api for Http {
                 "/admin/map",
                 get(admin::map::<S>).post(admin::change_map::<S>),
             )
+            .route("/admin/tokens", get(tokens::list::<S>))
             .route("/admin/health", get(health::get::<S>))
             .route("/admin/nodes/{node}/may-stop", get(health::may_stop::<S>))
             .route("/meta/cluster", get(status::cluster::<S>))
@@ -60,7 +61,7 @@ impl Api for Http {
 
     fn is_for_operators(&self, request: &Request) -> bool {
         let path = request.uri().path();
-        matches!(path, "/metrics" | "/metrics/cluster")
+        matches!(path, "/metrics" | "/metrics/cluster" | "/admin/tokens")
             || path.starts_with("/admin/") && !request.method().is_safe()
     }
 }

@@ -23,7 +23,6 @@ pub(super) const PAGES: &[Page] = &[
     tools::CONFORMANCE,
     tools::CONFORMANCE_README,
     clusters::GETTING_STARTED,
-    clusters::BACKUP,
     clusters::IMPORT_EXPORT,
     clusters::KEYS_AND_VALUES,
     clusters::MONITORING,

@@ -2,7 +2,8 @@
 //!
 //! **Invariant: for each group, exactly the changes between the starting position and
 //! [`cursor`](Changes::cursor) have been collected.** To bound memory, collected changes are
-//! written out as sorted runs. Later runs take precedence over earlier ones.
+//! written out as sorted runs. Later runs take precedence over earlier ones. An error of the store
+//! loses changes, so the collector must be dropped after one.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +12,12 @@ use bytes::Bytes;
 use norikv_api::cursor;
 use norikv_client::{Change as EventChange, Client, Error, Watch, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
+use tokio::time::Instant;
 
 use super::Store;
 use super::manifest::Object;
-use super::run::{ObjectNames, RunWriter};
+use super::names::ObjectNames;
+use super::run::RunWriter;
 use super::seen::Seen;
 use crate::records::Change;
 
@@ -107,6 +110,21 @@ impl Changes {
         Ok(())
     }
 
+    /// Collects changes until the time `end`. The watch resumes by itself after an outage of the
+    /// cluster.
+    pub(super) async fn follow(&mut self, end: Instant) -> Result<()> {
+        loop {
+            tokio::select! {
+                () = tokio::time::sleep_until(end) => return Ok(()),
+                received = self.next() => match received {
+                    Ok(()) | Err(Error::Unreachable { .. }) => {}
+                    Err(why) => return Err(why.into()),
+                },
+            }
+            self.spill_if_full().await?;
+        }
+    }
+
     /// Writes the collected changes as a run if they take too much memory.
     pub(super) async fn spill_if_full(&mut self) -> Result<()> {
         if self.bytes >= BUFFERED_BYTES_MAX {
@@ -139,6 +157,7 @@ impl Changes {
     /// and the versions and expiry times seen. Later changes are collected for the next backup.
     pub(super) async fn cut(&mut self) -> Result<(Vec<Vec<Object>>, String, Seen)> {
         self.write().await?;
+        self.names = ObjectNames::draw()?;
         let runs = core::mem::take(&mut self.runs);
         Ok((runs, self.cursor.clone(), self.seen.clone()))
     }

@@ -1,169 +1,173 @@
 //! Creates a series of backups.
+//!
+//! **Invariant: an incremental backup holds every change since the cursor of its base.** A watch
+//! belongs to the backup at whose cursor it stands. Any other base gets a new watch from its own
+//! cursor, and so does the first backup after a failure.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 use norikv_client::Client;
-use norikv_types::Term;
 use tokio::time::Instant;
 
 use super::changes::Changes;
-use super::gather::{changes, full_scan_with_retries, is_compacted, positions, read_position};
-use super::manifest::{FORMAT, Manifest};
-use super::run::ObjectNames;
-use super::{Progress, Store};
+use super::gather::{catch_up, changes_since, full_scan_with_retries};
+use super::manifest::Manifest;
+use super::names::ObjectNames;
+use super::publish::publish;
+use super::{Catalog, Progress, Store, tokens};
 
 /// A newly created backup.
 #[derive(Debug)]
 pub(crate) struct Created {
     pub(crate) manifest: Manifest,
-    /// The reason for making a full backup even though an earlier backup exists.
+    /// The reason for a full backup that was neither asked for nor due.
     pub(crate) full_because: Option<&'static str>,
+    /// The reason why it has no tokens.
+    pub(crate) no_tokens_because: Option<String>,
 }
 
-/// A series of backups of one cluster, each with the changes since the previous backup. The series
-/// watches the cluster continuously, so nodes need not retain the changes between two backups.
+/// Makes the backups of one cluster. It watches the cluster between two of them, so nodes need not
+/// retain the changes.
 #[derive(Debug)]
 pub(crate) struct Series {
     client: Client,
     store: Store,
+    /// The number of backups in a complete chain.
+    chain_length: usize,
+    catalog: Catalog,
+    tip: Option<Tip>,
+    /// The newest full backup at the time of the last backup.
+    known_full: Option<u64>,
+    /// The parts of a full backup that failed.
+    leftovers: Vec<String>,
+}
+
+/// A backup, and the changes since its cursor.
+#[derive(Debug)]
+struct Tip {
+    base: Manifest,
     changes: Changes,
-    last: Manifest,
+}
+
+enum Plan {
+    Incremental(Box<Tip>),
+    Full { because: Option<&'static str> },
 }
 
 impl Series {
-    /// Creates the first backup of the series, normally as an increment on the last backup in the
-    /// store. Makes a full backup instead if the store is empty, if `full` is set, or if the
-    /// cluster no longer has all changes.
+    pub(crate) fn new(client: Client, store: Store, chain_length: usize) -> Self {
+        Self {
+            client,
+            store,
+            chain_length,
+            catalog: Catalog::default(),
+            tip: None,
+            known_full: None,
+            leftovers: Vec::new(),
+        }
+    }
+
+    /// The store's manifests as of the start of the last backup.
+    pub(crate) const fn catalog(&self) -> &Catalog {
+        &self.catalog
+    }
+
+    /// Makes a backup: an incremental one if that is possible, unless `full` is set.
     ///
     /// # Errors
-    /// When the cluster or the store fails. No backup is added then, and the others are unchanged.
-    pub(crate) async fn begin(
-        client: &Client,
-        store: &Store,
+    /// When the cluster or the store fails. The other backups are unchanged, and the series can go on.
+    pub(crate) async fn back_up(
+        &mut self,
         full: bool,
         progress: &impl Progress,
-    ) -> Result<(Self, Created)> {
-        let backups = store.backups().await?;
-        let last = backups.last_key_value().map(|(_, last)| last);
-        let names = ObjectNames::draw()?;
-        let mut full_because = None;
-        let mut base = last.filter(|_| !full);
-        let mut changed = None;
-        if let Some(last) = base {
-            if last.cluster != client.status().await?.cluster {
-                full_because = Some("the last backup belongs to another cluster");
-            } else {
-                changed = changes(client, store, &names, last).await?;
-                if changed.is_none() {
-                    full_because =
-                        Some("the cluster no longer has all changes since the last backup");
-                }
-            }
-        }
-        let mut changes = match changed {
-            Some(changes) => changes,
-            None => {
-                base = None;
-                full_scan_with_retries(client, store, &names, progress).await?
-            }
+    ) -> Result<Created> {
+        self.catalog.refresh(&self.store).await?;
+        let leftovers = core::mem::take(&mut self.leftovers);
+        let _left_to_prune = self.store.delete_all(leftovers.iter()).await;
+        let cluster = self.client.status().await?.cluster;
+        let tip = self.tip.take();
+        let plan = if full {
+            Plan::Full { because: None }
+        } else {
+            self.plan(&cluster, tip).await?
         };
-        let next = last.map_or(1, |last| last.number + 1);
-        let manifest = publish(client, store, &mut changes, base, next).await?;
-        let series = Self {
-            client: client.clone(),
-            store: store.clone(),
-            changes,
-            last: manifest.clone(),
+        let (chain, mut changes, full_because) = match plan {
+            Plan::Incremental(tip) => (self.catalog.chain(tip.base.number)?, tip.changes, None),
+            Plan::Full { because } => (Vec::new(), self.scan(progress).await?, because),
         };
-        let created = Created {
+        let tokens = tokens::fetch(&self.client).await;
+        let (client, store, held) = (&self.client, &self.store, tokens.as_deref().ok());
+        let manifest = publish(client, store, &cluster, &chain, &mut changes, held).await?;
+        self.known_full = match manifest.since {
+            None => Some(manifest.number),
+            Some(_) => self.catalog.newest_full(&cluster),
+        };
+        let base = manifest.clone();
+        self.tip = Some(Tip { base, changes });
+        Ok(Created {
             manifest,
             full_because,
+            no_tokens_because: tokens.err(),
+        })
+    }
+
+    /// Collects changes until the next backup is `due`.
+    pub(crate) async fn wait(&mut self, due: Instant) {
+        if let Some(tip) = &mut self.tip
+            && tip.changes.follow(due).await.is_err()
+        {
+            // The next backup reports the cause, if it lasts.
+            self.tip = None;
+        }
+        tokio::time::sleep_until(due).await;
+    }
+
+    async fn plan(&self, cluster: &str, tip: Option<Tip>) -> Result<Plan> {
+        let full = |because| Ok(Plan::Full { because });
+        let Some(newest) = self.catalog.series(cluster).next() else {
+            let has_others = !self.catalog.backups.is_empty();
+            return full(has_others.then_some("the other backups belong to another cluster"));
         };
-        Ok((series, created))
-    }
-
-    /// Creates the next backup at the time `at`. Returns `None` if the cluster no longer has all
-    /// changes, for example because a node restarted.
-    ///
-    /// # Errors
-    /// As [`begin`](Self::begin).
-    pub(crate) async fn next(&mut self, at: Instant) -> Result<Option<Manifest>> {
-        match self.follow(at).await {
-            Err(error) if is_compacted(&error) => return Ok(None),
-            done => done?,
+        let roots = self.catalog.roots();
+        let newest_full = self.catalog.newest_full(cluster);
+        let is_current = |it: &&Manifest| newest_full.map(Ok) == Some(roots[&it.number]);
+        let base = self.catalog.series(cluster).find(is_current);
+        let Some(base) = base.filter(|_| roots[&newest.number].is_ok()) else {
+            return full(Some(
+                "the last backup builds on one that is missing or unusable",
+            ));
+        };
+        if !self.can_extend(base) {
+            return full(None);
         }
-        let (last, next) = (&self.last, self.last.number + 1);
-        let manifest = publish(
-            &self.client,
-            &self.store,
-            &mut self.changes,
-            Some(last),
-            next,
-        );
-        self.last = manifest.await?;
-        Ok(Some(self.last.clone()))
-    }
-
-    async fn follow(&mut self, until: Instant) -> Result<()> {
-        loop {
-            tokio::select! {
-                () = tokio::time::sleep_until(until) => break,
-                received = self.changes.next() => received?,
+        let mut tip = tip.filter(|it| it.base.cluster == cluster && self.can_extend(&it.base));
+        if tip.is_none() || newest_full != self.known_full {
+            if let Some(changes) = changes_since(&self.client, &self.store, base).await? {
+                let base = base.clone();
+                return Ok(Plan::Incremental(Box::new(Tip { base, changes })));
             }
-            self.changes.spill_if_full().await?;
+            // A series that has just made a full backup stays with it. Otherwise two series of a
+            // busy cluster would answer each other's full backups for ever.
+            tip = tip.filter(|it| it.base.since.is_none());
         }
-        let now = read_position(&self.client).await?;
-        self.changes.catch_up(&now).await
+        if let Some(mut tip) = tip
+            && catch_up(&self.client, &mut tip.changes, &tip.base).await?
+        {
+            return Ok(Plan::Incremental(Box::new(tip)));
+        }
+        full(Some(
+            "the cluster no longer has all changes since the last backup",
+        ))
     }
-}
 
-/// Writes the remaining changes, then stores the manifest under `number` or the next free number.
-/// `base` is the backup that the changes build on.
-async fn publish(
-    client: &Client,
-    store: &Store,
-    changes: &mut Changes,
-    base: Option<&Manifest>,
-    number: u64,
-) -> Result<Manifest> {
-    let (runs, cursor, mut seen) = changes.cut().await?;
-    for (_, index) in positions(&cursor)? {
-        seen.index(index);
+    /// Whether the store has the whole chain of `base`, and the chain has room.
+    fn can_extend(&self, base: &Manifest) -> bool {
+        let chain = self.catalog.chain(base.number);
+        chain.is_ok_and(|chain| chain.len() < self.chain_length && chain.last() == Some(&base))
     }
-    let status = client.status().await?;
-    let replicas = status.groups.iter().filter_map(|it| it.replica.as_ref());
-    replicas.for_each(|replica| seen.term(Term(replica.term)));
-    if let Some(base) = base {
-        seen.version(base.highest.into());
-    }
-    let time_ms = seen.replicated_time(client).await?;
-    let manifest = Manifest {
-        format: FORMAT,
-        number,
-        since: base.map(|base| base.number),
-        made_at_ms: now_ms(),
-        cluster: status.cluster,
-        cursor,
-        highest: seen.highest.into(),
-        time_ms,
-        runs,
-    };
-    let manifest = store.publish(manifest).await?;
-    // A concurrent `prune` may have removed the base.
-    if let Some(base) = base
-        && !store.has(base.number).await?
-    {
-        store.delete_manifest(manifest.number).await?;
-        return Err(anyhow!(
-            "backup {} was removed while its changes were backed up; run the command again",
-            base.number
-        ));
-    }
-    Ok(manifest)
-}
 
-fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    u64::try_from(since.unwrap_or_default().as_millis()).unwrap_or(u64::MAX)
+    async fn scan(&mut self, progress: &impl Progress) -> Result<Changes> {
+        let names = ObjectNames::draw()?;
+        let scanned = full_scan_with_retries(&self.client, &self.store, &names, progress).await;
+        scanned.inspect_err(|_| self.leftovers = names.taken())
+    }
 }

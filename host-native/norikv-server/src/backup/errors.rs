@@ -1,56 +1,71 @@
 //! Explains a store's errors to an operator.
 
-use std::io;
+use std::{fmt, io};
 
 use anyhow::anyhow;
-use object_store::Error;
+use object_store::client::HttpError;
 
-/// Adds a remedy to an error of a store, if one is known. `what` names the failed operation.
-pub(super) fn explain(error: Error, store: &str, what: &str) -> anyhow::Error {
-    let text = error.to_string();
-    // S3 returns errors as an XML document.
-    let [code, message] = ["Code", "Message"].map(|name| element(&text, name));
-    let denied = matches!(
-        &error,
-        Error::PermissionDenied { .. } | Error::Unauthenticated { .. }
-    );
-    let remedy = match code {
-        Some("NoSuchBucket") => "; make the bucket first",
-        _ if denied || text.contains("403 Forbidden") => {
-            "; check that these credentials, or this user, may read and write there"
-        }
-        _ if is_full(&error) => {
+use crate::output;
+
+/// The store answered, and an object is missing or not as it was written. Any other error says
+/// nothing about the backups.
+#[derive(Debug)]
+pub(super) struct Damage(pub(super) String);
+
+impl fmt::Display for Damage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Damage {}
+
+/// Reduces an error of a store to its cause and a remedy. `what` names the failed operation.
+pub(super) fn explain(error: impl Into<anyhow::Error>, store: &str, what: &str) -> anyhow::Error {
+    let error = error.into();
+    let text = error.root_cause().to_string();
+    let is_explained = error.chain().any(|cause| cause.is::<HttpError>());
+    let remedy = if is_explained {
+        ""
+    } else {
+        remedy(&error, &text)
+    };
+    // S3 returns errors as an XML document, and a proxy as a whole page.
+    let message = element(&text, "Message").or_else(|| element(&text, "Code"));
+    let message = message.or_else(|| text.split(['<', '\n']).next());
+    let message = message
+        .unwrap_or_default()
+        .trim_end_matches([' ', ':', '.']);
+    let message = output::text(message.as_bytes());
+    anyhow!("{what} in {store} failed: {message}{remedy}")
+}
+
+fn remedy(error: &anyhow::Error, text: &str) -> &'static str {
+    use io::ErrorKind::{PermissionDenied, QuotaExceeded, StorageFull};
+    let io = error.chain().find_map(|it| it.downcast_ref::<io::Error>());
+    match (element(text, "Code"), io.map(io::Error::kind)) {
+        (Some("NoSuchBucket"), _) => "; make the bucket first",
+        (Some("AuthorizationHeaderMalformed"), _) => "; check AWS_REGION and AWS_ACCESS_KEY_ID",
+        (Some("RequestTimeTooSkewed"), _) => "; set this machine's clock",
+        (_, Some(PermissionDenied)) => "; run the command as the owner of the backups",
+        (_, Some(StorageFull | QuotaExceeded)) => {
             "; the disk is full: free some of it, for instance with `norikv backup prune`"
         }
+        _ if text.contains("403 Forbidden") || text.contains("401 Unauthorized") => {
+            "; check that the keys are right, and may read and write there"
+        }
+        (None, None) if text.contains("404 Not Found") || text.contains("redirect") => {
+            "; check AWS_ENDPOINT_URL and AWS_REGION"
+        }
         _ => "",
-    };
-    match message {
-        Some(message) => anyhow!("{what} in {store} failed: {message}{remedy}"),
-        None => anyhow::Error::from(error).context(format!("{what} in {store} failed{remedy}")),
     }
 }
 
 /// The text of an XML element that has no child elements.
-fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+pub(super) fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     let (_, rest) = text.split_once(&format!("<{name}>"))?;
     let (inner, _) = rest.split_once(&format!("</{name}>"))?;
     Some(inner)
-}
-
-fn is_full(error: &Error) -> bool {
-    let mut cause: Option<&(dyn std::error::Error + 'static)> = Some(error);
-    while let Some(error) = cause {
-        let io = error.downcast_ref::<io::Error>();
-        let kind = io.map(io::Error::kind);
-        if matches!(
-            kind,
-            Some(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
-        ) {
-            return true;
-        }
-        cause = error.source();
-    }
-    false
 }
 
 #[cfg(test)]

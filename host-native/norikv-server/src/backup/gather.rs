@@ -8,29 +8,40 @@ use tokio::sync::oneshot;
 
 use super::changes::{Changes, Positions};
 use super::manifest::{Manifest, Object};
-use super::run::{ObjectNames, RunWriter};
+use super::names::ObjectNames;
+use super::run::RunWriter;
 use super::seen::Seen;
 use super::{Progress, Store};
 use crate::records::Change;
 
 /// Collects all changes since the backup `base`. Returns `None` if the cluster no longer has them.
-pub(super) async fn changes(
+pub(super) async fn changes_since(
     client: &Client,
     store: &Store,
-    names: &ObjectNames,
     base: &Manifest,
 ) -> Result<Option<Changes>> {
+    let seen = Seen::empty(positions(&base.cursor)?.len())?;
+    let mut changes = Changes::since(client, store, &ObjectNames::draw()?, &base.cursor, seen);
+    Ok(catch_up(client, &mut changes, base)
+        .await?
+        .then_some(changes))
+}
+
+/// Brings the changes since `base` up to the present. Returns whether the cluster still had them.
+pub(super) async fn catch_up(
+    client: &Client,
+    changes: &mut Changes,
+    base: &Manifest,
+) -> Result<bool> {
     let target = read_position(client).await?;
     let base_at = positions(&base.cursor)?;
     if base_at.iter().zip(&target).any(|(base, now)| base > now) {
         // A group's log has shrunk, because the group was recovered after losing its majority.
-        return Ok(None);
+        return Ok(false);
     }
-    let seen = Seen::empty(target.len())?;
-    let mut changes = Changes::since(client, store, names, &base.cursor, seen);
     match changes.catch_up(&target).await {
-        Err(error) if is_compacted(&error) => Ok(None),
-        done => done.map(|()| Some(changes)),
+        Err(error) if is_compacted(&error) => Ok(false),
+        done => done.map(|()| true),
     }
 }
 
@@ -49,13 +60,12 @@ pub(super) async fn full_scan_with_retries(
         }
     }
     let last = full_scan(client, store, names, progress).await;
-    last.map_err(|error| if is_compacted(&error) {
-error.context(
+    match last {
+        Err(error) if is_compacted(&error) => Err(error.context(
             "the nodes cannot retain all changes made during the backup; run the command again under a lower write load",
-        )
-} else {
-error
-})
+        )),
+        done => done,
+    }
 }
 
 /// Reads every key with a scan, and collects the changes made during the scan.
@@ -135,7 +145,7 @@ async fn scan(
 }
 
 /// The current position of each group.
-pub(super) async fn read_position(client: &Client) -> Result<Positions> {
+async fn read_position(client: &Client) -> Result<Positions> {
     let page = client.scan(b"", None, 1, Consistency::Linearizable).await?;
     ensure!(!page.cursor.is_empty(), "the cluster has no groups");
     Ok(page.cursor)
@@ -146,7 +156,7 @@ pub(super) fn positions(cursor: &str) -> Result<Positions> {
 }
 
 /// Whether the cluster no longer has the changes that a watch needs.
-pub(super) fn is_compacted(error: &anyhow::Error) -> bool {
+fn is_compacted(error: &anyhow::Error) -> bool {
     let refused = error.downcast_ref::<Error>();
     matches!(refused, Some(Error::Refused(body)) if body.code == ErrorKind::Compacted)
 }

@@ -1,85 +1,51 @@
-//! Opens the location of a backup store: a directory or an S3 bucket.
+//! Parses the location of a store.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
-use std::path::{self, Path, PathBuf};
-use std::sync::Arc;
-use std::time::Duration;
+use std::path::Path;
 
-use anyhow::{Context, Result, bail, ensure};
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as Key};
-use object_store::local::LocalFileSystem;
-use object_store::{ObjectStore, RetryConfig};
+use anyhow::{Result, bail, ensure};
 
-use super::http::Connector;
+#[derive(Debug)]
+pub(super) enum Location<'a> {
+    Directory(&'a Path),
+    Bucket { name: &'a str, folder: &'a str },
+}
 
-/// Opens `location`, which is a path, `file://PATH`, or `s3://BUCKET/FOLDER`. Returns the object
-/// store and the folder within it. A missing directory is created if `make` is set.
-///
-/// # Errors
-/// When `location` has another form, the directory cannot be used, or the environment has no
-/// credentials for the bucket.
-pub(super) fn open(location: &str, make: bool) -> Result<(Arc<dyn ObjectStore>, String)> {
-    match location.split_once("://") {
-        None => directory(Path::new(location), make),
-        Some(("file", path)) => directory(Path::new(path), make),
-        Some(("s3", rest)) => {
-            let (bucket, folder) = rest.split_once('/').unwrap_or((rest, ""));
-            ensure!(!bucket.is_empty(), "{location}: write s3://BUCKET/FOLDER");
-            Ok((
-                Arc::new(bucket_of(bucket)?),
-                folder.trim_matches('/').to_owned(),
-            ))
-        }
-        Some((other, _)) => {
-            bail!(
-                "{location}: backups go to a directory or to s3://BUCKET/FOLDER, not to {other}://"
-            )
+impl<'a> Location<'a> {
+    /// Parses a path, `file://PATH`, or `s3://BUCKET/FOLDER`.
+    pub(super) fn parse(text: &'a str) -> Result<Self> {
+        match text.split_once("://") {
+            None => {
+                ensure!(
+                    !is_mistyped_url(text),
+                    "{text:?}: write s3://BUCKET/FOLDER for a bucket, or begin with ./ for a directory of this name"
+                );
+                Ok(Self::Directory(Path::new(text)))
+            }
+            Some(("file", path)) => Ok(Self::Directory(Path::new(path))),
+            Some(("s3", rest)) => {
+                let (name, folder) = rest.split_once('/').unwrap_or((rest, ""));
+                // Ceph puts a tenant and a colon before the name.
+                let is_allowed = |it: char| it.is_ascii_alphanumeric() || ".-_:".contains(it);
+                ensure!(
+                    name.starts_with(char::is_alphanumeric) && name.chars().all(is_allowed),
+                    "{name:?} is not a bucket's name, which has letters, digits, dots and hyphens; write s3://BUCKET/FOLDER"
+                );
+                ensure!(
+                    rest.len() <= BYTES_MAX,
+                    "the names of the bucket and the folder are too long; use at most {BYTES_MAX} bytes"
+                );
+                Ok(Self::Bucket { name, folder })
+            }
+            Some(_) => bail!("{text:?}: backups go to a directory or to s3://BUCKET/FOLDER"),
         }
     }
 }
 
-fn directory(path: &Path, make: bool) -> Result<(Arc<dyn ObjectStore>, String)> {
-    let path: PathBuf =
-        path::absolute(path).with_context(|| format!("{}: no directory", path.display()))?;
-    if make && !path.exists() {
-        // Backups contain all data, so only the owner may read them.
-        let mut builder = DirBuilder::new();
-        let made = builder.recursive(true).mode(0o700).create(&path);
-        made.with_context(|| format!("creating {}", path.display()))?;
-    }
-    ensure!(path.exists(), "{}: no such directory", path.display());
-    ensure!(path.is_dir(), "{}: this is a file", path.display());
-    let files = LocalFileSystem::new_with_prefix(&path)
-        .with_context(|| format!("opening {}", path.display()))?;
-    Ok((Arc::new(files.with_fsync(true)), String::new()))
+fn is_mistyped_url(text: &str) -> bool {
+    let text = text.trim_start().to_ascii_lowercase();
+    let first = text.split('/').next().unwrap_or_default();
+    first.ends_with(':') || ["s3:", "s3;", "s3//"].iter().any(|it| text.starts_with(it))
 }
 
-fn bucket_of(bucket: &str) -> Result<impl ObjectStore> {
-    let builder = AmazonS3Builder::from_env();
-    // Require an explicit source of credentials. The default is to query the cloud's metadata
-    // service, which stalls on a machine without an IAM role.
-    let sources = [
-        Key::AccessKeyId,
-        Key::WebIdentityTokenFile,
-        Key::ContainerCredentialsRelativeUri,
-        Key::ContainerCredentialsFullUri,
-        Key::MetadataEndpoint,
-    ];
-    ensure!(
-        sources
-            .iter()
-            .any(|key| builder.get_config_value(key).is_some()),
-        "there are no keys for s3://{bucket}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT where the machine has a role"
-    );
-    builder
-        .with_bucket_name(bucket)
-        .with_retry(RetryConfig {
-            max_retries: 5,
-            retry_timeout: Duration::from_secs(30),
-            ..RetryConfig::default()
-        })
-        .with_http_connector(Connector)
-        .build()
-        .with_context(|| format!("s3://{bucket}"))
-}
+/// S3 allows 1,024 bytes for a key, of which a part's name takes 42.
+const BYTES_MAX: usize = 980;

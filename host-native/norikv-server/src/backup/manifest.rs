@@ -1,11 +1,13 @@
 //! The manifest, which describes a backup and lists its objects.
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use bytes::Bytes;
-use norikv_api::VersionBody;
+use norikv_api::{HashedTokenBody, VersionBody, cursor};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::errors::Damage;
+use super::names;
 use crate::config::Begin;
 
 /// Describes one backup. It is written after all of its objects are stored, and never changes.
@@ -32,6 +34,12 @@ pub(crate) struct Manifest {
     pub(crate) time_ms: u64,
     /// The sorted runs. If several runs contain a key, the last of them takes precedence.
     pub(crate) runs: Vec<Vec<Object>>,
+    /// The cluster's tokens, unless they are those of the base or could not be had.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) tokens: Option<Vec<HashedTokenBody>>,
+    /// Whether the tokens are those of the base. Repeating them would slow every listing down.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub(super) same_tokens: bool,
 }
 
 /// A piece of a run.
@@ -54,12 +62,21 @@ impl Manifest {
 
     /// Number of keys in all runs, including tombstones.
     pub(crate) fn keys(&self) -> u64 {
-        self.objects().map(|object| object.keys).sum()
+        self.objects()
+            .map(|object| object.keys)
+            .fold(0, u64::saturating_add)
     }
 
     /// Size of the backup in the store, in bytes, excluding the manifest.
     pub(crate) fn bytes(&self) -> u64 {
-        self.objects().map(|object| object.bytes).sum()
+        self.objects()
+            .map(|object| object.bytes)
+            .fold(0, u64::saturating_add)
+    }
+
+    /// Whether the backup was made with the cluster's tokens.
+    pub(crate) const fn has_tokens(&self) -> bool {
+        self.same_tokens || self.tokens.is_some()
     }
 
     /// Computes the starting term, index and time for a new cluster. They are at least as high as
@@ -76,8 +93,8 @@ impl Manifest {
             begin.index = begin.index.max(backup.highest.index);
             begin.time_ms = begin.time_ms.max(backup.time_ms);
         }
-        begin.term += TERM_MARGIN;
-        begin.index += INDEX_MARGIN;
+        begin.term = begin.term.saturating_add(TERM_MARGIN);
+        begin.index = begin.index.saturating_add(INDEX_MARGIN);
         begin
     }
 
@@ -92,27 +109,39 @@ impl Manifest {
     /// Decodes the file.
     ///
     /// # Errors
-    /// When the file is damaged, or was written in another format.
+    /// [`Damage`], or another error if the file was written in another format.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
-        let mut lines = bytes.split(|byte| *byte == b'\n');
+        let damage = |why: &str| Damage(why.to_owned());
+        let foreign = || damage("it is not a backup manifest");
+        // An editor or a transfer in text mode may have changed what surrounds the lines.
+        let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
+        let lines = bytes.split(|byte| b"\r\n".contains(byte));
+        let mut lines = lines.map(<[u8]>::trim_ascii).filter(|it| !it.is_empty());
         let (Some(text), Some(stored_hash)) = (lines.next(), lines.next()) else {
-            bail!("it is not a backup manifest");
+            bail!(foreign());
         };
         ensure!(
             hash(text).as_bytes() == stored_hash,
-            "its checksum does not match"
+            damage("its checksum does not match")
         );
         #[derive(Deserialize)]
         struct Versioned {
             format: u32,
         }
-        let Versioned { format } =
-            serde_json::from_slice(text).context("it is not a backup manifest")?;
+        let Versioned { format } = serde_json::from_slice(text).map_err(|_why| foreign())?;
         ensure!(
             format == FORMAT,
             "it has format {format} and this release reads {FORMAT}; use the release that made it, or a later one"
         );
-        serde_json::from_slice(text).context("it is not a backup manifest")
+        let manifest = serde_json::from_slice(text).ok();
+        Ok(manifest.filter(Self::is_consistent).ok_or_else(foreign)?)
+    }
+
+    fn is_consistent(&self) -> bool {
+        self.since.is_none_or(|since| since < self.number)
+            && self.cluster.bytes().all(|it| it.is_ascii_hexdigit())
+            && cursor::parse(&self.cursor).is_ok()
+            && self.objects().all(|object| names::is_part(&object.name))
     }
 }
 
@@ -125,7 +154,7 @@ pub(super) const FORMAT: u32 = 1;
 /// Margin for elections of a group after its last backup.
 const TERM_MARGIN: u64 = 1 << 20;
 /// Margin for writes to a group after its last backup.
-const INDEX_MARGIN: u64 = 1 << 32;
+pub(super) const INDEX_MARGIN: u64 = 1 << 32;
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

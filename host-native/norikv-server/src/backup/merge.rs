@@ -1,8 +1,10 @@
 //! Merges a chain of backups.
+//!
+//! **Invariant: one part is in memory at a time, however long the chain is.** The first run, which
+//! has most of the keys, is read from the store as it is needed. All later runs are merged into one
+//! spool beforehand.
 
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
-use std::iter::repeat_n;
+use std::cmp::Ordering;
 
 use anyhow::Result;
 use bytes::Bytes;
@@ -11,71 +13,124 @@ use super::Store;
 use super::lead::Lead;
 use super::manifest::Manifest;
 use super::run::RunReader;
-use crate::records::Record;
+use super::spool::{Spool, SpoolReader, SpoolWriter};
+use crate::records::{Change, Record};
 
-/// Iterates over the merged records of a chain of backups (a full backup and its increments), in
-/// key order. Keeps one object of each run in memory.
+/// The keys of a chain that begin with a prefix.
 #[derive(Debug)]
 pub(super) struct Merged<'a> {
-    /// In order of precedence, the lowest first.
-    runs: Vec<RunReader<'a>>,
-    /// What to subtract from the expiry times of each run, in milliseconds.
-    leads_ms: Vec<u64>,
-    /// The next key of each unfinished run. If keys are equal, the latest run is popped first.
-    next: BinaryHeap<Reverse<(Bytes, Reverse<usize>)>>,
+    first: RunReader<'a>,
+    later: Spool,
+}
+
+/// Iterates over the records of a [`Merged`], in key order.
+#[derive(Debug)]
+pub(super) struct Records<'a> {
+    first: RunReader<'a>,
+    later: SpoolReader<'a>,
 }
 
 impl<'a> Merged<'a> {
     /// Opens `chain`, whose first backup must be a full one.
-    pub(super) async fn open(store: &'a Store, chain: &[&'a Manifest], lead: Lead) -> Result<Self> {
-        let runs = chain.iter().flat_map(|manifest| &manifest.runs);
-        let runs = runs.map(|run| RunReader::new(store, run)).collect();
-        let leads_ms = chain
-            .iter()
-            .flat_map(|own| repeat_n(lead.of_backup(own), own.runs.len()));
-        let mut merged = Self {
-            runs,
-            leads_ms: leads_ms.collect(),
-            next: BinaryHeap::new(),
-        };
-        for nth in 0..merged.runs.len() {
-            merged.push_next_key(nth).await?;
+    pub(super) async fn open(
+        store: &'a Store,
+        chain: &[&'a Manifest],
+        prefix: &'a [u8],
+        lead: Lead,
+    ) -> Result<Self> {
+        let mut runs = chain.iter().flat_map(|backup| {
+            let lead_ms = lead.of_backup(backup);
+            backup
+                .runs
+                .iter()
+                .map(move |run| RunReader::new(store, run, prefix, lead_ms))
+        });
+        let first = runs
+            .next()
+            .unwrap_or_else(|| RunReader::new(store, &[], prefix, 0));
+        // Each spool is over twice as large as the next. So there are few of them, and a small run
+        // does not cause a large one to be rewritten.
+        let mut spools: Vec<Spool> = Vec::new();
+        for run in runs {
+            let mut newer = spool(run).await?;
+            while let Some(older) = spools.pop_if(|older| older.bytes <= 2 * newer.bytes) {
+                newer = merge(older, newer)?;
+            }
+            spools.push(newer);
         }
-        Ok(merged)
+        let mut later = spools
+            .pop()
+            .map_or_else(|| SpoolWriter::new().finish(), Ok)?;
+        while let Some(older) = spools.pop() {
+            later = merge(older, later)?;
+        }
+        Ok(Self { first, later })
     }
 
+    /// Starts at the first record.
+    pub(super) fn records(&mut self) -> Result<Records<'_>> {
+        Ok(Records {
+            first: self.first.clone(),
+            later: self.later.read()?,
+        })
+    }
+}
+
+impl Records<'_> {
     /// The next key that has a value; `None` after the last.
     pub(super) async fn next(&mut self) -> Result<Option<Record>> {
-        while let Some(Reverse((key, Reverse(newest)))) = self.next.pop() {
-            let change = self.runs[newest].take();
-            self.push_next_key(newest).await?;
-            while let Some(Reverse((other, Reverse(older)))) = self.next.peek()
-                && *other == key
-            {
-                let older = *older;
-                self.next.pop();
-                let _outdated = self.runs[older].take();
-                self.push_next_key(older).await?;
-            }
-            if let Some(change) = change
-                && let Some(value) = change.value
-            {
+        loop {
+            let change = match order(self.first.peek().await?, self.later.peek()) {
+                Ordering::Less => self.first.take(),
+                Ordering::Equal => self.first.take().and(self.later.take()?),
+                Ordering::Greater => self.later.take()?,
+            };
+            let Some(Change {
+                key,
+                value,
+                expires_at_ms,
+            }) = change
+            else {
+                return Ok(None);
+            };
+            if let Some(value) = value {
                 return Ok(Some(Record {
                     key,
                     value,
-                    expires_at_ms: change
-                        .expires_at_ms
-                        .map(|end| end.saturating_sub(self.leads_ms[newest])),
+                    expires_at_ms,
                 }));
             }
         }
-        Ok(None)
     }
+}
 
-    async fn push_next_key(&mut self, nth: usize) -> Result<()> {
-        if let Some(key) = self.runs[nth].peek().await? {
-            self.next.push(Reverse((key.clone(), Reverse(nth))));
-        }
-        Ok(())
+async fn spool(mut run: RunReader<'_>) -> Result<Spool> {
+    let mut spool = SpoolWriter::new();
+    while run.peek().await?.is_some()
+        && let Some(change) = run.take()
+    {
+        spool.write(&change)?;
     }
+    spool.finish()
+}
+
+/// Keeps tombstones, since an even older run may have the key.
+fn merge(mut older: Spool, mut newer: Spool) -> Result<Spool> {
+    let (mut older, mut newer, mut merged) = (older.read()?, newer.read()?, SpoolWriter::new());
+    loop {
+        let change = match order(older.peek(), newer.peek()) {
+            Ordering::Less => older.take()?,
+            Ordering::Equal => older.take()?.and(newer.take()?),
+            Ordering::Greater => newer.take()?,
+        };
+        match change {
+            Some(change) => merged.write(&change)?,
+            None => return merged.finish(),
+        }
+    }
+}
+
+/// Compares the next keys of two runs. A run that has ended comes last.
+fn order(one: Option<&Bytes>, other: Option<&Bytes>) -> Ordering {
+    (one.is_none(), one).cmp(&(other.is_none(), other))
 }

@@ -9,87 +9,99 @@
 //! it or its content is a part.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::Result;
 use serde::Serialize;
 
-use super::Store;
-use super::run::{ObjectNames, is_abandoned_part};
-use super::store::{DATA, Listed, chain};
+use super::manifest::{Manifest, hash};
+use super::retention::outdated;
+use super::run::{PART_BYTES_MAX, begins_like_a_part};
+use super::store::Listed;
+use super::{Catalog, Store, names};
 
 /// The backups that were removed, and those that were kept.
 #[derive(Debug, Serialize)]
 pub(crate) struct Pruned {
     pub(crate) removed: Vec<u64>,
     pub(crate) kept: Vec<u64>,
+    /// The backups whose manifest is damaged or could not be read.
+    pub(crate) unusable: Vec<u64>,
     /// Bytes that were freed.
     pub(crate) bytes: u64,
 }
 
-/// Removes all backups except the newest `keep` and the backups that they build on. `keep` must be
-/// at least 1.
+/// Removes the [`outdated`] backups of `cluster`, or of every cluster.
 ///
 /// # Errors
-/// When there is no backup, or the store fails; some backups may then already be removed.
-pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
-    let backups = store.require_backups().await?;
-    let mut kept = BTreeSet::new();
-    for number in backups.keys().rev().take(keep) {
-        kept.extend(chain(&backups, *number)?.iter().map(|part| part.number));
-    }
-    let removed: Vec<u64> = backups
-        .keys()
-        .copied()
-        .filter(|it| !kept.contains(it))
-        .collect();
+/// When the store fails; some backups may then already be removed.
+pub(crate) async fn prune(
+    store: &Store,
+    mut catalog: Catalog,
+    cluster: Option<&str>,
+    keep: usize,
+) -> Result<Pruned> {
+    let clusters = match cluster {
+        Some(cluster) => BTreeSet::from([&*catalog.newest(cluster)?.cluster]),
+        None => catalog.clusters(),
+    };
+    let removed = BTreeSet::from_iter(clusters.iter().flat_map(|it| outdated(&catalog, it, keep)));
+    let mut released = BTreeSet::new();
     for number in removed.iter().rev() {
-        store.delete_manifest(*number).await?;
+        store.delete(&names::manifest(*number)).await?;
+        released.extend(catalog.backups[number].objects().map(|it| it.name.clone()));
     }
-    // List again, since new backups may have been created meanwhile.
-    let left = store.backups().await?;
-    let referenced: BTreeSet<&str> = left
-        .values()
-        .flat_map(|it| it.objects())
-        .map(|it| &*it.name)
-        .collect();
-    let kept_objects = left.values().flat_map(|it| it.objects());
-    let hashes: BTreeSet<&str> = kept_objects.map(|it| &*it.hash).collect();
-    let gone = removed.iter().filter_map(|number| backups.get(number));
-    let gone: BTreeSet<&str> = gone
-        .flat_map(|it| it.objects())
-        .map(|it| &*it.name)
-        .collect();
-    let mut folders: BTreeMap<String, Vec<Listed>> = BTreeMap::new();
-    let listed = store.list(DATA).await?.into_iter();
-    for object in listed.filter(|object| ObjectNames::is_part(&object.name)) {
-        let folder = object
-            .name
-            .rsplit_once('/')
-            .map_or("", |(folder, _)| folder);
-        folders.entry(folder.to_owned()).or_default().push(object);
-    }
-    let mut bytes = 0;
-    for objects in folders.into_values() {
-        // Neither a running backup nor an interrupted one has a manifest. An interrupted backup is
-        // recognised by the age of its objects, because it has stopped writing.
-        let is_old = objects.iter().all(|object| object.age > ABANDONED_AFTER);
-        for object in objects {
-            let name = object.name.as_str();
-            if referenced.contains(name) {
-                continue;
-            }
-            if gone.contains(name) || is_old && is_abandoned_part(store, &object, &hashes).await? {
-                store.delete(name).await?;
-                bytes += object.bytes;
+    // Parts are listed before manifests, so a backup that ends in between keeps its parts.
+    let listed_at = SystemTime::now();
+    let mut parts = store.list(names::DATA).await?;
+    catalog.refresh(store).await?;
+    let active = active_folders(&parts, listed_at);
+    let kept = catalog.backups.values().flat_map(Manifest::objects);
+    let kept = BTreeMap::from_iter(kept.map(|it| (&*it.name, &*it.hash)));
+    parts.retain(|part| !kept.contains_key(&*part.name));
+    let (freed, unnamed): (Vec<_>, Vec<_>) =
+        parts.iter().partition(|it| released.contains(&it.name));
+    store.delete_all(freed.iter().map(|it| &it.name)).await?;
+    let mut bytes = freed.iter().map(|it| it.bytes).sum();
+    // An unusable manifest may name any of the other parts.
+    if catalog.unusable.is_empty() {
+        for part in unnamed {
+            if !active.contains(folder(part)) && is_abandoned(store, part, &kept).await? {
+                store.delete(&part.name).await?;
+                bytes += part.bytes;
             }
         }
     }
     Ok(Pruned {
-        removed,
-        kept: left.into_keys().collect(),
+        removed: Vec::from_iter(removed),
+        kept: catalog.backups.into_keys().collect(),
+        unusable: catalog.unusable.into_keys().collect(),
         bytes,
     })
+}
+
+/// The folders to which a backup may still be writing. Neither a running backup nor an interrupted
+/// one has a manifest, so only the age of their parts tells them apart.
+fn active_folders(parts: &[Listed], now: SystemTime) -> BTreeSet<String> {
+    let age = |part: &Listed| now.duration_since(part.written).unwrap_or_default();
+    let recent = parts.iter().filter(|part| age(part) <= ABANDONED_AFTER);
+    recent.map(|part| folder(part).to_owned()).collect()
+}
+
+fn folder(part: &Listed) -> &str {
+    part.name.rsplit_once('/').map_or("", |(folder, _)| folder)
+}
+
+/// Whether an object that no manifest names is a part, and not a kept one under a second name.
+/// `kept` has the hash of each kept part.
+async fn is_abandoned(store: &Store, part: &Listed, kept: &BTreeMap<&str, &str>) -> Result<bool> {
+    if part.bytes > PART_BYTES_MAX {
+        return Ok(false);
+    }
+    let bytes = store.get(&part.name).await?.unwrap_or_default();
+    let own = hash(&bytes);
+    let mut equal = kept.iter().filter(|(_, hash)| **hash == own);
+    Ok(begins_like_a_part(&bytes)? && !equal.any(|(name, _)| store.is_same_file(name, &part.name)))
 }
 
 /// An unfinished backup is considered interrupted if it has written nothing for this long.

@@ -1,23 +1,43 @@
-//! Writes a backup into a new cluster.
+//! Writes a backup into a new cluster, or a part of it into a running one.
 //!
-//! **Invariant: an existing key is never overwritten.** If the cluster holds any data that is not
-//! in the backup, the restore fails before its first write. An interrupted restore can be run again
-//! and resumes where it stopped.
+//! **Invariant: an existing key is overwritten only on request.** If a new cluster holds any data
+//! that is not in the backup, the restore fails before its first write. An interrupted restore can
+//! be run again and resumes where it stopped.
 
-use anyhow::{Result, ensure};
-use norikv_api::VersionBody;
-use norikv_client::{Client, Consistency, Item, Scan};
+use anyhow::{Result, bail, ensure};
+use norikv_client::{Client, Consistency};
 use serde::Serialize;
 
+use super::existing::Existing;
 use super::lead::Lead;
-use super::manifest::Manifest;
-use super::merge::Merged;
+use super::manifest::{INDEX_MARGIN, Manifest};
+use super::merge::{Merged, Records};
 use super::seen::placement;
-use super::store::chain;
-use super::writers::Writers;
-use super::{Progress, Store};
+use super::tokens::{self, Tokens};
+use super::writers::{Conflict, Counts, Writers};
+use super::{Catalog, Choice, Progress, Store};
 use crate::output;
-use crate::records::Record;
+
+/// What to restore.
+#[derive(Debug)]
+pub(crate) struct Request {
+    pub(crate) backup: Choice,
+    pub(crate) keys: Keys,
+    pub(crate) tokens: bool,
+}
+
+/// The keys to restore.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Keys {
+    /// Into a new cluster.
+    All,
+    /// Into a cluster that is in use.
+    Part {
+        prefix: Vec<u8>,
+        overwrite: bool,
+    },
+    None,
+}
 
 /// The result of a restore.
 #[derive(Debug, Serialize)]
@@ -25,126 +45,158 @@ pub(crate) struct Restored {
     /// The number of the restored backup.
     #[serde(rename = "backup")]
     pub(crate) number: u64,
-    /// Number of keys written by this run.
-    pub(crate) written: u64,
-    /// Number of keys that an earlier run had already written.
-    pub(crate) found: u64,
+    pub(crate) cluster: String,
+    pub(crate) made_at_ms: u64,
+    #[serde(flatten)]
+    pub(crate) keys: Counts,
+    /// `None` if the backup was made without them.
+    pub(crate) tokens: Option<Tokens>,
 }
 
-/// Writes the backup `number`, by default the newest, into the cluster.
+/// Writes a backup into the cluster.
 ///
 /// # Errors
-/// Fails without writing anything if the cluster holds other data, or if its log indexes do not
-/// start above the backup's versions. Also fails if the cluster or the store fails. In that case,
-/// running the restore again resumes it.
+/// A restore of all keys fails without writing anything if the cluster holds other data, or if its
+/// log indexes do not start above the backup's versions. Any restore fails if the cluster or the
+/// store does. In that case, running it again resumes it.
 pub(crate) async fn restore(
     client: &Client,
     store: &Store,
-    number: Option<u64>,
+    request: &Request,
     progress: &impl Progress,
 ) -> Result<Restored> {
-    let backups = store.require_backups().await?;
-    let newest = backups.last_key_value().map_or(0, |(number, _)| *number);
-    let number = number.unwrap_or(newest);
-    let chain = chain(&backups, number)?;
-    let highest = chain
-        .last()
-        .map_or_else(VersionBody::default, |last| last.highest);
-    let page = client.scan(b"", None, 1, Consistency::Linearizable).await?;
+    let catalog = Catalog::read(store).await?;
+    let number = choose(client, &catalog, request).await?;
+    let chain = catalog.chain(number)?;
+    let (backup, saved) = (&catalog.backups[&number], tokens::of(&chain));
     ensure!(
-        page.cursor.iter().all(|(_, index)| index.0 > highest.index),
-        "this cluster does not start its versions above those of the backup, so old versions held by clients could match new ones; create it with `norikv init --after-backup {}`",
-        store.name()
+        saved.is_some() || !request.tokens,
+        "backup {number} was made without tokens; restore only its keys, or choose one that has them from `norikv backup list`"
     );
-    let mut found = 0;
-    if !page.items.is_empty() {
-        found = compare(client, store, &chain).await?;
-    }
-    let mut writers = Writers::new(client, placement(page.cursor.len())?, highest.into());
-    let mut existing = ExistingKeys::of(client, found > 0).await?;
-    let mut records = Merged::open(store, &chain, Lead::of_cluster(client, &chain).await?).await?;
-    let mut written = 0;
-    while let Some(record) = records.next().await? {
-        progress.keys(1);
-        if !existing.has(&record).await? {
-            writers.write(record).await?;
-            written += 1;
+    let conflict = match request.keys {
+        Keys::All => {
+            ensure!(
+                is_above(client, b"", backup.highest.index).await?,
+                "this cluster does not start its versions above those of the backup, so old versions held by clients could match new ones; create it with `norikv init --after-backup {}`, or bring back a part with --prefix",
+                store.name()
+            );
+            Some(Conflict::Refuse {
+                highest: backup.highest.into(),
+            })
         }
-    }
-    writers.finish().await?;
+        Keys::Part {
+            overwrite: true, ..
+        } => Some(Conflict::Overwrite),
+        Keys::Part { .. } => Some(Conflict::Skip),
+        Keys::None => None,
+    };
+    let keys = match conflict {
+        Some(conflict) => {
+            write(
+                client,
+                store,
+                &chain,
+                request.keys.prefix(),
+                conflict,
+                progress,
+            )
+            .await?
+        }
+        None => Counts::default(),
+    };
+    let tokens = match saved {
+        Some(saved) => Some(tokens::restore(client, saved, request.tokens).await?),
+        None => None,
+    };
     Ok(Restored {
         number,
-        written,
-        found,
+        cluster: backup.cluster.clone(),
+        made_at_ms: backup.made_at_ms,
+        keys,
+        tokens,
     })
 }
 
-/// Counts the keys of the cluster. Fails if any record differs from the backup or is not in it.
-async fn compare(client: &Client, store: &Store, chain: &[&Manifest]) -> Result<u64> {
-    let mut existing = ExistingKeys::of(client, true).await?;
-    let mut records = Merged::open(store, chain, Lead::default()).await?;
-    let mut found = 0;
+/// Unless a backup is named, a cluster in use gets its own, or one that it was made for.
+async fn choose(client: &Client, catalog: &Catalog, request: &Request) -> Result<u64> {
+    if request.keys == Keys::All || !matches!(request.backup, Choice::Newest) {
+        return request.backup.among(catalog);
+    }
+    let own = client.status().await?.cluster;
+    // Tokens are wanted from the cluster that was lost, though the new one may have backups by now.
+    if request.keys != Keys::None && catalog.newest(&own).is_ok() {
+        return Choice::NewestOf(own).among(catalog);
+    }
+    let number = request.backup.among(catalog)?;
+    let Manifest {
+        cluster, highest, ..
+    } = &catalog.backups[&number];
+    let begin = highest.index.saturating_add(INDEX_MARGIN - 1);
+    ensure!(
+        *cluster == own || is_above(client, request.keys.prefix(), begin).await?,
+        "the backups are of another cluster than this one, {own}; add `--cluster {cluster}` to use them"
+    );
+    Ok(number)
+}
+
+/// Whether the log of every group is past `index`. The client's token must allow `prefix`.
+async fn is_above(client: &Client, prefix: &[u8], index: u64) -> Result<bool> {
+    let page = client
+        .scan(prefix, None, 1, Consistency::Linearizable)
+        .await?;
+    Ok(page.cursor.iter().all(|(_, own)| own.0 > index))
+}
+
+async fn write(
+    client: &Client,
+    store: &Store,
+    chain: &[&Manifest],
+    prefix: &[u8],
+    conflict: Conflict,
+    progress: &impl Progress,
+) -> Result<Counts> {
+    let lead = Lead::of_cluster(client, chain).await?;
+    let mut merged = Merged::open(store, chain, prefix, lead).await?;
+    let is_new = matches!(conflict, Conflict::Refuse { .. });
+    if is_new {
+        compare(Existing::of(client, prefix), merged.records()?).await?;
+    }
+    let placement = placement(client.status().await?.groups.len())?;
+    let mut writers = Writers::new(client, placement, conflict);
+    let (mut existing, mut records) = (Existing::of(client, prefix), merged.records()?);
     while let Some(record) = records.next().await? {
-        found += u64::from(existing.has(&record).await?);
+        progress.keys(1);
+        // Writing an expired value would delete today's.
+        if is_new || !record.has_expired() {
+            let present = existing.find(&record.key).await?;
+            writers.offer(record, present).await?;
+        }
     }
-    match existing.next {
-        Some(item) => Err(mismatch(&item)),
-        None => Ok(found),
-    }
+    writers.finish().await
 }
 
-/// A cursor over the records that the cluster already holds, in key order.
-struct ExistingKeys {
-    scan: Scan,
-    page: std::vec::IntoIter<Item>,
-    next: Option<Item>,
-}
-
-impl ExistingKeys {
-    /// Opens a cursor over the cluster's keys. The cursor is empty if `any` is false.
-    async fn of(client: &Client, any: bool) -> Result<Self> {
-        let mut existing = Self {
-            scan: client.scan_all(b"", Consistency::Linearizable),
-            page: Vec::new().into_iter(),
-            next: None,
-        };
-        if any {
-            existing.step().await?;
-        }
-        Ok(existing)
-    }
-
-    async fn step(&mut self) -> Result<()> {
-        self.next = self.page.next();
-        while self.next.is_none()
-            && let Some(page) = self.scan.next(PAGE).await?
-        {
-            self.page = page.into_iter();
-            self.next = self.page.next();
-        }
-        Ok(())
-    }
-
-    /// Whether the cluster holds `record`. Must be called in byte order of the keys.
-    async fn has(&mut self, record: &Record) -> Result<bool> {
-        match &self.next {
-            Some(item) if item.key < record.key => Err(mismatch(item)),
-            Some(item) if item.key == record.key => {
-                ensure!(item.value == record.value, mismatch(item));
-                self.step().await?;
-                Ok(true)
+/// Fails if any record of the cluster differs from the backup or is not in it.
+async fn compare(mut existing: Existing, mut records: Records<'_>) -> Result<()> {
+    while let Some(item) = existing.peek().await? {
+        match records.next().await? {
+            Some(record) if record.key < item.key => {}
+            Some(record) if record.key == item.key && record.value == item.value => {
+                existing.find(&record.key).await?;
             }
-            _ => Ok(false),
+            _ => bail!(
+                "the cluster holds {}, which does not match the backup; restore into a new cluster, or use --prefix or --only-tokens",
+                output::excerpt(&item.key)
+            ),
+        }
+    }
+    Ok(())
+}
+
+impl Keys {
+    fn prefix(&self) -> &[u8] {
+        match self {
+            Self::Part { prefix, .. } => prefix,
+            Self::All | Self::None => b"",
         }
     }
 }
-
-fn mismatch(item: &Item) -> anyhow::Error {
-    anyhow::anyhow!(
-        "the cluster holds {}, which does not match the backup; restore into a new cluster",
-        output::excerpt(&item.key)
-    )
-}
-
-/// Number of keys requested per scan page.
-const PAGE: u32 = 2_000;

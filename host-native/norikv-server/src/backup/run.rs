@@ -3,25 +3,17 @@
 //! An object has the format of `norikv export --format ndjson`, compressed with zstd. A line
 //! without a value is a tombstone.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Read};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use bytes::Bytes;
 
 use super::Store;
-use super::manifest::{Object, hash};
-use super::store::{DATA, Listed};
+use super::errors::Damage;
+use super::manifest::Object;
+use super::names::ObjectNames;
 use crate::records::Change;
-
-/// Names the objects of one backup.
-#[derive(Debug, Clone)]
-pub(super) struct ObjectNames {
-    folder: String,
-    next: Arc<AtomicU64>,
-}
 
 /// Writes one run.
 #[derive(Debug)]
@@ -33,41 +25,15 @@ pub(super) struct RunWriter<'a> {
     keys: u64,
 }
 
-/// Reads one run.
-#[derive(Debug)]
+/// Reads the keys of one run that begin with a prefix.
+#[derive(Debug, Clone)]
 pub(super) struct RunReader<'a> {
     store: &'a Store,
-    rest: VecDeque<&'a Object>,
+    rest: &'a [Object],
+    prefix: &'a [u8],
+    /// What to subtract from expiry times, in milliseconds.
+    lead_ms: u64,
     changes: VecDeque<Change>,
-}
-
-impl ObjectNames {
-    /// Creates the names for a new backup, in a folder with a random name.
-    pub(super) fn draw() -> Result<Self> {
-        Ok(Self {
-            folder: format!("{DATA}/{:016x}", crate::config::draw()?),
-            next: Arc::default(),
-        })
-    }
-
-    /// Whether a backup may have given this name to a part.
-    pub(super) fn is_part(name: &str) -> bool {
-        let [DATA, folder, file] = name.split('/').collect::<Vec<_>>()[..] else {
-            return false;
-        };
-        let is_drawn =
-            u64::from_str_radix(folder, 16).is_ok_and(|id| folder == format!("{id:016x}"));
-        let number = file
-            .split('.')
-            .next()
-            .and_then(|number| number.parse().ok());
-        is_drawn && number.is_some_and(|number| file == file_name(number))
-    }
-
-    fn take(&self) -> String {
-        let number = self.next.fetch_add(1, Ordering::Relaxed);
-        format!("{}/{}", self.folder, file_name(number))
-    }
 }
 
 impl<'a> RunWriter<'a> {
@@ -111,10 +77,12 @@ impl<'a> RunWriter<'a> {
 }
 
 impl<'a> RunReader<'a> {
-    pub(super) fn new(store: &'a Store, run: &'a [Object]) -> Self {
+    pub(super) fn new(store: &'a Store, run: &'a [Object], prefix: &'a [u8], lead_ms: u64) -> Self {
         Self {
             store,
-            rest: run.iter().collect(),
+            rest: run,
+            prefix,
+            lead_ms,
             changes: VecDeque::new(),
         }
     }
@@ -122,70 +90,71 @@ impl<'a> RunReader<'a> {
     /// The key of the next change; `None` after the last.
     pub(super) async fn peek(&mut self) -> Result<Option<&Bytes>> {
         while self.changes.is_empty()
-            && let Some(object) = self.rest.pop_front()
+            && let Some(object) = self.rest.split_off_first()
         {
             self.changes = read(self.store, object).await?.into();
+            let is_wanted = |change: &Change| change.key.starts_with(self.prefix);
+            if self
+                .changes
+                .back()
+                .is_some_and(|last| last.key > self.prefix && !is_wanted(last))
+            {
+                self.rest = &[];
+            }
+            self.changes.retain(is_wanted);
         }
         Ok(self.changes.front().map(|change| &change.key))
     }
 
     /// Returns the change whose key [`peek`](Self::peek) returned.
     pub(super) fn take(&mut self) -> Option<Change> {
-        self.changes.pop_front()
+        let mut change = self.changes.pop_front()?;
+        change.expires_at_ms = change
+            .expires_at_ms
+            .map(|end| end.saturating_sub(self.lead_ms));
+        Some(change)
     }
 }
 
 /// Reads an object and verifies every byte.
 pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> {
     let compressed = store.get_verified(object).await?;
-    let keys = object.keys;
-    let read = move || -> Result<Vec<Change>> {
-        let lines = zstd::decode_all(&compressed[..])?;
-        let lines = lines.split(|byte| *byte == b'\n');
-        let lines = lines.filter(|line| !line.is_empty());
-        let changes: Result<Vec<Change>, String> = lines.map(Change::read).collect();
-        let changes = changes.map_err(|why| anyhow!(why))?;
-        ensure!(
-            changes.len() as u64 == keys,
-            "its number of keys differs from the manifest"
-        );
-        ensure!(
-            changes.is_sorted_by(|a, b| a.key < b.key),
-            "its keys do not ascend"
-        );
-        Ok(changes)
-    };
-    let read = tokio::task::spawn_blocking(read).await?;
-    read.with_context(|| format!("{} in {}", object.name, store.name()))
+    decode(&compressed, object.keys).map_err(|why| {
+        Damage(format!(
+            "{} in {} is damaged: {why}",
+            object.name,
+            store.name()
+        ))
+        .into()
+    })
 }
 
-/// Whether an object that no manifest lists begins like a part, and has none of the hashes `kept`. A
-/// kept part can appear under a second name, through a symbolic link.
-pub(super) async fn is_abandoned_part(
-    store: &Store,
-    object: &Listed,
-    kept: &BTreeSet<&str>,
-) -> Result<bool> {
-    if object.bytes > PART_BYTES_MAX {
-        return Ok(false);
-    }
-    let compressed = store.get(&object.name).await?;
-    let mut line = Vec::new();
-    let text = zstd::Decoder::new(&compressed[..])?.take(PART_BYTES_MAX);
-    let is_text = BufReader::new(text).read_until(b'\n', &mut line).is_ok();
-    Ok(is_text
-        && Change::read(line.trim_ascii_end()).is_ok()
-        && !kept.contains(&*hash(&compressed)))
+fn decode(compressed: &[u8], keys: u64) -> Result<Vec<Change>> {
+    let changes: Vec<Change> = changes(compressed)?.collect::<Result<_>>()?;
+    ensure!(
+        changes.len() as u64 == keys,
+        "its number of keys differs from the manifest"
+    );
+    ensure!(
+        changes.is_sorted_by(|a, b| a.key < b.key),
+        "its keys do not ascend"
+    );
+    Ok(changes)
 }
 
-fn file_name(number: u64) -> String {
-    format!("{number:08}.ndjson.zst")
+pub(super) fn begins_like_a_part(compressed: &[u8]) -> Result<bool> {
+    Ok(changes(compressed)?.next().is_some_and(|it| it.is_ok()))
+}
+
+fn changes(compressed: &[u8]) -> Result<impl Iterator<Item = Result<Change>>> {
+    let text = zstd::Decoder::new(compressed)?.take(PART_BYTES_MAX);
+    let lines = BufReader::new(text).split(b'\n');
+    Ok(lines.map(|line| Change::read(&line?).map_err(|why| anyhow!(why))))
 }
 
 /// No part is larger: its last line adds at most one value, which JSON can make six times as long.
-const PART_BYTES_MAX: u64 = 16 << 20;
-/// Uncompressed size at which the writer starts a new object. A restore holds one object of each
-/// run in memory.
+pub(super) const PART_BYTES_MAX: u64 = 16 << 20;
+/// Uncompressed size at which the writer starts a new object. A restore holds one object in memory.
 const OBJECT_BYTES: usize = 4 << 20;
 /// The zstd compression level. It keeps up with a scan and at least halves the size of the text.
 const LEVEL: i32 = 3;

@@ -3,25 +3,29 @@
 //! **Invariant: the number of a manifest is unique.** Two concurrent backups get different numbers.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
-use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
+use object_store::{Error, ObjectMeta, ObjectStore, ObjectStoreExt, PutMode};
 
-use super::errors::explain;
-use super::location;
+use super::errors::{Damage, explain};
+use super::location::Location;
 use super::manifest::{Manifest, Object, hash};
+use super::{bucket, directory, names};
 
 /// An opened store.
 #[derive(Debug, Clone)]
 pub(crate) struct Store {
     objects: Arc<dyn ObjectStore>,
     /// Prefix of every object's name.
-    folder: String,
+    folder: Path,
+    /// `None` for a bucket.
+    directory: Option<PathBuf>,
     /// The location as the operator wrote it.
     name: String,
 }
@@ -31,8 +35,10 @@ pub(crate) struct Store {
 pub(super) struct Listed {
     pub(super) name: String,
     pub(super) bytes: u64,
-    /// Time since the object was written. Compares the store's timestamp with the local clock.
-    pub(super) age: Duration,
+    /// By the store's clock.
+    pub(super) written: SystemTime,
+    /// Changes when somebody rewrites the object.
+    pub(super) tag: String,
 }
 
 impl Store {
@@ -41,13 +47,45 @@ impl Store {
     ///
     /// # Errors
     /// When it cannot be opened.
-    pub(crate) fn open(location: &str, make: bool) -> Result<Self> {
-        let (objects, folder) = location::open(location, make)?;
-        Ok(Self {
-            objects,
+    pub(crate) async fn open(location: &str, make: bool) -> Result<Self> {
+        match Location::parse(location)? {
+            Location::Directory(path) => {
+                let path = std::path::absolute(path).context("name a directory for the backups")?;
+                Ok(Self {
+                    objects: Arc::new(directory::open(&path, make)?),
+                    folder: Path::default(),
+                    directory: Some(path),
+                    name: location.to_owned(),
+                })
+            }
+            Location::Bucket { name, folder } => {
+                let segments = Vec::from_iter(folder.split('/').filter(|it| !it.is_empty()));
+                let Ok(literal) = Path::parse(segments.join("/")) else {
+                    bail!("{location:?}: name the folder without `.`, `..` and control characters");
+                };
+                let store = Self {
+                    objects: Arc::new(bucket::open(name)?),
+                    folder: literal,
+                    directory: None,
+                    name: location.to_owned(),
+                };
+                // bb40dbb9 percent-encoded the folder's name.
+                store.or_in(Path::from(folder)).await
+            }
+        }
+    }
+
+    /// Switches to `folder` if only that has backups. The keys need not be allowed to list it.
+    async fn or_in(self, folder: Path) -> Result<Self> {
+        if folder == self.folder || !self.manifests().await?.is_empty() {
+            return Ok(self);
+        }
+        let other = Self {
             folder,
-            name: location.to_owned(),
-        })
+            ..self.clone()
+        };
+        let is_used = other.manifests().await.is_ok_and(|it| !it.is_empty());
+        Ok(if is_used { other } else { self })
     }
 
     /// The location as the operator wrote it.
@@ -55,63 +93,60 @@ impl Store {
         &self.name
     }
 
-    /// Every backup, by its number.
-    ///
-    /// # Errors
-    /// When one of the manifests cannot be read.
-    pub(crate) async fn backups(&self) -> Result<BTreeMap<u64, Manifest>> {
-        let mut backups = BTreeMap::new();
-        for listed in self.list(MANIFESTS).await? {
-            let bytes = self.get(&listed.name).await?;
-            let manifest = Manifest::decode(&bytes)
-                .with_context(|| format!("{} in {}", listed.name, self.name))?;
-            backups.insert(manifest.number, manifest);
-        }
-        Ok(backups)
+    /// Whether two names lead to one file, through a symbolic link.
+    pub(super) fn is_same_file(&self, one: &str, other: &str) -> bool {
+        let file = |name| self.directory.as_ref()?.join(name).canonicalize().ok();
+        file(one).is_some_and(|one| Some(one) == file(other))
     }
 
-    /// Like [`backups`](Self::backups), but requires at least one.
-    ///
-    /// # Errors
-    /// As [`backups`](Self::backups), and when there is none.
-    pub(crate) async fn require_backups(&self) -> Result<BTreeMap<u64, Manifest>> {
-        let backups = self.backups().await?;
-        ensure!(
-            !backups.is_empty(),
-            "there is no backup in {}; `norikv backup create` makes one",
-            self.name
-        );
-        Ok(backups)
+    /// Lists the manifests, by their numbers.
+    pub(super) async fn manifests(&self) -> Result<BTreeMap<u64, Listed>> {
+        let listed = self.list(names::MANIFESTS).await?.into_iter();
+        Ok(listed
+            .filter_map(|it| Some((names::manifest_number(&it.name)?, it)))
+            .collect())
     }
 
-    /// Stores a manifest under its number or the next free one. Returns it with that number.
+    /// Stores a manifest under the next free number. Returns it with that number.
     pub(super) async fn publish(&self, mut manifest: Manifest) -> Result<Manifest> {
-        loop {
-            let path = self.path(&manifest_name(manifest.number));
-            let options = PutOptions::from(PutMode::Create);
-            let bytes = manifest.encode()?;
-            match self.objects.put_opts(&path, bytes.into(), options).await {
+        let last = self.manifests().await?.into_keys().next_back();
+        let next = last.max(manifest.since).unwrap_or(0) + 1;
+        for number in next..next + PUBLISH_ATTEMPTS {
+            manifest.number = number;
+            let (name, bytes) = (names::manifest(number), manifest.encode()?);
+            ensure!(
+                names::is_ours(&name),
+                "no number is left after {} in {}; move that file away",
+                names::manifest(number - 1),
+                self.name
+            );
+            let (path, payload) = (self.path(&name), bytes.clone().into());
+            match self
+                .objects
+                .put_opts(&path, payload, PutMode::Create.into())
+                .await
+            {
                 Ok(_) => return Ok(manifest),
-                Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {
-                    manifest.number += 1;
-                }
+                Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {}
                 Err(why) => return Err(explain(why, &self.name, "storing the manifest")),
             }
+            // The retry of a request whose answer was lost meets its own manifest.
+            if self.get(&name).await? == Some(bytes) {
+                return Ok(manifest);
+            }
         }
+        bail!(
+            "{} refuses every new manifest; it must support `If-None-Match: *`",
+            self.name
+        )
     }
 
-    /// Whether there is a backup of that number.
-    pub(super) async fn has(&self, number: u64) -> Result<bool> {
-        match self.objects.head(&self.path(&manifest_name(number))).await {
+    pub(super) async fn has(&self, name: &str) -> Result<bool> {
+        match self.objects.head(&self.path(name)).await {
             Ok(_) => Ok(true),
             Err(Error::NotFound { .. }) => Ok(false),
-            Err(why) => Err(explain(why, &self.name, "looking for a backup")),
+            Err(why) => Err(explain(why, &self.name, &format!("looking for {name}"))),
         }
-    }
-
-    /// Removes a backup by deleting its manifest.
-    pub(super) async fn delete_manifest(&self, number: u64) -> Result<()> {
-        self.delete(&manifest_name(number)).await
     }
 
     /// Stores a new object.
@@ -132,54 +167,58 @@ impl Store {
     /// Reads an object and verifies its length and hash.
     ///
     /// # Errors
-    /// When the object is missing or damaged. The error names the object.
+    /// [`Damage`] when the object is missing or differs.
     pub(super) async fn get_verified(&self, object: &Object) -> Result<Bytes> {
-        let bytes = self.get(&object.name).await?;
-        if bytes.len() as u64 != object.bytes || hash(&bytes) != object.hash {
-            bail!(
-                "{} in {} is damaged: its length or checksum does not match",
-                object.name,
-                self.name
-            );
-        }
+        let (name, store) = (&object.name, &self.name);
+        let Some(bytes) = self.get(name).await? else {
+            bail!(Damage(format!("{name} is missing in {store}")));
+        };
+        ensure!(
+            bytes.len() as u64 == object.bytes && hash(&bytes) == object.hash,
+            Damage(format!(
+                "{name} in {store} is damaged: its length or checksum does not match"
+            ))
+        );
         Ok(bytes)
     }
 
-    pub(super) async fn get(&self, name: &str) -> Result<Bytes> {
+    /// Returns `None` if there is no such object.
+    pub(super) async fn get(&self, name: &str) -> Result<Option<Bytes>> {
         let what = format!("reading {name}");
+        if let Some(root) = &self.directory {
+            return directory::read(&root.join(name))
+                .map_err(|why| explain(why, &self.name, &what));
+        }
         let read = async { self.objects.get(&self.path(name)).await?.bytes().await };
-        read.await.map_err(|why| match why {
-            Error::NotFound { .. } => anyhow::anyhow!("{name} is missing in {}", self.name),
-            why => explain(why, &self.name, &what),
-        })
+        match read.await {
+            Ok(bytes) => Ok(Some(bytes)),
+            Err(Error::NotFound { .. }) => Ok(None),
+            Err(why) => Err(explain(why, &self.name, &what)),
+        }
     }
 
-    /// Lists the objects of a folder, sorted by name.
+    /// Lists the objects of a folder that have a manifest's or a part's name.
     pub(super) async fn list(&self, folder: &str) -> Result<Vec<Listed>> {
-        let now = SystemTime::now();
-        let path = self.path(folder);
-        let found: Vec<_> = self
+        const WHAT: &str = "listing the objects";
+        if let Some(root) = &self.directory {
+            return directory::list(root, folder).map_err(|why| explain(why, &self.name, WHAT));
+        }
+        let found = self
             .objects
-            .list(Some(&path))
+            .list(Some(&self.path(folder)))
             .try_collect()
-            .await
-            .map_err(|why| explain(why, &self.name, "listing the objects"))?;
-        let below = self.path("").to_string();
-        let mut found: Vec<Listed> = found
-            .into_iter()
-            .map(|object| {
-                let written = SystemTime::from(object.last_modified);
-                let name = object.location.to_string();
-                let name = name.strip_prefix(&below).unwrap_or(&name);
-                Listed {
-                    name: name.trim_start_matches('/').to_owned(),
-                    bytes: object.size,
-                    age: now.duration_since(written).unwrap_or_default(),
-                }
+            .await;
+        let found: Vec<_> = found.map_err(|why| explain(why, &self.name, WHAT))?;
+        let ours = |object: ObjectMeta| {
+            let name = Path::from_iter(object.location.prefix_match(&self.folder)?).to_string();
+            names::is_ours(&name).then(|| Listed {
+                name,
+                bytes: object.size,
+                written: object.last_modified.into(),
+                tag: object.e_tag.unwrap_or_else(|| object.size.to_string()),
             })
-            .collect();
-        found.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(found)
+        };
+        Ok(found.into_iter().filter_map(ours).collect())
     }
 
     pub(super) async fn delete(&self, name: &str) -> Result<()> {
@@ -189,39 +228,27 @@ impl Store {
         }
     }
 
-    fn path(&self, name: &str) -> Path {
-        Path::from(format!("{}/{name}", self.folder))
-    }
-}
-
-/// Returns the backup `number` and the backups that it builds on, starting with the full backup.
-///
-/// # Errors
-/// When one of them is missing.
-pub(super) fn chain(backups: &BTreeMap<u64, Manifest>, number: u64) -> Result<Vec<&Manifest>> {
-    let mut chain: Vec<&Manifest> = Vec::new();
-    let mut next = Some(number);
-    while let Some(number) = next {
-        let Some(manifest) = backups.get(&number) else {
-            match chain.last() {
-                None => bail!("there is no backup {number}; `norikv backup list` shows them"),
-                Some(Manifest { number: later, .. }) => bail!(
-                    "backup {later} has only the changes since backup {number}, which is missing; choose another one with --backup"
-                ),
-            }
+    /// Deletes objects in any order.
+    pub(super) async fn delete_all(&self, names: impl Iterator<Item = &String>) -> Result<()> {
+        // A directory syncs the folder of a deleted file, which another deletion may have removed.
+        let at_once = if self.directory.is_some() {
+            1
+        } else {
+            REQUESTS_AT_ONCE
         };
-        // A backup only builds on earlier ones, so this loop ends.
-        next = manifest.since.filter(|since| *since < number);
-        chain.push(manifest);
+        let deletions = stream::iter(names).map(|name| self.delete(name));
+        deletions.buffer_unordered(at_once).try_collect().await
     }
-    chain.reverse();
-    Ok(chain)
+
+    fn path(&self, name: &str) -> Path {
+        self.folder
+            .parts()
+            .chain(name.split('/').map(Into::into))
+            .collect()
+    }
 }
 
-fn manifest_name(number: u64) -> String {
-    format!("{MANIFESTS}/{number:010}.json")
-}
-
-const MANIFESTS: &str = "backups";
-/// The folder of all objects except manifests.
-pub(super) const DATA: &str = "data";
+/// How many small requests are sent concurrently.
+pub(super) const REQUESTS_AT_ONCE: usize = 32;
+/// An attempt fails only if another backup takes the number at that moment.
+const PUBLISH_ATTEMPTS: u64 = 100;

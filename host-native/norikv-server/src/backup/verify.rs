@@ -1,12 +1,10 @@
 //! Verifies every byte of the backups.
 
-use std::collections::BTreeSet;
-
 use anyhow::Result;
 use serde::Serialize;
 
-use super::store::chain;
-use super::{Progress, Store, run};
+use super::errors::Damage;
+use super::{Catalog, Progress, Store, names, run};
 use crate::output;
 
 /// The result of a verification.
@@ -15,13 +13,16 @@ pub(crate) struct Verified {
     pub(crate) backups: u64,
     pub(crate) objects: u64,
     pub(crate) bytes: u64,
+    /// What is damaged or missing.
     pub(crate) findings: Vec<Finding>,
+    /// What could not be read, and may be sound.
+    pub(crate) unread: Vec<Finding>,
 }
 
-/// A damaged or missing part of a backup.
+/// A problem with a manifest or a part.
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
-    /// The backups that cannot be restored because of it.
+    /// The backups that need it.
     pub(crate) backups: Vec<u64>,
     pub(crate) what: String,
 }
@@ -29,50 +30,50 @@ pub(crate) struct Finding {
 /// Reads and verifies all objects of the store's backups.
 ///
 /// # Errors
-/// When there is no backup, or a manifest cannot be read.
+/// When there is no backup, or the store is down.
 pub(crate) async fn verify(store: &Store, progress: &impl Progress) -> Result<Verified> {
-    let backups = store.require_backups().await?;
+    let catalog = Catalog::read(store).await?;
     let mut verified = Verified {
-        backups: backups.len() as u64,
+        backups: (catalog.backups.len() + catalog.unusable.len()) as u64,
         ..Verified::default()
     };
-    // The backups that each backup builds on.
-    let chains = backups
-        .keys()
-        .map(|number| (*number, chain(&backups, *number)));
-    let chains: Vec<_> = chains.collect();
-    for (number, chain) in &chains {
-        if let Err(why) = chain {
-            verified.findings.push(Finding {
-                backups: vec![*number],
-                what: output::sentence(why),
-            });
-        }
+    for (number, it) in &catalog.unusable {
+        verified.add(catalog.dependants(*number), it.why.clone(), it.is_damaged);
     }
-    for manifest in backups.values() {
-        for object in manifest.objects() {
-            verified.objects += 1;
-            verified.bytes += object.bytes;
+    for (number, root) in catalog.roots() {
+        let backup = &catalog.backups[&number];
+        if root.is_err_and(|it| backup.since == Some(it) && !catalog.unusable.contains_key(&it))
+            && let Err(why) = catalog.chain(number)
+        {
+            verified.add(catalog.dependants(number), output::sentence(&why), true);
+        }
+        for object in backup.objects() {
             progress.keys(object.keys);
-            if let Err(why) = run::read(store, object).await {
-                let needs = |number| {
-                    chains.iter().any(|(own, chain)| {
-                        let chain = chain.as_deref().unwrap_or_default();
-                        *own == number && chain.iter().any(|part| part.number == manifest.number)
-                    })
-                };
-                let mut concerned: BTreeSet<u64> = backups
-                    .keys()
-                    .copied()
-                    .filter(|number| needs(*number))
-                    .collect();
-                concerned.insert(manifest.number);
-                verified.findings.push(Finding {
-                    backups: concerned.into_iter().collect(),
-                    what: output::sentence(&why),
-                });
+            let Err(why) = run::read(store, object).await else {
+                verified.objects += 1;
+                verified.bytes += object.bytes;
+                continue;
+            };
+            // The backup may have been pruned meanwhile. If the store is down, this ends the run.
+            if store.has(&names::manifest(number)).await? {
+                verified.add(
+                    catalog.dependants(number),
+                    output::sentence(&why),
+                    why.is::<Damage>(),
+                );
             }
         }
     }
     Ok(verified)
+}
+
+impl Verified {
+    fn add(&mut self, backups: Vec<u64>, what: String, is_damage: bool) {
+        let list = if is_damage {
+            &mut self.findings
+        } else {
+            &mut self.unread
+        };
+        list.push(Finding { backups, what });
+    }
 }

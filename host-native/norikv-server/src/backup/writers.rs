@@ -5,27 +5,50 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Result, bail, ensure};
 use norikv_client::{
-    Check, Client, Compare, Consistency, Error, Expect, Expiry, PutOptions, Step, Transaction,
+    Check, Client, Compare, Consistency, Error, Expect, Expiry, Item, PutOptions, Step, Transaction,
 };
 use norikv_placement::{Placement, shard_of};
 use norikv_types::{ErrorKind, GroupId, Version};
+use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::config;
 use crate::records::Record;
 
-/// Writes records into the cluster without overwriting existing keys.
+/// What to do about a key that has another value in the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Conflict {
+    /// The cluster must be new: nobody else writes, and all versions are above `highest`.
+    Refuse {
+        highest: Version,
+    },
+    Skip,
+    Overwrite,
+}
+
+/// What became of the keys of a backup.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Counts {
+    pub(crate) written: u64,
+    /// Keys that had the backup's value already.
+    pub(crate) found: u64,
+    /// Keys that keep another value.
+    pub(crate) skipped: u64,
+}
+
+/// Writes records into the cluster.
 #[derive(Debug)]
 pub(super) struct Writers {
     client: Client,
     placement: Placement,
-    /// The versions of all writes must be above this.
-    highest: Version,
+    conflict: Conflict,
+    counts: Counts,
     /// For each group, the records that are buffered for its next transaction.
     batches: BTreeMap<GroupId, Batch>,
     /// Bytes in `batches`.
     buffered_bytes: usize,
-    in_flight: JoinSet<Result<Version>>,
+    /// Each task returns how many of its records it skipped.
+    in_flight: JoinSet<Result<u64>>,
 }
 
 #[derive(Debug, Default)]
@@ -35,29 +58,46 @@ struct Batch {
 }
 
 impl Writers {
-    pub(super) fn new(client: &Client, placement: Placement, highest: Version) -> Self {
+    pub(super) fn new(client: &Client, placement: Placement, conflict: Conflict) -> Self {
         Self {
             client: client.clone(),
             placement,
-            highest,
+            conflict,
+            counts: Counts::default(),
             batches: BTreeMap::new(),
             buffered_bytes: 0,
             in_flight: JoinSet::new(),
         }
     }
 
-    /// Writes a record, either immediately or as part of a later batch.
+    /// Writes a record if that is needed and allowed. `present` is what the cluster has for its key.
     ///
     /// # Errors
     /// When an earlier write failed.
-    pub(super) async fn write(&mut self, record: Record) -> Result<()> {
+    pub(super) async fn offer(&mut self, record: Record, present: Option<Item>) -> Result<()> {
+        let is_same = |item: &Item| {
+            let has_same_end = item.expires_at.map(|end| end.0) == record.expires_at_ms;
+            item.value == record.value && (has_same_end || self.conflict != Conflict::Overwrite)
+        };
+        match present {
+            Some(item) if is_same(&item) => self.counts.found += 1,
+            Some(_) if self.conflict == Conflict::Skip => self.counts.skipped += 1,
+            _ => self.write(record).await?,
+        }
+        Ok(())
+    }
+
+    /// Writes a record, either immediately or as part of a later batch.
+    async fn write(&mut self, record: Record) -> Result<()> {
+        self.counts.written += 1;
         // Each key is in the transaction twice: it is compared and written.
         let bytes = 2 * record.key.len() + record.value.len();
         // Transactions do not support an absolute expiry.
         if record.expires_at_ms.is_some() || bytes > BATCHED_RECORD_BYTES_MAX {
             self.wait_for_capacity().await?;
             let client = self.client.clone();
-            self.in_flight.spawn(write_single(client, record));
+            self.in_flight
+                .spawn(write_single(client, record, self.conflict));
             return Ok(());
         }
         let group = self.placement.group_of(shard_of(&record.key));
@@ -77,12 +117,12 @@ impl Writers {
     }
 
     /// Waits until everything is written.
-    pub(super) async fn finish(mut self) -> Result<()> {
+    pub(super) async fn finish(mut self) -> Result<Counts> {
         self.send_all().await?;
         while !self.in_flight.is_empty() {
             self.wait().await?;
         }
-        Ok(())
+        Ok(self.counts)
     }
 
     async fn send_all(&mut self) -> Result<()> {
@@ -99,7 +139,8 @@ impl Writers {
         }
         self.wait_for_capacity().await?;
         let client = self.client.clone();
-        self.in_flight.spawn(write_batch(client, batch.records));
+        self.in_flight
+            .spawn(write_batch(client, batch.records, self.conflict));
         Ok(())
     }
 
@@ -111,26 +152,37 @@ impl Writers {
     }
 
     async fn wait(&mut self) -> Result<()> {
-        if let Some(written) = self.in_flight.join_next().await {
-            let version = written??;
+        if let Some(skipped) = self.in_flight.join_next().await {
+            let skipped = skipped??;
+            self.counts.written -= skipped;
+            self.counts.skipped += skipped;
+        }
+        Ok(())
+    }
+}
+
+impl Conflict {
+    fn check(self, version: Version) -> Result<()> {
+        if let Self::Refuse { highest } = self {
             ensure!(
-                version.term > self.highest.term && version.index > self.highest.index,
-                "the version {version} is not above {}, the highest of the backup: this cluster was made for another backup",
-                self.highest
+                version.term > highest.term && version.index > highest.index,
+                "the version {version} is not above {highest}, the highest of the backup: this cluster was made for another backup"
             );
         }
         Ok(())
     }
 }
 
-/// Writes records of one group in one transaction.
-async fn write_batch(client: Client, records: Vec<Record>) -> Result<Version> {
+/// Writes records of one group in one transaction. Returns how many were skipped.
+async fn write_batch(client: Client, records: Vec<Record>, conflict: Conflict) -> Result<u64> {
     let mut transaction = Transaction::default();
     for record in &records {
-        transaction.compares.push(Compare {
-            key: record.key.clone(),
-            check: Check::Absent,
-        });
+        if conflict != Conflict::Overwrite {
+            transaction.compares.push(Compare {
+                key: record.key.clone(),
+                check: Check::Absent,
+            });
+        }
         transaction.then.push(Step::Put {
             key: record.key.clone(),
             value: record.value.clone(),
@@ -138,42 +190,50 @@ async fn write_batch(client: Client, records: Vec<Record>) -> Result<Version> {
         });
     }
     let done = client.transact(&transaction).await?;
-    let mut version = done.version;
+    conflict.check(done.version)?;
+    let mut skipped = 0;
     if !done.succeeded {
         for record in records {
-            version = write_single(client.clone(), record).await?;
+            skipped += write_single(client.clone(), record, conflict).await?;
         }
     }
-    Ok(version)
+    Ok(skipped)
 }
 
-/// Writes a record unless it already exists. It may exist because the writes of an interrupted
-/// restore can arrive late.
-async fn write_single(client: Client, record: Record) -> Result<Version> {
+/// Writes a record, and returns 1 if it was skipped. It may exist even in a new cluster, because
+/// the writes of an interrupted restore can arrive late.
+async fn write_single(client: Client, record: Record, conflict: Conflict) -> Result<u64> {
     let Record { key, value, .. } = &record;
     let end = record.expires_at_ms.map(Duration::from_millis);
     let expiry = end.map_or(Expiry::Never, |end| {
         Expiry::At(SystemTime::UNIX_EPOCH + end)
     });
     let idempotency_key = format!("restore-{:016x}{:016x}", config::draw()?, config::draw()?);
+    let options = match conflict {
+        Conflict::Overwrite => PutOptions::default(),
+        Conflict::Refuse { .. } | Conflict::Skip => PutOptions::from(Expect::Absent),
+    };
     let put = client.put_with(
         key,
         value.clone(),
-        PutOptions::from(Expect::Absent)
+        options
             .with_expiry(expiry)
             .with_idempotency_key(idempotency_key),
     );
-    match put.await {
+    let version = match put.await {
         Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
             match client.get(key, Consistency::Linearizable).await? {
-                Some((existing, version)) if existing == *value => Ok(version),
+                Some((existing, version)) if existing == *value => version,
+                _ if conflict == Conflict::Skip => return Ok(1),
                 _ => bail!(
                     "somebody else writes to this cluster; restore the backup before clients use it"
                 ),
             }
         }
-        written => Ok(written?),
-    }
+        written => written?,
+    };
+    conflict.check(version)?;
+    Ok(0)
 }
 
 /// Records larger than this are written individually, because JSON escaping can make them six times

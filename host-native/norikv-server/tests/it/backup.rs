@@ -1,9 +1,16 @@
 //! Backups of running clusters, and new clusters from them.
 
+mod bucket;
+mod buckets;
 mod clocks;
+mod closed;
 mod late_writes;
 mod manual;
+mod month;
 mod refusals;
+mod restores;
+mod series;
+mod units;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,6 +22,7 @@ use tempfile::TempDir;
 
 use crate::cluster::Cluster;
 use crate::{http, norikv, output_text};
+use closed::Closed;
 
 const PAIRS: u64 = 20;
 
@@ -37,6 +45,38 @@ fn json_lines(output: &Output) -> Vec<Value> {
     lines
         .map(|line| serde_json::from_slice(line).unwrap())
         .collect()
+}
+
+fn expect_refused(output: &Output, words: &[&str]) {
+    assert_eq!(output.status.code(), Some(1), "{}", output_text(output));
+    for word in words {
+        assert!(
+            output_text(output).contains(word),
+            "{word}: {}",
+            output_text(output)
+        );
+    }
+}
+
+/// What a command printed, which must succeed.
+fn succeed(command: &mut std::process::Command) -> String {
+    let output = command.output().unwrap();
+    assert!(
+        output.status.success(),
+        "{command:?}: {}",
+        output_text(&output)
+    );
+    output_text(&output)
+}
+
+/// Changes a manifest and its checksum, and returns it.
+fn edit_manifest(path: &Path, edit: impl FnOnce(&mut Value)) -> Value {
+    let text = fs::read_to_string(path).unwrap();
+    let mut manifest: Value = serde_json::from_str(text.lines().next().unwrap()).unwrap();
+    edit(&mut manifest);
+    let hash = xxhash_rust::xxh3::xxh3_64(manifest.to_string().as_bytes());
+    fs::write(path, format!("{manifest}\n{hash:016x}\n")).unwrap();
+    manifest
 }
 
 /// Starts a new cluster with `--after-backup`, so that the backups in `store` can be restored.

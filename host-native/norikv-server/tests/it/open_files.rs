@@ -120,7 +120,7 @@ fn node_refuses_to_start_with_a_low_open_file_limit() {
 
 #[test]
 fn operators_get_through_while_clients_hold_every_connection() {
-    for (host, has_own_socket) in [(171, true), (172, false)] {
+    for (host, has_own_socket) in [(77, true), (78, false)] {
         let (folder, clients) = (tempfile::tempdir().unwrap(), address(host));
         let cluster = folder.path().join("cluster");
         let init = ["init", "--groups", "1", "--nodes", &clients, "--out"];

@@ -47,25 +47,6 @@ pub(super) const GETTING_STARTED: Page = Page {
     prose: &[],
 };
 
-pub(super) const BACKUP: Page = Page {
-    path: "docs/backup.md",
-    scene: ONE_NODE,
-    // Tests cannot use systemd, so the shell runs what the units would start.
-    notes: &[(
-        "[Service]",
-        &[
-            Saved("units"),
-            Then(
-                "sed -i \"s|/usr/local/bin/||; s|/mnt/||; s|ENDPOINTS=.*|ENDPOINTS=$HTTP|\" units",
-            ),
-            Then("sed -n 's/^Environment=//p; s/^ExecStart=//p' units >lines"),
-            Then("$(sed -n 1,2p lines) &"),
-            Then("eventually norikv backup verify backups/norikv && $(sed -n 3p lines)"),
-        ],
-    )],
-    prose: &[],
-};
-
 pub(super) const HTTP: Page = Page {
     path: "docs/http.md",
     scene: ONE_NODE,

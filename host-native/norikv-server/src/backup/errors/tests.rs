@@ -2,11 +2,11 @@ use super::*;
 
 fn explained(source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> String {
     let source = source.into();
-    let error = Error::Generic {
+    let error = object_store::Error::Generic {
         store: "S3",
         source,
     };
-    crate::output::sentence(&explain(error, "s3://b/f", "listing the objects"))
+    output::sentence(&explain(error, "s3://b/f", "listing the objects"))
 }
 
 #[test]

@@ -1,6 +1,6 @@
 use super::*;
 
-fn manifest() -> Manifest {
+pub(crate) fn manifest() -> Manifest {
     Manifest {
         format: FORMAT,
         number: 2,
@@ -19,6 +19,8 @@ fn manifest() -> Manifest {
             hash: "44bc2cf5ad770999".to_owned(),
             keys: 2,
         }]],
+        tokens: None,
+        same_tokens: false,
     }
 }
 
@@ -44,6 +46,13 @@ fn corrupt_or_newer_manifest_is_refused() {
     later.format += 1;
     let refused = Manifest::decode(&later.encode().unwrap()).unwrap_err();
     assert!(refused.to_string().contains("format 2"), "{refused}");
+}
+
+#[test]
+fn a_manifest_survives_a_windows_editor() {
+    let text = String::from_utf8(manifest().encode().unwrap().into()).unwrap();
+    let saved = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    assert_eq!(Manifest::decode(saved.as_bytes()).unwrap(), manifest());
 }
 
 #[test]

@@ -99,6 +99,7 @@ fn monitor_token_reads_the_health_and_no_keys() {
         "/kv",
         "/watch",
         "/admin/map",
+        "/admin/tokens",
     ] {
         assert_eq!(get(path), 403, "{path}");
     }
@@ -182,6 +183,7 @@ fn token_of_an_invitation_can_only_join_and_ends_with_it() {
     for request in [
         "GET /kv/k",
         "GET /metrics",
+        "GET /admin/tokens",
         "GET /admin/health",
         r#"`POST /admin/map` `{"pause":true}`"#,
     ] {

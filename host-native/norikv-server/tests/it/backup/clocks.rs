@@ -1,12 +1,8 @@
 //! Backups of a cluster whose time was ahead.
 
-use std::fs;
 use std::path::Path;
 
-use serde_json::Value;
-use xxhash_rust::xxh3::xxh3_64;
-
-use super::{backup, cluster_after_backup, json_lines};
+use super::{backup, cluster_after_backup, edit_manifest, json_lines};
 use crate::cluster::Cluster;
 use crate::http;
 
@@ -15,11 +11,9 @@ const HOUR_MS: u64 = 3_600_000;
 /// Makes the first backup one that a group wrote whose time was an hour ahead.
 fn move_an_hour_ahead(store: &Path) {
     let path = store.join("backups/0000000001.json");
-    let text = fs::read_to_string(&path).unwrap();
-    let mut manifest: Value = serde_json::from_str(text.lines().next().unwrap()).unwrap();
-    manifest["time_ms"] = (manifest["time_ms"].as_u64().unwrap() + HOUR_MS).into();
-    let line = manifest.to_string();
-    fs::write(path, format!("{line}\n{:016x}\n", xxh3_64(line.as_bytes()))).unwrap();
+    edit_manifest(&path, |it| {
+        it["time_ms"] = (it["time_ms"].as_u64().unwrap() + HOUR_MS).into()
+    });
 }
 
 #[test]

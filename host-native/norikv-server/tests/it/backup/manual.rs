@@ -1,6 +1,7 @@
 //! `docs/backup.md`, command by command.
 
-use crate::cluster::Cluster;
+use super::*;
+use crate::cluster::Started;
 use crate::manual::World;
 use crate::members::address;
 
@@ -8,22 +9,34 @@ const PAGE: &str = include_str!("../../../../../docs/backup.md");
 
 #[test]
 fn every_command_of_the_manual_works() {
-    let old = Cluster::start();
-    assert!(old.run(&["put", "hello", "world"]).status.success());
+    let old = Closed::start(&[]);
+    old.ok("put cart:1 apple");
     let mut world = World::new();
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();
-    let store = old.folder.path().join("backups");
+    // The system's files are in a folder, and there is one user.
+    let [etc, mnt] = ["etc/", "mnt/"].map(|it| old.path(it).display().to_string());
     let page = PAGE.replace("10.0.0.", &format!("{network}."));
-    let page = page.replace("/mnt/backups/norikv", store.to_str().unwrap());
-    let folder = old.folder.path().display();
-    world.operate(&format!("export NORIKV_DATA_DIR={folder}"));
+    let page = page.replace("/etc/", &etc).replace("/mnt/", &mnt);
+    let page = page.replace("useradd", "true").replace("chown", "true");
+    world.operate(&format!(
+        "export NORIKV_DATA_DIR={}",
+        old.path("cluster").display()
+    ));
+    world.operate(&format!(
+        "mkdir -p {etc}systemd/system && cp '{}'/norikv-* .",
+        units::FOLDER
+    ));
     let blocks = page.split("```console\n").skip(1);
     let lines = blocks.flat_map(|block| block.lines().take_while(|line| *line != "```"));
     let mut commands = 0;
     for line in lines {
         commands += 1;
         match line.split_once("$ ").unwrap() {
+            ("", "sudo systemctl enable --now norikv-backup norikv-prune.timer") => {
+                run_units(&old, &etc, &mnt)
+            }
+            ("", command) if command.contains("systemctl") => panic!("no stand-in for {command}"),
             ("", command) => drop(world.operate(command)),
             (machine, command) => {
                 let host = machine.strip_prefix("db").unwrap();
@@ -31,6 +44,23 @@ fn every_command_of_the_manual_works() {
             }
         }
     }
-    assert!(commands >= 9, "{commands}");
-    assert_eq!(world.operate("norikv get hello"), "world");
+    assert!(commands >= 18, "{commands}");
+    assert_eq!(
+        world.operate("norikv get cart:1 --token-file backup.token"),
+        "apple"
+    );
+}
+
+fn run_units(cluster: &Closed, etc: &str, mnt: &str) {
+    let unit = |name| format!("{etc}systemd/system/norikv-{name}.service");
+    let edits = [
+        ("/mnt/", mnt),
+        ("/etc/", etc),
+        (units::NODES, &cluster.address),
+    ];
+    let _service = Started(units::command(&unit("backup"), &edits).spawn().unwrap());
+    crate::wait_for("a backup of the service", || {
+        (cluster.json("backup list mnt/backups/norikv").len() == 2).then_some(())
+    });
+    succeed(&mut units::command(&unit("prune"), &edits[..1]));
 }

@@ -15,17 +15,6 @@ fn three_backups() -> (Cluster, TempDir) {
     (cluster, store)
 }
 
-fn expect_refused(output: &Output, words: &[&str]) {
-    assert_eq!(output.status.code(), Some(1), "{}", output_text(output));
-    for word in words {
-        assert!(
-            output_text(output).contains(word),
-            "{word}: {}",
-            output_text(output)
-        );
-    }
-}
-
 #[test]
 fn a_damaged_part_is_found_and_never_restored() {
     let (_old, store) = three_backups();
@@ -97,14 +86,21 @@ fn pruning_deletes_abandoned_parts_but_no_unrelated_files() {
     let files = [
         ("0123456789abcdef/00000000.ndjson.zst", &part[..], false),
         ("0123456789abcdef/00000001.ndjson.zst", b"no part", true),
-        ("0123456789abcdef/00000002.ndjson.zst", &kept, true),
+        ("0123456789abcdef/00000002.ndjson.zst", &kept, false),
         ("0123456789abcdef/notes.txt", b"notes", true),
         ("copies/00000000.ndjson.zst", &part, true),
         ("data/0123456789abcdef/00000000.ndjson.zst", &part, true),
         ("postgres/dump.sql", b"dump", true),
         ("report.csv", b"report", true),
     ];
+    let second_name = store.join("data/00000000000000ff");
+    std::os::unix::fs::symlink(parts(store)[0].parent().unwrap(), &second_name).unwrap();
     let days_ago = SystemTime::now() - Duration::from_secs(3 * 24 * 3_600);
+    let linked = second_name.join("00000000.ndjson.zst");
+    fs::File::open(&linked)
+        .unwrap()
+        .set_modified(days_ago)
+        .unwrap();
     for (name, content, _) in files {
         let path = store.join("data").join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -113,6 +109,7 @@ fn pruning_deletes_abandoned_parts_but_no_unrelated_files() {
         file.set_modified(days_ago).unwrap();
     }
     json_lines(&backup(None, store, &["prune", "--keep", "30"]));
+    assert!(linked.exists());
     for (name, _, stays) in files {
         assert_eq!(store.join("data").join(name).exists(), stays, "{name}");
     }
@@ -131,14 +128,8 @@ fn invalid_store_is_refused_with_a_hint() {
         (&folder.path().join("nowhere"), &["no such directory"]),
         (&file, &["this is a file"]),
         (Path::new("ftp://host/folder"), &["s3://BUCKET/FOLDER"]),
-        (Path::new("s3://bucket/folder"), &["AWS_ACCESS_KEY_ID"]),
     ] {
-        let mut command = norikv();
-        for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("AWS_")) {
-            command.env_remove(name);
-        }
-        let listed = command.args(["backup", "list"]).arg(store).output();
-        expect_refused(&listed.unwrap(), words);
+        expect_refused(&backup(None, store, &["list"]), words);
     }
     let (_cluster, store) = three_backups();
     let manifest = store.path().join("backups/0000000002.json");

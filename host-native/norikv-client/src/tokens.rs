@@ -1,0 +1,17 @@
+//! Reads the tokens of a cluster, for a backup.
+
+use hyper::Method;
+use norikv_api::HashedTokenBody;
+
+use crate::{Client, Error};
+
+impl Client {
+    /// The cluster's tokens, with the hashes of their secrets.
+    ///
+    /// # Errors
+    /// See [`Error`]. It is refused without an admin token, at a socket that is only for clients,
+    /// and by a node that runs bb40dbb9 or an older release.
+    pub async fn tokens(&self) -> Result<Vec<HashedTokenBody>, Error> {
+        self.admin(Method::GET, "/admin/tokens", None::<&()>).await
+    }
+}

@@ -1,0 +1,201 @@
+//! The backups of a store, and the chains that they form.
+//!
+//! A *chain* is a full backup and the incremental ones that build on it. A *series* is all backups
+//! of one cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Result, anyhow, bail, ensure};
+use futures::{StreamExt, stream};
+
+use super::errors::Damage;
+use super::manifest::Manifest;
+use super::store::REQUESTS_AT_ONCE;
+use super::{Store, names};
+use crate::output;
+
+/// The manifests of a store, by their numbers.
+#[derive(Debug, Default)]
+pub(crate) struct Catalog {
+    pub(crate) backups: BTreeMap<u64, Manifest>,
+    pub(crate) unusable: BTreeMap<u64, Unusable>,
+    /// The tag with which each manifest was last listed.
+    tags: BTreeMap<u64, String>,
+}
+
+/// A manifest that is listed, but whose content is unknown.
+#[derive(Debug)]
+pub(crate) struct Unusable {
+    pub(crate) why: String,
+    /// Otherwise it could not be read, and may be sound.
+    pub(super) is_damaged: bool,
+}
+
+impl Catalog {
+    /// Reads every manifest.
+    ///
+    /// # Errors
+    /// When the store fails, or has no manifest.
+    pub(crate) async fn read(store: &Store) -> Result<Self> {
+        let mut catalog = Self::default();
+        catalog.refresh(store).await?;
+        ensure!(
+            !catalog.backups.is_empty() || !catalog.unusable.is_empty(),
+            "there is no backup in {}; `norikv backup create` makes one",
+            store.name()
+        );
+        Ok(catalog)
+    }
+
+    /// Forgets the manifests that are gone, and reads those that are new or have changed.
+    pub(super) async fn refresh(&mut self, store: &Store) -> Result<()> {
+        let listed = store.manifests().await?.into_iter();
+        let tags = BTreeMap::from_iter(listed.map(|(number, it)| (number, it.tag)));
+        self.backups
+            .retain(|number, _| tags.get(number) == self.tags.get(number));
+        self.unusable.clear();
+        self.tags = tags;
+        let numbers = self.tags.keys().copied();
+        let unknown = Vec::from_iter(numbers.filter(|it| !self.backups.contains_key(it)));
+        let mut reads = stream::iter(unknown)
+            .map(|number| async move { (number, store.get(&names::manifest(number)).await) })
+            .buffer_unordered(REQUESTS_AT_ONCE);
+        let (mut failures, mut vanished) = (0, Vec::new());
+        while let Some((number, read)) = reads.next().await {
+            failures = if read.is_err() { failures + 1 } else { 0 };
+            match read {
+                Ok(Some(bytes)) => self.add(number, decode(store, number, &bytes)),
+                Ok(None) => vanished.push(number),
+                // The store is down, and each further read would wait for its own retries.
+                Err(why) if failures >= REQUESTS_AT_ONCE => return Err(why),
+                Err(why) => self.add(number, Err(why)),
+            }
+        }
+        // A manifest that is no longer listed was pruned meanwhile.
+        if !vanished.is_empty() {
+            let listed = store.manifests().await?;
+            for number in vanished.into_iter().filter(|it| listed.contains_key(it)) {
+                let (store, name) = (store.name(), names::manifest(number));
+                self.add(
+                    number,
+                    Err(anyhow!("{store} lists {name}, but does not find it")),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn add(&mut self, number: u64, manifest: Result<Manifest>) {
+        match manifest {
+            Ok(manifest) => drop(self.backups.insert(number, manifest)),
+            Err(error) => {
+                let (why, is_damaged) = (output::sentence(&error), error.is::<Damage>());
+                self.unusable.insert(number, Unusable { why, is_damaged });
+            }
+        }
+    }
+
+    /// The ids of the clusters that have backups.
+    pub(crate) fn clusters(&self) -> BTreeSet<&str> {
+        self.backups.values().map(|it| &*it.cluster).collect()
+    }
+
+    /// The backups of `cluster`, the newest first.
+    pub(super) fn series(&self, cluster: &str) -> impl Iterator<Item = &Manifest> {
+        self.backups
+            .values()
+            .rev()
+            .filter(move |it| it.cluster == cluster)
+    }
+
+    /// The newest backup of `cluster`.
+    pub(super) fn newest(&self, cluster: &str) -> Result<&Manifest> {
+        match self.series(cluster).next() {
+            Some(newest) => Ok(newest),
+            None => bail!(
+                "there is no backup of the cluster {cluster:?}; `norikv backup list` shows the clusters"
+            ),
+        }
+    }
+
+    /// The number of the newest full backup of `cluster`.
+    pub(super) fn newest_full(&self, cluster: &str) -> Option<u64> {
+        Some(self.series(cluster).find(|it| it.since.is_none())?.number)
+    }
+
+    /// For each backup, the full backup that its chain starts with, or else the one that it lacks.
+    pub(super) fn roots(&self) -> BTreeMap<u64, Result<u64, u64>> {
+        let mut roots = BTreeMap::new();
+        for backup in self.backups.values() {
+            let root = match (backup.since, self.base(backup)) {
+                (None, _) => Ok(backup.number),
+                (Some(since), None) => Err(since),
+                (Some(since), Some(_)) => roots[&since],
+            };
+            roots.insert(backup.number, root);
+        }
+        roots
+    }
+
+    /// `number` and the backups that build on it.
+    pub(super) fn dependants(&self, number: u64) -> Vec<u64> {
+        let mut found = BTreeSet::from([number]);
+        for (later, backup) in self.backups.range(number..) {
+            if backup.since.is_some_and(|since| found.contains(&since)) {
+                found.insert(*later);
+            }
+        }
+        Vec::from_iter(found)
+    }
+
+    /// The backup `number` and those that it builds on, starting with the full one.
+    ///
+    /// # Errors
+    /// When one of them is missing or unusable.
+    pub(super) fn chain(&self, number: u64) -> Result<Vec<&Manifest>> {
+        if let Some(Unusable { why, .. }) = self.unusable.get(&number) {
+            bail!("{why}");
+        }
+        let last = self.backups.get(&number);
+        let mut chain = Vec::from_iter(std::iter::successors(last, |it| self.base(it)));
+        chain.reverse();
+        let Some(first) = chain.first() else {
+            bail!("there is no backup {number}; `norikv backup list` shows them");
+        };
+        if let Some(since) = first.since {
+            let why = self
+                .unusable
+                .get(&since)
+                .map_or("that is missing", |it| &it.why);
+            bail!(
+                "backup {} has only the changes since backup {since}, and {why}; choose another one with --backup",
+                first.number
+            );
+        }
+        Ok(chain)
+    }
+
+    fn base(&self, backup: &Manifest) -> Option<&Manifest> {
+        self.backups
+            .get(&backup.since?)
+            .filter(|base| base.cluster == backup.cluster)
+    }
+}
+
+fn decode(store: &Store, number: u64, bytes: &[u8]) -> Result<Manifest> {
+    let why = match Manifest::decode(bytes) {
+        Ok(manifest) if manifest.number == number => return Ok(manifest),
+        Ok(other) => Damage(format!("it is the manifest of backup {}", other.number)).into(),
+        Err(why) => why,
+    };
+    let verdict = if why.is::<Damage>() {
+        "is damaged"
+    } else {
+        "cannot be read"
+    };
+    Err(why.context(format!(
+        "{} in {} {verdict}",
+        names::manifest(number),
+        store.name()
+    )))
+}

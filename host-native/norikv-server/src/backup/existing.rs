@@ -1,0 +1,45 @@
+//! A cursor over the records that a cluster already holds, in key order.
+
+use anyhow::Result;
+use norikv_client::{Client, Consistency, Item, Scan};
+
+pub(super) struct Existing {
+    /// `None` after the last page, so that a restore does not read its own writes.
+    scan: Option<Scan>,
+    page: std::vec::IntoIter<Item>,
+}
+
+impl Existing {
+    pub(super) fn of(client: &Client, prefix: &[u8]) -> Self {
+        Self {
+            scan: Some(client.scan_all(prefix, Consistency::Linearizable)),
+            page: Vec::new().into_iter(),
+        }
+    }
+
+    /// The next record.
+    pub(super) async fn peek(&mut self) -> Result<Option<&Item>> {
+        while self.page.as_slice().is_empty()
+            && let Some(scan) = &mut self.scan
+        {
+            match scan.next(PAGE).await? {
+                Some(page) => self.page = page.into_iter(),
+                None => self.scan = None,
+            }
+        }
+        Ok(self.page.as_slice().first())
+    }
+
+    /// Moves past `key`, and returns its record if there is one. Keys must ascend.
+    pub(super) async fn find(&mut self, key: &[u8]) -> Result<Option<Item>> {
+        while self.peek().await?.is_some_and(|item| item.key <= key) {
+            if let Some(item) = self.page.next().filter(|item| item.key == key) {
+                return Ok(Some(item));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Number of keys requested per scan page.
+const PAGE: u32 = 2_000;

@@ -1,0 +1,67 @@
+//! The names of the objects in a store. An object with any other name is somebody else's.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use anyhow::Result;
+
+/// Names the parts of one backup.
+#[derive(Debug, Clone)]
+pub(super) struct ObjectNames {
+    folder: u64,
+    next: Arc<AtomicU64>,
+}
+
+impl ObjectNames {
+    /// Creates the names for a new backup, in a folder with a random name.
+    pub(super) fn draw() -> Result<Self> {
+        Ok(Self {
+            folder: crate::config::draw()?,
+            next: Arc::default(),
+        })
+    }
+
+    pub(super) fn take(&self) -> String {
+        part(self.folder, self.next.fetch_add(1, Ordering::Relaxed))
+    }
+
+    pub(super) fn taken(&self) -> Vec<String> {
+        let numbers = 0..self.next.load(Ordering::Relaxed);
+        numbers.map(|number| part(self.folder, number)).collect()
+    }
+}
+
+pub(super) fn manifest(number: u64) -> String {
+    format!("{MANIFESTS}/{number:010}.json")
+}
+
+/// The number of the backup whose manifest has this name.
+pub(super) fn manifest_number(name: &str) -> Option<u64> {
+    let digits = name.split(['/', '.']).nth(1).filter(|it| it.len() == 10)?;
+    digits.parse().ok().filter(|it| name == manifest(*it))
+}
+
+fn part(folder: u64, number: u64) -> String {
+    format!("{DATA}/{folder:016x}/{number:08}.ndjson.zst")
+}
+
+pub(super) fn is_part(name: &str) -> bool {
+    let mut pieces = name.split(['/', '.']).skip(1);
+    let mut number = |radix| u64::from_str_radix(pieces.next()?, radix).ok();
+    let numbers = number(16).zip(number(10));
+    numbers.is_some_and(|(folder, number)| name == part(folder, number))
+}
+
+pub(super) fn is_folder_of_parts(name: &str) -> bool {
+    is_part(&format!("{name}/00000000.ndjson.zst"))
+}
+
+/// Whether a backup may have given this name to an object.
+pub(super) fn is_ours(name: &str) -> bool {
+    is_part(name) || manifest_number(name).is_some()
+}
+
+/// The folder of the manifests.
+pub(super) const MANIFESTS: &str = "backups";
+/// The folder of the parts.
+pub(super) const DATA: &str = "data";

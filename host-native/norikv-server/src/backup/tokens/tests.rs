@@ -1,0 +1,35 @@
+use norikv_placement::{Access, AccessMode};
+use norikv_types::WallMs;
+
+use super::*;
+
+/// A token that expires ten minutes after 1970.
+fn saved(prefixes: &[&[u8]]) -> HashedTokenBody {
+    let (_, mut body) = crate::token::draw("name".to_owned(), Scope::Read).unwrap();
+    body.prefixes = prefixes.iter().map(|it| it.to_vec()).collect();
+    body.minutes = Some(10);
+    let (mode, tokens) = (AccessMode::Off, vec![body.at(WallMs(0))]);
+    HashedTokenBody::all_of(&Access { mode, tokens }).remove(0)
+}
+
+#[test]
+fn a_restored_token_has_the_same_rights_and_ends_no_later() {
+    let every_byte = Vec::from_iter(0..=255);
+    let prefixes: [&[u8]; 3] = [b"\xffnorikv:monitor", b"%41+", &every_byte];
+    let body = request(&saved(&prefixes), 1).unwrap();
+    assert_eq!(body.prefixes, prefixes);
+    assert_eq!(body.minutes, Some(9));
+    assert!(
+        request(&saved(&[b"a", b""]), 0)
+            .unwrap()
+            .prefixes
+            .is_empty()
+    );
+}
+
+#[test]
+fn only_invitations_are_left_out() {
+    assert!(is_invitation(&saved(&[b"\xffnorikv:join:4"]).token));
+    assert!(!is_invitation(&saved(&[b"\xffnorikv:monitor"]).token));
+    assert!(!is_invitation(&saved(&[b"%FFnorikv:join:4"]).token));
+}

@@ -1,0 +1,39 @@
+//! Shows the progress of a backup or a restore.
+
+use anyhow::Result;
+use indicatif::{ProgressBar, ProgressStyle};
+
+use crate::backup::Progress;
+use crate::output;
+
+/// A progress bar, which indicatif shows only on a terminal.
+pub(super) struct Bar(ProgressBar);
+
+impl Bar {
+    pub(super) fn new() -> Result<Self> {
+        let bar = ProgressBar::new_spinner();
+        bar.set_style(ProgressStyle::with_template(
+            "{spinner} {pos} keys {per_sec}",
+        )?);
+        Ok(Self(bar))
+    }
+}
+
+impl Progress for Bar {
+    fn keys(&self, more: u64) {
+        self.0.inc(more);
+    }
+
+    fn restarted(&self) {
+        self.0.set_position(0);
+        self.0.suspend(|| {
+            output::note("the cluster no longer has the changes made during the scan; the backup starts over");
+        });
+    }
+}
+
+impl Drop for Bar {
+    fn drop(&mut self) {
+        self.0.finish_and_clear();
+    }
+}

@@ -1,0 +1,75 @@
+//! `backup create`: one backup, or one at every interval.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use tokio::time::Instant;
+
+use super::bar::Bar;
+use super::report;
+use crate::backup::{Created, Series};
+use crate::output::{self, Output};
+
+/// Only a failure of the first backup ends the command, since its cause may be a typing error.
+pub(super) async fn run(
+    mut series: Series,
+    full: bool,
+    every: Option<Duration>,
+    output: Output,
+) -> Result<()> {
+    let mut began = Instant::now();
+    let first = series.back_up(full, &Bar::new()?).await?;
+    announce(&series, &first, true, output)?;
+    let Some(every) = every else {
+        return Ok(());
+    };
+    let (mut last, mut failures) = (first.manifest, 0);
+    loop {
+        let pause = if failures == 0 {
+            every
+        } else {
+            every.min(RETRY_AFTER)
+        };
+        began = Instant::now().max(began + pause);
+        series.wait(began).await;
+        let made = series.back_up(false, &Bar::new()?).await;
+        match made {
+            Ok(created) => {
+                if failures > 0 {
+                    let failures = output::counted(failures, "failure");
+                    output::note(format!("backups work again after {failures}"));
+                }
+                announce(&series, &created, last.has_tokens(), output)?;
+                (last, failures) = (created.manifest, 0);
+            }
+            Err(why) => {
+                failures += 1;
+                output::note(format!(
+                    "no backup since backup {}, trying again: {}",
+                    last.number,
+                    output::sentence(&why)
+                ));
+            }
+        }
+    }
+}
+
+/// A lasting problem is repeated once for each chain.
+fn announce(series: &Series, created: &Created, had_tokens: bool, output: Output) -> Result<()> {
+    let is_full = created.manifest.since.is_none();
+    if is_full {
+        report::unusable(series.catalog());
+    }
+    if let Some(why) = created.full_because {
+        output::note(format!("{why}: this one has every key"));
+    }
+    if let Some(why) = &created.no_tokens_because
+        && (had_tokens || is_full)
+    {
+        output::note(format!("this backup has no tokens: {why}"));
+    }
+    report::created(&created.manifest, output)
+}
+
+/// The longest time from the start of a failed backup to the next attempt.
+const RETRY_AFTER: Duration = Duration::from_secs(600);

@@ -1,0 +1,241 @@
+//! Prints the results of the `backup` commands.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+use norikv_api::TokenBody;
+use serde::Serialize;
+
+use crate::backup::{Catalog, Keys, Manifest, Pruned, Request, Restored, Tokens, Verified};
+use crate::output::{self, Output};
+
+/// A backup as `list` and `create` show it.
+#[derive(Serialize)]
+struct Line {
+    backup: u64,
+    /// Milliseconds since 1970.
+    made_at_ms: u64,
+    cluster: String,
+    /// The base of an incremental backup. Absent for a full backup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    changes_since: Option<u64>,
+    keys: u64,
+    bytes: u64,
+    has_tokens: bool,
+}
+
+pub(super) fn unusable(catalog: &Catalog) {
+    catalog
+        .unusable
+        .values()
+        .for_each(|it| output::note(&it.why));
+}
+
+pub(super) fn created(manifest: &Manifest, output: Output) -> Result<()> {
+    let line = Line::of(manifest);
+    match output {
+        Output::Json => output::json(&line),
+        Output::Table => output::line(format!(
+            "backup {}: {}, {}, {}",
+            line.backup,
+            line.kind(),
+            output::counted(line.keys, "key"),
+            output::counted(line.bytes, "byte")
+        )),
+    }
+}
+
+pub(super) fn list(catalog: &Catalog, output: Output) -> Result<ExitCode> {
+    let mut table = output::table([
+        "BACKUP", "TIME", "HOLDS", "KEYS", "BYTES", "TOKENS", "CLUSTER",
+    ]);
+    for line in catalog.backups.values().map(Line::of) {
+        match output {
+            Output::Json => output::json(&line)?,
+            Output::Table => {
+                table.add_row([
+                    line.backup.to_string(),
+                    time(line.made_at_ms),
+                    line.kind(),
+                    line.keys.to_string(),
+                    line.bytes.to_string(),
+                    if line.has_tokens { "yes" } else { "no" }.to_owned(),
+                    line.cluster,
+                ]);
+            }
+        }
+    }
+    if output == Output::Table {
+        output::line(table.to_string())?;
+    }
+    unusable(catalog);
+    Ok(exit_code(catalog.unusable.is_empty()))
+}
+
+pub(super) fn verified(verified: &Verified, output: Output) -> Result<ExitCode> {
+    let Verified {
+        findings, unread, ..
+    } = verified;
+    let code = exit_code(findings.is_empty() && unread.is_empty());
+    if output == Output::Json {
+        return output::json(verified).map(|()| code);
+    }
+    for (list, verdict) in [
+        (findings, "cannot be restored"),
+        (unread, "could not be checked"),
+    ] {
+        for it in list {
+            output::line(format!(
+                "backup {} {verdict}: {}",
+                ranges(&it.backups),
+                it.what
+            ))?;
+        }
+    }
+    let verdict = match (findings.len(), unread.len()) {
+        (0, 0) => "sound".to_owned(),
+        (0, count) => format!("could not read {}", output::counted(count as u64, "object")),
+        (count, _) => output::counted(count as u64, "finding"),
+    };
+    output::line(format!(
+        "{verdict}: {}, {}, {} bytes read",
+        output::counted(verified.backups, "backup"),
+        output::counted(verified.objects, "object"),
+        verified.bytes
+    ))?;
+    Ok(code)
+}
+
+pub(super) fn restored(request: &Request, restored: &Restored, output: Output) -> Result<ExitCode> {
+    let Restored {
+        number,
+        cluster,
+        keys,
+        ..
+    } = restored;
+    if output == Output::Json {
+        output::json(restored)?;
+    } else if request.keys != Keys::None {
+        let found = match keys.found {
+            0 => String::new(),
+            found => format!(", {found} were there already"),
+        };
+        output::line(format!(
+            "backup {number} is restored: {} keys written{found}",
+            keys.written
+        ))?;
+    }
+    output::note(format!(
+        "backup {number} is of cluster {cluster}, from {}",
+        time(restored.made_at_ms)
+    ));
+    if keys.skipped > 0 {
+        let skipped = output::counted(keys.skipped, "key");
+        output::note(format!(
+            "{skipped} kept another value; --overwrite replaces it"
+        ));
+    }
+    let is_part = matches!(request.keys, Keys::Part { .. });
+    if is_part && keys.written + keys.found + keys.skipped == 0 {
+        output::note("it has no key with this prefix; choose an older one with --backup");
+    }
+    match &restored.tokens {
+        _ if is_part && !request.tokens => {}
+        None => output::note(
+            "it has no tokens; if clients need some, `norikv token create` makes new ones",
+        ),
+        Some(found) => return Ok(tokens(found, *number, request.tokens)),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn tokens(tokens: &Tokens, backup: u64, were_requested: bool) -> ExitCode {
+    let list = |tokens: &[TokenBody]| {
+        for TokenBody { id, name, .. } in tokens {
+            output::note(format!("  {id} {}", output::text(name.as_bytes())));
+        }
+    };
+    if were_requested {
+        let count = output::counted(tokens.restored.len() as u64, "token");
+        output::note(format!(
+            "{count} restored; revoke again any that was revoked after the backup"
+        ));
+        list(&tokens.restored);
+    } else if !tokens.missing.is_empty() {
+        output::note("these tokens of the backup are missing in the cluster:");
+        list(&tokens.missing);
+        output::note(format!(
+            "`--backup {backup} --only-tokens` brings them back, including any that was revoked after the backup"
+        ));
+    }
+    tokens.refusals.iter().for_each(output::note);
+    exit_code(tokens.refusals.is_empty())
+}
+
+pub(super) fn pruned(pruned: &Pruned, output: Output) -> Result<()> {
+    if !pruned.unusable.is_empty() {
+        output::note(format!(
+            "parts that no manifest names are spared until that of backup {} is readable or deleted",
+            ranges(&pruned.unusable)
+        ));
+    }
+    match output {
+        Output::Json => output::json(pruned),
+        Output::Table => output::line(format!(
+            "{} backups removed, {} kept, {} bytes freed",
+            pruned.removed.len(),
+            pruned.kept.len(),
+            pruned.bytes
+        )),
+    }
+}
+
+impl Line {
+    fn of(manifest: &Manifest) -> Self {
+        Self {
+            backup: manifest.number,
+            made_at_ms: manifest.made_at_ms,
+            cluster: manifest.cluster.clone(),
+            changes_since: manifest.since,
+            keys: manifest.keys(),
+            bytes: manifest.bytes(),
+            has_tokens: manifest.has_tokens(),
+        }
+    }
+
+    fn kind(&self) -> String {
+        match self.changes_since {
+            None => "every key".to_owned(),
+            Some(since) => format!("changes since {since}"),
+        }
+    }
+}
+
+/// Formats a timestamp as a UTC date and time, to the second.
+fn time(ms: u64) -> String {
+    let secs = i64::try_from(ms / 1_000).ok();
+    let time = secs.and_then(|secs| chrono::DateTime::from_timestamp(secs, 0));
+    time.map_or_else(
+        || format!("{ms} ms"),
+        |time| time.format("%Y-%m-%d %H:%M:%SZ").to_string(),
+    )
+}
+
+/// Formats ascending numbers as `1, 4 to 9`.
+fn ranges(numbers: &[u64]) -> String {
+    let ranges = numbers
+        .chunk_by(|one, next| one + 1 == *next)
+        .map(|range| match range {
+            [first, _, .., last] => format!("{first} to {last}"),
+            few => Vec::from_iter(few.iter().map(u64::to_string)).join(", "),
+        });
+    Vec::from_iter(ranges).join(", ")
+}
+
+const fn exit_code(is_success: bool) -> ExitCode {
+    if is_success {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    }
+}

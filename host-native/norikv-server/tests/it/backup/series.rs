@@ -1,0 +1,131 @@
+//! Chains, series and damage among them.
+
+use std::io::BufReader;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::process::Stdio;
+use std::time::SystemTime;
+
+use super::*;
+use crate::cluster::{Started, next_line};
+use crate::wait_for;
+
+#[test]
+fn a_series_moves_to_another_full_backup_from_that_backups_cursor() {
+    let cluster = Closed::start(&[]);
+    cluster.ok("put k1 old");
+    cluster.ok("backup create slow");
+    cluster.ok("del k1");
+    cluster.ok("put k2 new");
+    let mut every =
+        cluster.command("backup create b --every 50ms --chain-length 9999 --output json");
+    let mut service = Started(every.stdout(Stdio::piped()).spawn().unwrap());
+    let mut lines = BufReader::new(service.0.stdout.take().unwrap());
+    next_line(&mut lines).unwrap();
+    // The slow backup ends only now, when the series is past the changes.
+    let folder = parts(&cluster.path("slow"))[0].parent().unwrap().to_owned();
+    fs::rename(
+        &folder,
+        cluster.path("b/data").join(folder.file_name().unwrap()),
+    )
+    .unwrap();
+    let manifest = cluster.path("slow/backups/0000000001.json");
+    edit_manifest(&manifest, |it| it["number"] = 5_000.into());
+    fs::rename(manifest, cluster.path("b/backups/0000005000.json")).unwrap();
+    let mut await_base = |base: Value| {
+        wait_for("another base", || {
+            next_line(&mut lines).filter(|it| it["changes_since"] == base)
+        })
+    };
+    assert_eq!(await_base(5_000.into())["keys"], 2);
+    // Damage in its chain makes it start another.
+    fs::write(cluster.path("b/backups/0000005000.json"), "").unwrap();
+    await_base(Value::Null);
+}
+
+#[test]
+fn a_damaged_manifest_costs_only_its_own_chain() {
+    let cluster = Closed::start(&[]);
+    for number in 1..=6 {
+        cluster.ok(&format!("put k {number}"));
+        cluster.ok("backup create b --chain-length 2");
+    }
+    for part in parts(&cluster.path("b")) {
+        fs::File::open(part)
+            .unwrap()
+            .set_modified(SystemTime::UNIX_EPOCH)
+            .unwrap();
+    }
+    let manifest = cluster.path("b/backups/0000000005.json");
+    let sound = fs::read(&manifest).unwrap();
+    fs::write(&manifest, &sound[..50]).unwrap();
+    cluster.refuses("backup verify b", &["backup 5, 6 cannot be restored"]);
+    cluster.refuses("backup restore b --prefix k", &["is damaged", "--backup"]);
+    assert_eq!(
+        cluster.json("backup prune b --keep 1")[0]["removed"],
+        json!([1, 2])
+    );
+    assert_eq!(parts(&cluster.path("b")).len(), 4);
+    assert!(
+        cluster
+            .ok("backup create b")
+            .contains("backup 7: every key")
+    );
+    fs::write(manifest, sound).unwrap();
+    cluster.ok("backup verify b");
+    fs::write(cluster.path("b/backups/0000000007.json"), "").unwrap();
+    cluster.refuses(
+        "backup restore b --prefix k",
+        &["backup 7 may be the newest"],
+    );
+}
+
+#[test]
+fn two_clusters_in_one_store_are_two_series() {
+    let [one, other] = [(); 2].map(|()| Closed::start(&[]));
+    one.ok("put k one");
+    let id = one.json("backup create b")[0]["cluster"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    symlink(one.path("b"), other.path("b")).unwrap();
+    other.refuses("backup restore b --prefix k", &["another cluster", &id]);
+    other.ok("backup create b");
+    assert_eq!(one.json("backup create b")[0]["changes_since"], 1);
+    other.ok("backup create b --full");
+    assert_eq!(
+        one.json("backup prune b --keep 1")[0]["kept"],
+        json!([1, 3, 4])
+    );
+    assert_eq!(one.json("backup restore b --prefix k")[0]["backup"], 3);
+    other.refuses("backup restore b", &["several clusters", &id]);
+    other.ok(&format!("backup restore b --prefix k --cluster {id}"));
+    assert_eq!(other.ok("get k"), "one");
+}
+
+#[test]
+fn backups_in_a_shared_directory_are_private_and_pass_over_other_files() {
+    let cluster = Closed::start(&[]);
+    cluster.ok("put k v");
+    for folder in ["b/backups", "b/data"].map(|it| cluster.path(it)) {
+        fs::create_dir_all(folder.join("0000000001.json")).unwrap();
+        symlink(&folder, folder.join("loop")).unwrap();
+        for name in [".DS_Store", "Icon\r", "._0000000002.json", "3.json"] {
+            fs::write(folder.join(name), "other").unwrap();
+        }
+    }
+    for line in [
+        "backup create b",
+        "backup prune b --keep 1",
+        "backup verify b",
+    ] {
+        cluster.ok(line);
+    }
+    let manifest = cluster.path("b/backups/0000000002.json");
+    let read = edit_manifest(&manifest, |_| {});
+    let part = cluster
+        .path("b")
+        .join(read["runs"][0][0]["name"].as_str().unwrap());
+    for path in [&manifest, &part, part.parent().unwrap()] {
+        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o077, 0);
+    }
+}
