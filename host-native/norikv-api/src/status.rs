@@ -80,6 +80,10 @@ pub struct ReportBody {
     /// The groups whose time is ahead of the time of day, and by how many seconds.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub seconds_ahead: BTreeMap<u32, u64>,
+    /// The ids of the members' data directories. A cluster that was founded again from the same
+    /// files has none of its former ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub directories: Vec<String>,
 }
 
 impl From<ClusterBody> for ReportBody {
@@ -88,6 +92,7 @@ impl From<ClusterBody> for ReportBody {
             view,
             disk: None,
             seconds_ahead: BTreeMap::new(),
+            directories: Vec::new(),
         }
     }
 }

@@ -284,6 +284,14 @@ impl Client {
     /// # Errors
     /// See [`Error`].
     pub async fn status(&self) -> Result<ClusterBody, Error> {
+        Ok(self.report().await?.view)
+    }
+
+    /// Like [`status`](Self::status), with all that the node reports.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn report(&self) -> Result<ReportBody, Error> {
         let (endpoint, answer) = self.call(&Call::get("/meta/cluster")).await?;
         serde_json::from_slice(&answer.body).map_err(|why| foreign(&endpoint, why.to_string()))
     }

@@ -179,6 +179,10 @@ impl<S: Service> Service for Guarded<S> {
         self.service.founders()
     }
 
+    fn directories(&self) -> Vec<u64> {
+        self.service.directories()
+    }
+
     fn names(&self) -> &[String] {
         self.service.names()
     }

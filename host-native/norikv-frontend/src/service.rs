@@ -62,6 +62,11 @@ pub trait Service: Send + Sync + 'static {
         &[]
     }
 
+    /// The ids of the members' data directories; empty by default.
+    fn directories(&self) -> Vec<u64> {
+        Vec::new()
+    }
+
     /// The host names, without ports, under which browsers may reach the node. IP addresses and
     /// `localhost` are always allowed.
     fn names(&self) -> &[String] {

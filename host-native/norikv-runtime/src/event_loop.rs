@@ -330,6 +330,7 @@ impl EventLoop {
         run_blocking(move || store_map(&stored)).await;
         let own = self.node.config().id;
         self.peers.connect(&*self.transport, own, Some(&map));
+        self.shared.set_directories(&self.node);
         self.shared.set_access(self.node.access());
     }
 

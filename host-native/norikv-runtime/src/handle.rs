@@ -173,6 +173,12 @@ impl RuntimeHandle {
         self.0.shared.access()
     }
 
+    /// The ids of the members' data directories, as far as the node knows them.
+    #[must_use]
+    pub fn directories(&self) -> Vec<u64> {
+        self.0.shared.directories.lock().iter().copied().collect()
+    }
+
     /// The time of day on which a majority of the members agrees. Never blocks.
     #[must_use]
     pub fn cluster_time(&self) -> WallMs {

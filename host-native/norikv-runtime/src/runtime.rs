@@ -77,6 +77,7 @@ impl Runtime {
         let machine = Node::compose(node, router, membership, restored, &shared.meter, now)
             .map_err(Error::config)?;
         shared.set_access(machine.access());
+        shared.set_directories(&machine);
 
         // Only now: attaching may disconnect an earlier start of this node.
         let to = inbox.clone();

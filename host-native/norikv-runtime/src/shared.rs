@@ -1,11 +1,13 @@
 //! State that the threads of a node share.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use nori_observe::Meter;
 use norikv_node::Event;
+use norikv_node::node::Node;
 use norikv_protocol::KnownAccess;
 use norikv_transport_quic::{DownReason, Refusal};
 use norikv_types::{Mono, NodeId, WallMs};
@@ -59,6 +61,7 @@ pub(crate) struct Shared {
     failure: Mutex<Option<String>>,
     failed: watch::Sender<bool>,
     access: watch::Sender<Arc<KnownAccess>>,
+    pub(crate) directories: Mutex<BTreeSet<u64>>,
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
     time_at_zero: AtomicU64,
 }
@@ -74,8 +77,16 @@ impl Shared {
             failure: Mutex::new(None),
             failed: watch::Sender::new(false),
             access: watch::Sender::default(),
+            directories: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
         }
+    }
+
+    /// Notes the data directories that `node` knows of.
+    pub(crate) fn set_directories(&self, node: &Node) {
+        let members = node.map().into_iter().flat_map(|map| &map.members);
+        let known = members.map(|member| member.directory).filter(|id| *id != 0);
+        *self.directories.lock() = known.chain([node.config().directory.id.0]).collect();
     }
 
     /// Sends `notice` to all subscribers. A slow subscriber misses the oldest notices.

@@ -27,6 +27,8 @@ pub(crate) async fn cluster<S: Service>(State(service): State<Arc<S>>) -> Respon
                 ..ClusterBody::new(&status, service.founders())
             });
             body.disk = service.disk().await;
+            let directories = service.directories().into_iter();
+            body.directories = directories.map(|id| format!("{id:016x}")).collect();
             let ahead = status
                 .groups
                 .iter()

@@ -19,6 +19,8 @@ use crate::output;
 pub(crate) struct Catalog {
     pub(crate) backups: BTreeMap<u64, Manifest>,
     pub(crate) unusable: BTreeMap<u64, Unusable>,
+    /// The backups in which [`check_parts`](Self::check_parts) has found a gap.
+    incomplete: BTreeSet<u64>,
     /// The tag with which each manifest was last listed.
     tags: BTreeMap<u64, String>,
 }
@@ -85,6 +87,35 @@ impl Catalog {
         Ok(())
     }
 
+    /// Finds the backups that lack a part, or have one of another size. It reads no part.
+    pub(crate) async fn check_parts(&mut self, store: &Store) -> Result<()> {
+        let listed = store.list(names::DATA).await?.into_iter();
+        let sizes = BTreeMap::from_iter(listed.map(|it| (it.name, it.bytes)));
+        self.incomplete.clear();
+        for backup in self.backups.values() {
+            for part in backup.objects() {
+                let is_whole = match sizes.get(&part.name) {
+                    Some(bytes) => *bytes == part.bytes,
+                    // A listing may lag.
+                    None => store.has(&part.name).await?,
+                };
+                if !is_whole {
+                    self.incomplete.insert(backup.number);
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The backups whose chain lacks a manifest or a part.
+    pub(crate) fn broken(&self) -> Vec<u64> {
+        let roots = self.roots().into_iter();
+        roots
+            .filter_map(|(number, root)| root.is_err().then_some(number))
+            .collect()
+    }
+
     pub(super) fn add(&mut self, number: u64, manifest: Result<Manifest>) {
         match manifest {
             Ok(manifest) => drop(self.backups.insert(number, manifest)),
@@ -123,11 +154,12 @@ impl Catalog {
         Some(self.series(cluster).find(|it| it.since.is_none())?.number)
     }
 
-    /// For each backup, the full backup that its chain starts with, or else the one that it lacks.
+    /// For each backup, the full backup that its chain starts with, or else the one that breaks it.
     pub(super) fn roots(&self) -> BTreeMap<u64, Result<u64, u64>> {
         let mut roots = BTreeMap::new();
         for backup in self.backups.values() {
             let root = match (backup.since, self.base(backup)) {
+                _ if self.incomplete.contains(&backup.number) => Err(backup.number),
                 (None, _) => Ok(backup.number),
                 (Some(since), None) => Err(since),
                 (Some(since), Some(_)) => roots[&since],

@@ -125,6 +125,18 @@ impl Changes {
         }
     }
 
+    /// Goes on collecting during `work`, since a busy cluster soon forgets its changes.
+    pub(super) async fn during<T>(&mut self, work: impl Future<Output = Result<T>>) -> Result<T> {
+        let mut work = std::pin::pin!(work);
+        loop {
+            tokio::select! {
+                done = &mut work => return done,
+                received = self.next() => received?,
+            }
+            self.spill_if_full().await?;
+        }
+    }
+
     /// Writes the collected changes as a run if they take too much memory.
     pub(super) async fn spill_if_full(&mut self) -> Result<()> {
         if self.bytes >= BUFFERED_BYTES_MAX {

@@ -83,12 +83,14 @@ impl Series {
         self.catalog.refresh(&self.store).await?;
         let leftovers = core::mem::take(&mut self.leftovers);
         let _left_to_prune = self.store.delete_all(leftovers.iter()).await;
-        let cluster = self.client.status().await?.cluster;
+        let report = self.client.report().await?;
+        let cluster = &report.view.cluster;
         let tip = self.tip.take();
         let plan = if full {
             Plan::Full { because: None }
         } else {
-            self.plan(&cluster, tip).await?
+            self.catalog.check_parts(&self.store).await?;
+            self.plan(cluster, &report.directories, tip).await?
         };
         let (chain, mut changes, full_because) = match plan {
             Plan::Incremental(tip) => (self.catalog.chain(tip.base.number)?, tip.changes, None),
@@ -96,10 +98,10 @@ impl Series {
         };
         let tokens = tokens::fetch(&self.client).await;
         let (client, store, held) = (&self.client, &self.store, tokens.as_deref().ok());
-        let manifest = publish(client, store, &cluster, &chain, &mut changes, held).await?;
+        let manifest = publish(client, store, &report, &chain, &mut changes, held).await?;
         self.known_full = match manifest.since {
             None => Some(manifest.number),
-            Some(_) => self.catalog.newest_full(&cluster),
+            Some(_) => self.catalog.newest_full(cluster),
         };
         let base = manifest.clone();
         self.tip = Some(Tip { base, changes });
@@ -121,7 +123,7 @@ impl Series {
         tokio::time::sleep_until(due).await;
     }
 
-    async fn plan(&self, cluster: &str, tip: Option<Tip>) -> Result<Plan> {
+    async fn plan(&self, cluster: &str, directories: &[String], tip: Option<Tip>) -> Result<Plan> {
         let full = |because| Ok(Plan::Full { because });
         let Some(newest) = self.catalog.series(cluster).next() else {
             let has_others = !self.catalog.backups.is_empty();
@@ -133,13 +135,24 @@ impl Series {
         let base = self.catalog.series(cluster).find(is_current);
         let Some(base) = base.filter(|_| roots[&newest.number].is_ok()) else {
             return full(Some(
-                "the last backup builds on one that is missing or unusable",
+                "the last backup lacks a part, or builds on one that is missing or unusable",
             ));
         };
+        if !base.is_continued_by(directories) {
+            return full(Some(
+                "the cluster reports none of the disks of the last backup",
+            ));
+        }
         if !self.can_extend(base) {
             return full(None);
         }
-        let mut tip = tip.filter(|it| it.base.cluster == cluster && self.can_extend(&it.base));
+        let mut tip = tip.filter(|it| {
+            let base = &it.base;
+            base.cluster == cluster
+                && base.is_continued_by(directories)
+                && self.can_extend(base)
+                && roots[&base.number].is_ok()
+        });
         if tip.is_none() || newest_full != self.known_full {
             if let Some(changes) = changes_since(&self.client, &self.store, base).await? {
                 let base = base.clone();

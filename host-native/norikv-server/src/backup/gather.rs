@@ -1,6 +1,6 @@
 //! Reads the contents of a backup from the cluster.
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, anyhow, bail, ensure};
 use norikv_api::cursor;
 use norikv_client::{Client, Consistency, Error};
 use norikv_types::ErrorKind;
@@ -145,8 +145,15 @@ async fn scan(
 }
 
 /// The current position of each group.
-async fn read_position(client: &Client) -> Result<Positions> {
-    let page = client.scan(b"", None, 1, Consistency::Linearizable).await?;
+pub(super) async fn read_position(client: &Client) -> Result<Positions> {
+    let page = match client.scan(b"", None, 1, Consistency::Linearizable).await {
+        Err(Error::Refused(body)) if body.code == ErrorKind::Forbidden => {
+            bail!(
+                "this token may not read every key; use an admin token, or a read token without prefixes"
+            )
+        }
+        page => page?,
+    };
     ensure!(!page.cursor.is_empty(), "the cluster has no groups");
     Ok(page.cursor)
 }

@@ -25,6 +25,9 @@ pub(crate) struct Manifest {
     pub(crate) made_at_ms: u64,
     /// The cluster id, as 16 hexadecimal digits.
     pub(crate) cluster: String,
+    /// The ids of the cluster's data directories; empty if its release does not report them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) directories: Vec<String>,
     /// The log position of each group that the backup captures, encoded as a watch cursor.
     pub(crate) cursor: String,
     /// Upper bounds on the term and on the index of all versions in the cluster.
@@ -72,6 +75,12 @@ impl Manifest {
         self.objects()
             .map(|object| object.bytes)
             .fold(0, u64::saturating_add)
+    }
+
+    /// Whether a cluster with these `directories` continues the history that this backup holds.
+    /// One that was founded again has the same id, and uses the same log positions anew.
+    pub(super) fn is_continued_by(&self, directories: &[String]) -> bool {
+        self.directories.is_empty() || self.directories.iter().any(|it| directories.contains(it))
     }
 
     /// Whether the backup was made with the cluster's tokens.

@@ -1,12 +1,15 @@
 //! Completes a backup by storing its manifest.
+//!
+//! **Invariant: a higher number never holds an older state.** A backup chooses its number first, and
+//! then collects the changes up to the present. If another one takes the number, it does both again.
 
 use anyhow::{Result, bail, ensure};
-use norikv_api::HashedTokenBody;
+use norikv_api::{HashedTokenBody, ReportBody};
 use norikv_client::Client;
-use norikv_types::Term;
+use norikv_types::{Term, Version};
 
 use super::changes::Changes;
-use super::gather::positions;
+use super::gather::{positions, read_position};
 use super::manifest::{FORMAT, Manifest};
 use super::{Store, names, now_ms, tokens};
 
@@ -15,55 +18,95 @@ use super::{Store, names, now_ms, tokens};
 pub(super) async fn publish(
     client: &Client,
     store: &Store,
-    cluster: &str,
+    cluster: &ReportBody,
     chain: &[&Manifest],
     changes: &mut Changes,
     tokens: Option<&[HashedTokenBody]>,
 ) -> Result<Manifest> {
+    let base = chain.last();
+    let same_tokens = tokens.is_some() && tokens == tokens::of(chain);
+    let mut manifest = Manifest {
+        format: FORMAT,
+        number: base.map_or(0, |base| base.number),
+        since: base.map(|base| base.number),
+        made_at_ms: 0,
+        cluster: cluster.view.cluster.clone(),
+        directories: cluster.directories.clone(),
+        cursor: String::new(),
+        highest: base.map_or_else(|| Version::default().into(), |base| base.highest),
+        time_ms: 0,
+        runs: Vec::new(),
+        tokens: tokens.filter(|_| !same_tokens).map(<[_]>::to_vec),
+        same_tokens,
+    };
+    for _ in 0..ATTEMPTS {
+        manifest.number = manifest
+            .number
+            .max(changes.during(store.last_number()).await?)
+            + 1;
+        changes.catch_up(&read_position(client).await?).await?;
+        add_changes(client, &mut manifest, changes).await?;
+        if store_manifest(store, &manifest).await? {
+            return Ok(manifest);
+        }
+    }
+    bail!(
+        "{} refuses every new manifest; it must support `If-None-Match: *`, and other backups must leave a pause",
+        store.name()
+    )
+}
+
+/// Writes the collected changes, and moves `manifest` to their cursor.
+async fn add_changes(
+    client: &Client,
+    manifest: &mut Manifest,
+    changes: &mut Changes,
+) -> Result<()> {
     let (runs, cursor, mut seen) = changes.cut().await?;
     for (_, index) in positions(&cursor)? {
         seen.index(index);
     }
     let status = client.status().await?;
     ensure!(
-        status.cluster == cluster,
-        "both cluster {cluster} and cluster {} answered; name the nodes of one cluster",
+        status.cluster == manifest.cluster,
+        "both cluster {} and cluster {} answered; name the nodes of one cluster",
+        manifest.cluster,
         status.cluster
     );
     let replicas = status.groups.iter().filter_map(|it| it.replica.as_ref());
     replicas.for_each(|replica| seen.term(Term(replica.term)));
-    if let Some(base) = chain.last() {
-        seen.version(base.highest.into());
-    }
-    let same_tokens = tokens.is_some() && tokens == tokens::of(chain);
-    let manifest = Manifest {
-        format: FORMAT,
-        // The store chooses the number.
-        number: 0,
-        since: chain.last().map(|base| base.number),
-        made_at_ms: now_ms(),
-        cluster: status.cluster,
-        cursor,
-        highest: seen.highest.into(),
-        time_ms: seen.replicated_time(client).await?,
-        runs,
-        tokens: tokens.filter(|_| !same_tokens).map(<[_]>::to_vec),
-        same_tokens,
-    };
+    seen.version(manifest.highest.into());
+    manifest.runs.extend(runs);
+    manifest.cursor = cursor;
+    manifest.highest = seen.highest.into();
+    manifest.time_ms = seen.replicated_time(client).await?;
+    manifest.made_at_ms = now_ms();
+    Ok(())
+}
+
+/// Returns `false` if the number is taken.
+async fn store_manifest(store: &Store, manifest: &Manifest) -> Result<bool> {
     // `prune` takes a backup that has written nothing for a day for an interrupted one.
     if let Some(first) = manifest.objects().map(|it| &it.name).min() {
         ensure!(
             store.has(first).await?,
-            "{first} was removed before its backup was complete; run the command again"
+            "{first} was removed before its backup was complete; the next backup starts over"
         );
     }
-    let manifest = store.publish(manifest).await?;
+    if !store.publish(manifest).await? {
+        return Ok(false);
+    }
     // A concurrent `prune` may have removed the base.
     if let Some(base) = manifest.since
         && !store.has(&names::manifest(base)).await?
     {
         store.delete(&names::manifest(manifest.number)).await?;
-        bail!("backup {base} was removed while its changes were backed up; run the command again");
+        bail!(
+            "backup {base} was removed while its changes were backed up; the next backup starts over"
+        );
     }
-    Ok(manifest)
+    Ok(true)
 }
+
+/// An attempt fails only if another backup ends during it.
+const ATTEMPTS: u32 = 100;

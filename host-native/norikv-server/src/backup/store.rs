@@ -107,38 +107,33 @@ impl Store {
             .collect())
     }
 
-    /// Stores a manifest under the next free number. Returns it with that number.
-    pub(super) async fn publish(&self, mut manifest: Manifest) -> Result<Manifest> {
-        let last = self.manifests().await?.into_keys().next_back();
-        let next = last.max(manifest.since).unwrap_or(0) + 1;
-        for number in next..next + PUBLISH_ATTEMPTS {
-            manifest.number = number;
-            let (name, bytes) = (names::manifest(number), manifest.encode()?);
-            ensure!(
-                names::is_ours(&name),
-                "no number is left after {} in {}; move that file away",
-                names::manifest(number - 1),
-                self.name
-            );
-            let (path, payload) = (self.path(&name), bytes.clone().into());
-            match self
-                .objects
-                .put_opts(&path, payload, PutMode::Create.into())
-                .await
-            {
-                Ok(_) => return Ok(manifest),
-                Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {}
-                Err(why) => return Err(explain(why, &self.name, "storing the manifest")),
-            }
-            // The retry of a request whose answer was lost meets its own manifest.
-            if self.get(&name).await? == Some(bytes) {
-                return Ok(manifest);
-            }
-        }
-        bail!(
-            "{} refuses every new manifest; it must support `If-None-Match: *`",
+    /// The highest number of a manifest; 0 if there is none.
+    pub(super) async fn last_number(&self) -> Result<u64> {
+        Ok(self.manifests().await?.into_keys().next_back().unwrap_or(0))
+    }
+
+    /// Stores a manifest. Returns `false` if its number is taken.
+    pub(super) async fn publish(&self, manifest: &Manifest) -> Result<bool> {
+        let (name, bytes) = (names::manifest(manifest.number), manifest.encode()?);
+        ensure!(
+            names::is_ours(&name),
+            "no number is left after {} in {}; move that file away",
+            names::manifest(manifest.number - 1),
             self.name
-        )
+        );
+        let (path, payload) = (self.path(&name), bytes.clone().into());
+        match self
+            .objects
+            .put_opts(&path, payload, PutMode::Create.into())
+            .await
+        {
+            Ok(_) => Ok(true),
+            // The retry of a request whose answer was lost meets its own manifest.
+            Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {
+                Ok(self.get(&name).await? == Some(bytes))
+            }
+            Err(why) => Err(explain(why, &self.name, "storing the manifest")),
+        }
     }
 
     pub(super) async fn has(&self, name: &str) -> Result<bool> {
@@ -250,5 +245,3 @@ impl Store {
 
 /// How many small requests are sent concurrently.
 pub(super) const REQUESTS_AT_ONCE: usize = 32;
-/// An attempt fails only if another backup takes the number at that moment.
-const PUBLISH_ATTEMPTS: u64 = 100;

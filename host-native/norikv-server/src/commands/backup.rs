@@ -38,7 +38,9 @@ pub(super) async fn run(
         }
         Backup::List { store } => {
             let store = Store::open(&store.store, false).await?;
-            report::list(&Catalog::read(&store).await?, output)
+            let mut catalog = Catalog::read(&store).await?;
+            catalog.check_parts(&store).await?;
+            report::list(&catalog, output)
         }
         Backup::Verify { store } => {
             let store = Store::open(&store.store, false).await?;
@@ -74,7 +76,8 @@ pub(super) async fn run(
             cluster,
         } => {
             let store = Store::open(&store.store, false).await?;
-            let catalog = Catalog::read(&store).await?;
+            let mut catalog = Catalog::read(&store).await?;
+            catalog.check_parts(&store).await?;
             report::unusable(&catalog);
             let pruned = backup::prune(&store, catalog, cluster.as_deref(), usize::try_from(keep)?);
             report::pruned(&pruned.await?, output)?;

@@ -7,6 +7,7 @@ pub(crate) fn manifest() -> Manifest {
         since: Some(1),
         made_at_ms: 1_767_225_600_000,
         cluster: "00000000000000ff".to_owned(),
+        directories: Vec::new(),
         cursor: "AQIABQGsAg".to_owned(),
         highest: VersionBody {
             term: 3,

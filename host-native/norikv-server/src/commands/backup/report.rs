@@ -25,6 +25,13 @@ struct Line {
 }
 
 pub(super) fn unusable(catalog: &Catalog) {
+    let broken = catalog.broken();
+    if !broken.is_empty() {
+        let backups = ranges(&broken);
+        output::note(format!(
+            "the chain of backup {backups} is incomplete; `norikv backup verify` says why"
+        ));
+    }
     catalog
         .unusable
         .values()
@@ -69,7 +76,9 @@ pub(super) fn list(catalog: &Catalog, output: Output) -> Result<ExitCode> {
         output::line(table.to_string())?;
     }
     unusable(catalog);
-    Ok(exit_code(catalog.unusable.is_empty()))
+    Ok(exit_code(
+        catalog.unusable.is_empty() && catalog.broken().is_empty(),
+    ))
 }
 
 pub(super) fn verified(verified: &Verified, output: Output) -> Result<ExitCode> {

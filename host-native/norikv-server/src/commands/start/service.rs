@@ -153,6 +153,10 @@ impl Service for Node {
         &self.founders
     }
 
+    fn directories(&self) -> Vec<u64> {
+        self.handle.directories()
+    }
+
     fn names(&self) -> &[String] {
         &self.names
     }

@@ -46,6 +46,13 @@ impl Closed {
         self.ok("token list");
     }
 
+    /// Founds the cluster again from its files, on an empty disk.
+    pub(super) fn found_again(&mut self) {
+        self.node = None;
+        fs::remove_dir_all(self.path("cluster/node-1/store")).unwrap();
+        self.restart();
+    }
+
     /// A file in the operator's working directory.
     pub(super) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)

@@ -5,6 +5,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Stdio;
 use std::time::SystemTime;
 
+use super::bucket::{BUSY, Bucket};
 use super::*;
 use crate::cluster::{Started, next_line};
 use crate::wait_for;
@@ -128,4 +129,70 @@ fn backups_in_a_shared_directory_are_private_and_pass_over_other_files() {
     for path in [&manifest, &part, part.parent().unwrap()] {
         assert_eq!(path.metadata().unwrap().permissions().mode() & 0o077, 0);
     }
+}
+
+#[test]
+fn a_backup_that_ends_last_has_the_newest_state() {
+    let (cluster, bucket) = (Closed::start(&[]), Bucket::start());
+    let command = |line| bucket.used_by(cluster.command(line));
+    let (uploads, uploading) = std::sync::mpsc::channel();
+    let mut first = None;
+    bucket.plan(move |method, key| {
+        let is_slow = method == "PUT" && first.get_or_insert_with(|| key.to_owned()) == key;
+        (is_slow && uploads.send(()).is_ok()).then_some(BUSY)
+    });
+    cluster.ok("put k old");
+    let mut slow = Started(
+        command("backup create")
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap(),
+    );
+    wait_for("an upload", || uploading.try_recv().ok());
+    cluster.ok("put k new");
+    succeed(&mut command("backup create"));
+    drop(uploading);
+    assert!(slow.0.wait().unwrap().success());
+    cluster.ok("del k");
+    succeed(&mut command("backup prune --keep 1"));
+    succeed(&mut command("backup restore --prefix k"));
+    assert_eq!(cluster.ok("get k"), "new");
+}
+
+#[test]
+fn a_chain_that_lacks_a_part_is_named_and_neither_counted_nor_extended() {
+    let cluster = Closed::start(&[]);
+    cluster.ok("put k v");
+    cluster.ok("backup create b");
+    let first = parts(&cluster.path("b"));
+    cluster.ok("backup create b --full");
+    cluster.ok("backup create b");
+    let mut all = parts(&cluster.path("b")).into_iter();
+    fs::remove_file(all.find(|it| !first.contains(it)).unwrap()).unwrap();
+    cluster.refuses("backup list b", &["backup 2, 3 is incomplete"]);
+    assert_eq!(
+        cluster.json("backup prune b --keep 1")[0]["removed"],
+        json!([])
+    );
+    assert!(
+        cluster
+            .ok("backup create b")
+            .contains("backup 4: every key")
+    );
+}
+
+#[test]
+fn a_cluster_that_was_founded_again_starts_a_new_chain() {
+    let mut cluster = Closed::start(&[]);
+    cluster.ok("put old v");
+    cluster.ok("backup create b");
+    cluster.found_again();
+    for number in 0..4 {
+        cluster.ok(&format!("put new{number} v"));
+    }
+    assert!(
+        cluster
+            .ok("backup create b")
+            .contains("backup 2: every key")
+    );
 }
