@@ -4,7 +4,7 @@ use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
 use bytes::Bytes;
 use norikv_api::{BearerToken, prefix_text};
-use norikv_placement::{Access, AccessMode, NarrowScope, Scope, Tenant, Token};
+use norikv_placement::{Access, AccessMode, NarrowScope, Tenant, Token};
 use norikv_protocol::{Call, Failure, KnownAccess};
 use norikv_types::{ErrorKind, WallMs};
 
@@ -71,7 +71,7 @@ impl Caller {
             (AccessMode::Off, _) | (AccessMode::Optional, Self::Anybody) => Ok(None),
             (AccessMode::Required, Self::Anybody) => Err("this cluster requires a token"),
             (_, Self::Unreadable) => {
-                Err("the Authorization header is not `Bearer` followed by a complete token")
+                Err("this is not a complete token, or the Authorization header lacks `Bearer`")
             }
             (_, Self::Bearer(bearer)) => {
                 let token = access.token(bearer.id());
@@ -96,7 +96,7 @@ impl Caller {
         let (id, name, scope) = (token.id, &token.name, call.scope());
         let forbidden = |why| Err(Failure::refused(ErrorKind::Forbidden, why));
         let narrow = token.narrow_scope();
-        if let (Some(NarrowScope::Join(_)), Call::Map) = (narrow, call) {
+        if narrow.is_some() && matches!(call, Call::Map) {
             return Ok(());
         }
         if token.scope < scope || narrow.is_some() {
@@ -116,24 +116,6 @@ impl Caller {
                 ))
             }
             None => Ok(()),
-        }
-    }
-
-    /// Checks that this client may read the cluster's health: with the scope `admin` or `monitor`.
-    ///
-    /// # Errors
-    /// As [`authorize`](Self::authorize).
-    pub fn authorize_health(&self, known: &KnownAccess, now: WallMs) -> Result<(), Failure> {
-        match self.admit(known, now)? {
-            Some(token) if token.scope != Scope::Admin && token.narrow_scope().is_none() => {
-                let (id, name, own) = (token.id, &token.name, token.scope.word());
-                let why = format!(
-                    "the token {id} ({name}) has scope {own}, but this request needs admin or monitor; \
-                     `norikv token create NAME --scope monitor` makes one that has it"
-                );
-                Err(Failure::refused(ErrorKind::Forbidden, why))
-            }
-            _ => Ok(()),
         }
     }
 

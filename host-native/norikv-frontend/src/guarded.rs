@@ -83,10 +83,13 @@ impl<S: Service> Guarded<S> {
     /// The cluster's health, for an administrator or a monitor.
     ///
     /// # Errors
-    /// As [`Caller::authorize_health`] and [`Service::gather_health`].
+    /// As [`Caller::authorize`] and [`Service::gather_health`].
     pub async fn health(&self, timeout: Duration) -> Result<HealthBody, Failure> {
         let access = self.service.access();
-        self.audited(self.caller.authorize_health(&access, self.cluster_time()))?;
+        self.audited(
+            self.caller
+                .authorize(&access, &Call::Map, self.cluster_time()),
+        )?;
         self.service.gather_health(&self.caller, timeout).await
     }
 
@@ -115,8 +118,12 @@ impl<S: Service> Guarded<S> {
 
     /// Logs `verdict` if it is a refusal.
     fn audited(&self, verdict: Result<(), Failure>) -> Result<(), Failure> {
-        verdict
-            .inspect_err(|refusal| audit::refused(&self.caller, self.visitor.as_deref(), refusal))
+        verdict.inspect_err(|refusal| self.log_refusal(refusal))
+    }
+
+    /// Writes a refusal of this client to the audit log.
+    pub fn log_refusal(&self, refusal: &Failure) {
+        audit::refused(&self.caller, self.visitor.as_deref(), refusal);
     }
 }
 

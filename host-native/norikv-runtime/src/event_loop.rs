@@ -331,6 +331,7 @@ impl EventLoop {
         let own = self.node.config().id;
         self.peers.connect(&*self.transport, own, Some(&map));
         self.shared.set_directories(&self.node);
+        self.shared.log_members(&map);
         self.shared.set_access(self.node.access());
     }
 

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use nori_observe::Meter;
 use norikv_node::Event;
 use norikv_node::node::Node;
+use norikv_placement::{ClusterMap, NodeRole};
 use norikv_protocol::KnownAccess;
 use norikv_transport_quic::{DownReason, Refusal};
 use norikv_types::{Mono, NodeId, WallMs};
@@ -62,6 +63,8 @@ pub(crate) struct Shared {
     failed: watch::Sender<bool>,
     access: watch::Sender<Arc<KnownAccess>>,
     pub(crate) directories: Mutex<BTreeSet<u64>>,
+    /// The members that the audit log last named.
+    members: Mutex<Vec<u64>>,
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
     time_at_zero: AtomicU64,
 }
@@ -78,6 +81,7 @@ impl Shared {
             failed: watch::Sender::new(false),
             access: watch::Sender::default(),
             directories: Mutex::default(),
+            members: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
         }
     }
@@ -87,6 +91,18 @@ impl Shared {
         let members = node.map().into_iter().flat_map(|map| &map.members);
         let known = members.map(|member| member.directory).filter(|id| *id != 0);
         *self.directories.lock() = known.chain([node.config().directory.id.0]).collect();
+    }
+
+    /// Logs the members if they have changed. A node joins and leaves without a client's request.
+    pub(crate) fn log_members(&self, map: &ClusterMap) {
+        let joined = map
+            .members
+            .iter()
+            .filter(|own| !matches!(own.role, NodeRole::Invited { .. }));
+        let members = Vec::from_iter(joined.map(|own| own.node.0));
+        if core::mem::replace(&mut *self.members.lock(), members.clone()) != members {
+            tracing::info!(target: "audit", "the members are the nodes {members:?}");
+        }
     }
 
     /// Sends `notice` to all subscribers. A slow subscriber misses the oldest notices.

@@ -39,7 +39,7 @@ pub(crate) fn start(folder: &Path, mut hangups: Signal) -> Result<()> {
     let appended = Arc::clone(&file);
     let to_file = Lines(move |line: &[u8]| appended.append(line));
     let to_stderr = Lines(|line: &[u8]| io::stderr().write_all(line));
-    let in_file = EnvFilter::new(levels().as_deref().unwrap_or(DEFAULT_LEVELS));
+    let in_file = file_filter();
     let on_stderr = EnvFilter::new(format!("warn,{LIFECYCLE}=info,{FILE_ONLY}=off"));
     // An event that cannot be written, for example to a full disk, is dropped silently. Reporting
     // the failure would panic if standard error cannot be written either.
@@ -63,6 +63,12 @@ pub(crate) fn start(folder: &Path, mut hangups: Signal) -> Result<()> {
         }
     });
     Ok(())
+}
+
+/// A mistyped level reads as the name of a target, and alone it would silence all others.
+fn file_filter() -> EnvFilter {
+    let chosen = levels().unwrap_or_default();
+    EnvFilter::new(format!("{DEFAULT_LEVELS},audit=info,{chosen}"))
 }
 
 /// The levels in [`LEVELS_VARIABLE`], if they are valid.

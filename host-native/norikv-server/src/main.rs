@@ -33,7 +33,7 @@ fn main() -> ExitCode {
         .build()
         .map_err(anyhow::Error::from)
         .and_then(|runtime| {
-            let outcome = runtime.block_on(commands::run(Cli::parse()));
+            let outcome = runtime.block_on(commands::run(parse_arguments()));
             // All necessary work is finished here. A pending read of standard input (`start
             // --until-stdin-ends`) must not keep the process alive.
             runtime.shutdown_background();
@@ -48,6 +48,18 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn parse_arguments() -> Cli {
+    Cli::try_parse().unwrap_or_else(|error| {
+        // clap quotes a wrong argument as it is, so the error is made again from escaped ones.
+        let escaped = std::env::args_os().map(|word| output::text(word.as_encoded_bytes()));
+        let again = Cli::try_parse_from(escaped).err();
+        again
+            .filter(|it| it.kind() == error.kind())
+            .unwrap_or(error)
+            .exit()
+    })
 }
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {

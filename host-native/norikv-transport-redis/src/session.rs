@@ -139,6 +139,8 @@ impl<S: Service> Session<S> {
         if self.is_plaintext && !accepts_plaintext(&self.service.access()) {
             let why = "DENIED this cluster accepts requests only over TLS; connect with rediss:// or \
                        `redis-cli --tls --cacert FILE`, and trust the cluster's authority";
+            self.node
+                .log_refusal(&Failure::refused(ErrorKind::Forbidden, why));
             return Err(Reply::Error(why.to_owned()));
         }
         match command {

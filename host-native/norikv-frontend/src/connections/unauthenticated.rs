@@ -57,7 +57,8 @@ impl UnauthenticatedSlots {
 
 impl Visitor {
     /// The client's IPv4 address, or its IPv6 network.
-    pub(crate) const fn address(&self) -> IpAddr {
+    #[must_use]
+    pub const fn address(&self) -> IpAddr {
         self.address
     }
 

@@ -20,6 +20,8 @@ struct Setting {
     variable: String,
     origin: &'static str,
     value: Option<Value>,
+    /// Afterwards the cluster's map decides.
+    only_at_founding: bool,
 }
 
 pub(super) fn run(path: &Path, format: Output) -> Result<ExitCode> {
@@ -31,7 +33,10 @@ pub(super) fn run(path: &Path, format: Output) -> Result<ExitCode> {
             let mut table = output::table(["KEY", "FROM", "VALUE"]);
             for setting in &settings {
                 let value = setting.value.as_ref();
-                let value = value.map_or_else(|| "-".to_owned(), Value::to_string);
+                let mut value = value.map_or_else(|| "-".to_owned(), Value::to_string);
+                if setting.only_at_founding {
+                    value += " (only at the founding; `norikv token list` shows what is in force)";
+                }
                 table.add_row([setting.key, setting.origin, &output::text(value.as_bytes())]);
             }
             output::line(table.trim_fmt())?;
@@ -61,6 +66,7 @@ fn settings(path: &Path) -> Result<Vec<Setting>> {
             None => "default",
         },
         value: find(&in_force, key).cloned().map(without_hashes),
+        only_at_founding: key.starts_with("access."),
     });
     Ok(settings.collect())
 }
@@ -72,6 +78,7 @@ fn log_levels() -> Setting {
         variable: log::LEVELS_VARIABLE.to_owned(),
         origin: levels.as_ref().map_or("default", |_| "environment"),
         value: Some(levels.as_deref().unwrap_or(log::DEFAULT_LEVELS).into()),
+        only_at_founding: false,
     }
 }
 

@@ -274,6 +274,7 @@ fn settings(file: &NodeFile, address: Option<NodeAddress>, folder: &Path) -> Res
     node.address = address.map_or_else(|| wildcard::metadata(file), |own| own.to_string().into());
     let mut settings = Settings::new(folder.join("store"), node);
     tuning::apply(&file.tuning, &mut settings.node, &mut settings.storage);
+    tuning::check(&settings.node)?;
     settings.peers = (file.peers.iter())
         .map(|peer| (NodeId(peer.node), peer.quic.to_string()))
         .collect();

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
-use norikv_api::{MapChangeBody, TokenBody};
+use norikv_api::{AccessBody, MapChangeBody};
 use norikv_client::Client;
 use norikv_placement::{AccessMode, NarrowScope, Refusal};
 use serde_json::json;
@@ -23,8 +23,8 @@ pub(super) async fn run(target: &Target, args: Token, output: Output) -> Result<
     let client = || super::client(target);
     match args {
         Token::Create(args) => create(&client()?, args, output).await?,
-        Token::List => list(&client()?.map().await?.access.tokens, output)?,
-        Token::Revoke { id } => revoke::run(&client()?, id).await?,
+        Token::List => list(&client()?.map().await?.access, output)?,
+        Token::Revoke { id } => revoke::run(&client()?, id, output).await?,
         Token::Recover(args) => recover::run(target, args, output).await?,
     }
     Ok(ExitCode::SUCCESS)
@@ -39,6 +39,10 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
     ensure!(
         !body.prefixes.iter().any(Vec::is_empty),
         Refusal::EmptyPrefix
+    );
+    ensure!(
+        NarrowScope::of(body.scope, &body.prefixes).is_none(),
+        "this prefix is reserved; choose another one"
     );
     if matches!(args.scope, ScopeArg::Monitor) {
         ensure!(
@@ -86,14 +90,23 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
     }
 }
 
-fn list(tokens: &[TokenBody], output: Output) -> Result<()> {
+fn list(access: &AccessBody, output: Output) -> Result<()> {
+    let AccessBody { mode, tokens } = access;
+    if *mode != AccessMode::Required {
+        output::note(
+            "a client without a token may do everything; `norikv cluster set access required` ends that",
+        );
+    }
     if output == Output::Json {
         return tokens.iter().try_for_each(output::json);
     }
     let mut table = output::table(["ID", "NAME", "SCOPE", "PREFIXES", "ENDS"]);
     for token in tokens {
         let narrow = token.narrow_scope();
-        let prefixes = if token.prefixes.is_empty() || narrow.is_some() {
+        let prefixes = if token.prefixes.is_empty()
+            || token.prefixes.contains(&String::new())
+            || narrow.is_some()
+        {
             "-".to_owned()
         } else {
             token.prefixes.join(" ")

@@ -90,7 +90,7 @@ impl Node {
         caller: &Caller,
         timeout: Duration,
     ) -> Result<Overview, Failure> {
-        caller.authorize_health(&self.access(), self.cluster_time())?;
+        caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
         let (client, map) = self.prepare_survey(caller, timeout).await?;
         let survey = Survey::at_node(&client, map).await;
         Ok(Overview::of(&survey.map_err(survey_failure)?))

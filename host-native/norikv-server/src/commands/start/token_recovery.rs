@@ -6,6 +6,7 @@
 mod challenges;
 
 use std::any::Any;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -86,22 +87,24 @@ async fn challenge(State(recovery): State<Arc<Recovery>>) -> Response {
 }
 
 async fn recover(State(recovery): State<Arc<Recovery>>, request: Request) -> Response {
+    let visitor = request.extensions().get::<Arc<Visitor>>().cloned();
+    let from = visitor.as_deref().map(Visitor::address);
     // Throttled as if it failed, and before the work: a caller need not wait for the answer.
-    if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
+    if let Some(visitor) = visitor {
         visitor.refused().await;
     }
     let token = match recovery.proven(request.into_body()).await {
         Ok(token) => token,
         Err(failure) => {
             let mut body = ErrorBody::from(&failure);
-            recovery.refusals.lock().await.log(&body.message);
+            recovery.refusals.lock().await.log(from, &body.message);
             "run `norikv token recover` with the cluster's authority".clone_into(&mut body.next);
             return reply::of_error(&body);
         }
     };
     // Logged first: the change may apply even if the caller hangs up or this node stops.
     let id = token.id;
-    tracing::warn!(target: "audit", token = %id, name = ?token.name, "the authority's key was used to recover an admin token");
+    tracing::warn!(target: "audit", token = %id, name = ?token.name, from = from.map(display), "the authority's key was used to recover an admin token");
     let change = MapChangeBody::CreateToken(token).at(recovery.node.cluster_time());
     match recovery
         .node
@@ -173,11 +176,11 @@ struct Refusals {
 }
 
 impl Refusals {
-    fn log(&mut self, why: &str) {
+    fn log(&mut self, from: Option<IpAddr>, why: &str) {
         self.since_start += 1;
         if self.logged.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
             self.logged = Some(Instant::now());
-            tracing::warn!(target: "audit", ?why, since_start = self.since_start, "refused to recover an admin token");
+            tracing::warn!(target: "audit", from = from.map(display), ?why, since_start = self.since_start, "refused to recover an admin token");
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{Result, ensure};
 use norikv_frontend::ConnectionLimits;
 use norikv_node::config::NodeConfig;
 use norikv_runtime::StorageOptions;
@@ -44,6 +45,17 @@ pub(super) fn apply(tuning: &Tuning, node: &mut NodeConfig, storage: &mut Storag
         node.raft.election_timeout_min = Duration::from_millis(min);
         node.raft.election_timeout_max = Duration::from_millis(max);
     }
+}
+
+/// Checks the keys that depend on each other's defaults.
+pub(super) fn check(node: &NodeConfig) -> Result<()> {
+    let heartbeat = node.raft.heartbeat_interval.as_millis();
+    let timeout = node.raft.election_timeout_min.as_millis();
+    ensure!(
+        (1..timeout).contains(&heartbeat),
+        "heartbeat_ms (NORIKV_TUNING_HEARTBEAT_MS) is {heartbeat}; make it greater than 0, and less than the shorter election_timeout_ms, which is {timeout}"
+    );
+    Ok(())
 }
 
 /// The limits of client connections in a process that may have `open_files` files open.

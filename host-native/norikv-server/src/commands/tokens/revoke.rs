@@ -8,11 +8,12 @@ use norikv_api::{ClusterBody, MapBody, MapChangeBody, MapMemberBody};
 use norikv_client::{Client, Error};
 use norikv_placement::TokenId;
 use norikv_types::ErrorKind;
+use serde_json::json;
 use tokio::time::{sleep, timeout};
 
-use crate::output;
+use crate::output::{self, Output};
 
-pub(super) async fn run(client: &Client, id: TokenId) -> Result<()> {
+pub(super) async fn run(client: &Client, id: TokenId, format: Output) -> Result<()> {
     // The cluster accepts any id, so that a retried revocation succeeds. The check that the token
     // exists therefore has to happen here.
     let known = client.map().await?.access.tokens;
@@ -21,6 +22,10 @@ pub(super) async fn run(client: &Client, id: TokenId) -> Result<()> {
         "there is no token {id}; `norikv token list` shows them"
     );
     let map = client.change_map(MapChangeBody::RevokeToken(id)).await?;
+    if format == Output::Json {
+        let nodes = unconfirmed(client, &map).await;
+        return output::json(&json!({ "id": id.to_string(), "unconfirmed": nodes }));
+    }
     output::line(format!("token {id} is revoked"))?;
     for node in unconfirmed(client, &map).await {
         output::note(format!(

@@ -48,8 +48,9 @@ fn watch_sends_nothing_that_was_written_after_the_revocation() {
     let mut watch = Started(watch.stdout(Stdio::piped()).spawn().unwrap());
     let mut lines = BufReader::new(watch.0.stdout.take().unwrap()).lines();
     assert!(lines.next().unwrap().unwrap().contains("cursor"));
-    let revoked = output_text(&cluster.run(&["token", "revoke", id_of(&token)]));
-    assert_eq!(revoked.lines().count(), 1, "{revoked}");
+    let revoked =
+        output_text(&cluster.run(&["token", "revoke", id_of(&token), "--output", "json"]));
+    assert!(revoked.contains(r#""unconfirmed":[]"#), "{revoked}");
     assert!(cluster.run(&["put", "k", "secret"]).status.success());
     let rest: String = lines.map(Result::unwrap).collect();
     assert!(
@@ -90,6 +91,7 @@ fn monitor_token_reads_the_health_and_no_keys() {
         "/meta/cluster",
         "/admin/health",
         "/ui/overview",
+        "/admin/map",
     ] {
         assert_eq!(get(path), 200, "{path}");
     }
@@ -98,7 +100,6 @@ fn monitor_token_reads_the_health_and_no_keys() {
         "/kv/%FFnorikv:monitor",
         "/kv",
         "/watch",
-        "/admin/map",
         "/admin/tokens",
     ] {
         assert_eq!(get(path), 403, "{path}");
@@ -154,6 +155,7 @@ fn messages_escape_the_control_characters_of_keys_and_columns() {
         &["import", file, "--format", "csv", "--key", "other"],
         &["export", "--format", "ndjson", "--key", "id"],
         &["export", "--prefix", name, "--strip-prefix"],
+        &["token", "revoke", name],
         &["import", "no\x1b[2Jfile", "--format", "tsv"],
     ] {
         let said = output_text(&cluster.run(args));

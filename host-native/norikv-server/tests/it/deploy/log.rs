@@ -77,3 +77,15 @@ fn an_event_with_control_characters_is_one_line() {
         assert!(!log.contains(char::is_control), "{log:?}");
     }
 }
+
+#[test]
+fn neither_a_low_nor_a_mistyped_level_silences_the_audit_log() {
+    for level in ["warn", "warning"] {
+        let nodes = Nodes::init(1);
+        let _node = nodes.start(1, norikv().env("NORIKV_LOG", level));
+        nodes.run("token create shop --scope read");
+        nodes.wait_for_line(LOG, "create token");
+        nodes.wait_for_line(LOG, "the members are");
+        assert_eq!(nodes.read(LOG).contains("started"), level == "warning");
+    }
+}

@@ -49,6 +49,7 @@ fn config_shows_each_value_with_its_origin() {
         assert_eq!(shown[key]["origin"], origin, "{key}");
         assert_eq!(shown[key]["value"], value, "{key}");
     }
+    assert_eq!(shown["access.mode"]["only_at_founding"], true);
     assert!(!shown["access.tokens"].to_string().contains("sha256"));
 }
 
@@ -88,6 +89,7 @@ fn a_bad_variable_is_refused_by_name() {
     for (name, value, why) in [
         ("NORIKV_TUNING_HEARTBEAT", "1", "names no setting"),
         ("NORIKV_TUNING_HEARTBEAT_MS", "soon", "tuning.heartbeat_ms"),
+        ("NORIKV_TUNING_HEARTBEAT_MS", "5000", "election_timeout_ms"),
         ("NORIKV_HTTP", "db1", "no IP address"),
         ("NORIKV_GROUPS", "3", "groups is 3"),
         ("NORIKV_PEERS", "[{", "peers"),
