@@ -19,6 +19,7 @@ mod signals;
 mod sim;
 mod start;
 mod tokens;
+mod trust;
 mod txn;
 mod verify;
 

@@ -71,6 +71,14 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
             )),
         }
     }
+    if !files
+        .iter()
+        .any(|path| path.with_file_name("store").exists())
+    {
+        output::note(
+            "the certificates and stores on the nodes are not checked from here; run `doctor` there too",
+        );
+    }
     // Print problems last, so that they remain visible in a terminal.
     findings.sort_by_key(|finding| finding.remedy.is_some());
     report(&findings, output.or_json(args.json))

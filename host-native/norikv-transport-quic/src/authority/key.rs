@@ -79,5 +79,4 @@ static SCHEMES: [(SignatureScheme, &SignatureAlgorithm); 4] = [
     (SignatureScheme::RSA_PKCS1_SHA256, &rcgen::PKCS_RSA_SHA256),
 ];
 
-const UNSUPPORTED: &str =
-    "this kind is not supported; use RSA of 2048, 3072 or 4096 bits, P-256, P-384 or Ed25519";
+const UNSUPPORTED: &str = "this kind is not supported; use RSA of 2048, 3072 or 4096 bits, P-256, P-384 or Ed25519. An EC key must include its public key";

@@ -59,6 +59,12 @@ pub(super) fn check_issuer(issuer: &X509Certificate<'_>) -> Result<(), String> {
             "{name:?} may not issue certificates; it needs CA:TRUE and keyCertSign"
         ));
     }
+    let usage = issuer.extended_key_usage().map_err(|why| why.to_string())?;
+    if usage.is_some_and(|it| !(it.value.server_auth && it.value.client_auth)) {
+        return Err(format!(
+            "the extended key usage of {name:?} must have serverAuth and clientAuth"
+        ));
+    }
     if !validity.is_valid() {
         let (from, to) = (validity.not_before, validity.not_after);
         return Err(format!(

@@ -37,12 +37,13 @@ impl Credentials {
 }
 
 fn explain(error: rustls::Error) -> Error {
-    use CertificateError::{BadSignature, UnknownIssuer};
+    use CertificateError::{BadSignature, Other, UnknownIssuer};
     Error::Tls(match error {
         rustls::Error::InconsistentKeys(_) => "the key belongs to another certificate".to_owned(),
         rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
             "none of the authorities in ca.crt issued the certificate".to_owned()
         }
+        rustls::Error::InvalidCertificate(Other(why)) => why.to_string(),
         rustls::Error::InvalidCertificate(why) => why.to_string(),
         other => other.to_string(),
     })

@@ -25,10 +25,11 @@ pub(super) async fn run(target: &Target, args: RecoverToken, output: Output) -> 
     let folder = (args.authority).unwrap_or_else(|| target.data_dir.join(folders::AUTHORITY));
     let authority = folders::authority(&folder)?;
     let client = client(target, &folder)?;
+    commands::trust::check(&client, target.ca.as_ref().unwrap_or(&folder)).await?;
     let (token, body) = token::draw(args.name, Scope::Admin)?;
     // Write the file first, so that a failure leaves no token in the cluster.
     if let Some(path) = &args.out {
-        token::write(path, &token).context("--out takes a file that does not exist yet")?;
+        token::write(path, &token).context("--out takes a new file in a folder that exists")?;
     }
     let added = add(&client, target, &authority, &body).await;
     if let (Err(_), Some(path)) = (&added, &args.out) {

@@ -69,6 +69,12 @@ fn authority_whose_certificates_would_be_refused_issues_none() {
     );
     certify(&scene, "below", P256, BY_ROOT);
     certify(&scene, "signer", P256, "-addext keyUsage=digitalSignature");
+    certify(
+        &scene,
+        "caller",
+        P256,
+        "-addext extendedKeyUsage=clientAuth",
+    );
     certify(&scene, "p521", "ecparam -name secp521r1 -genkey", "");
     for name in ["mixed", "locked", "ended"] {
         certify(&scene, name, P256, "");
@@ -86,6 +92,7 @@ fn authority_whose_certificates_would_be_refused_issues_none() {
         ("root", "names under `norikv`"),
         ("below", "names under `norikv`"),
         ("signer", "keyCertSign"),
+        ("caller", "serverAuth"),
         ("p521", "P-384"),
         ("mixed", "mixed/ca.key belongs to no certificate"),
         ("locked", "passphrase"),

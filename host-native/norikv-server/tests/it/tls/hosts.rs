@@ -40,6 +40,13 @@ fn further_hosts_are_certified_and_served_and_bad_ones_leave_nothing() {
     refuses_bad_hosts(&scene, "norikv init --nodes 10.0.0.1:7000 --out cluster");
     scene.found("--host a.example --host b.example. --host ::2 --host '*.db.example'");
     refuses_bad_hosts(&scene, "norikv cluster invite");
+    scene.run("norikv cert authority other");
+    for command in ["cluster invite", "token recover"] {
+        scene.refuses(
+            &format!("norikv {command} --authority other"),
+            "does not vouch",
+        );
+    }
     scene.join("--host a.example --address c.example");
     assert!(scene.read("2/norikv.toml").contains("node = 2\n"));
     for (node, host) in [
