@@ -30,10 +30,8 @@ impl Node {
     /// Why this node takes no calls; `None` if it does.
     fn unavailability(&self) -> Option<Failure> {
         if self.halted.is_none() && self.cx.is_undecided() {
-            return Some(
-                self.founding
-                    .undecided_failure(&self.cx, ErrorKind::NoLeader),
-            );
+            let kind = ErrorKind::NoLeader;
+            return Some(self.founding.undecided_failure(&self.cx, kind));
         }
         (self.halted.is_some() || self.map.is_dismissed()).then(|| self.final_failure(Applied::No))
     }
@@ -84,11 +82,7 @@ impl Node {
 
     pub(super) fn check_load(&self, is_watch: bool) -> Result<(), Failure> {
         let calls = self.requests.table().len() + self.watches.len();
-        if is_watch {
-            limits::check_watch_load(&self.cx, calls)
-        } else {
-            limits::check_load(&self.cx, calls)
-        }
+        limits::check_load(&self.cx, calls, is_watch)
     }
 
     pub(super) fn start(&mut self, request: impl Into<Option<NewRequest>>) {

@@ -97,7 +97,10 @@ fn check_cursor(cx: &Context, cursor: &[(GroupId, LogIndex)]) -> Result<(), Fail
 }
 
 /// Refuses a call if too many `calls` are in progress.
-pub(crate) fn check_load(cx: &Context, calls: usize) -> Result<(), Failure> {
+pub(crate) fn check_load(cx: &Context, calls: usize, is_watch: bool) -> Result<(), Failure> {
+    if is_watch {
+        return check_watch_load(cx, calls);
+    }
     if calls as u64 >= u64::from(cx.config.limits.calls_max) {
         let message = format!("{calls} calls are under way here, which is the limit");
         return Err(Failure::refused(ErrorKind::Overloaded, message));
@@ -106,7 +109,7 @@ pub(crate) fn check_load(cx: &Context, calls: usize) -> Result<(), Failure> {
 }
 
 /// Refuses a watch sooner than other calls. Watches never end, so they could keep a node full.
-pub(crate) fn check_watch_load(cx: &Context, calls: usize) -> Result<(), Failure> {
+fn check_watch_load(cx: &Context, calls: usize) -> Result<(), Failure> {
     let calls_max = cx.config.limits.calls_max;
     if calls as u64 >= u64::from(calls_max - calls_max / 4) {
         let message = format!("{calls} calls are under way here, which is the limit for watches");
