@@ -52,7 +52,7 @@ pub enum MapChange {
     GiveUp(NodeId),
     /// Adds a token: clients that present it are accepted.
     CreateToken(Token),
-    /// Removes a token: clients that present it are refused.
+    /// Removes a token: clients that present it are refused. Its invitation, if any, is withdrawn.
     RevokeToken(TokenId),
     /// Sets whether clients need a token.
     SetAccess(AccessMode),
@@ -204,7 +204,7 @@ impl ClusterMap {
             MapChange::Lead { group, node } => next.lead(*group, *node)?,
             MapChange::GiveUp(node) => next.give_up(*node)?,
             MapChange::CreateToken(token) => next.create_token(token)?,
-            MapChange::RevokeToken(id) => next.access.revoke(*id)?,
+            MapChange::RevokeToken(id) => next.revoke_token(*id)?,
             MapChange::SetAccess(mode) => next.access.set_mode(*mode)?,
         }
         next.revoke_ended_invitations();
@@ -263,6 +263,15 @@ impl ClusterMap {
             Some(node) if !self.is_invited(node) => Err(Refusal::NotInvited(node)),
             _ => self.access.create(token),
         }
+    }
+
+    /// An invitation also holds a node's key, with which the node could join without the token.
+    fn revoke_token(&mut self, id: TokenId) -> Result<(), Refusal> {
+        let invited = self.access.token(id).and_then(Token::invited_node);
+        if let Some(node) = invited.filter(|node| self.is_invited(*node)) {
+            self.members.retain(|member| member.node != node);
+        }
+        self.access.revoke(id)
     }
 
     /// Revokes the tokens of invitations that were used or withdrawn, or have expired.

@@ -170,6 +170,8 @@ fn token_of_an_invitation_ends_with_it() {
         let invited = map.change(&MapChange::Invite { until }).unwrap();
         let invited = create(&invited, token).unwrap();
         assert_eq!(invited.expire(WallMs(9)).access.tokens.len(), 1);
+        let revoked = invited.change(&MapChange::RevokeToken(TokenId(1)));
+        assert!(revoked.unwrap().was_removed(node));
         let used = MapChange::Introduce(crate::NodeEntry::new(node));
         for end in [used, MapChange::Remove(node), MapChange::GiveUp(node)] {
             assert_eq!(invited.change(&end).unwrap().access.tokens, []);
