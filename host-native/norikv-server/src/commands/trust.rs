@@ -16,7 +16,7 @@ pub(super) async fn check(client: &Client, authority: &Path) -> Result<()> {
     for answer in join_all(asked).await {
         match answer {
             Err(Error::Unreachable { last, .. }) if last.contains("certificate") => {
-                rejection = Some(last)
+                rejection = Some(last);
             }
             Err(Error::Unreachable { .. }) => {}
             _ => return Ok(()),

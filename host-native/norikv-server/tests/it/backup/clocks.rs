@@ -12,7 +12,7 @@ const HOUR_MS: u64 = 3_600_000;
 fn move_an_hour_ahead(store: &Path) {
     let path = store.join("backups/0000000001.json");
     edit_manifest(&path, |it| {
-        it["time_ms"] = (it["time_ms"].as_u64().unwrap() + HOUR_MS).into()
+        it["time_ms"] = (it["time_ms"].as_u64().unwrap() + HOUR_MS).into();
     });
 }
 

@@ -34,7 +34,7 @@ fn every_command_of_the_manual_works() {
         commands += 1;
         match line.split_once("$ ").unwrap() {
             ("", "sudo systemctl enable --now norikv-backup norikv-prune.timer") => {
-                run_units(&old, &etc, &mnt)
+                run_units(&old, &etc, &mnt);
             }
             ("", command) if command.contains("systemctl") => panic!("no stand-in for {command}"),
             ("", command) => drop(world.operate(command)),
