@@ -3,6 +3,8 @@
 //! **Invariant: nothing is built from the checkout.** So this fails if a package lacks a file, or needs a
 //! feature that only other crates of the checkout enable.
 
+pub(crate) mod installed;
+
 use std::env;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -110,11 +112,11 @@ pub(crate) fn git(shell: &Shell) -> Result<()> {
         let _folder = shell.push_dir(&folder);
         let _target = shell.push_env("CARGO_TARGET_DIR", target);
         let _debug = tools::without_debug_info(shell);
-        cmd!(
+        let install = cmd!(
             shell,
             "cargo install --quiet --debug --locked --root . --git {url} norikv-server"
-        )
-        .run()?;
+        );
+        installed::run(shell, install)?;
         start_cluster(&folder)?;
     }
     Ok(shell.remove_path(folder)?)
@@ -151,6 +153,7 @@ pub(crate) fn committed(shell: &Shell, repository: &Path) -> Result<String> {
         "git {me...} commit --quiet --no-gpg-sign --no-verify --message=checkout"
     )
     .run()?;
+    installed::forget_unless(shell, &cmd!(shell, "git rev-parse HEAD").read()?)?;
     Ok(format!("file://{}", repository.display()))
 }
 

@@ -80,6 +80,9 @@ fn cargo(shell: &Shell, arguments: &[impl AsRef<OsStr>]) -> Result<()> {
     let _debug = tools::without_debug_info(shell);
     let command = cmd!(shell, "nice -n 19 cargo {arguments...} --quiet");
     let command = command.env("CARGO_TARGET_DIR", tools::target_dir(shell));
+    if arguments.iter().any(|word| word.as_ref() == "--git") {
+        return outside::installed::run(shell, command);
+    }
     let shown = command.to_string();
     let output = command.ignore_status().output()?;
     let said = String::from_utf8_lossy(&output.stderr);
