@@ -10,11 +10,15 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
   const end = ({ returned, refused, invoked }: ClientOperation) =>
     returned ?? (refused ? invoked : now);
   const visible = history.operations.filter((it) => axis.has(it.invoked, end(it)));
+  // The visitor's operations always have a label, which needs room.
+  const isClear = (first: ClientOperation, next: ClientOperation) =>
+    end(first) <= next.invoked &&
+    (next.client > 0 || axis.x(next.invoked) - axis.x(first.invoked) > 50);
   // Operations of one client overlap if it gave up on the earlier one, or if it is the visitor.
   const rows = Array.from({ length: history.clients + 1 }, (_, client) => {
     const own: ClientOperation[][] = [[]];
     for (const it of visible.filter((it) => it.client === client)) {
-      const free = own.find((row) => row.every((other) => end(other) <= it.invoked));
+      const free = own.find((row) => row.every((other) => isClear(other, it)));
       if (free) free.push(it);
       else own.push([it]);
     }
