@@ -135,6 +135,8 @@ fn backups_in_a_shared_directory_are_private_and_pass_over_other_files() {
 fn a_backup_that_ends_last_has_the_newest_state() {
     let (cluster, bucket) = (Closed::start(&[]), Bucket::start());
     let command = |line| bucket.used_by(cluster.command(line));
+    // A full backup goes on collecting changes during its upload, so the slow one is incremental.
+    succeed(&mut command("backup create"));
     let (uploads, uploading) = std::sync::mpsc::channel();
     let mut first = None;
     bucket.plan(move |method, key| {
