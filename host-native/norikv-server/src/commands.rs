@@ -24,6 +24,7 @@ mod txn;
 mod verify;
 
 use std::fs;
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -179,18 +180,20 @@ fn security(target: &Target) -> Result<Security> {
         .map(|it| target.data_dir.join(it).join(Authority::CERTIFICATE_FILE))
         .find(|own| token.is_some() && own.exists());
     let security = match target.ca.as_ref().or(own.as_ref()) {
-        Some(path) => {
-            let authorities = fs::read_to_string(path);
-            let authorities = authorities.with_context(|| format!("reading {}", path.display()))?;
-            let trusting = Security::trusting(&authorities);
-            trusting.with_context(|| format!("in {}", path.display()))?
-        }
+        Some(path) => trusting(path)?,
         None => Security::default(),
     };
     Ok(match token {
         Some(token) => security.with_token(token),
         None => security,
     })
+}
+
+/// Trusts the authorities in the file at `path`.
+fn trusting(path: &Path) -> Result<Security> {
+    let authorities = fs::read_to_string(path);
+    let authorities = authorities.with_context(|| format!("reading {}", path.display()))?;
+    Security::trusting(&authorities).with_context(|| format!("in {}", path.display()))
 }
 
 fn endpoints(target: &Target) -> Result<Vec<String>> {

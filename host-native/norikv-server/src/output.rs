@@ -67,15 +67,7 @@ pub(crate) fn note(line: impl AsRef<str>) {
 
 /// Escapes all control characters but the line feeds and tabs that lay out a message.
 fn printable(message: &str) -> String {
-    let mut text = String::with_capacity(message.len());
-    for letter in message.chars() {
-        if letter.is_control() && !matches!(letter, '\n' | '\t') {
-            text.extend(letter.escape_default());
-        } else {
-            text.push(letter);
-        }
-    }
-    text
+    escape(message.as_bytes(), &['\n', '\t'])
 }
 
 /// Prints `bytes` as they are.
@@ -99,10 +91,14 @@ pub(crate) fn value(bytes: &[u8]) -> anyhow::Result<()> {
 /// Formats `bytes` for one line. Control characters and invalid UTF-8 are escaped, so that they
 /// neither break a table nor control the terminal.
 pub(crate) fn text(bytes: &[u8]) -> String {
+    escape(bytes, &[])
+}
+
+fn escape(bytes: &[u8], kept: &[char]) -> String {
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
         for letter in chunk.valid().chars() {
-            if letter.is_control() {
+            if letter.is_control() && !kept.contains(&letter) {
                 text.extend(letter.escape_default());
             } else {
                 text.push(letter);

@@ -5,11 +5,12 @@ mod revoke;
 
 use std::fs;
 use std::os::unix::ffi::OsStringExt;
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Result, ensure};
-use norikv_api::{AccessBody, MapChangeBody};
+use norikv_api::{AccessBody, BearerToken, MapChangeBody};
 use norikv_client::Client;
 use norikv_placement::{AccessMode, NarrowScope, Refusal};
 use serde_json::json;
@@ -65,28 +66,31 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
         let _useless = fs::remove_file(path);
     }
     let map = made?;
-    let id = token.id();
-    match output {
-        Output::Json if args.out.is_some() => output::json(&json!({ "id": id.to_string() })),
-        Output::Json => output::json(&json!({
-            "id": id.to_string(),
-            "token": token.reveal(),
-        })),
-        Output::Table => {
-            match &args.out {
-                Some(path) => output::line(format!("{} has the token {id}", path.display()))?,
-                None => output::line(token.reveal())?,
-            }
-            output::note(format!(
-                "keep it: it is not shown again. `norikv token revoke {id}` revokes it"
-            ));
-            if map.access.mode == AccessMode::Off {
-                output::note(
-                    "the cluster asks for no tokens yet; `norikv cluster set access optional` enables them",
-                );
-            }
-            Ok(())
+    print(&token, args.out.as_deref(), output)?;
+    if output == Output::Table {
+        let id = token.id();
+        output::note(format!(
+            "keep it: it is not shown again. `norikv token revoke {id}` revokes it"
+        ));
+        if map.access.mode == AccessMode::Off {
+            output::note(
+                "the cluster asks for no tokens yet; `norikv cluster set access optional` enables them",
+            );
         }
+    }
+    Ok(())
+}
+
+/// Prints a new token, or only its id if `file` has it.
+fn print(token: &BearerToken, file: Option<&Path>, output: Output) -> Result<()> {
+    let id = token.id().to_string();
+    match (output, file) {
+        (Output::Json, Some(_)) => output::json(&json!({ "id": id })),
+        (Output::Json, None) => output::json(&json!({ "id": id, "token": token.reveal() })),
+        (Output::Table, Some(path)) => {
+            output::line(format!("{} has the token {id}", path.display()))
+        }
+        (Output::Table, None) => output::line(token.reveal()),
     }
 }
 

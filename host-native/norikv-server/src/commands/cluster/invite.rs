@@ -7,14 +7,14 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use norikv_api::{InviteBody, MapChangeBody};
-use norikv_client::{Client, Config, Security};
+use norikv_client::{Client, Config};
 use norikv_placement::{AccessMode, NarrowScope, Scope};
 use norikv_transport_quic::Authority;
 use norikv_types::NodeId;
 
 use super::first_answer;
 use crate::cli::Invite;
-use crate::commands::trust;
+use crate::commands::{trust, trusting};
 use crate::config::PeerEntry;
 use crate::folders::{self, AUTHORITY, private_file};
 use crate::invitation::Invitation;
@@ -92,11 +92,8 @@ pub(in crate::commands) async fn make(
     let endpoints = alive().filter_map(|member| member.http.clone());
     let endpoints: Vec<String> = endpoints.take(MEMBERS_MAX).collect();
     if !endpoints.is_empty() {
-        let trusted = std::fs::read_to_string(authority.join(Authority::CERTIFICATE_FILE))?;
-        let as_new_node = Client::secured(
-            Config::new(endpoints.clone()),
-            Security::trusting(&trusted)?,
-        );
+        let security = trusting(&authority.join(Authority::CERTIFICATE_FILE))?;
+        let as_new_node = Client::secured(Config::new(endpoints.clone()), security);
         trust::check(&as_new_node, authority).await?;
     }
     let invite = MapChangeBody::Invite(InviteBody { minutes });

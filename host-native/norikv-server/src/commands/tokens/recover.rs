@@ -10,11 +10,10 @@ use anyhow::{Context, Result, bail, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use norikv_api::CreateTokenBody;
 use norikv_api::token_recovery::{ChallengeBody, ProofBody};
-use norikv_client::{Client, Config, Error, Security};
+use norikv_client::{Client, Config, Error};
 use norikv_placement::Scope;
 use norikv_transport_quic::Authority;
 use norikv_types::ErrorKind::{NotFound, PreconditionFailed, Unauthenticated};
-use serde_json::json;
 
 use crate::cli::{RecoverToken, Target};
 use crate::config::{self, NodeFile};
@@ -36,15 +35,7 @@ pub(super) async fn run(target: &Target, args: RecoverToken, output: Output) -> 
         let _useless = fs::remove_file(path);
     }
     added?;
-    let id = token.id().to_string();
-    match (output, &args.out) {
-        (Output::Json, Some(_)) => output::json(&json!({ "id": id })),
-        (Output::Json, None) => output::json(&json!({ "id": id, "token": token.reveal() })),
-        (Output::Table, Some(path)) => {
-            output::line(format!("{} has the token {id}", path.display()))
-        }
-        (Output::Table, None) => output::line(token.reveal()),
-    }?;
+    super::print(&token, args.out.as_deref(), output)?;
     output::note("the lost tokens still work; see `norikv token list` and `norikv token revoke`");
     Ok(())
 }
@@ -52,11 +43,7 @@ pub(super) async fn run(target: &Target, args: RecoverToken, output: Output) -> 
 /// A client with TLS. It looks for no token, since that file may be damaged.
 fn client(target: &Target, authority: &Path) -> Result<Client> {
     let own = authority.join(Authority::CERTIFICATE_FILE);
-    let path = target.ca.as_ref().unwrap_or(&own);
-    let trusted =
-        fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
-    let security =
-        Security::trusting(&trusted).with_context(|| format!("in {}", path.display()))?;
+    let security = commands::trusting(target.ca.as_ref().unwrap_or(&own))?;
     let mut config = Config::new(commands::endpoints(target)?);
     config.timeout = timeout(target);
     config.check()?;
