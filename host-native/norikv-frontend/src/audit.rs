@@ -1,4 +1,4 @@
-//! Logs who changed the cluster, and who was refused.
+//! The audit log records changes of the cluster and refused requests.
 //!
 //! **Invariant: the rate of lines is bounded, and refusals never displace a change.** No line holds
 //! a secret or its hash.

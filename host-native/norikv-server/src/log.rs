@@ -1,6 +1,6 @@
 //! The node's own log: a file in its folder, and on standard error its warnings, start and stop.
 //!
-//! **Invariant: one event is one line,** whatever a client or a peer put into its fields.
+//! **Invariant: one event is one line.** The writer escapes control characters in every field.
 
 mod file;
 

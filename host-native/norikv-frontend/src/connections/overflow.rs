@@ -1,6 +1,6 @@
 //! Connections above the limit.
 //!
-//! Only a request shows who has connected. So such a connection gets a place in a small lobby, for
+//! The node identifies a caller by its request. So such a connection gets a place in a small lobby, for
 //! a moment and for one request. A client is refused there, a health check is answered, and an
 //! operator moves on to the reserve, where the request may take its time.
 //!

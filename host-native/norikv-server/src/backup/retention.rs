@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Catalog;
 
 /// The backups of `cluster` that are older than its newest `keep` restorable ones, except its newest
-/// full backup and whatever the remaining ones build on.
+/// full backup and the bases of the remaining backups.
 pub(super) fn outdated(catalog: &Catalog, cluster: &str, keep: usize) -> Vec<u64> {
     let roots = catalog.roots();
     let mut restorable = catalog

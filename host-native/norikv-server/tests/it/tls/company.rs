@@ -134,7 +134,7 @@ fn certificate_for_clients_locks_out_no_operator_and_no_node() {
     scene.wait_for_log("cluster/node-1", "certificates renewed", 1);
     connect(&scene);
     scene.run("norikv put a 1; norikv --ca root/ca.crt get a; norikv token recover");
-    // For this answer the node is a client of itself.
+    // The node gathers the health through its own client port.
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let health = runtime.block_on(scene.client(1, scene.operator()).health());
     assert!(health.unwrap().missing.is_empty());
