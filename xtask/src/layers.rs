@@ -10,7 +10,7 @@ use std::path::Path;
 use cargo_metadata::{Dependency, DependencyKind, Metadata, MetadataCommand, Package};
 
 /// What each engine crate may depend on, besides `norikv-types`.
-const ENGINE: [(&str, &[&str]); 15] = [
+const ENGINE: [(&str, &[&str]); 16] = [
     ("norikv-types", &[]),
     ("nori-env", &[]),
     ("nori-skiplist", &[]),
@@ -23,6 +23,7 @@ const ENGINE: [(&str, &[&str]); 15] = [
     ),
     ("norikv-buckets", &["nori-lsm", "nori-env"]),
     ("nori-raft", &[]),
+    ("nori-raft-wal", &["nori-raft", "nori-wal", "nori-env"]),
     ("nori-swim", &[]),
     ("norikv-placement", &[]),
     ("norikv-protocol", &["norikv-placement"]),
@@ -36,6 +37,7 @@ const ENGINE: [(&str, &[&str]); 15] = [
             "nori-sstable",
             "nori-lsm",
             "nori-raft",
+            "nori-raft-wal",
             "nori-swim",
             "norikv-placement",
             "norikv-protocol",

@@ -6,9 +6,8 @@
 mod lsm_storage;
 mod placement_router;
 mod swim_membership;
-mod wal_log;
 
 pub use lsm_storage::LsmStorage;
+pub use nori_raft_wal::WalLog;
 pub use placement_router::PlacementRouter;
 pub use swim_membership::SwimMembership;
-pub use wal_log::WalLog;

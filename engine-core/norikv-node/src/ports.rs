@@ -5,14 +5,11 @@
 //! transport is outputs and inputs and needs no trait. [`Membership`] and [`Router`] do no I/O and
 //! live inside the core.
 
-mod error;
 mod membership;
-mod replicated_log;
 mod router;
 mod storage;
 
-pub use error::{PortError, PortErrorKind};
 pub use membership::{Membership, MembershipOutput};
-pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};
+pub use nori_raft_wal::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 pub use router::Router;
 pub use storage::{Export, Maintenance, Origin, Pressure, Query, Staging, Storage};

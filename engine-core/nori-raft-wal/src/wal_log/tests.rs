@@ -418,16 +418,20 @@ fn every_record_kind_is_documented_with_its_first_byte() {
         record.encode(&mut bytes);
         (bytes[0], name)
     });
-    let page = include_str!("../../../../../docs/formats/replicated-log.md");
-    let documented: Vec<(u8, &str)> = crate::tests::rows(page, "kind")
-        .map(|(kind, name)| (kind.parse().unwrap(), name))
+    let page = include_str!("../../../../docs/formats/replicated-log.md");
+    let (_, table) = page.split_once("\n| kind |").unwrap();
+    let documented: Vec<(u8, &str)> = (table.lines().skip(2))
+        .map_while(|row| {
+            let mut cells = row.split('|').skip(1).map(str::trim);
+            Some((cells.next()?.parse().unwrap(), cells.next()?))
+        })
         .collect();
     assert_eq!(documented, written);
 }
 
 #[test]
 fn the_documented_example_is_what_is_written() {
-    let page = include_str!("../../../../../docs/formats/replicated-log.md");
+    let page = include_str!("../../../../docs/formats/replicated-log.md");
     let example = page
         .split("```text\n")
         .nth(1)

@@ -83,7 +83,9 @@ pub struct PersistRef<'a> {
 }
 
 impl<'a> PersistRef<'a> {
-    pub(crate) fn new(group: GroupId, persist: &'a Persist) -> Self {
+    /// Borrows a write of `group`.
+    #[must_use]
+    pub fn new(group: GroupId, persist: &'a Persist) -> Self {
         Self {
             group,
             hard_state: persist.hard_state.as_ref(),
@@ -94,7 +96,8 @@ impl<'a> PersistRef<'a> {
     }
 
     /// Stores `hard_state`, and restarts the group's log after `at` without entries.
-    pub(crate) const fn reset(group: GroupId, hard_state: &'a HardState, at: Version) -> Self {
+    #[must_use]
+    pub const fn reset(group: GroupId, hard_state: &'a HardState, at: Version) -> Self {
         Self {
             group,
             hard_state: Some(hard_state),

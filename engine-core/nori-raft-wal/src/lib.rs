@@ -1,0 +1,19 @@
+#![doc = include_str!("../README.md")]
+#![no_std]
+#![forbid(unsafe_code)]
+
+extern crate alloc;
+#[cfg(test)]
+extern crate std;
+
+mod error;
+mod replicated_log;
+mod wal_log;
+
+pub use error::{PortError, PortErrorKind};
+pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};
+pub use wal_log::WalLog;
+
+// The types of other crates that appear in this crate's signatures.
+pub use nori_wal::Options;
+pub use norikv_types::GroupId;
