@@ -128,7 +128,7 @@ impl Durability {
     }
 
     /// Turns the staged changes into the next write, or returns `None` if nothing is staged. `last`
-    /// is the log's last index.
+    /// is the last entry that the write carries.
     #[inline]
     pub(crate) fn issue(&mut self, term: Term, last: LogIndex) -> Option<Staged> {
         if !self.is_staged() {
@@ -162,6 +162,21 @@ impl Durability {
             done: false,
         });
         Some(staged)
+    }
+
+    /// Stages the entries from `from` on, which did not fit into the write just issued. Messages
+    /// that waited for that write may acknowledge them, so they now wait for the next one.
+    pub(crate) fn stage_rest(&mut self, from: LogIndex) {
+        self.staged_from = Some(from);
+        let issued = self.next - 1;
+        for held in self.held.iter_mut().filter(|held| held.needs == issued) {
+            held.needs = self.next;
+        }
+    }
+
+    /// The first entry that is not in an issued write.
+    pub(crate) const fn staged_from(&self) -> Option<LogIndex> {
+        self.staged_from
     }
 
     /// Whether this write was issued. It may be reported more than once.

@@ -55,12 +55,17 @@ pub struct Config {
     pub unapplied_bytes_max: u64,
     /// The seed for random election timeouts. Each replica should have a different seed.
     pub seed: u64,
+    /// The maximum bytes of [`Persist::entries`](crate::Persist::entries); more entries take
+    /// several writes. One entry is always allowed. The default is half of a default batch of
+    /// `nori-wal`, which leaves room for the host's record headers.
+    #[serde(default = "default_persist_bytes_max")]
+    pub persist_bytes_max: u64,
 }
 
 impl Config {
     /// Settings for a local network: elections after 150–300 ms, heartbeats every 50 ms, 1 % drift,
     /// 256 messages and 8 MiB under way to a peer, 1 MiB a message, 64 MiB uncommitted, 1 MiB in
-    /// memory, 8 MiB handed out for application.
+    /// memory, 8 MiB handed out for application, 4 MiB a write.
     #[must_use]
     pub fn new(id: NodeId, founders: impl IntoIterator<Item = NodeId>, seed: u64) -> Self {
         Self {
@@ -79,6 +84,7 @@ impl Config {
             recent_bytes_max: 1 << 20,
             unapplied_bytes_max: 8 << 20,
             seed,
+            persist_bytes_max: default_persist_bytes_max(),
         }
     }
 
@@ -119,6 +125,10 @@ impl Config {
         let nanos = self.election_timeout_min.as_nanos() * parts / 1_000_000;
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
     }
+}
+
+const fn default_persist_bytes_max() -> u64 {
+    4 << 20
 }
 
 /// The highest priority: no replica campaigns earlier.

@@ -51,7 +51,9 @@ impl Raft {
 
     /// Turns the inputs since the last flush into writes, messages and entries to apply.
     fn flush(&mut self) {
-        self.persist();
+        while self.durability.is_staged() {
+            self.persist();
+        }
         if let RoleState::Leader(leader) = &self.role
             && leader.reads.wants_round()
             && !leader.blocks_rounds()
@@ -98,11 +100,21 @@ impl Raft {
         }
     }
 
+    /// Issues one write. Entries beyond its limit stay staged.
     fn persist(&mut self) {
         let last = self.log.last_index();
-        let Some(staged) = self.durability.issue(self.term, last) else {
+        let bytes_max = self.config.persist_bytes_max;
+        let entries = match self.durability.staged_from() {
+            Some(from) => self.log.share_prefix(from, last, bytes_max).0,
+            None => Entries::new(),
+        };
+        let end = entries.last().map_or(last, |entry| entry.index);
+        let Some(staged) = self.durability.issue(self.term, end) else {
             return;
         };
+        if end < last {
+            self.durability.stage_rest(end.next());
+        }
         let hard_state = staged.hard_state.then(|| HardState {
             term: self.term,
             voted_for: self.ballot.voted_for(),
@@ -110,10 +122,6 @@ impl Raft {
         });
         #[cfg(feature = "mutants")]
         let hard_state = hard_state.map(mutants::drop_vote);
-        let entries = match staged.entries_from {
-            Some(from) => self.log.share(from, last),
-            None => Entries::new(),
-        };
         let rewrites = self.repair.take_rewrites();
         #[cfg(feature = "mutants")]
         let (entries, rewrites) = mutants::append_rewrites(entries, rewrites);

@@ -238,6 +238,7 @@ impl Cluster {
             config.heartbeat_interval = Duration::from_millis(40);
             config.inflight_messages_max = u32::try_from(messages).unwrap();
             config.append_bytes_max = u32::try_from(append).unwrap();
+            config.persist_bytes_max = append / 2;
             config.inflight_bytes_max = 4 * append;
             config.uncommitted_bytes_max = 4_000;
             config.quiesce_after = cluster.faults.quiesce_after;

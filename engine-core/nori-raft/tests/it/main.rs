@@ -15,6 +15,7 @@ mod quiescence;
 mod recovery;
 mod repair;
 mod rollback;
+mod write_limit;
 
 #[global_allocator]
 static ALLOCATOR: allocations::Counting = allocations::Counting;
