@@ -8,10 +8,12 @@ extern crate std;
 
 mod error;
 mod replicated_log;
+mod restore;
 mod wal_log;
 
 pub use error::{PortError, PortErrorKind};
 pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};
+pub use restore::restore;
 pub use wal_log::WalLog;
 
 // The types of other crates that appear in this crate's signatures.

@@ -124,6 +124,17 @@ pub struct GroupLog {
     pub is_doubtful: bool,
 }
 
+impl GroupLog {
+    /// Whether the group has no history: it was never used, or it was erased.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        (self.hard_state, self.start) == Default::default()
+            && self.entries.is_empty()
+            && self.damaged.is_empty()
+            && !self.is_doubtful
+    }
+}
+
 /// The damage that was found when a log was opened.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LogReport {
