@@ -19,3 +19,6 @@ pub use wal_log::WalLog;
 // The types of other crates that appear in this crate's signatures.
 pub use nori_wal::Options;
 pub use norikv_types::GroupId;
+
+#[cfg(test)]
+mod tests;
