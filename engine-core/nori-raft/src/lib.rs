@@ -74,7 +74,3 @@ pub use replication::next_beat;
 // The types of other crates that appear in this crate's signatures.
 pub use bytes::Bytes;
 pub use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
-
-#[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/nori-raft.md")]
-struct Manual;

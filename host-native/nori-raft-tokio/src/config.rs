@@ -1,0 +1,151 @@
+//! The settings of a member.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use norikv_types::NodeId;
+
+use crate::Error;
+
+/// The settings of a member. The same settings serve its first start and every restart.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Config {
+    pub(crate) id: NodeId,
+    pub(crate) dir: PathBuf,
+    pub(crate) address: String,
+    pub(crate) origin: Origin,
+    /// Where to listen, if that differs from the address at which peers reach this member.
+    pub listen: Option<String>,
+    /// A follower campaigns after one to two times this silence. Keep it well above a round trip
+    /// and a sync, and equal on all members. 300 ms by default.
+    pub election_timeout: Duration,
+    /// How long a call waits. 10 s by default.
+    pub request_timeout: Duration,
+    /// The member takes a snapshot after this many bytes of entries, or after as many as its last
+    /// snapshot has if that is more. 16 MiB by default.
+    pub snapshot_after_bytes: u64,
+}
+
+/// How a member with an empty directory finds its group.
+#[derive(Debug, Clone)]
+pub(crate) enum Origin {
+    /// The addresses of all founders, in the order of their ids.
+    Founders(Vec<String>),
+    /// The address of any member.
+    Seed(String),
+}
+
+impl Config {
+    /// One of the first members of a group. `founders` has their addresses (`host:port`), and is
+    /// the same for all of them. Their ids are 1, 2, 3 and so on, in that order.
+    ///
+    /// The group begins once all founders run. After that a majority is enough.
+    #[must_use]
+    pub fn founder(
+        id: NodeId,
+        dir: impl Into<PathBuf>,
+        founders: impl IntoIterator<Item = impl ToString>,
+    ) -> Self {
+        let founders: Vec<_> = founders.into_iter().map(|it| it.to_string()).collect();
+        let own = (1..).zip(&founders).find(|(number, _)| *number == id.0);
+        let address = own.map(|(_, address)| address.clone()).unwrap_or_default();
+        Self::new(id, dir.into(), address, Origin::Founders(founders))
+    }
+
+    /// A later member at `address`, for the group of the member at `seed`. The group must never
+    /// have used `id`. It takes part after [`Member::add_member`](crate::Member::add_member).
+    #[must_use]
+    pub fn joiner(
+        id: NodeId,
+        dir: impl Into<PathBuf>,
+        address: impl ToString,
+        seed: impl ToString,
+    ) -> Self {
+        Self::new(
+            id,
+            dir.into(),
+            address.to_string(),
+            Origin::Seed(seed.to_string()),
+        )
+    }
+
+    const fn new(id: NodeId, dir: PathBuf, address: String, origin: Origin) -> Self {
+        Self {
+            id,
+            dir,
+            address,
+            origin,
+            listen: None,
+            election_timeout: Duration::from_millis(300),
+            request_timeout: Duration::from_secs(10),
+            snapshot_after_bytes: 16 << 20,
+        }
+    }
+
+    pub(crate) fn check(&self) -> Result<(), Error> {
+        let (addresses, id_max) = match &self.origin {
+            Origin::Founders(founders) => (founders.iter().collect(), founders.len() as u64),
+            Origin::Seed(seed) => (vec![&self.address, seed], u64::MAX),
+        };
+        let id = self.id.0;
+        if !(1..=id_max).contains(&id) {
+            return Err(Error::invalid(format!(
+                "the id {id} is not between 1 and {id_max}"
+            )));
+        }
+        let mut seen = BTreeSet::new();
+        for address in addresses {
+            check_address(address)?;
+            if !seen.insert(address) {
+                return Err(Error::invalid(format!(
+                    "two members have the address {address}"
+                )));
+            }
+        }
+        for (name, timeout) in [
+            ("election_timeout", self.election_timeout),
+            ("request_timeout", self.request_timeout),
+        ] {
+            if !(Duration::from_millis(10)..=Duration::from_hours(24)).contains(&timeout) {
+                return Err(Error::invalid(format!(
+                    "{name} is not between 10 ms and a day"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// The addresses of the founders; none for a joiner.
+    pub(crate) fn founders(&self) -> &[String] {
+        match &self.origin {
+            Origin::Founders(founders) => founders,
+            Origin::Seed(_) => &[],
+        }
+    }
+
+    pub(crate) fn heartbeat_interval(&self) -> Duration {
+        self.election_timeout / 6
+    }
+
+    pub(crate) fn raft(&self, founders: Vec<NodeId>, seed: u64) -> nori_raft::Config {
+        let mut raft = nori_raft::Config::new(self.id, founders, seed);
+        raft.election_timeout_min = self.election_timeout;
+        raft.election_timeout_max = 2 * self.election_timeout;
+        raft.heartbeat_interval = self.heartbeat_interval();
+        raft
+    }
+}
+
+pub(crate) fn check_address(address: &str) -> Result<(), Error> {
+    match address
+        .rsplit_once(':')
+        .map(|(host, port)| (host, port.parse::<u16>()))
+    {
+        Some((host, Ok(1..))) if !host.is_empty() => Ok(()),
+        _ => Err(Error::invalid(format!(
+            "{address:?} is not host:port with a port above 0"
+        ))),
+    }
+}

@@ -1,0 +1,100 @@
+//! A member's directory: its identity, its log and its last snapshot.
+//!
+//! **Invariant: the log has a record before the identity is written.** So the loss of the log is
+//! never taken for a first start.
+
+pub(crate) mod checked_file;
+pub(crate) mod identity;
+pub(crate) mod snapshot;
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+
+use nori_env::{DirStore, OsEntropy};
+use nori_raft::{HardState, Restored, Version};
+use nori_raft_wal::{GroupId, Options, PersistRef, PortError, ReplicatedLog, WalLog};
+
+use crate::{Config, Error, ErrorKind, StateMachine};
+use identity::Identity;
+use snapshot::Header;
+
+/// What a directory holds.
+#[derive(Debug)]
+pub(crate) struct Stored {
+    pub(crate) identity: Identity,
+    /// It also holds the directory's lock.
+    pub(crate) log: Arc<WalLog>,
+    pub(crate) raft: Restored,
+    pub(crate) snapshot: Header,
+}
+
+/// Opens or creates the directory, and restores `machine` from its snapshot.
+pub(crate) fn open(config: &Config, machine: &mut impl StateMachine) -> Result<Stored, Error> {
+    let dir = &*config.dir;
+    if Identity::load(config)?.is_none() {
+        check_unused(dir)?;
+    }
+    let failed = |error: PortError| Error::io(dir, error);
+    let store = DirStore::open(dir.join(LOG)).map_err(|error| Error::io(dir, error))?;
+    let options = Options {
+        segment_bytes: 16 << 20,
+        spares_max: 1,
+        ..Options::default()
+    };
+    let log = WalLog::open(Arc::new(store), Arc::new(OsEntropy), options).map_err(failed)?;
+    let is_log_empty = log
+        .restore(GROUP)
+        .map_err(failed)?
+        .map(|log| log.is_empty());
+    // Read again under the lock: another process may have started meanwhile.
+    let (identity, raft, snapshot) = match (Identity::load(config)?, is_log_empty) {
+        (Some(_), None) | (None, Some(false)) => return Err(Error::lost_state(config.id)),
+        (None, None | Some(true)) => {
+            let hard_state = HardState::default();
+            log.append(&[PersistRef::reset(GROUP, &hard_state, Version::default())])
+                .map_err(failed)?;
+            (
+                Identity::create(config)?,
+                Restored::fresh(),
+                Header::default(),
+            )
+        }
+        (Some(identity), Some(_)) => {
+            snapshot::delete_unfinished(dir);
+            let header = snapshot::load(dir, machine)?;
+            let members = header.roster.configuration.clone();
+            let raft = nori_raft_wal::restore(&log, GROUP, header.last.version(), members);
+            (identity, raft.map_err(failed)?, header)
+        }
+    };
+    Ok(Stored {
+        identity,
+        log: Arc::new(log),
+        raft,
+        snapshot,
+    })
+}
+
+/// Allows only what a new file system or an interrupted first start leaves.
+fn check_unused(dir: &Path) -> Result<(), Error> {
+    // If the directory cannot be read, opening the log reports that.
+    let mut names = fs::read_dir(dir)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.file_name());
+    let allowed = [LOG, identity::UNFINISHED, "lost+found"];
+    let Some(name) = names.find(|name| allowed.iter().all(|it| name != it)) else {
+        return Ok(());
+    };
+    let detail = format!(
+        "{} holds {name:?} but no member; use an empty directory",
+        dir.display()
+    );
+    Err(Error::new(ErrorKind::Foreign, detail))
+}
+
+/// The only group in the log.
+pub(crate) const GROUP: GroupId = GroupId(0);
+const LOG: &str = "raft-log";

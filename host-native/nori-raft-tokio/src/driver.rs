@@ -1,0 +1,464 @@
+//! The loop around [`Raft`]: it feeds all waiting inputs, then carries out the outputs.
+//!
+//! **Invariant: the loop never waits for a disk, a peer or the state machine.**
+
+mod peers;
+mod requests;
+
+use std::collections::VecDeque;
+use std::sync::mpsc::Sender;
+use std::{iter, mem};
+
+use nori_env::{Entropy, OsEntropy};
+use nori_raft::{
+    Bytes, Event, Input, LogIndex, MembershipChange, Mono, NodeId, Output, ProposalId, Raft,
+    ReadId, ReadMode, Restored, Role, SnapshotMeta, Term,
+};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+
+use crate::apply_worker::ApplyTask;
+use crate::disk::snapshot::{self, Header, Incoming};
+use crate::log_worker::{self, LogTask};
+use crate::net::wire::Frame;
+use crate::net::{Arrival, transfer};
+use crate::proposal::RequestId;
+use crate::status::Phase;
+use crate::worker::Report;
+use crate::{Config, Error, ErrorKind, Status};
+use requests::{Requests, Stage};
+
+pub(crate) use peers::Peers;
+pub(crate) use requests::Request;
+
+pub(crate) struct Driver<R> {
+    config: Config,
+    raft: Raft,
+    peers: Peers,
+    requests: Requests<R>,
+    log: Sender<LogTask>,
+    applier: Sender<ApplyTask>,
+    /// Snapshots on their way to peers.
+    transfers: JoinSet<Result<Input, Error>>,
+    /// The snapshot that Raft is deciding about.
+    offered: Option<Incoming>,
+    /// The proposals that Raft has yet to append or drop, in order, each with its sender.
+    proposing: VecDeque<(NodeId, RequestId, Term)>,
+    /// The last entry that a follower waits for, until its commit is announced.
+    awaited: Option<LogIndex>,
+    /// The last entry that the state machine has reported.
+    applied: SnapshotMeta,
+    unwritten_bytes: u64,
+    started: Instant,
+    next_tick: Instant,
+    /// A peer that holds this has caught up: the commit index at the previous tick.
+    caught_up_index: LogIndex,
+}
+
+/// What wakes the driver.
+pub(crate) struct Sources<R> {
+    pub(crate) requests: mpsc::UnboundedReceiver<Request<R>>,
+    pub(crate) arrivals: mpsc::Receiver<Arrival>,
+    pub(crate) reports: mpsc::UnboundedReceiver<Report<R>>,
+    pub(crate) shutdown: watch::Receiver<()>,
+}
+
+impl<R> Driver<R> {
+    pub(crate) fn new(
+        config: Config,
+        restored: Restored,
+        applied: SnapshotMeta,
+        mut peers: Peers,
+        log: Sender<LogTask>,
+        applier: Sender<ApplyTask>,
+    ) -> Result<Self, Error> {
+        peers.appended(&restored.entries);
+        let settings = config.raft(peers.first_voters(), OsEntropy.draw());
+        let raft = Raft::new(settings, restored, Mono::ZERO)
+            .map_err(|error| Error::io(&config.dir, error))?;
+        Ok(Self {
+            config,
+            raft,
+            peers,
+            requests: Requests::new(),
+            log,
+            applier,
+            transfers: JoinSet::new(),
+            offered: None,
+            proposing: VecDeque::new(),
+            awaited: None,
+            applied,
+            unwritten_bytes: 0,
+            started: Instant::now(),
+            next_tick: Instant::now(),
+            caught_up_index: LogIndex(0),
+        })
+    }
+
+    /// Runs until the member must stop, and returns the reason.
+    pub(crate) async fn run(
+        mut self,
+        sources: &mut Sources<R>,
+        phase: &watch::Sender<Phase>,
+    ) -> Error {
+        loop {
+            self.drain();
+            let running = Phase::Running(self.status());
+            phase.send_if_modified(|phase| mem::replace(phase, running) != *phase);
+            self.requests.applied(self.applied);
+            if let Err(reason) = self.feed(sources).await {
+                self.requests.fail(&reason, |_, _| true);
+                return reason;
+            }
+        }
+    }
+
+    /// Waits for an input, then takes those that are ready too.
+    async fn feed(&mut self, sources: &mut Sources<R>) -> Result<(), Error> {
+        let Sources {
+            requests,
+            arrivals,
+            reports,
+            shutdown,
+        } = sources;
+        let timeout = self
+            .raft
+            .poll_timeout()
+            .map(|due| self.started + due.since(Mono::ZERO));
+        // A majority can commit without this disk, so Raft's limits do not bound its backlog.
+        let has_room = self.has_room();
+        tokio::select! {
+            _ = shutdown.changed() => return Err(Error::stopped()),
+            Some(report) = reports.recv() => self.handle_report(report)?,
+            Some(arrival) = arrivals.recv(), if has_room => self.handle_arrival(arrival)?,
+            Some(request) = requests.recv() => self.submit(request),
+            Some(sent) = self.transfers.join_next() => {
+                self.input(sent.map_err(|error| Error::new(ErrorKind::Stopped, error))??);
+            }
+            () = sleep_until(timeout.map_or(self.next_tick, |due| due.min(self.next_tick))) => {}
+        }
+        for report in ready(reports.len(), || reports.try_recv()) {
+            self.handle_report(report)?;
+        }
+        if has_room {
+            for arrival in ready(arrivals.len(), || arrivals.try_recv()) {
+                self.handle_arrival(arrival)?;
+            }
+        }
+        ready(requests.len(), || requests.try_recv()).for_each(|request| self.submit(request));
+        self.input(Input::Timeout);
+        if Instant::now() >= self.next_tick {
+            self.tick();
+        }
+        if self.peers.roster.has_removed(self.config.id) {
+            return Err(Error::removed(self.config.id));
+        }
+        Ok(())
+    }
+
+    fn tick(&mut self) {
+        self.next_tick = Instant::now() + self.config.heartbeat_interval();
+        self.requests.expire(Instant::now());
+        for request in self.requests.take_unsent() {
+            self.submit(request);
+        }
+        // Until it has applied an entry of its term, a leader's roster may be older than its log.
+        if self.raft.role() == Role::Leader && self.applied.term == self.raft.term() {
+            self.follow_roster();
+        }
+        self.caught_up_index = self.raft.commit_index();
+    }
+
+    /// Takes one step towards the roster. If Raft refuses it, the next tick tries again.
+    fn follow_roster(&mut self) {
+        let mut peers = self.raft.status().peers;
+        peers.retain(|peer| {
+            peer.match_index >= self.caught_up_index.max(LogIndex(1))
+                && self.now().since(peer.last_contact) < self.config.election_timeout
+        });
+        let ready: Vec<_> = peers
+            .iter()
+            .map(|peer| peer.id)
+            .chain([self.config.id])
+            .collect();
+        if let Some(current) = self.raft.configuration()
+            && let Some(step) = self.peers.roster.next_change(current, &ready)
+        {
+            self.input(Input::ChangeMembership {
+                proposal: CHANGE,
+                change: MembershipChange::Simple(vec![step]),
+            });
+        }
+    }
+
+    fn submit(&mut self, request: Request<R>) {
+        let (id, term) = (request.id, self.raft.term());
+        let stage = match (self.raft.leader(), request.command.clone()) {
+            (None, _) => Stage::Unsent,
+            (Some(_), None) => {
+                self.input(Input::Read {
+                    read: ReadId(id.number),
+                    mode: ReadMode::Follower { lease: false },
+                });
+                Stage::Confirming
+            }
+            (Some(leader), Some(command)) => {
+                let is_sent = if leader == self.config.id {
+                    self.propose(leader, id, term, command)
+                } else {
+                    self.peers
+                        .send(leader, &Frame::Propose { id, term, command })
+                };
+                if is_sent {
+                    Stage::Proposed(term)
+                } else {
+                    Stage::Unsent
+                }
+            }
+        };
+        self.requests.insert(request, stage);
+    }
+
+    /// Returns whether Raft got the proposal.
+    fn propose(&mut self, from: NodeId, id: RequestId, term: Term, command: Bytes) -> bool {
+        let is_taken = term == self.raft.term() && self.has_room();
+        if is_taken {
+            self.proposing.push_back((from, id, term));
+            self.input(Input::Propose {
+                proposal: COMMAND,
+                command,
+            });
+        }
+        is_taken
+    }
+
+    fn refuse(&mut self, from: NodeId, id: RequestId, term: Term) {
+        if from == self.config.id {
+            self.requests.refused(id, term);
+        } else {
+            self.peers.send(from, &Frame::Refused { id, term });
+        }
+    }
+
+    fn handle_arrival(&mut self, arrival: Arrival) -> Result<(), Error> {
+        match arrival {
+            Arrival::Connected(peer) => self.peers.connected(peer),
+            Arrival::Frame(from, frame) => self.handle_frame(from, frame)?,
+            Arrival::Snapshot {
+                from,
+                term,
+                snapshot,
+                file,
+            } => {
+                self.offered = Some(file);
+                self.input(Input::SnapshotReceived {
+                    from,
+                    term,
+                    snapshot,
+                });
+            }
+            Arrival::Unreachable(peer) => self.input(Input::Unreachable(peer)),
+            Arrival::OtherDirectory => return Err(Error::lost_state(self.config.id)),
+        }
+        Ok(())
+    }
+
+    fn handle_frame(&mut self, from: NodeId, frame: Frame) -> Result<(), Error> {
+        match frame {
+            Frame::Removed => return Err(Error::removed(self.config.id)),
+            _ if self.peers.roster.has_removed(from) => _ = self.peers.send(from, &Frame::Removed),
+            Frame::Raft(message) => self.input(Input::Receive { from, message }),
+            Frame::Propose { id, term, command } => {
+                if !self.propose(from, id, term, command) {
+                    self.refuse(from, id, term);
+                }
+            }
+            Frame::Refused { id, term } => self.requests.refused(id, term),
+            Frame::LostEntries { term, acknowledged } => {
+                if self.raft.check_rollback(term, acknowledged) {
+                    return Err(Error::lost_state(self.config.id));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn handle_report(&mut self, report: Report<R>) -> Result<(), Error> {
+        match report {
+            Report::Input(input) => self.input(input),
+            Report::Written { write, bytes } => {
+                self.unwritten_bytes -= bytes;
+                self.input(Input::Durable(write));
+            }
+            Report::Applied {
+                last,
+                outcomes,
+                roster,
+            } => {
+                self.applied = last;
+                self.input(Input::Applied(last.index));
+                if let Some(roster) = roster {
+                    self.peers.roster = roster;
+                }
+                for (id, outcome) in outcomes {
+                    self.requests.answer(id, outcome);
+                }
+            }
+            // A peer that is getting a snapshot needs the entries after it.
+            Report::SnapshotTaken { .. } if !self.transfers.is_empty() => {}
+            // The entries since the previous snapshot stay, for peers that lag a little.
+            Report::SnapshotTaken { previous } => {
+                self.input(Input::Compact(previous.index));
+                _ = self.log.send(LogTask::Release(previous.index));
+            }
+            Report::Exported { to, last, file } => {
+                // The receiver takes the sender for the leader of the term.
+                let route = self
+                    .peers
+                    .route(to)
+                    .filter(|_| self.raft.role() == Role::Leader);
+                let snapshot = route.is_some().then_some(last);
+                self.input(Input::SnapshotExported { to, snapshot });
+                if let Some(route) = route {
+                    let path = snapshot::path(&self.config.dir);
+                    self.transfers
+                        .spawn(transfer::send(route, self.raft.term(), file, path));
+                }
+            }
+            Report::Installed(Header { last, roster }) => {
+                self.input(Input::SnapshotInstalled {
+                    snapshot: last,
+                    configuration: roster.configuration.clone(),
+                });
+                (self.applied, self.peers.roster) = (last, roster);
+                self.requests.skipped(last);
+            }
+            Report::Failed(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Carries out Raft's outputs. A worker that takes no tasks has reported its failure.
+    fn drain(&mut self) {
+        while let Some(output) = self.raft.poll_output() {
+            match output {
+                Output::Persist(persist) => {
+                    if persist.reset.is_some() {
+                        self.peers.log_reset();
+                    }
+                    self.peers.appended(&persist.entries);
+                    self.unwritten_bytes += log_worker::size(&persist);
+                    _ = self.log.send(LogTask::Persist(persist));
+                }
+                Output::FetchEntries {
+                    reader,
+                    from,
+                    up_to,
+                    bytes_max,
+                } => {
+                    _ = self.log.send(LogTask::Fetch {
+                        reader,
+                        from,
+                        up_to,
+                        bytes_max,
+                    });
+                }
+                Output::Send { to, message } => _ = self.peers.send(to, &Frame::Raft(message)),
+                Output::Apply { entries } => _ = self.applier.send(ApplyTask::Apply(entries)),
+                Output::ExportSnapshot { to } => _ = self.applier.send(ApplyTask::Export(to)),
+                Output::InstallSnapshot { .. } => {
+                    let file = self
+                        .offered
+                        .take()
+                        .expect("Raft installs what it was offered");
+                    _ = self.applier.send(ApplyTask::Install(file));
+                }
+                Output::Appended {
+                    proposal: COMMAND,
+                    version,
+                } => {
+                    let (from, ..) = self.proposing.pop_front().expect("it was proposed");
+                    if from != self.config.id {
+                        self.awaited = Some(version.index);
+                    }
+                }
+                Output::Dropped {
+                    proposal: COMMAND, ..
+                } => {
+                    let (from, id, term) = self.proposing.pop_front().expect("it was proposed");
+                    self.refuse(from, id, term);
+                }
+                Output::Appended { .. } | Output::Dropped { .. } | Output::Transferred { .. } => {}
+                Output::ReadReady { read, index } => {
+                    self.requests.advance_read(read.0, Stage::Confirmed(index));
+                }
+                Output::ReadRefused { read, .. } => {
+                    self.requests.advance_read(read.0, Stage::Unsent);
+                }
+                Output::Event(event) => self.handle_event(event),
+            }
+        }
+        self.offered = None;
+    }
+
+    fn handle_event(&mut self, event: Event) {
+        match event {
+            // A read starts a round of heartbeats, which tells the waiting follower at once.
+            Event::CommitAdvanced { commit_index } if self.awaited.is_some() => {
+                self.awaited = self.awaited.filter(|index| *index > commit_index);
+                self.input(Input::Read {
+                    read: ANNOUNCEMENT,
+                    mode: ReadMode::Linearizable,
+                });
+            }
+            // A later input of the same batch may have ended this leader's term.
+            Event::PeerLostEntries { peer, acknowledged } if self.raft.role() == Role::Leader => {
+                let term = self.raft.term();
+                self.peers
+                    .send(peer, &Frame::LostEntries { term, acknowledged });
+            }
+            Event::LeaderChanged { leader, term } => {
+                tracing::info!(member = %self.config.id, ?leader, %term, "the leader changed");
+            }
+            _ => {}
+        }
+    }
+
+    fn input(&mut self, input: Input) {
+        if let Err(error) = self.raft.handle_input(self.now(), input) {
+            tracing::warn!(%error, "ignored an input");
+        }
+    }
+
+    fn now(&self) -> Mono {
+        Mono::ZERO + self.started.elapsed()
+    }
+
+    const fn has_room(&self) -> bool {
+        self.unwritten_bytes < UNWRITTEN_BYTES_MAX
+    }
+
+    fn status(&self) -> Status {
+        let raft = self.raft.status();
+        Status {
+            leader: raft.leader,
+            term: raft.term,
+            applied_index: raft.applied_index,
+            compacted_index: raft.log_start.index,
+            voters: self.peers.roster.voters().to_vec(),
+            learners: self.peers.roster.learners().to_vec(),
+        }
+    }
+}
+
+/// The first `count` items of a queue. The count keeps a busy sender from holding up the outputs.
+fn ready<T, E>(count: usize, mut next: impl FnMut() -> Result<T, E>) -> impl Iterator<Item = T> {
+    iter::from_fn(move || next().ok()).take(count)
+}
+
+const COMMAND: ProposalId = ProposalId(0);
+const CHANGE: ProposalId = ProposalId(1);
+/// A read that no request waits for.
+const ANNOUNCEMENT: ReadId = ReadId(u64::MAX);
+const UNWRITTEN_BYTES_MAX: u64 = 64 << 20;

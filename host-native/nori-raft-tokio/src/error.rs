@@ -1,0 +1,85 @@
+//! Why a call failed, and whether it took effect.
+
+use std::fmt::Display;
+use std::path::Path;
+
+use norikv_types::{Applied, NodeId};
+
+/// A failed call, or the reason why a member stopped.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{detail}{}", match .applied { Applied::Unknown => " (it may still take effect)", Applied::Yes | Applied::No => "" })]
+#[non_exhaustive]
+pub struct Error {
+    /// The cause.
+    pub kind: ErrorKind,
+    /// Whether the call took effect. After [`Applied::No`] it is safe to repeat a command.
+    pub applied: Applied,
+    detail: String,
+}
+
+/// The causes of an [`Error`]. After the first two the member keeps running.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ErrorKind {
+    /// A setting, a command or a change of members is wrong. Correct it.
+    Invalid,
+    /// No answer came in time. Look at [`Error::applied`] before you try again.
+    Unavailable,
+    /// The member was shut down.
+    Stopped,
+    /// The member was removed from its group. Its directory can be deleted.
+    Removed,
+    /// The directory was emptied or is an old copy. Replace the member under a new id.
+    LostState,
+    /// The directory or a peer belongs to somebody else. Correct the settings.
+    Foreign,
+    /// The directory or the port cannot be used, or stored bytes are damaged.
+    Io,
+    /// The state machine panicked, or does not know a committed command.
+    StateMachine,
+}
+
+impl Error {
+    pub(crate) fn new(kind: ErrorKind, detail: impl Display) -> Self {
+        Self {
+            kind,
+            applied: Applied::No,
+            detail: detail.to_string(),
+        }
+    }
+
+    pub(crate) fn invalid(detail: impl Display) -> Self {
+        Self::new(ErrorKind::Invalid, detail)
+    }
+
+    pub(crate) fn unavailable(detail: impl Display) -> Self {
+        Self::new(ErrorKind::Unavailable, detail)
+    }
+
+    pub(crate) fn io(path: &Path, cause: impl Display) -> Self {
+        Self::new(ErrorKind::Io, format!("{}: {cause}", path.display()))
+    }
+
+    pub(crate) fn stopped() -> Self {
+        Self::new(ErrorKind::Stopped, "the member was shut down")
+    }
+
+    pub(crate) fn removed(id: NodeId) -> Self {
+        Self::new(
+            ErrorKind::Removed,
+            format!("{id} was removed from its group"),
+        )
+    }
+
+    pub(crate) fn lost_state(id: NodeId) -> Self {
+        let detail = format!(
+            "the directory of {id} is new or an old copy, so it may have forgotten votes; \
+             remove {id} from the group, and join with a new id and an empty directory"
+        );
+        Self::new(ErrorKind::LostState, detail)
+    }
+
+    pub(crate) fn with_applied(self, applied: Applied) -> Self {
+        Self { applied, ..self }
+    }
+}

@@ -1,0 +1,84 @@
+//! How a member with a new directory learns its group.
+//!
+//! **Invariant: a group is founded only if every founder says that it has none.** A group consists
+//! of its founders' directories. So a founder whose directory was emptied finds the old group, or
+//! waits. It never votes, even if a majority was emptied.
+
+use tokio::sync::watch;
+
+use crate::config::Origin;
+use crate::net::wire::{Introduction, identify};
+use crate::roster::Peer;
+use crate::status::Phase;
+use crate::{Config, Error, ErrorKind};
+
+/// Asks until the founders are known. `phase` says meanwhile who is missing.
+pub(crate) async fn find_founders(
+    config: &Config,
+    own: &Peer,
+    phase: &watch::Sender<Phase>,
+) -> Result<Vec<Peer>, Error> {
+    loop {
+        let found = match &config.origin {
+            Origin::Founders(addresses) => ask_founders(addresses, own).await,
+            Origin::Seed(seed) => ask_member(seed).await.map(|it| it.identity.founders),
+        };
+        match found {
+            Ok(founders) if founders.iter().any(|it| it.id == own.id && it != own) => {
+                return Err(Error::lost_state(own.id));
+            }
+            Err(error) if error.kind == ErrorKind::Unavailable => {
+                let waiting = Phase::Founding(error.to_string());
+                if phase.send_replace(waiting.clone()) != waiting {
+                    tracing::info!(%error, "waiting for the group");
+                }
+            }
+            found => return found,
+        }
+        tokio::time::sleep(config.heartbeat_interval()).await;
+    }
+}
+
+/// Asks a member that knows its group.
+pub(crate) async fn ask_member(address: &str) -> Result<Introduction, Error> {
+    let introduction = ask(address).await?;
+    match introduction.identity.group() {
+        Some(_) => Ok(introduction),
+        None => Err(Error::unavailable(format!(
+            "{address} does not know its group yet"
+        ))),
+    }
+}
+
+async fn ask(address: &str) -> Result<Introduction, Error> {
+    let failed = |error| Error::unavailable(format!("no member answers at {address}: {error}"));
+    identify(address).await.map_err(failed)
+}
+
+async fn ask_founders(addresses: &[String], own: &Peer) -> Result<Vec<Peer>, Error> {
+    let mut founders = Vec::new();
+    for address in addresses {
+        if *address == own.address {
+            founders.push(Ok(own.clone()));
+            continue;
+        }
+        let Introduction { identity, planned } = match ask(address).await {
+            Ok(introduction) => introduction,
+            Err(error) => {
+                // A later founder may know the group already.
+                founders.push(Err(error));
+                continue;
+            }
+        };
+        if identity.founders.iter().map(|it| &it.address).eq(addresses) {
+            return Ok(identity.founders);
+        }
+        if identity.group().is_some() || planned != addresses || identity.own.address != *address {
+            let detail =
+                format!("{address} belongs to another group; give all founders the same list");
+            return Err(Error::new(ErrorKind::Foreign, detail));
+        }
+        founders.push(Ok(identity.own));
+    }
+    founders.into_iter().collect()
+}

@@ -1,0 +1,33 @@
+#![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
+
+mod apply_worker;
+mod config;
+mod disk;
+mod driver;
+mod error;
+mod founding;
+mod lifecycle;
+mod log_worker;
+mod member;
+mod net;
+mod proposal;
+mod roster;
+mod state_machine;
+mod status;
+mod worker;
+
+pub use config::Config;
+pub use error::{Error, ErrorKind};
+pub use member::Member;
+pub use proposal::COMMAND_BYTES_MAX;
+pub use state_machine::StateMachine;
+pub use status::Status;
+
+// The types of other crates that appear in this crate's signatures, and its runtime.
+pub use norikv_types::{Applied, LogIndex, NodeId, Term};
+pub use tokio;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/crates/nori-raft.md")]
+struct Manual;

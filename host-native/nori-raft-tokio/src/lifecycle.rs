@@ -1,0 +1,155 @@
+//! A member's task: it finds the group, runs the driver, and releases the directory and the port.
+
+use std::sync::Arc;
+
+use tokio::net::TcpListener;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+
+use crate::apply_worker::{ApplyWorker, SharedMachine};
+use crate::disk::Stored;
+use crate::disk::identity::{End, Identity};
+use crate::driver::{Driver, Peers, Request, Sources};
+use crate::net::Arrival;
+use crate::net::listener::Listener;
+use crate::status::Phase;
+use crate::worker::{self, Report, Reports, blocking};
+use crate::{Config, Error, ErrorKind, StateMachine, founding, log_worker};
+
+/// The task's ends of what it shares with [`Member`](crate::Member).
+pub(crate) struct Lifecycle<M: StateMachine> {
+    pub(crate) config: Config,
+    pub(crate) machine: SharedMachine<M>,
+    pub(crate) identity: watch::Sender<Identity>,
+    pub(crate) phase: watch::Sender<Phase>,
+}
+
+impl<M: StateMachine> Lifecycle<M> {
+    pub(crate) async fn run(
+        self,
+        socket: TcpListener,
+        stored: Stored,
+        requests: mpsc::UnboundedReceiver<Request<M::Response>>,
+        shutdown: watch::Receiver<()>,
+    ) {
+        let lock = Arc::clone(&stored.log);
+        let (inbox, arrivals) = mpsc::channel(INBOX_MAX);
+        let (reporter, reports) = mpsc::unbounded_channel();
+        let mut sources = Sources {
+            requests,
+            arrivals,
+            reports,
+            shutdown,
+        };
+        let listener = Listener::new(
+            self.config.clone(),
+            self.identity.subscribe(),
+            inbox.clone(),
+        );
+        let mut connections = JoinSet::new();
+        let driving = async {
+            match self
+                .prepare(stored, inbox, reporter, &mut sources.shutdown)
+                .await
+            {
+                Ok(driver) => driver.run(&mut sources, &self.phase).await,
+                Err(error) => error,
+            }
+        };
+        let reason = tokio::select! {
+            reason = driving => reason,
+            never = listener.run(socket, &mut connections) => match never {},
+        };
+        connections.shutdown().await;
+        let reason = self.finish(sources, reason).await;
+        drop(lock);
+        if reason.kind != ErrorKind::Stopped {
+            tracing::error!(%reason, "the member stopped");
+        }
+        self.phase.send_replace(Phase::Stopped(reason));
+    }
+
+    async fn prepare(
+        &self,
+        stored: Stored,
+        inbox: mpsc::Sender<Arrival>,
+        reports: Reports<M::Response>,
+        shutdown: &mut watch::Receiver<()>,
+    ) -> Result<Driver<M::Response>, Error> {
+        let Stored {
+            mut identity,
+            log,
+            raft,
+            mut snapshot,
+        } = stored;
+        if identity.group().is_none() {
+            identity.founders = tokio::select! {
+                found = founding::find_founders(&self.config, &identity.own, &self.phase) => found?,
+                _ = shutdown.changed() => return Err(Error::stopped()),
+            };
+            self.store(identity.clone()).await?;
+        }
+        let founders = identity.founders.iter().map(|peer| (peer.id, peer.clone()));
+        snapshot.roster.peers.extend(founders);
+
+        let dir = self.config.dir.clone();
+        let log = worker::spawn(
+            "raft-log",
+            ErrorKind::Io,
+            reports.clone(),
+            move |tasks, reports| {
+                log_worker::run(&log, tasks, reports).map_err(|error| Error::io(&dir, error))
+            },
+        )?;
+        let applier = ApplyWorker::new(
+            self.config.clone(),
+            Arc::clone(&self.machine),
+            snapshot.clone(),
+        );
+        let applier = worker::spawn(
+            "raft-apply",
+            ErrorKind::StateMachine,
+            reports,
+            |tasks, reports| applier.run(tasks, reports),
+        )?;
+        let peers = Peers::new(identity, snapshot.roster, inbox);
+        Driver::new(
+            self.config.clone(),
+            raft,
+            snapshot.last,
+            peers,
+            log,
+            applier,
+        )
+    }
+
+    /// Refuses the queued requests, waits for the workers, and records a `reason` that is final.
+    async fn finish(&self, mut sources: Sources<M::Response>, mut reason: Error) -> Error {
+        sources.requests.close();
+        while let Some(request) = sources.requests.recv().await {
+            _ = request.reply.send(Err(reason.clone()));
+        }
+        while let Some(report) = sources.reports.recv().await {
+            if let (Report::Failed(error), ErrorKind::Stopped) = (report, reason.kind) {
+                reason = error;
+            }
+        }
+        let mut identity = self.identity.borrow().clone();
+        identity.end = match reason.kind {
+            ErrorKind::Removed => Some(End::Removed),
+            ErrorKind::LostState => Some(End::LostState),
+            _ => return reason,
+        };
+        self.store(identity).await.err().unwrap_or(reason)
+    }
+
+    async fn store(&self, identity: Identity) -> Result<(), Error> {
+        let dir = self.config.dir.clone();
+        let stored = blocking(move || identity.store(&dir).map(|()| identity)).await?;
+        self.identity.send_replace(stored);
+        Ok(())
+    }
+}
+
+/// Frames that wait for the driver. Beyond them, TCP slows the peers down.
+const INBOX_MAX: usize = 64;

@@ -1,0 +1,310 @@
+//! The handle of a running member.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use nori_env::{Entropy, OsEntropy};
+use norikv_types::{Applied, NodeId};
+use tokio::net::TcpListener;
+use tokio::sync::{RwLock, Semaphore, mpsc, oneshot, watch};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::apply_worker::SharedMachine;
+use crate::config::check_address;
+use crate::disk::identity::Identity;
+use crate::driver::Request;
+use crate::lifecycle::Lifecycle;
+use crate::proposal::{Operation, Proposal, RequestId};
+use crate::status::Phase;
+use crate::worker::{Outcome, blocking};
+use crate::{COMMAND_BYTES_MAX, Config, Error, ErrorKind, StateMachine, Status, disk, founding};
+
+/// A running member of a group. Every call works on every member, whether it leads or not.
+///
+/// Clones share the member, which stops when the last one is dropped. Once it has stopped, every
+/// call fails with the reason. A call that is cancelled may still take effect.
+pub struct Member<M: StateMachine>(Arc<Shared<M>>);
+
+struct Shared<M: StateMachine> {
+    config: Config,
+    machine: SharedMachine<M>,
+    identity: watch::Receiver<Identity>,
+    phase: watch::Receiver<Phase>,
+    requests: mpsc::UnboundedSender<Request<M::Response>>,
+    /// The free bytes for requests.
+    room: Arc<Semaphore>,
+    session: u64,
+    next_number: AtomicU64,
+    shutdown: watch::Sender<()>,
+}
+
+impl<M: StateMachine> Member<M> {
+    /// Opens or creates the directory, and listens. It does not wait for other members.
+    ///
+    /// `machine` is the state before the first command. It is the same on all members and at every
+    /// start.
+    ///
+    /// # Errors
+    /// `Invalid` for the settings, `Io` for the port or the directory, and `Foreign`, `Removed` or
+    /// `LostState` for a directory that this member must not use. Faults that only peers can see
+    /// stop the member later: see [`stopped`](Self::stopped).
+    pub async fn start(config: Config, mut machine: M) -> Result<Self, Error> {
+        config.check()?;
+        let address = config.listen.as_ref().unwrap_or(&config.address);
+        let socket = TcpListener::bind(address).await.map_err(|error| {
+            Error::new(
+                ErrorKind::Io,
+                format!("cannot listen at {address}: {error}"),
+            )
+        })?;
+        let open = move || Ok((disk::open(&config, &mut machine)?, config, machine));
+        let (stored, config, machine) = blocking(open).await?;
+        let lifecycle = Lifecycle {
+            config: config.clone(),
+            machine: Arc::new(RwLock::new(Some(machine))),
+            identity: watch::Sender::new(stored.identity.clone()),
+            phase: watch::Sender::new(Phase::Founding("no peer has answered".into())),
+        };
+        let (requests, queue) = mpsc::unbounded_channel();
+        let shared = Shared {
+            config,
+            machine: Arc::clone(&lifecycle.machine),
+            identity: lifecycle.identity.subscribe(),
+            phase: lifecycle.phase.subscribe(),
+            requests,
+            room: Arc::new(Semaphore::new(REQUESTS_BYTES_MAX)),
+            session: OsEntropy.draw(),
+            next_number: AtomicU64::new(0),
+            shutdown: watch::Sender::new(()),
+        };
+        tokio::spawn(lifecycle.run(socket, stored, queue, shared.shutdown.subscribe()));
+        Ok(Self(Arc::new(shared)))
+    }
+
+    /// Replicates `command`. Returns its response once a majority has synced it and this member
+    /// has applied it. The call waits through elections, and applies the command at most once.
+    ///
+    /// # Errors
+    /// `Invalid` if the command exceeds [`COMMAND_BYTES_MAX`] or does not survive encoding;
+    /// `Unavailable`. [`Error::applied`] says whether the command may take effect.
+    pub async fn propose(&self, command: M::Command) -> Result<M::Response, Error> {
+        let unfit = |error| Error::invalid(format!("postcard cannot store the command: {error}"));
+        let bytes = postcard::to_allocvec(&command).map_err(unfit)?;
+        if bytes.len() > COMMAND_BYTES_MAX {
+            let size = bytes.len();
+            return Err(Error::invalid(format!(
+                "a command of {size} bytes exceeds {COMMAND_BYTES_MAX}; split it"
+            )));
+        }
+        // A committed command that cannot be decoded would stop every member.
+        postcard::from_bytes::<M::Command>(&bytes).map_err(unfit)?;
+        let response = self
+            .request(Some(Operation::Command(&bytes)), self.deadline())
+            .await?;
+        Ok(response.expect("a command has a response"))
+    }
+
+    /// Calls `query` with a state that holds every command that succeeded before this call, at any
+    /// member. It writes nothing and relies on no clock. Commands wait while `query` runs.
+    ///
+    /// # Errors
+    /// `Unavailable` if no majority confirms the leader in time.
+    pub async fn read<T>(&self, query: impl FnOnce(&M) -> T) -> Result<T, Error> {
+        let deadline = self.deadline();
+        self.request(None, deadline).await?;
+        let Ok(slot) = timeout_at(deadline, self.0.machine.read()).await else {
+            return Err(Error::unavailable("timed out: the state machine is busy"));
+        };
+        match &*slot {
+            Some(machine) => Ok(query(machine)),
+            None => Err(self.stopped().await),
+        }
+    }
+
+    /// Adds the [joiner](Config::joiner) that runs at `address`, and returns its id once it votes.
+    /// It first catches up as a learner. The call can be repeated.
+    ///
+    /// # Errors
+    /// `Invalid` if it belongs to another group or its id was used before. `Unavailable` with
+    /// [`Applied::Yes`] if it is still catching up: the group then finishes the change by itself.
+    pub async fn add_member(&self, address: impl ToString) -> Result<NodeId, Error> {
+        let (address, deadline) = (address.to_string(), self.deadline());
+        check_address(&address)?;
+        self.wait_until(deadline, |_| true).await?;
+        let joiner = loop {
+            match founding::ask_member(&address).await {
+                Ok(introduction) => break introduction.identity,
+                Err(error) if Instant::now() >= deadline => return Err(error),
+                Err(_) => sleep(self.0.config.heartbeat_interval()).await,
+            }
+        };
+        if joiner.group() != self.0.identity.borrow().group() {
+            return Err(Error::invalid(format!(
+                "{address} belongs to another group"
+            )));
+        }
+        let id = joiner.own.id;
+        self.change(Operation::Add(joiner.own), deadline, |it| {
+            it.voters.contains(&id)
+        })
+        .await?;
+        Ok(id)
+    }
+
+    /// Removes a member for good. It may be dead, the leader, or this one. The call can be repeated.
+    ///
+    /// # Errors
+    /// `Invalid` for an unknown id or the last voter. `Unavailable` with [`Applied::Yes`] while
+    /// the other voters have no live majority: the group finishes the change once they have one.
+    pub async fn remove_member(&self, id: NodeId) -> Result<(), Error> {
+        let is_gone = |it: &Status| !it.voters.contains(&id) && !it.learners.contains(&id);
+        match self
+            .change(Operation::Remove(id), self.deadline(), is_gone)
+            .await
+        {
+            Err(error) if error.kind == ErrorKind::Removed && id == self.0.config.id => Ok(()),
+            result => result,
+        }
+    }
+
+    /// This member's view; `None` until it knows its group, and after it has stopped.
+    #[must_use]
+    pub fn status(&self) -> Option<Status> {
+        match &*self.0.phase.borrow() {
+            Phase::Running(status) => Some(status.clone()),
+            Phase::Founding(_) | Phase::Stopped(_) => None,
+        }
+    }
+
+    /// Stops the member, and waits until its directory and its port are free. Open calls fail.
+    ///
+    /// # Errors
+    /// The reason, if it had stopped by itself or could not close its log.
+    pub async fn shutdown(&self) -> Result<(), Error> {
+        self.0.shutdown.send_replace(());
+        match self.stopped().await {
+            reason if reason.kind == ErrorKind::Stopped => Ok(()),
+            reason => Err(reason),
+        }
+    }
+
+    /// Waits until the member has stopped, and returns the reason.
+    pub async fn stopped(&self) -> Error {
+        let mut phase = self.0.phase.clone();
+        match phase
+            .wait_for(|it| matches!(it, Phase::Stopped(_)))
+            .await
+            .as_deref()
+        {
+            Ok(Phase::Stopped(reason)) => reason.clone(),
+            _ => Error::new(
+                ErrorKind::Stopped,
+                "the member's task panicked, or its runtime ended",
+            ),
+        }
+    }
+
+    async fn change(
+        &self,
+        operation: Operation<'_>,
+        deadline: Instant,
+        is_done: impl Fn(&Status) -> bool,
+    ) -> Result<(), Error> {
+        self.request(Some(operation), deadline).await?;
+        let finishing = async {
+            // After a read, the status is at least as new as the operation.
+            self.request(None, deadline).await?;
+            self.wait_until(deadline, is_done).await
+        };
+        finishing
+            .await
+            .map_err(|error| error.with_applied(Applied::Yes))
+    }
+
+    /// Proposes `operation`. Without one, waits until the state is up to date.
+    async fn request(
+        &self,
+        operation: Option<Operation<'_>>,
+        deadline: Instant,
+    ) -> Outcome<M::Response> {
+        self.wait_until(deadline, |_| true).await?;
+        let id = RequestId {
+            session: self.0.session,
+            number: self.0.next_number.fetch_add(1, Ordering::Relaxed),
+        };
+        let command = operation.map(|operation| Proposal { id, operation }.encode());
+        let size = command
+            .as_ref()
+            .map_or(0, |it| it.len())
+            .max(REQUEST_BYTES_MIN);
+        let room =
+            Arc::clone(&self.0.room).acquire_many_owned(u32::try_from(size).unwrap_or(u32::MAX));
+        let Ok(Ok(room)) = timeout_at(deadline, room).await else {
+            return Err(Error::unavailable("timed out behind too many other calls"));
+        };
+        let (reply, answer) = oneshot::channel();
+        let request = Request {
+            id,
+            command,
+            deadline,
+            reply,
+            _room: room,
+        };
+        if self.0.requests.send(request).is_err() {
+            return Err(self.stopped().await);
+        }
+        let Ok(outcome) = answer.await else {
+            return Err(self.stopped().await.with_applied(Applied::Unknown));
+        };
+        outcome
+    }
+
+    /// Waits until the member runs with a status that `is_done` accepts.
+    async fn wait_until(
+        &self,
+        deadline: Instant,
+        is_done: impl Fn(&Status) -> bool,
+    ) -> Result<(), Error> {
+        let mut phase = self.0.phase.clone();
+        loop {
+            let detail = match &*phase.borrow_and_update() {
+                Phase::Running(status) if is_done(status) => return Ok(()),
+                Phase::Running(_) => {
+                    "the change is accepted, and waits for members to catch up".into()
+                }
+                Phase::Founding(why) => format!("this member does not know its group yet: {why}"),
+                Phase::Stopped(reason) => return Err(reason.clone()),
+            };
+            match timeout_at(deadline, phase.changed()).await {
+                Ok(Ok(())) => {}
+                Ok(Err(_)) => return Err(self.stopped().await),
+                Err(_) => return Err(Error::unavailable(detail)),
+            }
+        }
+    }
+
+    fn deadline(&self) -> Instant {
+        Instant::now() + self.0.config.request_timeout
+    }
+}
+
+impl<M: StateMachine> Clone for Member<M> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
+
+impl<M: StateMachine> fmt::Debug for Member<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Member")
+            .field("id", &self.0.config.id)
+            .field("phase", &*self.0.phase.borrow())
+            .finish_non_exhaustive()
+    }
+}
+
+/// Bytes of open requests. It is half of a link's queue, so forwarding leaves room for Raft.
+const REQUESTS_BYTES_MAX: usize = 8 << 20;
+/// A request counts at least this much, which allows 1,024 of them.
+const REQUEST_BYTES_MIN: usize = 8 << 10;

@@ -1,0 +1,31 @@
+//! TCP between members. A connection carries frames in one direction, or one snapshot.
+//!
+//! **Invariant: a frame arrives at most once, and only at the directory that it was meant for.**
+
+pub(crate) mod link;
+pub(crate) mod listener;
+pub(crate) mod transfer;
+pub(crate) mod wire;
+
+use nori_raft::{NodeId, SnapshotMeta, Term};
+
+use crate::disk::snapshot::Incoming;
+use crate::roster::Peer;
+
+/// What the network tells the driver.
+pub(crate) enum Arrival {
+    /// A member of this group has connected.
+    Connected(Peer),
+    Frame(NodeId, wire::Frame),
+    /// A snapshot has arrived, and is verified and synced.
+    Snapshot {
+        from: NodeId,
+        term: Term,
+        snapshot: SnapshotMeta,
+        file: Incoming,
+    },
+    /// Frames to this member may have been lost.
+    Unreachable(NodeId),
+    /// The group knows another directory under this member's id.
+    OtherDirectory,
+}

@@ -1,0 +1,102 @@
+//! The connection to one peer. It is opened when there is something to send.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::{AsyncWriteExt, BufWriter};
+use tokio::net::TcpStream;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::task::AbortHandle;
+
+use super::Arrival;
+use super::wire::{self, Frame, Hello, Route};
+
+pub(crate) struct Link {
+    pub(crate) route: Route,
+    queue: mpsc::UnboundedSender<Queued>,
+    /// The free bytes of the queue.
+    room: Arc<Semaphore>,
+    task: AbortHandle,
+}
+
+type Queued = (Vec<u8>, OwnedSemaphorePermit);
+
+impl Link {
+    pub(crate) fn new(route: Route, inbox: mpsc::Sender<Arrival>) -> Self {
+        let (queue, frames) = mpsc::unbounded_channel();
+        let task = tokio::spawn(run(route.clone(), frames, inbox)).abort_handle();
+        Self {
+            route,
+            queue,
+            room: Arc::new(Semaphore::new(QUEUE_BYTES_MAX)),
+            task,
+        }
+    }
+
+    /// Queues `frame`. Returns false, and drops it, if the queue is full.
+    pub(crate) fn send(&self, frame: &Frame) -> bool {
+        let bytes = wire::encode(frame);
+        let size = u32::try_from(bytes.len() + size_of::<Queued>()).unwrap_or(u32::MAX);
+        let room = Arc::clone(&self.room).try_acquire_many_owned(size);
+        room.is_ok_and(|room| self.queue.send((bytes, room)).is_ok())
+    }
+}
+
+impl Drop for Link {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+async fn run(
+    route: Route,
+    mut frames: mpsc::UnboundedReceiver<Queued>,
+    inbox: mpsc::Sender<Arrival>,
+) {
+    let (peer, hello) = (route.to.clone(), Hello::Frames(route));
+    let mut logged = String::new();
+    while let Some(first) = frames.recv().await {
+        let result = match wire::connect(&peer.address, &hello).await {
+            Ok(stream) => write(stream, first, &mut frames).await,
+            Err(error) => Err(error),
+        };
+        if let Err(error) = result
+            && error.to_string() != logged
+        {
+            logged = error.to_string();
+            tracing::warn!(peer = %peer.id, address = peer.address, %error, "cannot reach a member");
+        }
+        while frames.try_recv().is_ok() {}
+        _ = inbox.send(Arrival::Unreachable(peer.id)).await;
+        tokio::time::sleep(RECONNECT_DELAY).await;
+    }
+}
+
+async fn write(
+    mut stream: TcpStream,
+    first: Queued,
+    frames: &mut mpsc::UnboundedReceiver<Queued>,
+) -> io::Result<()> {
+    let (reader, writer) = stream.split();
+    let writing = async {
+        let (mut writer, mut next) = (BufWriter::new(writer), Some(first));
+        while let Some((bytes, room)) = next {
+            writer.write_all(&bytes).await?;
+            drop((bytes, room));
+            if frames.is_empty() {
+                writer.flush().await?;
+            }
+            next = frames.recv().await;
+        }
+        Ok(())
+    };
+    tokio::select! {
+        result = writing => result,
+        result = wire::wait_until_done(reader) => result,
+    }
+}
+
+/// Twice the bytes that Raft has in flight to a peer.
+const QUEUE_BYTES_MAX: usize = 16 << 20;
+const RECONNECT_DELAY: Duration = Duration::from_millis(50);

@@ -1,0 +1,147 @@
+//! Accepts connections, and admits those of this group.
+
+use std::convert::Infallible;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::wire::{self, Admission, Hello, Introduction, Route};
+use super::{Arrival, transfer};
+use crate::Config;
+use crate::disk::identity::Identity;
+use crate::disk::snapshot::Incoming;
+
+pub(crate) struct Listener {
+    config: Config,
+    identity: watch::Receiver<Identity>,
+    inbox: mpsc::Sender<Arrival>,
+    snapshot_turn: Arc<Semaphore>,
+}
+
+impl Listener {
+    pub(crate) fn new(
+        config: Config,
+        identity: watch::Receiver<Identity>,
+        inbox: mpsc::Sender<Arrival>,
+    ) -> Self {
+        Self {
+            config,
+            identity,
+            inbox,
+            snapshot_turn: Arc::new(Semaphore::new(1)),
+        }
+    }
+
+    pub(crate) async fn run(
+        self,
+        socket: TcpListener,
+        connections: &mut JoinSet<()>,
+    ) -> Infallible {
+        let this = Arc::new(self);
+        loop {
+            let accepted = socket.accept().await;
+            while connections.try_join_next().is_some() {}
+            match accepted {
+                Ok(_) if connections.len() >= CONNECTIONS_MAX => {}
+                Ok((stream, remote)) => {
+                    let this = Arc::clone(&this);
+                    connections.spawn(async move {
+                        if let Err(error) = this.serve(stream).await {
+                            tracing::debug!(%remote, %error, "a connection ended");
+                        }
+                    });
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "cannot accept a connection");
+                    sleep(Duration::from_millis(100)).await;
+                }
+            }
+        }
+    }
+
+    async fn serve(&self, mut stream: TcpStream) -> io::Result<()> {
+        stream.set_nodelay(true)?;
+        let hello = wire::in_time(wire::read_hello(&mut stream)).await?;
+        let identity = self.identity.borrow().clone();
+        let (Hello::Frames(route) | Hello::Snapshot { route, .. }) = &hello else {
+            let planned = self.config.founders().to_vec();
+            return stream
+                .write_all(&wire::encode(&Introduction { identity, planned }))
+                .await;
+        };
+        let admission = self.admit(&identity, route);
+        stream.write_all(&wire::encode(&admission)).await?;
+        admission.map_err(io::Error::other)?;
+        let (reader, mut writer) = stream.split();
+        tokio::select! {
+            result = self.receive(route, &hello, reader) => result?,
+            error = keep_alive(&mut writer) => return Err(error),
+        }
+        writer.write_u8(wire::DONE).await
+    }
+
+    fn admit(&self, identity: &Identity, route: &Route) -> Admission {
+        let id = identity.own.id;
+        match identity.group() {
+            None => Err("it does not know its group yet".into()),
+            Some(group) if group != route.group => Err("it belongs to another group".into()),
+            Some(_) if route.to.id != id => Err(format!("it is {id}")),
+            Some(_) if route.to.directory != identity.own.directory => {
+                // If the inbox is full, the peer's next attempt reports it.
+                _ = self.inbox.try_send(Arrival::OtherDirectory);
+                Err("it has lost its directory".into())
+            }
+            Some(_) => Ok(()),
+        }
+    }
+
+    async fn receive(
+        &self,
+        route: &Route,
+        hello: &Hello,
+        reader: impl AsyncRead + Unpin,
+    ) -> io::Result<()> {
+        let (from, mut reader) = (route.from.id, BufReader::new(reader));
+        self.deliver(Arrival::Connected(route.from.clone())).await?;
+        if let Hello::Snapshot { term, bytes, .. } = *hello {
+            let turn = Arc::clone(&self.snapshot_turn).acquire_owned().await;
+            let file = Incoming::new(&self.config.dir, turn.map_err(io::Error::other)?);
+            let received = transfer::receive(reader, bytes, &file.path).await;
+            let snapshot = received
+                .inspect_err(|error| tracing::warn!(%error, "cannot receive a snapshot"))?;
+            return self
+                .deliver(Arrival::Snapshot {
+                    from,
+                    term,
+                    snapshot,
+                    file,
+                })
+                .await;
+        }
+        loop {
+            let frame = wire::read(&mut reader, wire::FRAME_BYTES_MAX).await?;
+            self.deliver(Arrival::Frame(from, frame)).await?;
+        }
+    }
+
+    async fn deliver(&self, arrival: Arrival) -> io::Result<()> {
+        self.inbox.send(arrival).await.map_err(io::Error::other)
+    }
+}
+
+async fn keep_alive(to: &mut (impl AsyncWrite + Unpin)) -> io::Error {
+    loop {
+        sleep(wire::KEEP_ALIVE_INTERVAL).await;
+        if let Err(error) = to.write_u8(wire::KEEP_ALIVE).await {
+            return error;
+        }
+    }
+}
+
+const CONNECTIONS_MAX: usize = 128;

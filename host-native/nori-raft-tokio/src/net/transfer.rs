@@ -1,0 +1,81 @@
+//! Streams a snapshot from file to file. It has its own connection, so heartbeats do not wait.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nori_raft::{Input, SnapshotMeta, Term};
+use tokio::fs::File;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncSeekExt, AsyncWriteExt, BufReader};
+use tokio::task::spawn_blocking;
+
+use super::wire::{self, Hello, Route};
+use crate::Error;
+use crate::disk::checked_file;
+use crate::disk::snapshot::Header;
+
+/// Sends `file`, which was opened at `path`. Fails only if the file is damaged.
+pub(crate) async fn send(
+    route: Route,
+    term: Term,
+    file: std::fs::File,
+    path: PathBuf,
+) -> Result<Input, Error> {
+    let to = route.to.id;
+    let (file, _) = verify(file)
+        .await
+        .map_err(|error| Error::io(&path, error))?;
+    let sent = stream(route, term, file).await;
+    if let Err(error) = &sent {
+        tracing::warn!(peer = %to, %error, "cannot send a snapshot");
+        // Raft asks again at once, and each attempt reads the whole file.
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    Ok(Input::SnapshotSent {
+        to,
+        ok: sent.is_ok(),
+    })
+}
+
+async fn stream(route: Route, term: Term, mut file: File) -> io::Result<()> {
+    file.rewind().await?;
+    let (address, bytes) = (route.to.address.clone(), file.metadata().await?.len());
+    let mut stream = wire::connect(&address, &Hello::Snapshot { route, term, bytes }).await?;
+    let (reader, mut writer) = stream.split();
+    let mut file = BufReader::with_capacity(CHUNK_BYTES, file);
+    tokio::try_join!(
+        tokio::io::copy_buf(&mut file, &mut writer),
+        wire::wait_until_done(reader)
+    )?;
+    Ok(())
+}
+
+/// Stores `bytes` bytes durably at `path`, and returns the position of the snapshot in them.
+pub(super) async fn receive(
+    from: impl AsyncRead + Unpin,
+    bytes: u64,
+    path: &Path,
+) -> io::Result<SnapshotMeta> {
+    let (mut from, mut file) = (from.take(bytes), File::create(path).await?);
+    let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+    while from.limit() > 0 {
+        if wire::in_time(from.read_buf(&mut chunk)).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        file.write_all(&chunk).await?;
+        chunk.clear();
+    }
+    file.flush().await?;
+    file.sync_all().await?;
+    Ok(verify(File::open(path).await?.into_std().await).await?.1)
+}
+
+async fn verify(file: std::fs::File) -> io::Result<(File, SnapshotMeta)> {
+    spawn_blocking(move || {
+        let header: Header = checked_file::read(&file)?.0;
+        Ok((file.into(), header.last))
+    })
+    .await?
+}
+
+const CHUNK_BYTES: usize = 256 << 10;

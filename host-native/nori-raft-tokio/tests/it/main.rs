@@ -1,0 +1,8 @@
+//! Members on real sockets and directories.
+#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails there")]
+
+mod calls;
+mod directories;
+mod group;
+mod members;
+mod processes;
