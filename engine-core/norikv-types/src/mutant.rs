@@ -339,10 +339,10 @@ mutants! {
     RestartAppliesLastAgain: "norikv-node", Cluster,
         "executes the last applied entry again after a restart";
     /// The table at the start of a segment replaces the segments before it.
-    TableForgetsVote: "norikv-node", Cluster,
+    TableForgetsVote: "nori-raft-wal", Cluster,
         "writes a group's term without its vote when the log rotates";
     /// A rewritten entry is not a new one.
-    RewriteCuts: "norikv-node", Cluster,
+    RewriteCuts: "nori-raft-wal", Cluster,
         "replays a relocated entry as an append, which truncates the entries after it";
 
     /// Data in the device's cache does not survive a power cut.

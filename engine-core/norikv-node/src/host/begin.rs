@@ -4,7 +4,6 @@ use alloc::vec::Vec;
 
 use norikv_types::{GroupId, LogIndex};
 
-use super::restore::read_group_log;
 use crate::adapters::PlacementRouter;
 use crate::config::NodeConfig;
 use crate::ports::Storage;
@@ -38,7 +37,7 @@ pub fn begin(
         if router.replicas(group).contains(&config.id)
             && storage.applied(group)?.index == LogIndex(0)
             && storage.origin(group)? == Origin::Plan
-            && read_group_log(log, group)?.is_none()
+            && log.restore(group)?.is_none_or(|stored| stored.is_empty())
         {
             groups.push(group);
         }

@@ -4,15 +4,13 @@
 mod mutants;
 
 use alloc::collections::BTreeMap;
-use alloc::format;
-use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
+use norikv_types::{GroupId, NodeId, Version, WallMs};
 
 use crate::config::NodeConfig;
 use crate::ports::Storage;
-use crate::{FoundingRole, GroupLog, Origin, PersistRef, PortError, PortErrorKind, ReplicatedLog};
+use crate::{FoundingRole, Origin, PersistRef, PortError, ReplicatedLog};
 
 /// A replica's state, restored from the log and the storage.
 #[derive(Debug, Clone, PartialEq)]
@@ -145,20 +143,6 @@ fn erase_log(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
     log.append(&[PersistRef::reset(group, &hard_state, at)])
 }
 
-/// Reads a group's state and entries from the log, if it has any.
-pub(super) fn read_group_log(
-    log: &dyn ReplicatedLog,
-    group: GroupId,
-) -> Result<Option<GroupLog>, PortError> {
-    let group_log = log.restore(group)?;
-    let is_empty = |group_log: &GroupLog| {
-        let read = (group_log.hard_state, group_log.start) != empty_log_state()
-            || !group_log.entries.is_empty();
-        !read && group_log.damaged.is_empty() && !group_log.is_doubtful
-    };
-    Ok(group_log.filter(|group_log| !is_empty(group_log)))
-}
-
 fn restore_group(
     log: &dyn ReplicatedLog,
     storage: &dyn Storage,
@@ -166,120 +150,10 @@ fn restore_group(
 ) -> Result<raft::Restored, PortError> {
     let applied = storage.applied(group)?;
     let configuration = storage.configuration(group)?;
-    let Some(mut group_log) = read_group_log(log, group)? else {
-        if applied.index == LogIndex(0) {
-            return Ok(raft::Restored::fresh());
-        }
-        let empty = GroupLog {
-            hard_state: raft::HardState::default(),
-            start: Version::default(),
-            entries: Vec::new(),
-            damaged: Vec::new(),
-            is_doubtful: false,
-        };
-        return reset(log, group, empty, applied, configuration);
-    };
-    if applied.index < group_log.start.index {
-        return Err(PortError::new(
-            PortErrorKind::Corrupt,
-            format!(
-                "the log of {group} is released up to {}, but the storage holds only {}",
-                group_log.start.index, applied.index
-            ),
-        ));
-    }
-    if skip_applied(&mut group_log, applied) {
-        log.begin_behind(group, applied)?;
-    }
-    if !contains(&group_log, applied) {
-        return reset(log, group, group_log, applied, configuration);
-    }
-    // The commit index is a lower bound that may lag behind what was applied.
-    group_log.hard_state.commit_index = group_log.hard_state.commit_index.max(applied.index);
+    let restored = nori_raft_wal::restore(log, group, applied, configuration);
     #[cfg(feature = "mutants")]
-    let applied = mutants::one_entry_earlier(applied, group_log.start).unwrap_or(applied);
-    Ok(raft::Restored {
-        hard_state: group_log.hard_state,
-        snapshot: raft::SnapshotMeta {
-            index: group_log.start.index,
-            term: group_log.start.term,
-        },
-        applied: applied.index,
-        configuration,
-        entries: group_log.entries,
-        damaged: group_log.damaged,
-        amnesia: group_log.is_doubtful,
-        fresh: false,
-    })
-}
-
-fn reset(
-    log: &dyn ReplicatedLog,
-    group: GroupId,
-    group_log: GroupLog,
-    applied: Version,
-    configuration: Option<raft::Configuration>,
-) -> Result<raft::Restored, PortError> {
-    let mut hard_state = group_log.hard_state;
-    if applied.term > hard_state.term {
-        hard_state.term = applied.term;
-        hard_state.voted_for = None;
-    }
-    hard_state.commit_index = applied.index;
-    log.append(&[PersistRef::reset(group, &hard_state, applied)])?;
-    Ok(raft::Restored {
-        hard_state,
-        snapshot: raft::SnapshotMeta {
-            index: applied.index,
-            term: applied.term,
-        },
-        applied: applied.index,
-        configuration,
-        entries: Vec::new(),
-        damaged: Vec::new(),
-        amnesia: group_log.is_doubtful,
-        fresh: false,
-    })
-}
-
-/// Skips damaged entries that are already applied: the log is taken to begin after the applied
-/// index. Returns whether it did.
-fn skip_applied(group_log: &mut GroupLog, applied: Version) -> bool {
-    let lacks = (group_log.damaged.first()).is_some_and(|range| range.from <= applied.index);
-    let reached = group_log.entries.last().map(|entry| entry.index);
-    let reached = reached.max(group_log.damaged.last().map(|range| range.up_to));
-    if !lacks || reached < Some(applied.index) {
-        return false;
-    }
-    let at = (group_log.entries).binary_search_by_key(&applied.index, |entry| entry.index);
-    let entry = at.ok().and_then(|at| group_log.entries.get(at));
-    if entry.is_some_and(|entry| entry.term != applied.term) {
-        return false;
-    }
-    group_log.start = applied;
-    group_log
-        .entries
-        .retain(|entry| entry.index > applied.index);
-    group_log
-        .damaged
-        .retain(|range| range.up_to > applied.index);
-    if let Some(first) = group_log.damaged.first_mut() {
-        first.from = first.from.max(applied.index.next());
-    }
-    true
-}
-
-fn contains(log: &GroupLog, version: Version) -> bool {
-    if version.index == log.start.index {
-        return version == log.start;
-    }
-    log.entries
-        .binary_search_by_key(&version.index, |entry| entry.index)
-        .is_ok_and(|at| {
-            log.entries
-                .get(at)
-                .is_some_and(|entry| entry.version() == version)
-        })
+    let restored = restored.map(mutants::one_entry_earlier);
+    restored
 }
 
 #[cfg(test)]

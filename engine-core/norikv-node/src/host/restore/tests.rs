@@ -1,4 +1,4 @@
-use norikv_types::Mutant;
+use norikv_types::{LogIndex, Mutant};
 
 use super::*;
 

@@ -280,6 +280,8 @@ fn settings(config: &NodeConfig, founders: &[NodeId], seed: u64) -> raft::Config
     settings.uncommitted_bytes_max = options.uncommitted_bytes_max;
     settings.quiesce_after = options.quiesce_after;
     let share = UNAPPLIED_BYTES / u64::from(config.groups.max(1));
+    // The log splits long writes itself, and syncs once.
+    settings.persist_bytes_max = u64::MAX;
     settings.unapplied_bytes_max = share.max(UNAPPLIED_BYTES_MIN);
     settings
 }
