@@ -16,6 +16,7 @@ pub(crate) mod merge_operator;
 pub(crate) mod options;
 pub(crate) mod rules;
 pub(crate) mod stats;
+pub(crate) mod store_id;
 
 use alloc::sync::Arc;
 
@@ -25,10 +26,12 @@ use nori_env::{Clock, Entropy};
 use crate::Error;
 use crate::base::event::Events;
 use crate::base::options::{OpenMode, Options};
+use crate::base::store_id::StoreId;
 
 /// The state that all modules of an open store share.
 #[derive(Debug)]
 pub(crate) struct Context {
+    pub(crate) id: StoreId,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) entropy: Arc<dyn Entropy>,
     pub(crate) options: Options,
@@ -40,6 +43,7 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn new(clock: Arc<dyn Clock>, entropy: Arc<dyn Entropy>, options: Options) -> Self {
         Self {
+            id: StoreId::next(),
             clock,
             entropy,
             options,

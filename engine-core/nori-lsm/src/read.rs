@@ -64,6 +64,7 @@ impl Current {
     pub(crate) fn snapshot(&self) -> Snapshot {
         let (view, seqno) = self.view_and_visible();
         Snapshot {
+            store: self.context.id,
             pin: self.pins.pin(view, seqno),
             seqno,
             own: SeqNo(0),

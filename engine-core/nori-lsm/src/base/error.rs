@@ -110,6 +110,12 @@ pub enum Error {
         /// Its number.
         keyspace: u16,
     },
+    /// A keyspace handle or a snapshot belongs to another store, or to an earlier opening of this
+    /// one. Nothing was read or written.
+    #[error(
+        "the keyspace handle or snapshot belongs to another store or an earlier opening; get one from this store"
+    )]
+    WrongStore,
     /// A keyspace cannot have this name, or the default keyspace cannot be dropped.
     #[error("the keyspace name ({bytes} bytes) is not allowed for this operation")]
     KeyspaceName {

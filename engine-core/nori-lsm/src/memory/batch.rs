@@ -15,6 +15,7 @@ use crate::base::bounds::KeyBounds;
 use crate::base::expiry;
 use crate::base::keys::{self, DEFAULT, ID_BYTES};
 use crate::base::rules::{Rules, State};
+use crate::base::store_id::StoreId;
 use crate::varint::{self, Reader};
 use crate::{BATCH_BYTES_MAX, Error, KEY_BYTES_MAX};
 
@@ -27,6 +28,8 @@ pub(crate) struct Batch {
     /// keeps the number from being reused for another keyspace. A write that borrows the keyspace's
     /// handle until it returns needs no lease.
     keyspaces: Vec<(u16, Option<Lease>)>,
+    /// The store whose keyspace handles filled the batch. Without any, it fits every store.
+    store: Option<StoreId>,
     /// The first limit that was crossed while filling; `write` reports it.
     refused: Option<Error>,
 }
@@ -80,6 +83,7 @@ impl Batch {
             encoded,
             count: 0,
             keyspaces: Vec::new(),
+            store: None,
             refused: None,
         }
     }
@@ -103,6 +107,14 @@ impl Batch {
     /// exceeds its limit. Further writes are then ignored.
     pub(crate) const fn refusal(&self) -> Option<&Error> {
         self.refused.as_ref()
+    }
+
+    /// Ties the batch to `store`. A batch that is tied to another store is refused from now on.
+    #[inline]
+    pub(crate) fn bind(&mut self, store: StoreId) {
+        if let Err(error) = self.store.get_or_insert(store).check(store) {
+            self.refuse(error);
+        }
     }
 
     /// Keeps `lease` while the batch exists, if it is for the non-default keyspace that was written

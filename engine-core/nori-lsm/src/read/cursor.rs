@@ -20,6 +20,7 @@ use norikv_types::WallMs;
 
 use crate::Error;
 use crate::base::keys::{self, ID_BYTES};
+use crate::base::store_id::StoreId;
 use crate::read::cover::Cover;
 use crate::read::merging_iter::MergingIter;
 use crate::read::resolve::RawVersion;
@@ -35,6 +36,10 @@ use crate::tree::value_file::{Stored, ValueReaders};
 /// After an error it is invalid until it is positioned again.
 pub struct Cursor {
     view: Arc<View>,
+    /// The store of the snapshot.
+    store: StoreId,
+    /// The store of the keyspace. If the two differ, the cursor cannot be positioned.
+    keyspace_store: StoreId,
     at: SeqNo,
     /// The last of the transaction's own writes that it sees.
     own: SeqNo,
@@ -85,6 +90,8 @@ impl Cursor {
     pub(crate) fn new(snapshot: &Snapshot, (lower, upper): (Bytes, Bytes)) -> Self {
         Self {
             view: snapshot.pin.view(),
+            store: snapshot.store,
+            keyspace_store: snapshot.store,
             at: snapshot.seqno,
             own: snapshot.own,
             now: snapshot.now,
@@ -113,10 +120,15 @@ impl Cursor {
         }
     }
 
+    /// Makes every move fail with `WrongStore`, unless the snapshot is of `store`.
+    pub(crate) const fn require_store(&mut self, store: StoreId) {
+        self.keyspace_store = store;
+    }
+
     /// Moves to the first key; returns whether there is one.
     ///
     /// # Errors
-    /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`.
+    /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`, `WrongStore`.
     pub fn first(&mut self) -> Result<bool, Error> {
         let lower = self.lower.clone();
         self.forward_from(&lower)
@@ -330,6 +342,7 @@ impl Cursor {
         let merge = match &mut self.merge {
             Some(merge) => merge,
             None => {
+                self.store.check(self.keyspace_store)?;
                 self.view.levels.heat.note_scan(key);
                 let mut sources = self.view.sources(self.within.as_ref());
                 let mut covering = Vec::new();

@@ -8,6 +8,7 @@ use core::fmt;
 use bytes::{Bytes, BytesMut};
 
 use crate::Error;
+use crate::base::store_id::StoreId;
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
 
@@ -65,11 +66,19 @@ impl Iter {
         }
     }
 
+    /// Makes both ends fail with `WrongStore`, unless the snapshot is of `store`.
+    #[inline]
+    pub(crate) const fn in_store(mut self, store: StoreId) -> Self {
+        self.front.cursor.require_store(store);
+        self.back.cursor.require_store(store);
+        self
+    }
+
     /// The next key and value from the front; `None` when all were given.
     ///
     /// # Errors
-    /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`. Nothing is skipped: every
-    /// later call fails the same way.
+    /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`, `WrongStore`. Nothing is
+    /// skipped: every later call fails the same way.
     #[expect(
         clippy::should_implement_trait,
         reason = "moves from both ends and can fail; a caller must not mistake an error for the end"

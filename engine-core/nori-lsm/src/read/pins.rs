@@ -11,6 +11,7 @@ use nori_env::sync::{Mutex, RwLock};
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
+use crate::base::store_id::StoreId;
 use crate::memory::memtable::Memtable;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
@@ -62,9 +63,10 @@ impl Pins {
     }
 
     /// The oldest snapshot of each pin that is held now.
-    pub(crate) fn oldest_snapshots(&self) -> Vec<Snapshot> {
+    pub(crate) fn oldest_snapshots(&self, store: StoreId) -> Vec<Snapshot> {
         let snapshot = |(pin, seqno): &(Weak<Pin>, SeqNo)| {
             Some(Snapshot {
+                store,
                 pin: pin.upgrade()?,
                 seqno: *seqno,
                 own: SeqNo(0),

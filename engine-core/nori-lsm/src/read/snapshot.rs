@@ -5,14 +5,18 @@ use alloc::sync::Arc;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
+use crate::base::store_id::StoreId;
 use crate::read::pins::Pin;
 use crate::{Error, Versioned};
 
 /// The store as it was at one moment, in all keyspaces. Values that had not expired then do not
 /// expire in it. A snapshot holds its tables: their space is freed only after it is dropped.
 /// Snapshots together hold about two flushed memtables at most; older ones move to the disk.
+///
+/// Reading it through another store fails with [`Error::WrongStore`].
 #[derive(Debug, Clone)]
 pub struct Snapshot {
+    pub(crate) store: StoreId,
     pub(crate) pin: Arc<Pin>,
     pub(crate) seqno: SeqNo,
     /// The last of a transaction's own writes that it shows.

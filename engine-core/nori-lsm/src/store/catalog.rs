@@ -144,7 +144,7 @@ impl Engine {
             }
         }
         drop(now);
-        let snapshots = self.current.pins.oldest_snapshots();
+        let snapshots = self.current.pins.oldest_snapshots(self.context.id);
         'numbers: for id in dropped.into_iter().filter(|id| !numbers.is_leased(*id)) {
             for snapshot in &snapshots {
                 let is_older = snapshot.pin.view().rules.state(id) != State::Dropped;

@@ -12,6 +12,7 @@ use norikv_types::WallMs;
 
 use crate::base::bounds::{self, KeyBounds};
 use crate::base::expiry;
+use crate::base::store_id::StoreId;
 use crate::memory::batch::Lease;
 use crate::read::cursor::Cursor;
 use crate::read::entries::Entries;
@@ -24,7 +25,8 @@ use crate::store::lsm::Lsm;
 use crate::{Error, Versioned};
 
 /// A handle on a keyspace. Clones are handles on the same one; any thread may use any. A keyspace
-/// that was dropped reads as empty and refuses writes.
+/// that was dropped reads as empty and refuses writes. Another store refuses the handle with
+/// [`Error::WrongStore`].
 #[derive(Clone)]
 pub struct Keyspace {
     lsm: Lsm,
@@ -46,6 +48,10 @@ impl Keyspace {
 
     pub(crate) const fn lease(&self) -> &Lease {
         &self.lease
+    }
+
+    pub(crate) fn store(&self) -> StoreId {
+        self.lsm.id()
     }
 
     /// Its name.

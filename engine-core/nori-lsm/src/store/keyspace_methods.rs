@@ -133,7 +133,7 @@ macro_rules! keyspace_methods {
         /// The value of `key` in `snapshot`.
         ///
         /// # Errors
-        /// As [`get`](Self::get).
+        /// As [`get`](Self::get). `WrongStore` for a snapshot of another store.
         pub fn get_at(&self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
             self.space().get_at(key, snapshot)
         }

@@ -89,6 +89,7 @@ impl<'a> KeyspaceRef<'a> {
     }
 
     pub(crate) fn get_at(self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
+        self.lsm.id().check(snapshot.store)?;
         let found = keys::with_tree_key(self.id, key, |key| snapshot.get(key))?;
         Ok(found.map(|found| found.value))
     }
@@ -115,11 +116,12 @@ impl<'a> KeyspaceRef<'a> {
     }
 
     pub(crate) fn iter(self, range: &impl KeyBounds, snapshot: &Snapshot) -> Iter {
-        Iter::new(snapshot, keys::tree_range(self.id, range))
+        Iter::new(snapshot, keys::tree_range(self.id, range)).in_store(self.lsm.id())
     }
 
     pub(crate) fn iter_prefix(self, prefix: &[u8], snapshot: &Snapshot) -> Iter {
         Iter::of_prefix(snapshot, keys::tree_range_of_prefix(self.id, prefix))
+            .in_store(self.lsm.id())
     }
 
     pub(crate) fn compact_range(self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
@@ -132,6 +134,8 @@ impl<'a> KeyspaceRef<'a> {
     }
 
     pub(crate) fn cursor(self, snapshot: &Snapshot) -> Cursor {
-        Cursor::new(snapshot, keys::tree_range(self.id, &(..)))
+        let mut cursor = Cursor::new(snapshot, keys::tree_range(self.id, &(..)));
+        cursor.require_store(self.lsm.id());
+        cursor
     }
 }

@@ -19,6 +19,7 @@ use crate::base::event::Event;
 use crate::base::options::OpenMode;
 use crate::base::options::Options;
 use crate::base::stats::{LevelStats, Stats, ValueStats, count};
+use crate::base::store_id::StoreId;
 #[cfg(any(unix, windows))]
 use crate::jobs::pool::Pool;
 use crate::jobs::pressure::{Pressure, PressureLevel};
@@ -123,7 +124,8 @@ impl Lsm {
     /// the threads that do.
     ///
     /// # Errors
-    /// `KeyTooLarge`, `ValueTooLarge`, `BatchTooLarge`, `KeyspaceDropped`: nothing was written.
+    /// `KeyTooLarge`, `ValueTooLarge`, `BatchTooLarge`, `KeyspaceDropped`, `WrongStore`: nothing
+    /// was written.
     /// `Log`: the batch may or may not be written; after `NoSpace` the store resumes once there is
     /// room. Any other: background work that had to come first failed, and nothing was written.
     pub fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
@@ -329,6 +331,10 @@ impl Lsm {
     /// `Log`; nothing acknowledged is lost.
     pub fn close(&self) -> Result<(), Error> {
         self.engine.writer.close_log()
+    }
+
+    pub(super) fn id(&self) -> StoreId {
+        self.engine.context.id
     }
 
     /// Writes `batch` if nothing of `reads` has changed since `snapshot`.

@@ -58,13 +58,15 @@ impl Transaction {
             own: Some(Arc::clone(&own)),
             ..View::clone(&base.pin.view())
         };
+        let mut batch = Batch::new();
+        batch.bind(lsm.id());
         Self {
             lsm,
             base,
             pin: Pin::new(Arc::new(view)),
             own,
             last: OWN_SEQNO_MIN,
-            batch: Batch::new(),
+            batch,
             reads: ReadSet::default(),
         }
     }
@@ -89,6 +91,7 @@ impl Transaction {
     /// # Errors
     /// As [`get`](Self::get).
     pub fn get_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.lsm.id().check(keyspace.store())?;
         self.read(keyspace.id(), key)
     }
 
@@ -103,6 +106,7 @@ impl Transaction {
     #[must_use]
     pub fn iter_in(&mut self, keyspace: &Keyspace, range: impl RangeBounds<Bytes>) -> Iter {
         self.read_range(keys::tree_range(keyspace.id(), &bounds::of(&range)))
+            .in_store(keyspace.store())
     }
 
     /// As [`iter`](Self::iter), with keys of any type and as an [`Iterator`].
@@ -116,6 +120,7 @@ impl Transaction {
     #[must_use]
     pub fn range_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> Entries {
         self.read_range(keys::tree_range(keyspace.id(), &range))
+            .in_store(keyspace.store())
             .into_iter()
     }
 
@@ -137,6 +142,7 @@ impl Transaction {
         keyspace: &Keyspace,
         range: impl KeyBounds,
     ) -> Result<Option<(Bytes, Bytes)>, Error> {
+        self.lsm.id().check(keyspace.store())?;
         self.read_first(keyspace.id(), &range)
     }
 
@@ -169,6 +175,11 @@ impl Transaction {
         } else {
             self.lsm.write_if(self.batch, &self.base, self.reads)
         }
+    }
+
+    fn bind(&mut self, keyspace: &Keyspace) -> &mut Self {
+        self.batch.bind(keyspace.store());
+        self
     }
 
     fn hold(&mut self, keyspace: &Keyspace) -> &mut Self {

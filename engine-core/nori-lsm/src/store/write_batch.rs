@@ -55,10 +55,15 @@ impl WriteBatch {
     }
 
     /// The error that writing the batch will return, once a key, a value or the batch itself
-    /// exceeds its limit. Further writes are then ignored.
+    /// exceeds its limit, or it names keyspaces of two stores. Further writes are then ignored.
     #[must_use]
     pub const fn refusal(&self) -> Option<&Error> {
         self.0.refusal()
+    }
+
+    fn bind(&mut self, keyspace: &Keyspace) -> &mut Self {
+        self.0.bind(keyspace.store());
+        self
     }
 
     fn hold(&mut self, keyspace: &Keyspace) -> &mut Self {

@@ -2,10 +2,10 @@
 //!
 //! **Invariant: a batch and a transaction have the same writing methods, with the same meaning.**
 //! They are methods of both types instead of a trait, so that callers need not import one. Each
-//! type implements `add_version` and `add_range_tombstone`, which take the writes, and `hold`,
-//! which keeps the number of the keyspace that was just written.
+//! type implements `add_version` and `add_range_tombstone`, which take the writes. `bind` refuses a
+//! keyspace of another store, and `hold` keeps the number of the keyspace that was just written.
 
-/// The writing methods of a type that has `add_version`, `add_range_tombstone` and `hold`.
+/// The writing methods of a type that has `add_version`, `add_range_tombstone`, `bind` and `hold`.
 macro_rules! writing_methods {
     () => {
         /// Sets `key` to `value`. If the key or the value is over the limit, the whole batch or
@@ -16,7 +16,8 @@ macro_rules! writing_methods {
 
         /// As [`put`](Self::put), in a keyspace.
         pub fn put_in(&mut self, keyspace: &Keyspace, key: &[u8], value: &[u8]) -> &mut Self {
-            self.add_version(keyspace.id(), ValueKind::Put, key, &[value])
+            self.bind(keyspace)
+                .add_version(keyspace.id(), ValueKind::Put, key, &[value])
                 .hold(keyspace)
         }
 
@@ -36,7 +37,8 @@ macro_rules! writing_methods {
             at: WallMs,
         ) -> &mut Self {
             let parts = [&expiry::time(at), value];
-            self.add_version(keyspace.id(), ValueKind::Expiring, key, &parts)
+            self.bind(keyspace)
+                .add_version(keyspace.id(), ValueKind::Expiring, key, &parts)
                 .hold(keyspace)
         }
 
@@ -48,7 +50,8 @@ macro_rules! writing_methods {
 
         /// As [`merge`](Self::merge), in a keyspace.
         pub fn merge_in(&mut self, keyspace: &Keyspace, key: &[u8], operand: &[u8]) -> &mut Self {
-            self.add_version(keyspace.id(), ValueKind::Merge, key, &[operand])
+            self.bind(keyspace)
+                .add_version(keyspace.id(), ValueKind::Merge, key, &[operand])
                 .hold(keyspace)
         }
 
@@ -59,7 +62,8 @@ macro_rules! writing_methods {
 
         /// As [`delete`](Self::delete), in a keyspace.
         pub fn delete_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> &mut Self {
-            self.add_version(keyspace.id(), ValueKind::Tombstone, key, &[])
+            self.bind(keyspace)
+                .add_version(keyspace.id(), ValueKind::Tombstone, key, &[])
                 .hold(keyspace)
         }
 
@@ -87,7 +91,8 @@ macro_rules! writing_methods {
 
         /// As [`clear`](Self::clear), in a keyspace.
         pub fn clear_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> &mut Self {
-            self.add_range_tombstone(keyspace.id(), range.bounds())
+            self.bind(keyspace)
+                .add_range_tombstone(keyspace.id(), range.bounds())
                 .hold(keyspace)
         }
     };

@@ -57,6 +57,7 @@ impl Writer {
         watch: Option<&Watch>,
     ) -> Result<SeqNo, Error> {
         self.context.check_writable()?;
+        batch.bind(self.context.id);
         if self.has_ttl.load(Ordering::Acquire) {
             batch = batch.with_ttl(&self.current.view().rules, self.current.now());
         }

@@ -1,5 +1,7 @@
 //! More keyspaces in the life of a store than there are numbers.
 
+mod wrong_store;
+
 use std::time::Duration;
 
 use nori_lsm::{Error, Expiry, KeyspaceOptions, Log, Lsm, Options, WriteBatch};
