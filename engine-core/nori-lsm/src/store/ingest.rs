@@ -6,12 +6,14 @@
 //! installed on top. Later writes to the same keys are still in memtables, above the new tables; if
 //! they are not, the entries take a later seqno.
 
+use alloc::borrow::Cow;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, VALUE_BYTES_MAX, ValueKind};
 
-use crate::base::keys;
+use crate::base::{expiry, keys};
 use crate::memory::batch::Lease;
 use crate::store::Engine;
 use crate::store::keyspace_ref::KeyspaceRef;
@@ -30,6 +32,7 @@ pub struct Ingestion {
     lsm: Lsm,
     keyspace: u16,
     _lease: Option<Lease>,
+    ttl: Option<Duration>,
     place: Place,
     out: RunWriter,
     last: Option<Vec<u8>>,
@@ -43,6 +46,7 @@ impl KeyspaceRef<'_> {
             lsm: self.lsm.clone(),
             keyspace: self.id,
             _lease: self.lease.cloned(),
+            ttl: engine.ttl_of(self.id),
             place: engine.writer.reserve_place()?,
             out: RunWriter::new(engine.context.options.table_bytes),
             last: None,
@@ -51,14 +55,35 @@ impl KeyspaceRef<'_> {
     }
 }
 
+impl Engine {
+    pub(super) fn ttl_of(&self, keyspace: u16) -> Option<Duration> {
+        self.current.view().rules.of(keyspace)?.ttl
+    }
+
+    /// What a table stores for a put of `value` that expires after `ttl`.
+    pub(super) fn stored_put<'a>(
+        &self,
+        value: &'a [u8],
+        ttl: Option<Duration>,
+    ) -> (ValueKind, Cow<'a, [u8]>) {
+        let Some(ttl) = ttl else {
+            return (ValueKind::Put, value.into());
+        };
+        let time = expiry::time(expiry::after(self.current.now(), ttl));
+        (ValueKind::Expiring, [&time, value].concat().into())
+    }
+}
+
 impl Ingestion {
-    /// Sets `key` to `value`. The key must be greater than the previous key.
+    /// Sets `key` to `value`. The key must be greater than the previous key. If the keyspace has a
+    /// time to live, it counts from this call.
     ///
     /// # Errors
     /// `BadEntry`, `KeyTooLarge`, `ValueTooLarge`: the entry is rejected, and the ingestion can
     /// continue. `Io`, `Table`: drop the ingestion; nothing is ingested.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), Error> {
-        self.add(key, ValueKind::Put, value)
+        let (kind, stored) = self.lsm.engine.stored_put(value, self.ttl);
+        self.add(key, kind, &stored)
     }
 
     /// Removes `key`, which must be greater than the previous key.

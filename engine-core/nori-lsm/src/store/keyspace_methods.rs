@@ -41,7 +41,8 @@ macro_rules! keyspace_methods {
         }
 
         /// Merges `operand` onto the value of `key`, by the keyspace's [merge
-        /// operator](crate::MergeOperator): a batch of one. Nothing is read.
+        /// operator](crate::MergeOperator): a batch of one. Nothing is read. Operands do not
+        /// expire, even in a keyspace with a time to live.
         ///
         /// # Errors
         /// As [`Lsm::write`].

@@ -105,3 +105,41 @@ fn keyspace_options_apply_to_all_handles() {
     lsm.advance_expiry(WallMs(5));
     assert_eq!(sessions.get(b"a").unwrap(), None);
 }
+
+#[test]
+fn every_way_to_put_honours_the_keyspace_ttl() {
+    for value_separation in [None, Some(1)] {
+        let lsm = open(
+            &mem(),
+            Options {
+                value_separation,
+                ..options()
+            },
+            1,
+        )
+        .unwrap();
+        let expiring = KeyspaceOptions {
+            ttl: Some(Duration::from_millis(5)),
+            ..KeyspaceOptions::default()
+        };
+        lsm.keyspace_with(nori_lsm::DEFAULT_KEYSPACE, expiring)
+            .unwrap();
+        lsm.advance_expiry(WallMs(100));
+        let mut ingestion = lsm.ingest().unwrap();
+        ingestion.put(b"ingested", b"value").unwrap();
+        ingestion.finish().unwrap();
+        lsm.compare_and_set(b"set", None, Some(b"value")).unwrap();
+        let mut tx = lsm.transaction();
+        tx.put(b"committed", b"value");
+        tx.commit().unwrap();
+        let mut batch = WriteBatch::new();
+        batch.put(b"tried", b"value");
+        lsm.try_write(batch).unwrap();
+
+        lsm.advance_expiry(WallMs(104));
+        let values: Vec<_> = lsm.range(..).map(|entry| entry.unwrap().1).collect();
+        assert_eq!(values, ["value"; 4]);
+        lsm.advance_expiry(WallMs(105));
+        assert_eq!(lsm.range(..).count(), 0);
+    }
+}
