@@ -3,12 +3,14 @@
 //! **Invariant: a keyspace is created and dropped by an edit of the manifest, and its number is
 //! reused only when nothing can reach the old keys through it.** A range tombstone covers the
 //! content of a dropped keyspace, so reads need no further check. Flushes and compactions omit its
-//! keys. Dropped numbers are reclaimed only once all others are used up.
+//! keys. Dropped numbers are reclaimed only once all others are used up. That waits for no
+//! compaction: a durable range tombstone hides the old keys from the next keyspace.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
 
+use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
 use crate::base::keys::{self, DEFAULT, ID_MAX, NAME_BYTES_MAX};
@@ -17,7 +19,6 @@ use crate::memory::batch::{Batch, Lease};
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
 use crate::store::Engine;
-use crate::tree::guards::KeyRange;
 use crate::tree::version_edit::VersionEdit;
 use crate::{DEFAULT_KEYSPACE, Error};
 
@@ -87,7 +88,7 @@ impl Engine {
         };
         self.context.check_writable()?;
         self.writer.close_keyspace(id);
-        let dropped = self.clear_keyspace(id).and_then(|()| {
+        let dropped = self.clear_keyspaces(&[id]).and_then(|_| {
             let mut manifest = self.tree.manifest();
             manifest.commit(&VersionEdit {
                 dropped_keyspaces: [id].into(),
@@ -132,52 +133,80 @@ impl Engine {
         free
     }
 
-    /// Frees the dropped numbers that no handle and no snapshot can use for the old keys.
+    /// Frees some dropped numbers that no handle and no snapshot can use for the old keys.
     fn reclaim_numbers(&self, numbers: &mut KeyspaceNumbers) -> Result<(), Error> {
         let dropped = self.tree.manifest().live().dropped_keyspaces.clone();
-        let mut unused = BTreeSet::new();
-        let now = self.current.snapshot();
-        for id in dropped.iter().copied() {
-            // A power cut may have lost the range tombstone but kept the manifest edit.
-            if has_keys(&now, id)? {
-                self.clear_keyspace(id)?;
-            }
-        }
-        drop(now);
-        let snapshots = self.current.pins.oldest_snapshots(self.context.id);
-        'numbers: for id in dropped.into_iter().filter(|id| !numbers.is_leased(*id)) {
-            for snapshot in &snapshots {
-                let is_older = snapshot.pin.view().rules.state(id) != State::Dropped;
-                if is_older || has_keys(snapshot, id)? {
-                    continue 'numbers;
+        let views: Vec<_> = self
+            .current
+            .pins
+            .held()
+            .iter()
+            .map(|pin| pin.view())
+            .collect();
+        let is_shown = |id| {
+            views
+                .iter()
+                .any(|view| view.rules.state(id) != State::Dropped)
+        };
+        let candidates: Vec<u16> = dropped
+            .into_iter()
+            .filter(|id| !numbers.is_leased(*id) && !is_shown(*id))
+            .collect();
+        for ids in candidates.chunks(RECLAIMED_MAX) {
+            // A power cut may have lost the first range tombstone but kept the manifest edit.
+            let cleared = self.clear_keyspaces(ids)?;
+            let unused = self.empty_in_all_snapshots(ids)?;
+            let Some(lowest) = unused.first() else {
+                continue;
+            };
+            // Once the manifest forgets the numbers, only the tombstones hide the old keys.
+            self.make_durable(cleared)?;
+            self.tree.manifest().forget_dropped(&unused)?;
+            self.current.change_rules(|rules| {
+                for id in &unused {
+                    rules.set_state(*id, State::Open);
                 }
-            }
-            unused.insert(id);
+            });
+            numbers.taken = lowest - 1;
+            break;
         }
-        if unused.is_empty() {
-            return Ok(());
-        }
-        // This removes the old keys from the log and the tables. If the compaction style leaves
-        // some, the range tombstone over them is now in a table.
-        let ids: Vec<u16> = unused.iter().copied().collect();
-        for run in ids.chunk_by(|id, next| id + 1 == *next) {
-            let from = keys::tree_key(run[0], &[]);
-            let to = Some(keys::end_of(run[run.len() - 1]));
-            self.scheduler.compact(KeyRange { from, to })?;
-        }
-        self.tree.manifest().forget_dropped(&unused)?;
-        self.current
-            .change_rules(|rules| ids.iter().for_each(|id| rules.set_state(*id, State::Open)));
-        numbers.leases.retain(|id, _| !unused.contains(id));
-        numbers.taken = DEFAULT;
         Ok(())
     }
 
-    fn clear_keyspace(&self, id: u16) -> Result<(), Error> {
-        let mut batch = Batch::new();
-        batch.delete_keyspace(id);
+    /// Those of the keyspaces `ids` in which no snapshot has a key.
+    fn empty_in_all_snapshots(&self, ids: &[u16]) -> Result<BTreeSet<u16>, Error> {
+        let mut empty: BTreeSet<u16> = ids.iter().copied().collect();
+        for snapshot in self.current.pins.oldest_snapshots(self.context.id) {
+            for id in ids {
+                if has_keys(&snapshot, *id)? {
+                    empty.remove(id);
+                }
+            }
+        }
+        Ok(empty)
+    }
+
+    /// Writes a range tombstone over each keyspace; returns the seqno of the last.
+    fn clear_keyspaces(&self, ids: &[u16]) -> Result<SeqNo, Error> {
         self.scheduler.make_room(0)?;
-        self.writer.write(batch).map(drop)
+        let bytes_max = u64::from(self.context.options.batch_bytes_max);
+        let mut batch = Batch::new();
+        for id in ids {
+            if batch.bytes() > bytes_max / 2 {
+                self.writer
+                    .write(core::mem::replace(&mut batch, Batch::new()))?;
+            }
+            batch.delete_keyspace(*id);
+        }
+        self.writer.write(batch)
+    }
+
+    /// Makes the visible writes up to `last` durable: by a sync, or by a flush if there is no log.
+    pub(super) fn make_durable(&self, last: SeqNo) -> Result<(), Error> {
+        if self.writer.sync_all()? < last {
+            self.scheduler.flush_all()?;
+        }
+        Ok(())
     }
 }
 
@@ -198,3 +227,6 @@ fn bad_name(name: &str) -> Error {
     let bytes = name.len() as u64;
     Error::KeyspaceName { bytes }
 }
+
+/// Most numbers that one call reclaims. This bounds its pause.
+const RECLAIMED_MAX: usize = 1_024;

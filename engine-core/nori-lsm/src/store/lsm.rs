@@ -141,9 +141,7 @@ impl Lsm {
     /// Also those of [`sync`](Self::sync): the batch is visible, and may or may not be durable.
     pub fn write_synced(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         let last = self.write(batch)?;
-        if self.sync()? < last {
-            self.flush()?;
-        }
+        self.engine.make_durable(last)?;
         Ok(last)
     }
 

@@ -48,8 +48,10 @@ fn keyspace_id_is_reused_only_once_old_keys_are_unreachable() {
         lsm.keyspace(&format!("tenant {number}")).unwrap();
     }
 
+    let flushes = lsm.stats().flushes;
     let new = lsm.keyspace("new").unwrap();
     assert_eq!(new.id(), free);
+    assert_eq!(lsm.stats().flushes, flushes, "reuse waits for no job");
     assert_eq!(new.get(b"key").unwrap(), None);
     assert_eq!(new.get_at(b"key", &snapshot).unwrap(), None);
     new.put(b"other", b"new").unwrap();
@@ -82,13 +84,17 @@ fn reused_keyspace_id_shows_no_old_keys_after_tombstone_is_lost() {
     lsm.flush().unwrap();
     assert!(lsm.drop_keyspace("old").unwrap());
     drop(lsm);
-    let lsm = open(&store, options, 2).unwrap();
+    let lsm = open(&store, options.clone(), 2).unwrap();
     for number in 1..NUMBERS {
         lsm.keyspace(&format!("tenant {number}")).unwrap();
     }
     let snapshot = lsm.snapshot();
     assert_eq!(lsm.keyspace("new").unwrap_err(), Error::KeyspacesFull);
     drop(snapshot);
+    assert_eq!(lsm.keyspace("new").unwrap().get(b"key").unwrap(), None);
+    assert_eq!(lsm.stats().compactions, 0);
+    drop(lsm);
+    let lsm = open(&store, options, 3).unwrap();
     assert_eq!(lsm.keyspace("new").unwrap().get(b"key").unwrap(), None);
 }
 
