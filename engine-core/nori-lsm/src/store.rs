@@ -21,6 +21,7 @@ mod replace;
 mod size;
 pub(crate) mod transaction;
 pub(crate) mod transfer;
+mod update;
 pub(crate) mod verify;
 pub(crate) mod write_batch;
 mod writing_methods;

@@ -13,6 +13,7 @@ mod install;
 mod mutants;
 pub(crate) mod read_set;
 pub(crate) mod replay;
+pub(crate) mod reservation;
 pub(crate) mod rotation;
 
 use alloc::collections::VecDeque;
@@ -28,6 +29,7 @@ use crate::read::Current;
 use crate::tree::Tree;
 use crate::write::commit::{Staged, Staging};
 use crate::write::durability::Durability;
+use crate::write::reservation::Reservations;
 
 /// The writing side of an open store, shared by all threads that write.
 #[derive(Debug)]
@@ -39,6 +41,7 @@ pub(crate) struct Writer {
     /// Seeds the memtables.
     seed: u64,
     durability: Durability,
+    pub(crate) reservations: Reservations,
     /// Whether any keyspace has a time to live for its values.
     has_ttl: AtomicBool,
     /// Numbers writes. Locked before `filling`.
@@ -70,6 +73,7 @@ impl Writer {
             wal,
             seed,
             durability: Durability::new(last),
+            reservations: Reservations::default(),
             has_ttl: AtomicBool::new(has_ttl),
             staging: Mutex::new(Staging::new(last)),
             staged: Mutex::default(),

@@ -58,9 +58,11 @@ pub enum Error {
         /// The limit.
         max: u32,
     },
-    /// The store is behind with its background work. The batch was not written; step jobs and
-    /// try again.
-    #[error("the store is behind with flushes or compactions; nothing was written")]
+    /// The store is behind with its background work, or an [`update`](crate::Lsm::update) has
+    /// reserved a key. The batch was not written; step jobs and try again.
+    #[error(
+        "the store is behind with flushes or compactions, or a key is reserved; nothing was written"
+    )]
     Stalled,
     /// An earlier sync failed, so nothing more can be made durable. Reads still work; reopen the
     /// store to write. The operation had no effect.

@@ -251,6 +251,14 @@ impl Batch {
         dropped.map_or(Ok(()), |keyspace| Err(Error::KeyspaceDropped { keyspace }))
     }
 
+    /// Whether `test` holds for the kind, the key and the value of any write.
+    pub(crate) fn any(&self, test: impl Fn(WriteKind, &[u8], &[u8]) -> bool) -> bool {
+        let writes = &self.encoded[HEAD_BYTES..];
+        let mut reader = Reader::new(writes);
+        core::iter::from_fn(|| record(&mut reader))
+            .any(|write| test(write.kind, &writes[write.key], &writes[write.value]))
+    }
+
     /// The same batch, with an expiry time for each value that is put into a keyspace with a ttl.
     pub(crate) fn with_ttl(self, rules: &Rules, now: WallMs) -> Self {
         if self.refused.is_some() {

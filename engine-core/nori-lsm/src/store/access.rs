@@ -52,26 +52,6 @@ impl Lsm {
         Transaction::new(self.clone())
     }
 
-    /// Runs `body` in a transaction and commits it, retrying for as long as the commit conflicts.
-    /// `body` may therefore run several times, and should have no side effects.
-    ///
-    /// # Errors
-    /// An error of `body`, which ends the transaction without a write, or any error of
-    /// [`Transaction::commit`] except `Conflict`.
-    pub fn update<T, E: From<Error>>(
-        &self,
-        mut body: impl FnMut(&mut Transaction) -> Result<T, E>,
-    ) -> Result<T, E> {
-        loop {
-            let mut transaction = self.transaction();
-            let result = body(&mut transaction)?;
-            match transaction.commit() {
-                Err(Error::Conflict) => {}
-                committed => return Ok(committed.map(|_| result)?),
-            }
-        }
-    }
-
     /// Returns the keyspace `name`, and creates it if it does not exist.
     ///
     /// # Errors

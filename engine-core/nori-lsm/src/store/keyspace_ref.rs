@@ -112,7 +112,7 @@ impl<'a> KeyspaceRef<'a> {
         };
         let mut reads = ReadSet::default();
         reads.add_key(tree_key);
-        self.lsm.write_if(batch, &snapshot, reads)
+        self.lsm.write_if(batch, &snapshot, reads, None)
     }
 
     pub(crate) fn iter(self, range: &impl KeyBounds, snapshot: &Snapshot) -> Iter {

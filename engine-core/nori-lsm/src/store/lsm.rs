@@ -32,6 +32,7 @@ use crate::store::Engine;
 use crate::store::open;
 use crate::store::write_batch::WriteBatch;
 use crate::write::read_set::ReadSet;
+use crate::write::reservation::Reservation;
 use crate::{Error, LEVEL_MAX};
 
 /// An ordered key-value store. Clones are handles on the same store; any thread may use any.
@@ -145,16 +146,21 @@ impl Lsm {
         Ok(last)
     }
 
-    /// As [`write`](Self::write), but never does background work nor waits for it.
+    /// As [`write`](Self::write), but never does background work nor waits for it or for an
+    /// [`update`](Self::update).
+    ///
+    /// **It still blocks on the log.** It appends, and waits for a sync if [`Options::sync`] asks
+    /// for one, as the default does. Under every policy it waits for a sync when a segment is full.
+    /// Only with [`Log::External`](crate::Log::External) does it never touch the disk.
     ///
     /// # Errors
-    /// Also `Stalled`, where `write` would wait; nothing was written.
+    /// Also `Stalled`, where `write` would wait for jobs or an `update`; nothing was written.
     pub fn try_write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         self.engine.context.check_writable()?;
         if self.pressure().level == PressureLevel::Stalled {
             return Err(Error::Stalled);
         }
-        self.engine.writer.write(batch.0)
+        self.engine.writer.try_write(batch.0)
     }
 
     /// The most urgent job that no thread has taken; `None` when there is none, or during the pause
@@ -341,13 +347,14 @@ impl Lsm {
         batch: Batch,
         snapshot: &Snapshot,
         reads: ReadSet,
+        reservation: Option<&Reservation<'_>>,
     ) -> Result<SeqNo, Error> {
         let engine = &self.engine;
         if batch.is_empty() || batch.refusal().is_some() {
             return engine.scheduler.write_throttled(batch);
         }
         engine.scheduler.make_room(batch.bytes())?;
-        engine.writer.write_if(batch, snapshot, reads)
+        engine.writer.write_if(batch, snapshot, reads, reservation)
     }
 
     /// The live set as the manifest has it.

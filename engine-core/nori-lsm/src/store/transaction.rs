@@ -31,6 +31,7 @@ use crate::store::lsm::Lsm;
 use crate::store::write_batch::WriteBatch;
 use crate::store::writing_methods::writing_methods;
 use crate::write::read_set::ReadSet;
+use crate::write::reservation::Reservation;
 
 /// An optimistic transaction: it blocks no other thread, and [`commit`](Self::commit) fails with
 /// [`Error::Conflict`] when something that it read was written meanwhile. Then nothing was written;
@@ -170,10 +171,19 @@ impl Transaction {
     /// # Errors
     /// `Conflict`: nothing was written; begin again. Otherwise as [`Lsm::write`].
     pub fn commit(self) -> Result<SeqNo, Error> {
-        if self.reads.is_empty() {
+        self.commit_with(None)
+    }
+
+    pub(super) const fn reads(&self) -> &ReadSet {
+        &self.reads
+    }
+
+    pub(super) fn commit_with(self, reservation: Option<&Reservation<'_>>) -> Result<SeqNo, Error> {
+        if self.reads.is_empty() && reservation.is_none() {
             self.lsm.write(WriteBatch(self.batch))
         } else {
-            self.lsm.write_if(self.batch, &self.base, self.reads)
+            self.lsm
+                .write_if(self.batch, &self.base, self.reads, reservation)
         }
     }
 

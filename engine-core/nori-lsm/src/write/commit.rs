@@ -47,10 +47,23 @@ pub(crate) struct Staged {
 impl Writer {
     /// Writes `batch`; returns the seqno of its last write.
     pub(crate) fn write(&self, batch: Batch) -> Result<SeqNo, Error> {
+        self.reservations
+            .wait(None, |keys| keys.would_be_written_by(&batch));
         self.write_checked(batch, None)
     }
 
-    /// As [`write`](Self::write), but fails with `Conflict` if `watch` was hit.
+    /// As [`write`](Self::write), but fails with `Stalled` instead of waiting for a reservation.
+    pub(crate) fn try_write(&self, batch: Batch) -> Result<SeqNo, Error> {
+        if self
+            .reservations
+            .would_wait(|keys| keys.would_be_written_by(&batch))
+        {
+            return Err(Error::Stalled);
+        }
+        self.write_checked(batch, None)
+    }
+
+    /// Writes `batch` regardless of reservations. Fails with `Conflict` if `watch` was hit.
     pub(crate) fn write_checked(
         &self,
         mut batch: Batch,

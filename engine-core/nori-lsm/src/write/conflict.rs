@@ -22,6 +22,7 @@ use crate::read::snapshot::Snapshot;
 use crate::write::Writer;
 use crate::write::commit::Staging;
 use crate::write::read_set::ReadSet;
+use crate::write::reservation::Reservation;
 
 /// Reads that a batch depends on, while that batch is being checked.
 #[derive(Debug)]
@@ -61,7 +62,10 @@ impl Writer {
         batch: Batch,
         snapshot: &Snapshot,
         reads: ReadSet,
+        reservation: Option<&Reservation<'_>>,
     ) -> Result<SeqNo, Error> {
+        self.reservations
+            .wait(reservation, |keys| keys.would_be_written_by(&batch));
         let watch = self.watch(reads);
         let now = Snapshot {
             now: snapshot.now,
@@ -103,6 +107,8 @@ impl Writer {
         ranges: ReadSet,
         seqno: SeqNo,
     ) -> Result<Option<Announced<'_>>, Error> {
+        self.reservations
+            .wait(None, |keys| keys.overlaps_any(&ranges));
         let ranges = Arc::new(ranges);
         let mut staging = self.staging.lock();
         // Tables with a later seqno would not be covered by the range tombstone of the dropped

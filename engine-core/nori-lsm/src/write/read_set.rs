@@ -9,7 +9,7 @@ use nori_sstable::SeqNo;
 
 use crate::Error;
 use crate::base::keys;
-use crate::memory::batch::{self, WriteKind};
+use crate::memory::batch::{self, Batch, WriteKind};
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
@@ -46,6 +46,13 @@ impl ReadSet {
             end = end.max(to);
         }
         self.ranges.insert(start, end);
+    }
+
+    pub(crate) fn extend(&mut self, other: Self) {
+        self.keys.extend(other.keys);
+        for (start, end) in other.ranges {
+            self.add_range(start, end);
+        }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -162,12 +169,21 @@ impl ReadSet {
     pub(crate) fn is_written_by(&self, sealed: &Bytes) -> bool {
         let mut is_written = false;
         batch::for_each(sealed, |_, kind, key, value| {
-            is_written |= match kind {
-                WriteKind::Version(_) => self.contains(key),
-                WriteKind::RangeDelete => self.overlaps(key, value),
-            };
+            is_written |= self.is_hit(kind, key, value);
         });
         is_written
+    }
+
+    /// Whether a batch that is not staged yet writes to this set.
+    pub(crate) fn would_be_written_by(&self, batch: &Batch) -> bool {
+        batch.any(|kind, key, value| self.is_hit(kind, key, value))
+    }
+
+    fn is_hit(&self, kind: WriteKind, key: &[u8], value: &[u8]) -> bool {
+        match kind {
+            WriteKind::Version(_) => self.contains(key),
+            WriteKind::RangeDelete => self.overlaps(key, value),
+        }
     }
 }
 

@@ -1,5 +1,7 @@
 //! Writes that depend on reads, beside tables that are installed directly.
 
+mod starvation;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread;

@@ -1,0 +1,50 @@
+//! Retries a transaction until it commits.
+
+use core::time::Duration;
+
+use crate::{Error, Lsm, Transaction};
+
+impl Lsm {
+    /// Runs `body` in a transaction and commits it, retrying for as long as the commit conflicts.
+    /// `body` may therefore run several times, and should have no side effects.
+    ///
+    /// After four conflicts the call reserves what `body` has read, so that a busy writer cannot
+    /// starve it. Other writes to those keys wait until the call returns. Each waits at most one
+    /// second plus four times the duration of the fourth attempt, so `body` cannot deadlock with a
+    /// writer. Reads, and writes to other keys, do not wait.
+    ///
+    /// # Errors
+    /// An error of `body`, which ends the transaction without a write, or any error of
+    /// [`Transaction::commit`] except `Conflict`.
+    pub fn update<T, E: From<Error>>(
+        &self,
+        mut body: impl FnMut(&mut Transaction) -> Result<T, E>,
+    ) -> Result<T, E> {
+        let (clock, reservations) = (&self.engine.context.clock, &self.engine.writer.reservations);
+        let mut reservation = None;
+        let mut attempts = 0;
+        loop {
+            attempts += 1;
+            // Early attempts pay neither for the clock nor for a copy of their reads.
+            let began = (attempts >= OPTIMISTIC_ATTEMPTS).then(|| clock.now());
+            let mut transaction = self.transaction();
+            let result = body(&mut transaction)?;
+            let starving = began.map(|began| (began, transaction.reads().clone()));
+            match transaction.commit_with(reservation.as_ref()) {
+                Err(Error::Conflict) => {}
+                committed => return Ok(committed.map(|_| result)?),
+            }
+            if let Some((began, reads)) = starving {
+                let timeout = WAIT_MIN + clock.now().since(began) * 4;
+                reservation
+                    .get_or_insert_with(|| reservations.begin(timeout))
+                    .extend(reads);
+            }
+        }
+    }
+}
+
+/// Attempts without a reservation.
+const OPTIMISTIC_ATTEMPTS: u64 = 4;
+/// The part of a reservation's timeout that covers a slow sync or a preempted thread.
+const WAIT_MIN: Duration = Duration::from_secs(1);
