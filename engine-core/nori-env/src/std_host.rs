@@ -6,6 +6,7 @@
 mod dir_object;
 mod dir_store;
 mod file_device;
+mod locked_file;
 mod open_files;
 mod os;
 mod system;

@@ -11,6 +11,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::dir_object::DirObject;
+use super::locked_file::LockedFile;
 use super::open_files::{OpenFiles, SHARED, Slot};
 use super::{attach_os_error, kind_of, object_error, os, store_error};
 use crate::sync::{AtomicBool, Mutex, Ordering, RwLock};
@@ -62,7 +63,7 @@ pub(super) type Handle = (Arc<OpenFiles>, Arc<Slot>);
 #[derive(Debug)]
 struct LockHolder {
     owner: Owner,
-    _lock: File,
+    _lock: LockedFile,
 }
 
 impl DirStore {
@@ -237,12 +238,12 @@ impl BlockStore for DirStore {
             .files
             .retry(|| options.open(self.dir.absolute.join("lock"))))
         .map_err(|error| store_error(&error, IoOp::Acquire))?;
-        match os::try_lock(&lock) {
-            Ok(true) => {
+        match LockedFile::try_new(lock) {
+            Ok(Some(lock)) => {
                 *holder = Some(LockHolder { owner, _lock: lock });
                 Ok(())
             }
-            Ok(false) => Err(fenced),
+            Ok(None) => Err(fenced),
             Err(error) => Err(store_error(&error, IoOp::Acquire)),
         }
     }

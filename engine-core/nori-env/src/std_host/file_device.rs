@@ -1,9 +1,10 @@
 //! A device in a file, or a block device of the operating system.
 
-use std::fs::{File, OpenOptions};
+use std::fs::OpenOptions;
 use std::io::{self, Seek, SeekFrom};
 use std::path::Path;
 
+use super::locked_file::LockedFile;
 use super::{attach_os_error, kind_of, os, store_error};
 use crate::{BlockDevice, Geometry, IoError, IoErrorKind, IoOp};
 
@@ -11,7 +12,7 @@ use crate::{BlockDevice, Geometry, IoError, IoErrorKind, IoOp};
 /// bytes, power-safe overwrite. Locked as long as it is open, so two processes never share it.
 #[derive(Debug)]
 pub struct FileDevice {
-    file: File,
+    file: LockedFile,
     blocks: u64,
 }
 
@@ -46,12 +47,12 @@ impl FileDevice {
     pub fn open(path: impl AsRef<Path>) -> Result<Self, IoError> {
         let failed = |error: io::Error| store_error(&error, IoOp::Open);
         let mut options = OpenOptions::new();
-        let mut file = (options.read(true).write(true).open(path)).map_err(failed)?;
-        if !os::try_lock(&file).map_err(failed)? {
+        let file = (options.read(true).write(true).open(path)).map_err(failed)?;
+        let Some(file) = LockedFile::try_new(file).map_err(failed)? else {
             return Err(IoError::store(IoErrorKind::Fenced, IoOp::Open));
-        }
+        };
         // The size of a block device is found by seeking to its end.
-        let bytes = file.seek(SeekFrom::End(0)).map_err(failed)?;
+        let bytes = (&*file).seek(SeekFrom::End(0)).map_err(failed)?;
         Ok(Self {
             file,
             blocks: bytes / u64::from(UNIT),

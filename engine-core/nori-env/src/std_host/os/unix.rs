@@ -73,7 +73,7 @@ pub(crate) fn write_all_at(file: &File, src: &[u8], offset: u64) -> io::Result<(
     file.write_all_at(src, offset)
 }
 
-/// Locks `file` until it is closed; `false` if another descriptor has the lock.
+/// Locks `file` until it is unlocked or closed; `false` if another descriptor has the lock.
 pub(crate) fn try_lock(file: &File) -> io::Result<bool> {
     match flock(file, FlockOperation::NonBlockingLockExclusive) {
         Ok(()) => Ok(true),
