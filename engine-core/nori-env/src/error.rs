@@ -57,6 +57,9 @@ pub enum IoErrorKind {
     /// Anything else.
     #[error("the operation failed")]
     Other,
+    /// The owner has closed the store. Nothing was done.
+    #[error("the store is closed; open it again to write")]
+    Closed,
 }
 
 /// The operation that failed.

@@ -193,6 +193,13 @@ impl BlockStore for MemStore {
         }
     }
 
+    fn unlock(&self, owner: Owner) {
+        let mut state = self.handle.disk.state.lock();
+        state
+            .holder
+            .take_if(|holder| holder.handle == self.handle.id && holder.owner == owner);
+    }
+
     fn list(&self) -> Result<Vec<ObjectId>, IoError> {
         let state = self.handle.disk.state.lock();
         Ok(state.objects.keys().copied().collect())

@@ -14,12 +14,16 @@ pub trait BlockStore: Send + Sync + fmt::Debug {
     /// How the store's blocks behave.
     fn geometry(&self) -> Geometry;
 
-    /// Takes the store's exclusive lock for `owner`, until the store is dropped. The same owner may
-    /// acquire it again.
+    /// Takes the store's exclusive lock for `owner`, until it is unlocked or the store is dropped.
+    /// The same owner may acquire it again.
     ///
     /// # Errors
     /// `Fenced` when another owner holds it; nothing changed.
     fn acquire(&self, owner: Owner) -> Result<(), IoError>;
+
+    /// Ends the lock if `owner` holds it. That owner must change nothing afterwards. The default
+    /// keeps the lock until the store is dropped.
+    fn unlock(&self, _owner: Owner) {}
 
     /// Every object, sorted.
     ///

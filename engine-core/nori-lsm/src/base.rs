@@ -20,7 +20,7 @@ pub(crate) mod store_id;
 
 use alloc::sync::Arc;
 
-use nori_env::sync::Park;
+use nori_env::sync::{AtomicBool, Ordering, Park};
 use nori_env::{Clock, Entropy};
 
 use crate::Error;
@@ -38,6 +38,7 @@ pub(crate) struct Context {
     pub(crate) events: Events,
     /// Where idle worker threads wait; woken whenever there may be work.
     pub(crate) work: Arc<Park>,
+    is_closed: AtomicBool,
 }
 
 impl Context {
@@ -49,13 +50,24 @@ impl Context {
             options,
             events: Events::default(),
             work: Arc::new(Park::new()),
+            is_closed: AtomicBool::new(false),
         }
     }
 
+    /// Refuses later writes.
+    pub(crate) fn close(&self) {
+        self.is_closed.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Acquire)
+    }
+
     /// # Errors
-    /// `ReadOnly`
+    /// `ReadOnly`; `Log` with `Closed`.
     pub(crate) fn check_writable(&self) -> Result<(), Error> {
         match self.options.mode {
+            OpenMode::ReadWrite if self.is_closed() => Err(nori_wal::Error::Closed.into()),
             OpenMode::ReadWrite => Ok(()),
             OpenMode::ReadOnly => Err(Error::ReadOnly),
         }

@@ -13,6 +13,7 @@ mod inspect;
 pub(crate) mod keyspace;
 mod keyspace_methods;
 mod keyspace_ref;
+mod locked_store;
 pub(crate) mod lsm;
 #[cfg(feature = "mutants")]
 mod mutants;
@@ -27,6 +28,7 @@ pub(crate) mod write_batch;
 mod writing_methods;
 
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use nori_env::sync::Mutex;
 
@@ -34,6 +36,7 @@ use crate::base::Context;
 use crate::jobs::Scheduler;
 use crate::read::Current;
 use crate::store::catalog::KeyspaceNumbers;
+use crate::store::locked_store::LockedStore;
 use crate::tree::Tree;
 use crate::write::Writer;
 
@@ -45,6 +48,8 @@ pub(crate) struct Engine {
     current: Arc<Current>,
     writer: Arc<Writer>,
     scheduler: Arc<Scheduler>,
+    /// The block stores that it writes to.
+    locks: Vec<LockedStore>,
     /// Locked before all other locks of the store.
     keyspace_numbers: Mutex<KeyspaceNumbers>,
 }

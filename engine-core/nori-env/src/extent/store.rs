@@ -221,6 +221,11 @@ impl BlockStore for ExtentStore {
         Ok(())
     }
 
+    fn unlock(&self, owner: Owner) {
+        let mut state = self.disk.state.lock();
+        state.owner.take_if(|holder| *holder == owner);
+    }
+
     fn list(&self) -> Result<Vec<ObjectId>, IoError> {
         Ok(self.disk.state.lock().names.keys().copied().collect())
     }

@@ -248,6 +248,13 @@ impl BlockStore for DirStore {
         }
     }
 
+    fn unlock(&self, owner: Owner) {
+        self.dir
+            .holder
+            .lock()
+            .take_if(|holder| holder.owner == owner);
+    }
+
     fn list(&self) -> Result<Vec<ObjectId>, IoError> {
         let failed = |error: io::Error| store_error(&error, IoOp::List);
         let mut ids = Vec::new();

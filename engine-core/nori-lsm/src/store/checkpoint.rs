@@ -30,7 +30,7 @@ impl Lsm {
     pub fn checkpoint(&self, path: impl AsRef<std::path::Path>) -> Result<SeqNo, Error> {
         let target = nori_env::DirStore::open(path)?;
         let to = target.path().to_path_buf();
-        let from = self.pool.as_ref().and_then(|pool| pool.path.clone());
+        let from = self.pool.lock().as_ref().and_then(|pool| pool.path.clone());
         let link = |id: ObjectId| {
             let name = alloc::format!("{id}");
             let linked = from

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
 use nori_env::{BlockStore, Clock, Entropy};
 #[cfg(any(unix, windows))]
-use nori_env::{DirStore, OsEntropy, SystemClock};
+use nori_env::{DirStore, OsEntropy, SystemClock, sync::Mutex};
 use nori_sstable::SeqNo;
 use norikv_types::Mono;
 
@@ -29,6 +29,7 @@ use crate::memory::batch::Batch;
 use crate::memory::memtable::Memtable;
 use crate::read::snapshot::Snapshot;
 use crate::store::Engine;
+use crate::store::locked_store::LockedStore;
 use crate::store::open;
 use crate::store::write_batch::WriteBatch;
 use crate::write::read_set::ReadSet;
@@ -39,9 +40,9 @@ use crate::{Error, LEVEL_MAX};
 #[derive(Debug, Clone)]
 pub struct Lsm {
     pub(super) engine: Arc<Engine>,
-    /// The background threads, which stop when the last handle is dropped.
+    /// The background threads, which stop at `close` or when the last handle is dropped.
     #[cfg(any(unix, windows))]
-    pub(super) pool: Option<Arc<Pool>>,
+    pub(super) pool: Arc<Mutex<Option<Pool>>>,
 }
 
 impl Lsm {
@@ -86,11 +87,12 @@ impl Lsm {
         options: Options,
     ) -> Result<Self, Error> {
         let (mode, threads) = (options.mode, options.threads);
-        let mut lsm = Self::open_in(store, Arc::new(SystemClock), Arc::new(OsEntropy), options)?;
-        if mode == OpenMode::ReadWrite {
-            lsm.pool = Some(Arc::new(Pool::start(&lsm.engine.scheduler, path, threads)?));
-        }
-        Ok(lsm)
+        let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
+        let engine = open::open(store, path.is_none(), clock, entropy, options)?;
+        let pool =
+            (mode == OpenMode::ReadWrite).then(|| Pool::start(&engine.scheduler, path, threads));
+        let pool = Arc::new(Mutex::new(pool.transpose()?));
+        Ok(Self { engine, pool })
     }
 
     /// Opens the store in `store`, or creates a new one if `store` is empty. Every acknowledged
@@ -109,11 +111,11 @@ impl Lsm {
         entropy: Arc<dyn Entropy>,
         options: Options,
     ) -> Result<Self, Error> {
-        let engine = open::open(store, clock, entropy, options)?;
+        let engine = open::open(store, true, clock, entropy, options)?;
         Ok(Self {
             engine,
             #[cfg(any(unix, windows))]
-            pool: None,
+            pool: Arc::default(),
         })
     }
 
@@ -167,6 +169,9 @@ impl Lsm {
     /// after a failure.
     #[must_use]
     pub fn next_job(&self) -> Option<Job> {
+        if self.engine.context.is_closed() {
+            return None;
+        }
         self.engine.scheduler.next_job()
     }
 
@@ -174,6 +179,9 @@ impl Lsm {
     /// in between: the end of a pause, or a deadline. `None` when only other calls can create work.
     #[must_use]
     pub fn next_due(&self) -> Option<Mono> {
+        if self.engine.context.is_closed() {
+            return None;
+        }
         self.engine.scheduler.next_due()
     }
 
@@ -328,13 +336,24 @@ impl Lsm {
         }
     }
 
-    /// Marks the log as cleanly closed. Reads still work, but writes fail. Does nothing without a
-    /// log.
+    /// Closes the store for all handles: marks the log as cleanly closed, stops the background
+    /// work and ends the lock, so that the store can be opened again. A host that gave its own
+    /// block store and [`Options::owner`] keeps its lock.
+    ///
+    /// Afterwards no handle, job or ingestion changes a file. Writes, flushes and checkpoints fail
+    /// with `Log`. Reads still work, but may fail once the next owner has deleted a table. Without a
+    /// log of the store's own, call [`flush`](Self::flush) first.
     ///
     /// # Errors
-    /// `Log`; nothing acknowledged is lost.
+    /// `Log`; nothing acknowledged is lost, and the store is closed all the same.
     pub fn close(&self) -> Result<(), Error> {
-        self.engine.writer.close_log()
+        let engine = &self.engine;
+        engine.context.close();
+        let closed = engine.writer.close_log();
+        #[cfg(any(unix, windows))]
+        drop(self.pool.lock().take());
+        LockedStore::close_all(&engine.locks);
+        closed
     }
 
     pub(super) fn id(&self) -> StoreId {

@@ -21,6 +21,7 @@ use crate::jobs::fifo;
 use crate::read::Current;
 use crate::read::view::View;
 use crate::store::Engine;
+use crate::store::locked_store::{Holder, LockedStore};
 #[cfg(feature = "mutants")]
 use crate::store::mutants;
 use crate::tree::Tree;
@@ -32,9 +33,10 @@ use crate::tree::version_edit::VersionEdit;
 use crate::write::Writer;
 use crate::write::replay::{self, Replay};
 
-/// See [`Lsm::open_in`](crate::Lsm::open_in).
+/// See [`Lsm::open_in`](crate::Lsm::open_in). `is_shared`: the host has a handle on `store` too.
 pub(crate) fn open(
     store: Arc<dyn BlockStore>,
+    is_shared: bool,
     clock: Arc<dyn Clock>,
     entropy: Arc<dyn Entropy>,
     options: Options,
@@ -49,12 +51,23 @@ pub(crate) fn open(
     } = &*context;
     let owner = options.owner.unwrap_or_else(|| Owner(entropy.draw()));
     let writable = options.mode == OpenMode::ReadWrite;
-    if writable {
-        store.acquire(owner)?;
-    }
+    let mut locks = Vec::new();
+    let mut lock = |store, is_shared| -> Result<Arc<dyn BlockStore>, Error> {
+        if !writable {
+            return Ok(store);
+        }
+        let holder = match options.owner {
+            Some(owner) if is_shared => Holder::Host(owner),
+            _ => Holder::Engine(owner),
+        };
+        let locked = LockedStore::new(store, holder)?;
+        locks.push(locked.clone());
+        Ok(Arc::new(locked))
+    };
+    let store = lock(store, is_shared)?;
     let log = match &options.log {
         Log::Inside => Some(Arc::clone(&store)),
-        Log::Own(log) => Some(Arc::clone(log)),
+        Log::Own(log) => Some(lock(Arc::clone(log), true)?),
         Log::External => None,
     };
     let has_log = match &log {
@@ -167,6 +180,7 @@ pub(crate) fn open(
         current,
         writer,
         scheduler,
+        locks,
         keyspace_numbers: Mutex::default(),
     }))
 }

@@ -140,15 +140,15 @@ impl Writer {
     /// Moves every staged batch that is committed into the memtable.
     fn add_committed(&self, committed: Lsn) {
         let filling = self.filling.lock();
-        loop {
-            let next = match self.staged.lock().front() {
-                Some(next) if next.end <= committed => (next.sealed.clone(), next.end),
-                _ => break,
-            };
-            self.add_as(&filling, &next.0, next.1);
+        let mut staged = self.staged.lock();
+        while let Some(next) = staged.front().filter(|next| next.end <= committed) {
+            let (sealed, end) = (next.sealed.clone(), next.end);
+            drop(staged);
+            self.add_as(&filling, &sealed, end);
             // Remove it only now, since a conflict check searches the staged batches first, then
             // the memtable.
-            self.staged.lock().pop_front();
+            staged = self.staged.lock();
+            staged.pop_front();
         }
     }
 

@@ -1,5 +1,7 @@
 //! A store in a directory, with threads of its own.
 
+mod close;
+
 use std::sync::Arc;
 use std::thread;
 
