@@ -262,7 +262,7 @@ impl Backups {
         target: &Arc<dyn BlockStore>,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<(), Error> {
-        claim_empty(&**target, self.owner)?;
+        let _lock = claim_empty(target, self.owner)?;
         let mut live = self.read(number)?;
         live.taken = None;
         let bytes = live.bytes();

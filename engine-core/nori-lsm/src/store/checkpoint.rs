@@ -11,6 +11,7 @@ use nori_sstable::SeqNo;
 use nori_wal::Lsn;
 
 use crate::store::Engine;
+use crate::store::locked_store::{Holder, LockedStore};
 use crate::store::transfer::{Progress, Transfer};
 use crate::tree::levels::Levels;
 use crate::tree::manifest::{Manifest, Recovered};
@@ -66,7 +67,7 @@ impl Engine {
         link: &dyn Fn(ObjectId) -> bool,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<SeqNo, Error> {
-        claim_empty(&**target, Owner(self.context.entropy.draw()))?;
+        let _lock = claim_empty(target, Owner(self.context.entropy.draw()))?;
         let (live, levels) = self.flushed_live()?;
         let bytes = live.bytes();
         let mut transfer = Transfer::new(&*self.tree.store, &**target, bytes, progress);
@@ -130,14 +131,17 @@ pub(crate) fn clear(target: &dyn BlockStore) {
     }
 }
 
-/// Takes the lock of a store that is to be made.
+/// Takes the lock of a store that is to be made, until the result is dropped.
 ///
 /// # Errors
 /// `NotEmpty`, or `Io` with `Fenced`.
-pub(crate) fn claim_empty(target: &dyn BlockStore, owner: Owner) -> Result<(), Error> {
-    target.acquire(owner)?;
+pub(super) fn claim_empty(
+    target: &Arc<dyn BlockStore>,
+    owner: Owner,
+) -> Result<LockedStore, Error> {
+    let lock = LockedStore::new(Arc::clone(target), Holder::Engine(owner))?;
     if target.list()?.is_empty() {
-        Ok(())
+        Ok(lock)
     } else {
         Err(Error::NotEmpty)
     }

@@ -67,9 +67,6 @@ fn checkpoint_opens_as_independent_store() {
     assert!(reports.is_sorted_by_key(|it| it.done));
     fill(&lsm, 200, 300);
 
-    let second = open(&target, with_own_log(&target), 2);
-    assert!(second.is_err(), "it is locked by who made it");
-    let target = unlocked(&target);
     let second = open(&target, with_own_log(&target), 2).unwrap();
     assert_eq!(content(&second), before);
     assert_eq!(second.visible_seqno(), seqno);
@@ -425,5 +422,18 @@ fn restore_preserves_keyspaces_range_deletes_and_expiring_values() {
         }
         assert_eq!(count, 30);
         assert_eq!(lsm.get(b"later").unwrap().unwrap(), "value");
+    }
+}
+
+#[test]
+fn checkpoint_and_restore_unlock_their_target() {
+    let (_, lsm) = filled(10);
+    let (all, checkpoint, restored) = (backups(&mem(), 1), mem(), mem());
+    lsm.checkpoint_in(&checkpoint, &mut |_| ()).unwrap();
+    lsm.backup(&all, &mut |_| ()).unwrap();
+    all.restore(1, &restored, &mut |_| ()).unwrap();
+    for target in [checkpoint, restored] {
+        let copy = open(&target, tiny(Log::Inside), 2).unwrap();
+        assert_eq!(content(&copy), content(&lsm));
     }
 }
