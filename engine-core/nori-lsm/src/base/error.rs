@@ -1,6 +1,10 @@
 //! Errors, and the state of the store after each.
 
+mod failed_open;
+
 use nori_env::{IoError, IoErrorKind, ObjectId};
+
+use self::failed_open::FailedOpen;
 
 /// A failed operation of an [`Lsm`](crate::Lsm).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -8,16 +12,16 @@ use nori_env::{IoError, IoErrorKind, ObjectId};
 pub enum Error {
     /// I/O of the host failed. Nothing acknowledged is lost. The operation had no effect, unless
     /// the kind is `SyncFailed`: then it may or may not survive.
-    #[error(transparent)]
-    Io(#[from] IoError),
+    #[error("{0}{at}", at = FailedOpen(self))]
+    Io(IoError),
     /// The log failed. Nothing acknowledged is lost.
-    #[error("the log: {0}")]
+    #[error("the log: {0}{at}", at = FailedOpen(self))]
     Log(#[from] nori_wal::Error),
     /// A table failed. Other tables can still be read.
-    #[error("a table: {0}")]
+    #[error("a table: {0}{at}", at = FailedOpen(self))]
     Table(#[from] nori_sstable::Error),
     /// Stored bytes fail their checks. Opening refuses and changes nothing.
-    #[error("{object} is corrupt at byte {offset}: {what}")]
+    #[error("{object} is corrupt at byte {offset}: {what}{at}", at = FailedOpen(self))]
     Corrupt {
         /// The object.
         object: ObjectId,
@@ -27,7 +31,7 @@ pub enum Error {
         what: Damage,
     },
     /// The manifest was written by another version of this crate. Nothing changed.
-    #[error("{object} has format version {version}, this program reads version {known}", known = crate::FORMAT_VERSION)]
+    #[error("{object} has format version {version}, this program reads version {known}{at}", at = FailedOpen(self), known = crate::FORMAT_VERSION)]
     Unsupported {
         /// The object.
         object: ObjectId,
@@ -100,7 +104,7 @@ pub enum Error {
     #[error("concurrent writes changed the same keys; nothing was ingested")]
     Overtaken,
     /// The location holds no store to read.
-    #[error("there is no store")]
+    #[error("there is no store{at}", at = FailedOpen(self))]
     NoStore,
     /// Something that the write depends on has changed since it was read. Nothing was written: read
     /// again and try again.
@@ -190,5 +194,12 @@ impl Error {
             Self::Io(error) | Self::Table(nori_sstable::Error::Io(error)) => Some(error.kind),
             _ => None,
         }
+    }
+}
+
+// Not derived, since that would also make it the source, and reports would print it twice.
+impl From<IoError> for Error {
+    fn from(error: IoError) -> Self {
+        Self::Io(error)
     }
 }

@@ -51,12 +51,18 @@ impl Lsm {
     /// closes the store.
     ///
     /// # Errors
-    /// As [`open_in`](Self::open_in).
+    /// As [`open_in`](Self::open_in). On the calling thread, the error's message names `path`.
     ///
     /// # Panics
     /// As [`open_in`](Self::open_in).
     #[cfg(any(unix, windows))]
     pub fn open(path: impl AsRef<std::path::Path>, options: Options) -> Result<Self, Error> {
+        let path = path.as_ref();
+        Self::open_dir(path, options).inspect_err(|error| error.note_failed_open(path))
+    }
+
+    #[cfg(any(unix, windows))]
+    fn open_dir(path: &std::path::Path, options: Options) -> Result<Self, Error> {
         let mut store = match options.mode {
             OpenMode::ReadWrite => DirStore::open(path)?,
             OpenMode::ReadOnly => DirStore::open_read_only(path)?,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread;
 
 use nori_env::{IoErrorKind, ObjectId};
-use nori_lsm::{Error, Log, Lsm, Options};
+use nori_lsm::{Error, Log, Lsm, OpenMode, Options};
 use tempfile::TempDir;
 
 use crate::support::{dump, small};
@@ -155,4 +155,28 @@ fn log_in_separate_directory_is_replayed_on_open() {
     assert!(log.path().join(ObjectId::log(1).to_string()).exists() || count(&log, "log") > 0);
     let lsm = Lsm::open(dir.path(), options()).unwrap();
     assert_eq!(lsm.get(b"key").unwrap().unwrap(), "value");
+}
+
+#[test]
+fn errors_of_open_name_the_path() {
+    let root = tempfile::tempdir().unwrap();
+    let [locked, file, damaged] = ["locked", "file", "damaged"].map(|name| root.path().join(name));
+    let _lsm = Lsm::open(&locked, options()).unwrap();
+    std::fs::write(&file, "").unwrap();
+    std::fs::create_dir(&damaged).unwrap();
+    std::fs::write(damaged.join(ObjectId::table(1).to_string()), "").unwrap();
+    for (path, mode) in [
+        (locked, OpenMode::ReadWrite),
+        (file, OpenMode::ReadWrite),
+        (damaged, OpenMode::ReadWrite),
+        (root.path().into(), OpenMode::ReadOnly),
+        (root.path().join("missing"), OpenMode::ReadOnly),
+    ] {
+        let error = Lsm::open(&path, Options { mode, ..options() }).unwrap_err();
+        assert!(
+            error.to_string().contains(path.to_str().unwrap()),
+            "{error}"
+        );
+    }
+    assert_eq!(Error::NoStore.to_string(), "there is no store");
 }
