@@ -47,7 +47,7 @@ pub enum Event {
         /// Its name until it is used.
         to: ObjectId,
     },
-    /// A released segment was deleted.
+    /// A released segment or a spare was deleted.
     Deleted(ObjectId),
     /// There was no space; the log continues once there is some.
     NoSpace(IoError),

@@ -30,6 +30,7 @@ mod recovery;
 mod release;
 mod rotate;
 mod segment;
+mod shrink;
 mod sizing;
 mod state;
 mod wal;

@@ -213,6 +213,7 @@ pub(crate) fn open(
         spares,
         preparing: false,
         unprepared: false,
+        shrunk: false,
         sizing: Sizing::new(store.as_ref(), options, durable),
         events,
     };

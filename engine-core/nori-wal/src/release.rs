@@ -64,6 +64,7 @@ impl Wal {
             // and a rotation would have to delete it while a writer waits.
             let keep = self.store.geometry().recycle
                 && self.options.sync.is_durable()
+                && !state.shrunk
                 && oldest.capacity >= self.options.segment_bytes
                 && state.spares.len() < self.options.spares_max as usize;
             let spare = keep.then(|| state.allocate_number());

@@ -43,18 +43,32 @@ pub(crate) struct SegmentObject {
     pub recycled: bool,
 }
 
+/// Why a segment ends. This decides the size of the next one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Cause {
+    /// This many more bytes did not fit.
+    Full(u64),
+    /// The host asked for it. A batch of any size may follow.
+    Rotate,
+    /// The log has gone quiet.
+    Shrink,
+}
+
 impl Wal {
-    /// Ends the active segment and begins the next, unless `add` more bytes still fit. The next
-    /// segment has room for `add` bytes, or for the largest batch if `add` is `None`.
-    pub(crate) fn roll(&self, table: &[u8], add: Option<u64>) -> Result<(), Error> {
+    /// Ends the active segment and begins the next, unless another caller has made room meanwhile.
+    pub(crate) fn roll(&self, table: &[u8], cause: Cause) -> Result<(), Error> {
         let mut state = self.stop_staging()?;
-        if add.is_some_and(|add| self.fits(&state, add)) {
+        if matches!(cause, Cause::Full(add) if self.fits(&state, add)) {
             self.reopen_staging(state);
             return Ok(());
         }
         let old = Arc::clone(state.active());
         let link_lsn = state.durable;
-        let size = state.sizing.rotated(link_lsn, table, add);
+        let size = match cause {
+            Cause::Full(add) => state.sizing.rotated(link_lsn, table, Some(add)),
+            Cause::Rotate => state.sizing.rotated(link_lsn, table, None),
+            Cause::Shrink => state.sizing.restart(link_lsn, table),
+        };
         let spare = state.spares.pop_front();
         let ready = spare.is_some();
         // Segment numbers must increase along the log, so a spare with a lower number than the
@@ -83,6 +97,7 @@ impl Wal {
                 state.rooted = false;
                 state.grown = false;
                 state.unprepared = false;
+                state.shrunk = cause == Cause::Shrink;
                 state.events.push(Event::Rotated {
                     from: ObjectId::log(old.number),
                     to: ObjectId::log(number),
@@ -167,7 +182,7 @@ impl Wal {
     ) -> Result<(), Error> {
         if !self.mark_fits(&state) {
             self.reopen_staging(state);
-            self.roll(&[], Some(0))?;
+            self.roll(&[], Cause::Full(0))?;
             return match kind {
                 Kind::Close => self.close(),
                 _ => self.write_durability_proof(),

@@ -16,11 +16,12 @@ use crate::wal::{frame_align, tail_reserve};
 /// Chooses the sizes of a running log's segments.
 #[derive(Debug)]
 pub(crate) struct Sizing {
-    /// Where the log ended when it was opened.
+    /// Where the log ended when it was opened or shrunk.
     opened_at: u64,
     first_bytes: u64,
     full_bytes: u64,
     batch_bytes_max: u64,
+    preallocates: bool,
     /// Segments begin small.
     grows: bool,
     /// The least size of a later segment.
@@ -50,6 +51,7 @@ impl Sizing {
             first_bytes,
             full_bytes: options.segment_bytes,
             batch_bytes_max: u64::from(options.batch_bytes_max),
+            preallocates: preallocates(store, options),
             grows: preallocates(store, options) && first_bytes < options.segment_bytes,
             floor_bytes: first_bytes,
             data_start: u64::from(data_start(store)),
@@ -69,6 +71,23 @@ impl Sizing {
         // Batches and tables of this size are likely to recur, so later spares need room for them.
         self.floor_bytes = self.floor_bytes.max(2 * size.bytes_min);
         size
+    }
+
+    /// The size of the segment in which a shrunk log continues at `lsn`. Sizes grow anew from it.
+    pub(crate) fn restart(&mut self, lsn: u64, table: &[u8]) -> Size {
+        self.opened_at = lsn;
+        self.floor_bytes = self.first_bytes;
+        self.first(table)
+    }
+
+    /// The stored bytes up to which it gains nothing to replace a segment by one with `table`.
+    pub(crate) fn small_bytes(&self, table: &[u8]) -> u64 {
+        let bytes = self.first(table).bytes;
+        if self.preallocates {
+            bytes
+        } else {
+            bytes.min(FIRST_BYTES_MAX + table.len() as u64)
+        }
     }
 
     /// Bytes of a spare for the segment that will begin at `lsn`.

@@ -55,8 +55,10 @@ pub(crate) struct State {
     pub spares: VecDeque<Spare>,
     /// The next segment is being preallocated.
     pub preparing: bool,
-    /// Preallocation has failed since the last rotation.
+    /// Preallocation has failed or was undone since the last rotation.
     pub unprepared: bool,
+    /// The log was shrunk and has not needed a new segment since, so it keeps no spares.
+    pub shrunk: bool,
     pub sizing: Sizing,
     pub events: Events,
 }

@@ -18,6 +18,7 @@ use crate::event::Event;
 use crate::format::{FRAME_HEADER_LEN, Kind, LINK_BODY_LEN, RECORD_HEADER_LEN, STEP, aligned};
 use crate::record::{LogId, Outgoing};
 use crate::recovery::{Recovery, Replayed};
+use crate::rotate::Cause;
 use crate::segment::{Segment, SegmentInfo};
 use crate::state::State;
 use crate::{Error, Limit, Lsn, LsnRange, OpenMode, Options, SyncPolicy};
@@ -157,7 +158,7 @@ impl Wal {
                 state = self.lead_or_wait(state)?;
             } else if !self.fits(&state, add) {
                 drop(state);
-                self.roll(&[], Some(add))?;
+                self.roll(&[], Cause::Full(add))?;
                 state = self.state.lock();
             } else {
                 for record in records {
@@ -245,12 +246,8 @@ impl Wal {
     /// `TooLarge`, `Closed`. `Io` with `NoSpace`: the active segment stays. Else as
     /// [`commit`](Self::commit).
     pub fn rotate(&self, table: &[u8]) -> Result<(), Error> {
-        let (got, max) = (table.len() as u64, u64::from(self.options.batch_bytes_max));
-        if got > max {
-            let limit = Limit::TableBytesMax;
-            return Err(Error::TooLarge { limit, max, got });
-        }
-        self.roll(table, None)
+        self.check_table(table)?;
+        self.roll(table, Cause::Rotate)
     }
 
     /// Commits, then writes a frame that proves that the last group is durable. Call this when the
@@ -336,6 +333,15 @@ impl Wal {
             LsnRange::new(first, state.durable),
             state.segments.iter().map(Arc::clone).collect(),
         )
+    }
+
+    pub(crate) fn check_table(&self, table: &[u8]) -> Result<(), Error> {
+        let (got, max) = (table.len() as u64, u64::from(self.options.batch_bytes_max));
+        if got > max {
+            let limit = Limit::TableBytesMax;
+            return Err(Error::TooLarge { limit, max, got });
+        }
+        Ok(())
     }
 
     fn check_batch(&self, log: LogId, batch: &[&[u8]]) -> Result<(), Error> {

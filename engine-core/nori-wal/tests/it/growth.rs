@@ -94,6 +94,9 @@ fn a_growing_log_opens_after_a_power_cut_at_every_point() {
             wal.append(&[&record(number)])?;
             *acknowledged = number + 1;
             wal.prepare()?;
+            if number == 20 {
+                wal.shrink()?;
+            }
         }
         Ok(())
     };
@@ -119,4 +122,39 @@ fn a_growing_log_opens_after_a_power_cut_at_every_point() {
             }
         }
     }
+}
+
+#[test]
+fn shrunk_log_gives_back_its_space_and_grows_again() {
+    let (disk, wal) = log(&Options {
+        segment_bytes: 64 << 10,
+        first_segment_bytes: 8 << 10,
+        batch_bytes_max: 8 << 10,
+        ..Options::default()
+    });
+    for _ in 0..2 {
+        for _ in 0..300 {
+            let end = wal.append(&[&[7; 1000]]).unwrap();
+            wal.prepare().unwrap();
+            wal.release_before(end).unwrap();
+        }
+        assert!(stored_bytes(&disk) >= 128 << 10);
+        assert_eq!(wal.stored_bytes(), stored_bytes(&disk));
+
+        assert!(wal.shrink_with(b"table").unwrap());
+        wal.release_before(wal.durable_lsn()).unwrap();
+        assert_eq!(stored_bytes(&disk), 8 << 10);
+        assert!(!wal.shrink_with(b"table").unwrap());
+    }
+}
+
+#[test]
+fn quiet_log_does_not_prepare_the_segment_that_shrink_deleted() {
+    let (disk, wal) = log(&Options::default());
+    wal.append(&[&vec![7; 600 << 10]]).unwrap();
+    let before = stored_bytes(&disk);
+    assert!(wal.prepare().unwrap());
+    wal.shrink().unwrap();
+    assert!(!wal.prepare().unwrap());
+    assert_eq!(stored_bytes(&disk), before);
 }
