@@ -19,6 +19,9 @@ use crate::{CorruptRange, Damage, Error, Lsn, LsnRange, Wal};
 
 /// Iterates over the records in order, starting at a given position. Returns `None` at the durable
 /// end, but a later call to `next` returns newer records, so a reader can tail the log.
+///
+/// Each error is returned once. After `Corrupt` the iterator continues behind the damaged range.
+/// Any other error ends it for good.
 #[derive(Debug)]
 pub struct Iter<'a> {
     wal: &'a Wal,
@@ -26,7 +29,10 @@ pub struct Iter<'a> {
     next: u64,
     /// The log whose records are wanted; `None`: all.
     only: Option<LogId>,
-    walk: Option<(Arc<Segment>, Walker)>,
+    /// The segment that is being read, and where it ended when the walk began.
+    walk: Option<(Arc<Segment>, u64, Walker)>,
+    /// An error has ended the iteration.
+    failed: bool,
     /// The rest of the last group.
     group: vec::IntoIter<(Lsn, Vec<u8>)>,
 }
@@ -118,11 +124,11 @@ impl Wal {
                 }
             }
         }
-        Err(self.damaged(segment, lsn))
+        Err(self.damaged(segment, lsn, segment.end()))
     }
 
-    /// Builds the error for a damaged frame that contains `lsn`.
-    fn damaged(&self, segment: &Segment, lsn: u64) -> Error {
+    /// Builds the error for the damaged positions `lsn..end`.
+    fn damaged(&self, segment: &Segment, lsn: u64, end: u64) -> Error {
         let (held, segments) = self.readable();
         if !segments.iter().any(|live| live.number == segment.number) {
             return Error::NoRecord {
@@ -134,8 +140,8 @@ impl Wal {
         Error::Corrupt(CorruptRange {
             object: ObjectId::log(segment.number),
             start: offset,
-            end: offset + (segment.end() - lsn),
-            lsns: LsnRange::new(lsn, segment.end()),
+            end: offset + (end - lsn),
+            lsns: LsnRange::new(lsn, end),
             damage: Damage::Frame,
         })
     }
@@ -148,14 +154,19 @@ impl<'a> Iter<'a> {
             next: lsn.0,
             only,
             walk: None,
+            failed: false,
             group: Vec::new().into_iter(),
         }
     }
 
     /// Waits up to `timeout` for the log to change. Returns at once if there are durable records to
     /// read. To tail the log, call this whenever the iterator ends. Returns `Idle` if the log
-    /// accepts no more records, or if no other thread could append any.
+    /// accepts no more records, if no other thread could append any, or if an error has ended the
+    /// iterator.
     pub fn wait(&self, timeout: Option<Duration>) -> Waited {
+        if self.failed {
+            return Waited::Idle;
+        }
         let ticket = self.wal.park.ticket();
         let state = self.wal.state.lock();
         if self.group.len() > 0 || state.durable > self.next {
@@ -171,34 +182,30 @@ impl<'a> Iter<'a> {
     /// Reads the next group that holds a wanted record; `false` at the durable end.
     fn fill(&mut self) -> Result<bool, Error> {
         loop {
-            let Some((segment, walker)) = &mut self.walk else {
+            let Some((segment, end, walker)) = &mut self.walk else {
                 if !self.enter()? {
                     return Ok(false);
                 }
                 continue;
             };
-            let segment = Arc::clone(segment);
-            let seen = segment.offset(self.next) >= walker.extent();
-            if seen {
+            let (segment, end) = (Arc::clone(segment), *end);
+            if self.next >= end {
                 // The walk covered only what was durable when it began; there may be more by now.
                 self.walk = None;
-                if self.next >= self.wal.durable_lsn().0 {
-                    return Ok(false);
-                }
                 continue;
             }
             let frame = walker
                 .next()
                 .map_err(|error| map_media_error(&segment, 0, error))?;
             let Some(frame) = frame else {
-                return Err(self.wal.damaged(&segment, self.next));
+                return Err(self.wal.damaged(&segment, self.next, end));
             };
             let (lsn, frame_end) = (frame.header.lsn, frame.header.end());
             if frame_end <= self.next {
                 continue;
             }
             if lsn > self.next {
-                return Err(self.wal.damaged(&segment, self.next));
+                return Err(self.wal.damaged(&segment, self.next, lsn));
             }
             let mut wanted = Vec::new();
             if frame.header.kind == Kind::Group {
@@ -228,8 +235,9 @@ impl<'a> Iter<'a> {
         let segment = segments.iter().find(|segment| self.next < segment.end());
         match segment {
             Some(segment) if segment.base <= self.next => {
+                let end = segment.end();
                 let walker = segment.walk_near(self.next, unit)?;
-                self.walk = Some((Arc::clone(segment), walker));
+                self.walk = Some((Arc::clone(segment), end, walker));
                 Ok(true)
             }
             // The records here were lost to damage before the log was opened.
@@ -255,10 +263,22 @@ impl Iterator for Iter<'_> {
         if let Some(record) = self.group.next() {
             return Some(Ok(record));
         }
+        if self.failed {
+            return None;
+        }
         match self.fill() {
             Ok(true) => self.group.next().map(Ok),
             Ok(false) => None,
-            Err(error) => Some(Err(error)),
+            Err(error) => {
+                self.walk = None;
+                match &error {
+                    Error::Corrupt(range) if range.lsns.end.0 > self.next => {
+                        self.next = range.lsns.end.0;
+                    }
+                    _ => self.failed = true,
+                }
+                Some(Err(error))
+            }
         }
     }
 }

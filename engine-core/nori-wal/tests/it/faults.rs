@@ -105,6 +105,41 @@ fn acknowledged_records_after_corruption_are_not_dropped() {
 }
 
 #[test]
+fn iterator_reports_damage_once_and_continues_behind_it() {
+    let disk = recycling();
+    written(&disk, 20);
+    let salvage = Options {
+        mode: OpenMode::Salvage,
+        ..segments(&small())
+    };
+    for at in [238, 328, 458, 540] {
+        let damaged = with_flip(&disk, ObjectId::log(2), at);
+        let (wal, recovery, seen) = open(Arc::new(damaged), &Seeded::new(2), &salvage).unwrap();
+        let (mut records, mut lost) = (Vec::new(), Vec::new());
+        for item in wal.iter().take(100) {
+            match item {
+                Err(Error::Corrupt(range)) => lost.push(range.lsns),
+                other => records.push(other.unwrap()),
+            }
+        }
+        assert_eq!(lost, [recovery.corrupt[0].lsns], "{at}");
+        assert_eq!(records, seen.records, "{at}");
+    }
+}
+
+#[test]
+fn iterator_that_a_release_overtakes_fails_once_and_ends() {
+    let disk = recycling();
+    written(&disk, 20);
+    let (wal, ..) = open(Arc::new(disk), &Seeded::new(2), &segments(&small())).unwrap();
+    let mut records = wal.iter();
+    wal.release_before(wal.durable_lsn()).unwrap();
+    assert!(matches!(records.next(), Some(Err(Error::NoRecord { .. }))));
+    assert_eq!(records.next(), None);
+    assert_eq!(records.wait(None), nori_wal::Waited::Idle);
+}
+
+#[test]
 fn replay_continues_past_the_first_segment() {
     let disk = recycling();
     written(&disk, 20);
