@@ -52,6 +52,18 @@ pub enum Error {
         /// Its format version.
         version: u16,
     },
+    /// [`Wal::append`](crate::Wal::append) staged its batch, and found no space to write it. The
+    /// next commit of any caller writes the batch. A second `append` would write it twice.
+    #[error(
+        "no space left to write the batch, which stays staged; free some and call `commit`, not `append`"
+    )]
+    #[non_exhaustive]
+    Uncommitted {
+        /// The end of the batch.
+        end: Lsn,
+        /// The failure of the store.
+        source: IoError,
+    },
 }
 
 /// A named limit.

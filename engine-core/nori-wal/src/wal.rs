@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use core::borrow::Borrow;
 
 use nori_env::sync::{Mutex, Park};
-use nori_env::{BlockStore, Entropy};
+use nori_env::{BlockStore, Entropy, IoErrorKind};
 use norikv_types::Mono;
 
 use crate::event::Event;
@@ -187,10 +187,9 @@ impl Wal {
     /// [`stage`](Self::stage) and [`commit`](Self::commit); returns the end of the batch.
     ///
     /// # Errors
-    /// As those two. **Do not repeat a failed `append`.** If its commit failed with `NoSpace`, the
-    /// batch stays staged, and the next commit of any caller writes it. A second `append` would
-    /// write the batch twice. The error does not say which step failed: to retry on a full disk,
-    /// call `stage` and `commit` yourself and repeat only the call that failed.
+    /// As those two. On a full disk the error says which of them failed. `Io` with `NoSpace`:
+    /// nothing was staged, so repeat the `append`. `Uncommitted`: the batch stays staged, so call
+    /// `commit`.
     pub fn append(&self, batch: &[&[u8]]) -> Result<Lsn, Error> {
         self.append_to(LogId::MAIN, batch)
     }
@@ -201,8 +200,12 @@ impl Wal {
     /// As [`append`](Self::append).
     pub fn append_to(&self, log: LogId, batch: &[&[u8]]) -> Result<Lsn, Error> {
         let end = self.stage_to(log, batch)?;
-        self.wait_written(self.state.lock(), end.0)?;
-        Ok(end)
+        match self.wait_written(self.state.lock(), end.0) {
+            Err(Error::Io(source)) if source.kind == IoErrorKind::NoSpace => {
+                Err(Error::Uncommitted { end, source })
+            }
+            written => written.map(|_| end),
+        }
     }
 
     /// Commits, and makes everything durable under any policy. Returns the durable position.

@@ -276,7 +276,10 @@ fn full_disk_loses_nothing_and_log_resumes_when_space_returns() {
                 continue;
             }
             happened += 1;
-            assert!(matches!(result, Err(Error::Io(_))), "at {op}: {result:?}");
+            assert!(
+                matches!(result, Err(Error::Io(_) | Error::Uncommitted { .. })),
+                "at {op}: {result:?}"
+            );
             for after in [disk.restart(), disk.crash(|_| 0), disk.crash(|_| 1)] {
                 let (_, _, seen) = open(Arc::new(after), &entropy, &options()).unwrap();
                 check(&history, &seen, "without space");
@@ -287,7 +290,7 @@ fn full_disk_loses_nothing_and_log_resumes_when_space_returns() {
 }
 
 #[test]
-fn group_that_hit_a_full_disk_is_committed_later() {
+fn retry_that_the_error_advises_writes_each_batch_once() {
     for offset in 0..12 {
         let disk = CrashDisk::new(64, true, false);
         let entropy = Seeded::new(10);
@@ -301,12 +304,11 @@ fn group_that_hit_a_full_disk_is_committed_later() {
                 Ok(_) => {}
                 Err(Error::Io(_)) => {
                     refused += 1;
-                    // The record is staged, unless the log had to rotate first.
-                    if wal.end_lsn() == wal.durable_lsn() {
-                        wal.append(&[&record]).unwrap();
-                    } else {
-                        assert_eq!(wal.commit().unwrap(), wal.durable_lsn());
-                    }
+                    wal.append(&[&record]).unwrap();
+                }
+                Err(Error::Uncommitted { end, .. }) => {
+                    refused += 1;
+                    assert!(wal.commit().unwrap() >= end);
                 }
                 Err(error) => panic!("{error}"),
             }
@@ -316,24 +318,5 @@ fn group_that_hit_a_full_disk_is_committed_later() {
         let (_, _, seen) = open(Arc::new(disk.crash(|_| 0)), &entropy, &options()).unwrap();
         assert_eq!(seen.payloads(), expected, "at {offset}");
         assert_eq!(refused, u32::from(!disk.armed()));
-    }
-}
-
-/// The contract that the documentation of `Wal::append` states.
-#[test]
-fn batch_stays_staged_when_disk_is_full() {
-    type Retry = fn(&Wal) -> Result<Lsn, Error>;
-    let by_commit: Retry = Wal::commit;
-    let by_append: Retry = |wal| wal.append(&[b"batch"]);
-    for (retry, copies) in [(by_commit, 1), (by_append, 2)] {
-        let disk = CrashDisk::new(64, true, false);
-        let entropy = Seeded::new(11);
-        let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &options()).unwrap();
-        disk.arm(disk.ops(), Fault::NoSpace);
-        assert!(matches!(wal.append(&[b"batch"]), Err(Error::Io(_))));
-        retry(&wal).unwrap();
-        drop(wal);
-        let (_, _, seen) = open(Arc::new(disk.crash(|_| 0)), &entropy, &options()).unwrap();
-        assert_eq!(seen.payloads(), vec![b"batch"; copies]);
     }
 }

@@ -302,7 +302,10 @@ fn full_disk_or_failed_sync_at_any_operation_loses_no_durable_record() {
                     continue;
                 }
                 happened += 1;
-                assert!(matches!(result, Err(Error::Io(_))), "{context}: {result:?}");
+                assert!(
+                    matches!(result, Err(Error::Io(_) | Error::Uncommitted { .. })),
+                    "{context}: {result:?}"
+                );
                 // Batches whose append returned. After a failed sync caches promise nothing.
                 let returned = match fault {
                     Fault::NoSpace => progress.returned,
