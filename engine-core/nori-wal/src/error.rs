@@ -4,6 +4,7 @@ use core::fmt;
 
 use nori_env::{IoError, ObjectId};
 
+use crate::failed_open::FailedOpen;
 use crate::{Lsn, LsnRange};
 
 /// A refused or failed operation of a log.
@@ -13,10 +14,10 @@ pub enum Error {
     /// The store failed. With `NoSpace` the log stays usable: staged batches stay staged, and
     /// `commit` can be repeated once there is space. After any other failure of an append the log
     /// is poisoned.
-    #[error("{0}")]
+    #[error("{0}{path}", path = FailedOpen(self))]
     Io(#[from] IoError),
     /// Bytes that were once synced fail verification. The log was not opened and nothing changed.
-    #[error("the log is corrupt: {0}")]
+    #[error("the log is corrupt: {0}{path}", path = FailedOpen(self))]
     Corrupt(CorruptRange),
     /// The batch or table is over a limit. Nothing was staged.
     #[error("{limit} is {got} bytes, the limit is {max}")]
@@ -45,7 +46,7 @@ pub enum Error {
         held: LsnRange,
     },
     /// The segment was written by a later version of this crate. Nothing changed.
-    #[error("{object} has format version {version}; this program knows versions 1 and 2")]
+    #[error("{object} has format version {version}; this program knows versions 1 and 2{path}", path = FailedOpen(self))]
     Version {
         /// The segment.
         object: ObjectId,

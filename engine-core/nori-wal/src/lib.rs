@@ -15,6 +15,7 @@ extern crate std;
 mod commit;
 mod error;
 mod event;
+mod failed_open;
 mod format;
 #[cfg(feature = "fuzzing")]
 pub mod fuzz;

@@ -45,12 +45,16 @@ impl Wal {
     /// tail that was cut, and in salvage mode the damaged ranges.
     ///
     /// # Errors
-    /// As [`open`](Self::open). `Io` with `Fenced` when the log is open already.
+    /// As [`open`](Self::open). `Io` with `Fenced` when the log is open already. On the calling
+    /// thread, the error's message names `path`.
     #[cfg(any(unix, windows))]
     pub fn open_dir(path: impl AsRef<std::path::Path>, config: Options) -> Result<Self, Error> {
-        let store = Arc::new(nori_env::DirStore::open(path)?);
-        let (wal, _) = Self::open(store, Arc::new(nori_env::OsEntropy), config, &mut |_| {})?;
-        Ok(wal)
+        let open = || {
+            let store = Arc::new(nori_env::DirStore::open(&path)?);
+            let (wal, _) = Self::open(store, Arc::new(nori_env::OsEntropy), config, &mut |_| {})?;
+            Ok(wal)
+        };
+        open().inspect_err(|error| crate::failed_open::note(error, path.as_ref()))
     }
 
     /// Opens the log in `store`, replays what it holds, and begins a new segment.

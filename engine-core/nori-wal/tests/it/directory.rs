@@ -18,3 +18,19 @@ fn log_in_a_directory_returns_its_records_after_reopen() -> Result<(), Error> {
     }
     Ok(())
 }
+
+#[test]
+fn errors_of_open_name_the_path() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["locked", "file", "emptied"].map(|name| folder.path().join(name));
+    let _open = Wal::open_dir(&paths[0], WalConfig::default()).unwrap();
+    std::fs::write(&paths[1], "").unwrap();
+    for path in paths {
+        let config = WalConfig {
+            from: nori_wal::Lsn(8),
+            ..WalConfig::default()
+        };
+        let message = Wal::open_dir(&path, config).unwrap_err().to_string();
+        assert!(message.contains(path.to_str().unwrap()), "{message}");
+    }
+}
