@@ -105,6 +105,7 @@ impl Wal {
     /// Commits and syncs all staged batches, and waits for the leader to finish. Staging is blocked
     /// until [`reopen_staging`](Self::reopen_staging).
     pub(crate) fn stop_staging(&self) -> Result<MutexGuard<'_, State>, Error> {
+        self.resume()?;
         let mut state = self.state.lock();
         while state.rolling {
             state = self.wait(state);

@@ -25,8 +25,8 @@ use crate::record::{self, Outgoing, Records};
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentHeader {
-    /// The segment is a bridge: recovery wrote it, with copies of the frames above the watermark. A
-    /// bridge is valid only if it is complete.
+    /// The segment is a bridge: recovery wrote it, with copies of the log's last frames. A bridge
+    /// is valid only if it is complete.
     pub bridge: bool,
     /// The bytes after the frames may be old ones of a recycled object.
     pub recycled: bool,
@@ -102,7 +102,7 @@ pub(crate) enum Kind {
 }
 
 /// A frame under construction: room for the head, then the body.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct FrameBuf {
     pub kind: Kind,
     pub lsn: u64,
@@ -300,6 +300,18 @@ impl FrameBuf {
         frame.bytes.extend_from_slice(body);
         frame.count = count;
         frame
+    }
+
+    /// A copy for a bridge, with the same position and length. Links and closes become seals.
+    pub(crate) fn copy_of(header: &FrameHeader, body: &[u8]) -> Self {
+        let mut copy = match header.kind {
+            Kind::Group | Kind::Table => {
+                Self::with_body(header.kind, header.lsn, body, header.count)
+            }
+            Kind::Seal | Kind::Link | Kind::Close => Self::new(Kind::Seal, header.lsn, Vec::new()),
+        };
+        copy.pad_to(u64::from(header.len));
+        copy
     }
 
     /// The frame that names the successor.

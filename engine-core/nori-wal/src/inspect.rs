@@ -308,7 +308,7 @@ impl Wal {
                 Inspected::Header(header) => {
                     segment.has_header = true;
                     watermark = watermark.max(header.watermark.0);
-                    (head, proof) = (Some(header), header.base.0 + 1);
+                    (head, proof) = (Some(header), header.base.max(header.watermark).0 + 1);
                 }
                 Inspected::Frame(frame) => {
                     watermark = watermark.max(frame.watermark.0);

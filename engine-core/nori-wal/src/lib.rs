@@ -29,6 +29,7 @@ mod prepare;
 mod record;
 mod recovery;
 mod release;
+mod resume;
 mod rotate;
 mod segment;
 mod shrink;

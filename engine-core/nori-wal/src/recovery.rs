@@ -9,30 +9,30 @@
 //! 2. [`Replay`] walks the chain that ends there, hands out its records, and decides where it ends.
 //! 3. [`bridge`] writes two segments: the new active one, and before it in the chain a bridge,
 //!    which holds the rewritten frames and names the active one. The bridge is written last and
-//!    counts only if it is complete: with its sync the new end of the log takes effect.
+//!    counts only if it is complete: with its sync the new end of the log takes effect. It also
+//!    replaces the newest segments if they hold little ([`merge`]).
 //! 4. Segments that are no longer part of the log are deleted, before any segment can be released.
+//!
+//! On a full disk the last two steps wait for the first write.
 
 mod bridge;
 mod inventory;
+mod merge;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod replay;
 
-use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use nori_env::{BlockStore, Entropy, ObjectId, ObjectKind, Owner};
-use norikv_types::Mono;
+use nori_env::{BlockStore, Entropy, IoErrorKind, ObjectId, ObjectKind, Owner};
 
-use crate::event::{Event, Events};
-use crate::format::{FrameBuf, Kind};
-use crate::prepare::Spare;
-use crate::release::free;
+use crate::event::Event;
 use crate::sizing::Sizing;
-use crate::state::{Health, State};
+use crate::state::State;
 use crate::{CorruptRange, Damage, Error, LogId, Lsn, LsnRange, OpenMode, Options};
 
+pub(crate) use bridge::{Bridge, Bridged};
 use inventory::Inventory;
 pub(crate) use inventory::{read_header, read_header_at};
 use replay::Replay;
@@ -141,81 +141,48 @@ pub(crate) fn open(
     let mut table = Vec::new();
     replay(Replayed::End { table: &mut table });
 
-    let new = bridge::write(
-        store.as_ref(),
-        entropy,
-        options,
-        &inventory,
-        &mut found,
-        &table,
-    )?;
-    let mut segments: VecDeque<_> = found.kept().collect();
-    let mut next_number = new.next_number;
-    let mut spares = VecDeque::new();
-    let mut freed = false;
-    for item in inventory.items() {
-        if !segments
-            .iter()
-            .any(|segment| segment.number == item.id.number)
-        {
-            let keep = store.geometry().recycle
-                && options.sync.is_durable()
-                && spares.len() < options.spares_max as usize
-                && item.object.len()? >= options.segment_bytes;
-            let spare = keep.then_some(next_number);
-            let object = free(store.as_ref(), item.id.number, spare)?;
-            let stale = true;
-            spares.extend(object.map(|object| Spare { object, stale }));
-            next_number += u64::from(keep);
-            freed = true;
+    // A host that supplies a table relies on it being durable when opening returns.
+    let can_wait = table.is_empty()
+        && found
+            .pieces
+            .last()
+            .is_some_and(|last| last.end() == found.at);
+    let bridge = Bridge::plan(&inventory, &mut found, options, table)?;
+    let sizing = Sizing::new(store.as_ref(), options, found.at);
+    let mut state = State::new(found.pieces.into(), found.at, sizing);
+    for range in &found.corrupt {
+        state.events.push(Event::Corrupt(*range));
+    }
+    if let Some(range) = found.uncertain {
+        state.events.push(Event::Torn(range));
+    }
+    match bridge.write(store.as_ref(), entropy, options, &state.segments) {
+        Ok(bridged) => state.continue_in(bridged),
+        Err(error) if can_wait && error.kind == IoErrorKind::NoSpace => {
+            for segment in state
+                .segments
+                .iter()
+                .filter(|it| it.end() > found.watermark)
+            {
+                segment.object.sync()?;
+            }
+            state.events.failed(&error);
+            state.pending = Some(Arc::new(bridge));
         }
+        Err(error) => return Err(error.into()),
     }
-    if freed {
-        // Make the deletes durable before any release. Otherwise a crash could bring back an object
-        // below the oldest segment, and the released segments between the two would look lost.
-        store.barrier()?;
-    }
-    segments.extend([Arc::new(new.bridge), Arc::new(new.active)]);
-    let durable = segments.back().map_or(0, |active| active.end());
     let recovery = Recovery {
         uncertain: found.uncertain,
         clean: found.clean,
         records: found.records,
-        rewritten: found.at - found.watermark,
-        first: Lsn(segments.front().map_or(0, |oldest| oldest.base)),
-        end: Lsn(durable),
+        rewritten: if state.pending.is_some() {
+            0
+        } else {
+            found.at - found.watermark
+        },
+        first: Lsn(first),
+        end: Lsn(state.durable),
         corrupt: found.corrupt,
-    };
-    let mut events = Events::default();
-    for range in &recovery.corrupt {
-        events.push(Event::Corrupt(*range));
-    }
-    if let Some(range) = recovery.uncertain {
-        events.push(Event::Torn(range));
-    }
-    let state = State {
-        segments,
-        open: FrameBuf::new(Kind::Group, durable, Vec::new()),
-        refused: None,
-        idle: Vec::new(),
-        written: durable,
-        durable,
-        synced_at: Mono::ZERO,
-        sealed: table.is_empty(),
-        rooted: false,
-        grown: false,
-        busy: false,
-        syncing: false,
-        rolling: false,
-        health: Health::Live,
-        next_number,
-        reserved: 0..0,
-        spares,
-        preparing: false,
-        unprepared: false,
-        shrunk: false,
-        sizing: Sizing::new(store.as_ref(), options, durable),
-        events,
     };
     Ok((state, recovery))
 }

@@ -45,6 +45,15 @@ impl Wal {
 
     /// Frees segments as long as `is_free` holds, oldest first.
     fn release(&self, is_free: impl Fn(&Segment) -> bool) -> Result<(), Error> {
+        if self.state.lock().pending.is_some() {
+            // The oldest segments make room for the bridge, which the newest ones wait for.
+            self.free_oldest(&is_free)?;
+            self.resume()?;
+        }
+        self.free_oldest(&is_free)
+    }
+
+    fn free_oldest(&self, is_free: &dyn Fn(&Segment) -> bool) -> Result<(), Error> {
         let _one = self.releasing.lock();
         loop {
             let mut state = self.state.lock();
@@ -53,7 +62,11 @@ impl Wal {
                 Some(oldest) if state.segments.len() > 1 && is_free(oldest) => Arc::clone(oldest),
                 _ => return Ok(()),
             };
-            if !state.rooted {
+            if let Some(bridge) = &state.pending {
+                if !bridge.allows_release(&state.segments) {
+                    return Ok(());
+                }
+            } else if !state.rooted {
                 // Without its predecessor, only a frame in the active segment proves that it was
                 // linked.
                 drop(state);
@@ -65,6 +78,7 @@ impl Wal {
             let keep = self.store.geometry().recycle
                 && self.options.sync.is_durable()
                 && !state.shrunk
+                && state.pending.is_none()
                 && oldest.capacity >= self.options.segment_bytes
                 && state.spares.len() < self.options.spares_max as usize;
             let spare = keep.then(|| state.allocate_number());

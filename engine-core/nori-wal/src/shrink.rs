@@ -29,6 +29,7 @@ impl Wal {
     /// As [`rotate`](Self::rotate).
     pub fn shrink_with(&self, table: &[u8]) -> Result<bool, Error> {
         self.check_table(table)?;
+        self.resume()?;
         self.delete_spares()?;
         let state = self.state.lock();
         let (active, small) = (Arc::clone(state.active()), state.sizing.small_bytes(table));

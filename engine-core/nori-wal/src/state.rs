@@ -11,8 +11,9 @@ use core::ops::Range;
 use norikv_types::Mono;
 
 use crate::event::Events;
-use crate::format::FrameBuf;
+use crate::format::{FrameBuf, Kind};
 use crate::prepare::Spare;
+use crate::recovery::{Bridge, Bridged};
 use crate::segment::Segment;
 use crate::sizing::Sizing;
 use crate::{Error, SyncPolicy, Wal};
@@ -22,6 +23,8 @@ use crate::{Error, SyncPolicy, Wal};
 pub(crate) struct State {
     /// Oldest first; the last one is written to.
     pub segments: VecDeque<Arc<Segment>>,
+    /// The bridge for which opening found no space. No segment is written to meanwhile.
+    pub pending: Option<Arc<Bridge>>,
     /// The group that is being staged.
     pub open: FrameBuf,
     /// A finished frame for which there was no space; it is written before `open`.
@@ -71,6 +74,53 @@ pub(crate) enum Health {
 }
 
 impl State {
+    /// A log whose `segments` were replayed up to `end`, and which has no bridge yet.
+    pub(crate) fn new(segments: VecDeque<Arc<Segment>>, end: u64, sizing: Sizing) -> Self {
+        Self {
+            segments,
+            pending: None,
+            open: FrameBuf::new(Kind::Group, end, Vec::new()),
+            refused: None,
+            idle: Vec::new(),
+            written: end,
+            durable: end,
+            synced_at: Mono::ZERO,
+            sealed: false,
+            rooted: false,
+            grown: false,
+            busy: false,
+            syncing: false,
+            rolling: false,
+            health: Health::Live,
+            next_number: 0,
+            reserved: 0..0,
+            spares: VecDeque::new(),
+            preparing: false,
+            unprepared: false,
+            shrunk: false,
+            sizing,
+            events: Events::default(),
+        }
+    }
+
+    /// Switches to the chain that ends in the bridge and the new segment.
+    pub(crate) fn continue_in(&mut self, bridged: Bridged) {
+        self.pending = None;
+        self.segments = bridged.segments;
+        for (segment, next) in self.segments.iter().zip(self.segments.iter().skip(1)) {
+            segment.cut(next.base);
+        }
+        self.spares = bridged.spares;
+        self.next_number = bridged.next_number;
+        self.sealed = bridged.sealed;
+        self.rooted = bridged.rooted;
+        self.grown = bridged.rooted;
+        self.durable = self.active().end();
+        self.written = self.durable;
+        self.open.lsn = self.durable;
+        self.sizing.restart(self.durable, &[]);
+    }
+
     /// The segment that is written to.
     pub(crate) fn active(&self) -> &Arc<Segment> {
         self.segments
@@ -91,7 +141,7 @@ impl State {
     /// Whether a segment for the next rotation is ready or being prepared, or preparing one has
     /// failed.
     pub(crate) fn is_ready(&self) -> bool {
-        !self.spares.is_empty() || self.preparing || self.unprepared
+        !self.spares.is_empty() || self.preparing || self.unprepared || self.pending.is_some()
     }
 
     /// The end of the last staged batch.

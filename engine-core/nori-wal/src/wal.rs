@@ -20,7 +20,7 @@ use crate::record::{LogId, Outgoing};
 use crate::recovery::{Recovery, Replayed};
 use crate::rotate::Cause;
 use crate::segment::{Segment, SegmentInfo};
-use crate::state::State;
+use crate::state::{Health, State};
 use crate::{Error, Limit, Lsn, LsnRange, OpenMode, Options, SyncPolicy};
 
 /// A write-ahead log. All methods take `&self`, so threads can share it.
@@ -35,7 +35,7 @@ pub struct Wal {
     pub(crate) park: Park,
     /// For each log, the position below which its records were released.
     pub(crate) released: Mutex<BTreeMap<LogId, u64>>,
-    /// Serialises releases.
+    /// Serialises releases, and all else that deletes objects.
     pub(crate) releasing: Mutex<()>,
 }
 
@@ -63,6 +63,12 @@ impl Wal {
     /// The last call is [`Replayed::End`], where the callback may supply a table for the new
     /// segment. Corruption may be found after some calls, so use the replayed state only if opening
     /// succeeds. When this returns, everything replayed is durable.
+    ///
+    /// A log also opens if the disk has no room for a new segment, unless it is new or the callback
+    /// supplies a table. It reports [`Event::NoSpace`], and can be read and released. Writes fail
+    /// with `NoSpace` until there is room. Until then its last records are synced in place but not
+    /// rewritten. That does not undo an earlier failed sync, so [`durable_lsn`](Self::durable_lsn)
+    /// does not cover them.
     ///
     /// # Errors
     /// `Corrupt` (strict mode only), `Version`, `Io`; the log is as it was.
@@ -156,7 +162,11 @@ impl Wal {
             if add == 0 {
                 return Ok(Lsn(state.staged_end()));
             }
-            if state.rolling {
+            if state.pending.is_some() {
+                drop(state);
+                self.resume()?;
+                state = self.state.lock();
+            } else if state.rolling {
                 state = self.wait(state);
             } else if !self.groups(&state, add) {
                 state = self.lead_or_wait(state)?;
@@ -217,6 +227,7 @@ impl Wal {
     /// # Errors
     /// As [`commit`](Self::commit).
     pub fn sync(&self) -> Result<Lsn, Error> {
+        self.resume()?;
         let target = self.commit()?;
         let state = self.wait_durable(self.state.lock(), target.0)?;
         Ok(Lsn(state.durable))
@@ -272,13 +283,27 @@ impl Wal {
     /// # Errors
     /// As [`commit`](Self::commit); `Closed` when it was closed before.
     pub fn close(&self) -> Result<(), Error> {
+        let mut state = self.state.lock();
+        if state.pending.is_some() {
+            // Nothing was written since opening, and there may be no room for the mark.
+            state.check()?;
+            state.health = Health::Closed;
+            state.events.push(Event::Closed);
+            self.reopen_staging(state);
+            return Ok(());
+        }
+        drop(state);
         let state = self.stop_staging()?;
         self.mark_and_reopen(state, Kind::Close)
     }
 
     /// The position below which all records are durable.
     pub fn durable_lsn(&self) -> Lsn {
-        Lsn(self.state.lock().durable)
+        let state = self.state.lock();
+        Lsn(state
+            .pending
+            .as_ref()
+            .map_or(state.durable, |bridge| bridge.watermark))
     }
 
     /// The position below which all records were written to the store. They may be unsynced.

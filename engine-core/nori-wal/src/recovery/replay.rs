@@ -32,7 +32,7 @@ pub(super) struct Replay<'a> {
     /// The newest piece whose header verified.
     pub last: Option<SegmentName>,
     /// Every segment walked, oldest first.
-    pieces: Vec<Arc<Segment>>,
+    pub pieces: Vec<Arc<Segment>>,
     /// The successor that the last frame named.
     link: Option<SegmentName>,
     /// The end of the log was found; everything after it is ignored.
@@ -159,30 +159,12 @@ impl<'a> Replay<'a> {
         self.report(object, 0, 0, end, damage)
     }
 
-    /// The segments that stay, oldest first, cut at the watermark. Their frames above it, and all
-    /// other segments, are copied into the bridge.
-    pub(super) fn kept(&self) -> impl Iterator<Item = Arc<Segment>> {
-        let kept = self
-            .pieces
-            .iter()
-            .filter(|segment| segment.base < self.watermark);
-        kept.map(|segment| {
-            segment.cut(self.watermark);
-            Arc::clone(segment)
-        })
-    }
-
     /// The oldest position that is held.
     pub(super) fn first(&self) -> u64 {
-        (self.kept().next()).map_or(self.watermark, |oldest| oldest.base)
-    }
-
-    /// The newest segment that stays.
-    pub(super) fn newest_kept(&self) -> Option<SegmentName> {
-        self.kept().last().map(|segment| SegmentName {
-            number: segment.number,
-            uid: segment.uid,
-        })
+        let mut bases = self.pieces.iter().map(|segment| segment.base);
+        bases
+            .find(|base| *base < self.watermark)
+            .unwrap_or(self.watermark)
     }
 
     fn piece(
@@ -314,13 +296,9 @@ impl<'a> Replay<'a> {
             }
             self.clean = kind == Kind::Close;
             let end = frame.header.end();
-            let has_body = matches!(kind, Kind::Group | Kind::Table);
             if lsn >= self.watermark {
-                let kind = if has_body { kind } else { Kind::Seal };
-                let body = if has_body { frame.body } else { &[] };
-                let mut copy = FrameBuf::with_body(kind, lsn, body, frame.header.count);
-                copy.pad_to(u64::from(frame.header.len));
-                self.carried.push(copy);
+                self.carried
+                    .push(FrameBuf::copy_of(&frame.header, frame.body));
             }
             if let Some(segment) = &segment {
                 segment.advance(lsn, end);

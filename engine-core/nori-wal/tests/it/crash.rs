@@ -83,6 +83,15 @@ fn long(disk: &CrashDisk, entropy: &Arc<Seeded>, history: &mut History) -> Resul
     Ok(())
 }
 
+/// Short runs, whose segments later openings merge.
+fn reopened(disk: &CrashDisk, entropy: &Arc<Seeded>, history: &mut History) -> Result<(), Error> {
+    for run in 0..6 {
+        let (wal, ..) = open(Arc::new(disk.clone()), entropy, &options())?;
+        append(&wal, history, &[&format!("{run}")])?;
+    }
+    Ok(())
+}
+
 type Workload = fn(&CrashDisk, &Arc<Seeded>, &mut History) -> Result<(), Error>;
 
 /// Everything acknowledged and not released is there, in order, in whole batches, and nothing else.
@@ -212,7 +221,7 @@ fn a_log_that_rotates_and_releases_survives_every_crash_point() {
 
 #[test]
 fn failed_sync_stops_acknowledgements_and_recovered_records_are_durable() {
-    for workload in [short as Workload, long] {
+    for workload in [short as Workload, long, reopened] {
         let seed = 7;
         let dry_run = CrashDisk::new(64, true, true);
         workload(&dry_run, &Seeded::new(seed), &mut History::default()).unwrap();
@@ -260,7 +269,7 @@ fn a_poisoned_log_refuses_everything() {
 
 #[test]
 fn full_disk_loses_nothing_and_log_resumes_when_space_returns() {
-    for workload in [short as Workload, long] {
+    for workload in [short as Workload, long, reopened] {
         let seed = 9;
         let dry_run = CrashDisk::new(64, true, false);
         workload(&dry_run, &Seeded::new(seed), &mut History::default()).unwrap();
@@ -276,8 +285,12 @@ fn full_disk_loses_nothing_and_log_resumes_when_space_returns() {
                 continue;
             }
             happened += 1;
+            // An opening gets over a disk that is full for a moment.
             assert!(
-                matches!(result, Err(Error::Io(_) | Error::Uncommitted { .. })),
+                matches!(
+                    result,
+                    Ok(()) | Err(Error::Io(_) | Error::Uncommitted { .. })
+                ),
                 "at {op}: {result:?}"
             );
             for after in [disk.restart(), disk.crash(|_| 0), disk.crash(|_| 1)] {

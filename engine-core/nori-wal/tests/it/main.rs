@@ -16,6 +16,7 @@ mod policy;
 mod prepare;
 mod read_only;
 mod released;
+mod reopen;
 mod roundtrip;
 mod support;
 mod threads;
