@@ -6,7 +6,6 @@ use std::sync::Arc;
 use anyhow::{Context, Result, bail, ensure};
 use nori_env::{BlockDevice, DirStore, ExtentStore, FileDevice, IoErrorKind, MemStore};
 use nori_lsm::{Error, Log, Lsm, Options};
-use norikv_buckets::shorten_log;
 use norikv_client::Client;
 
 /// Where buckets are kept.
@@ -43,7 +42,7 @@ pub(super) fn open_store(storage: &Storage) -> Result<Lsm> {
         Storage::Directory(path) => (path, open_directory(path, options)),
         Storage::Device(path) => {
             let store = device(path).with_context(|| path.display().to_string())?;
-            (path, open_device(store, options))
+            (path, Lsm::open_on(Arc::new(store), options))
         }
         Storage::Cluster(_) => unreachable!("a cluster has its own stores"),
     };
@@ -67,16 +66,7 @@ fn open_directory(path: &Path, options: Options) -> Result<Lsm, Error> {
             let _no_modes = std::fs::set_permissions(path, PermissionsExt::from_mode(0o700));
         }
     }
-    let lsm = Lsm::open(path, options)?;
-    shorten_log(&lsm, &DirStore::open_read_only(path)?);
-    Ok(lsm)
-}
-
-fn open_device(store: ExtentStore, options: Options) -> Result<Lsm, Error> {
-    let store = Arc::new(store);
-    let lsm = Lsm::open_on(Arc::<ExtentStore>::clone(&store), options)?;
-    shorten_log(&lsm, &*store);
-    Ok(lsm)
+    Lsm::open(path, options)
 }
 
 /// Opens the store on the device `path`. A new store is created only if the first MiB is zero.

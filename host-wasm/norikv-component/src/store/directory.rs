@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 
 use nori_lsm::{Lsm, Options};
-use norikv_buckets::{Error, shorten_log};
+use norikv_buckets::Error;
 
 use crate::filesystem::{self, Host};
 
@@ -20,7 +20,6 @@ pub(super) fn open() -> Result<Lsm, Error> {
         ..Options::default()
     };
     let store = store.map_err(nori_lsm::Error::from)?;
-    let lsm = Lsm::open_in(Arc::clone(&store), Arc::new(Host), Arc::new(Host), options)?;
-    shorten_log(&lsm, &*store);
+    let lsm = Lsm::open_in(store, Arc::new(Host), Arc::new(Host), options)?;
     Ok(lsm)
 }
