@@ -1,4 +1,4 @@
-//! Describes packets to observers.
+//! Describes packets to hosts and observers.
 
 use alloc::vec::Vec;
 
@@ -41,4 +41,13 @@ pub fn packet(bytes: &[u8]) -> Result<(PacketKind, Vec<Member>), PacketError> {
     };
     let members = packet.records.into_iter().map(|record| record.member);
     Ok((kind, members.collect()))
+}
+
+/// The member that a packet names as its sender, for [`Input::Packet`](crate::Input::Packet). Use
+/// it if the transport knows only addresses, as UDP does. Nothing authenticates this claim.
+///
+/// # Errors
+/// When `bytes` is not a packet.
+pub fn sender(bytes: &[u8]) -> Result<NodeId, PacketError> {
+    Ok(packet::decode(bytes)?.header.from)
 }

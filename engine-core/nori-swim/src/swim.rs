@@ -77,7 +77,7 @@ pub struct Swim {
 pub enum Input {
     /// A packet came.
     Packet {
-        /// The sender, as the transport knows it.
+        /// The sender, as the transport knows it or as [`sender`](crate::inspect::sender) reads it.
         from: NodeId,
         /// The packet.
         bytes: Bytes,
