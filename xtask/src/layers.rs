@@ -62,7 +62,7 @@ const ENGINE: [(&str, &[&str]); 16] = [
 ];
 
 /// What each native crate may depend on besides the engine.
-const NATIVE: [(&str, &[&str]); 17] = [
+const NATIVE: [(&str, &[&str]); 18] = [
     ("keyvalue-conformance", &[]),
     ("norikv-api", &[]),
     ("norikv-protobuf", &["norikv-api"]),
@@ -76,6 +76,7 @@ const NATIVE: [(&str, &[&str]); 17] = [
     ("norikv-transport-redis", &["norikv-api", "norikv-frontend"]),
     ("nori-observe-prom", &[]),
     ("nori-observe-otlp", &[]),
+    ("nori-swim-udp", &[]),
     ("nori-raft-tokio", &[]),
     ("norikv-runtime", &["norikv-transport-quic"]),
     ("norikv-client", &["norikv-api", "norikv-protobuf"]),

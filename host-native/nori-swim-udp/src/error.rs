@@ -1,0 +1,37 @@
+//! Refused calls.
+
+use std::io;
+use std::net::SocketAddr;
+
+use crate::METADATA_BYTES_MAX;
+
+/// A refused call. It changed nothing.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The socket could not be bound.
+    #[error("cannot listen on {address}: {source}")]
+    Bind {
+        /// The address as it was given.
+        address: String,
+        /// The operating system's error.
+        source: io::Error,
+    },
+    /// A seed has no address that this agent can send to.
+    #[error("cannot join through {address}: {source}")]
+    Seed {
+        /// The address as it was given.
+        address: String,
+        /// What is wrong with it.
+        source: io::Error,
+    },
+    /// The agent would advertise a wildcard address.
+    #[error("other members cannot reach {0}; bind one interface, or set `Options::advertise`")]
+    Wildcard(SocketAddr),
+    /// The metadata has this many bytes, which is too long.
+    #[error("metadata of {0} bytes, at most {METADATA_BYTES_MAX} are allowed")]
+    MetadataSize(usize),
+    /// The protocol refused a setting or a call.
+    #[error(transparent)]
+    Swim(#[from] nori_swim::Error),
+}

@@ -1,0 +1,20 @@
+//! A member list over UDP: [`nori_swim`] on tokio.
+#![forbid(unsafe_code)]
+#![doc = include_str!("../README.md")]
+
+mod agent;
+mod error;
+mod event;
+mod hello;
+mod member;
+mod options;
+mod router;
+
+pub use agent::Agent;
+pub use error::Error;
+pub use event::{Event, Events};
+pub use member::{METADATA_BYTES_MAX, Member};
+pub use options::Options;
+
+// The types of other crates that appear in this crate's signatures.
+pub use nori_swim::{Bytes, Config, Error as SwimError, MemberState, NodeId};
