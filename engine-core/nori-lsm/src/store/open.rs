@@ -146,6 +146,16 @@ pub(crate) fn open(
     if writable && !orphans.is_empty() {
         garbage.add(&orphans);
     }
+    // Each open adds a few marks to the log, and one unflushed write keeps them all. In a store
+    // that is opened often and written little, the memtable would never fill.
+    let memtables = replay.waiting.iter().chain([&replay.active]);
+    let unflushed_bytes: u64 = memtables.map(|memtable| memtable.bytes()).sum();
+    let is_log_sparse = wal
+        .as_ref()
+        .zip(replay.unflushed)
+        .is_some_and(|(wal, first)| {
+            wal.end_lsn().0.saturating_sub(first.0) > 2 * unflushed_bytes + LOG_SLACK_BYTES
+        });
     let view = View {
         active: replay.active,
         waiting: replay.waiting,
@@ -174,6 +184,10 @@ pub(crate) fn open(
         Arc::clone(&current),
         Arc::clone(&writer),
     ));
+    if is_log_sparse {
+        // Errors are ignored: the writes stay in the log, and the next open tries again.
+        let _ = scheduler.flush_all();
+    }
     Ok(Arc::new(Engine {
         context,
         tree,
@@ -184,6 +198,9 @@ pub(crate) fn open(
         keyspace_numbers: Mutex::default(),
     }))
 }
+
+/// Opening flushes if the log exceeds twice the unflushed writes by this many bytes.
+const LOG_SLACK_BYTES: u64 = 256 << 10;
 
 /// All tables and value files in `store`.
 fn stored(store: &dyn BlockStore) -> Result<Vec<ObjectId>, Error> {

@@ -206,6 +206,27 @@ fn repeated_reopens_do_not_accumulate_log_segments() {
     }
 }
 
+#[test]
+fn one_unflushed_write_does_not_keep_the_log_of_all_later_opens() {
+    // Each mark takes a whole unit here, so a few opens do what takes thousands on a file system.
+    let disk = nori_env::MemStore::with_geometry(nori_env::Geometry {
+        unit: 8 << 10,
+        psow: false,
+        recycle: false,
+        capacity: None,
+    });
+    for seed in 0..50 {
+        let store: Arc<dyn BlockStore> = Arc::new(disk.clone());
+        let lsm = open(&store, nori_lsm::Options::default(), seed).unwrap();
+        if seed == 0 {
+            lsm.put(b"key", b"value").unwrap();
+        }
+        assert!(lsm.get(b"key").unwrap().is_some());
+        lsm.close().unwrap();
+    }
+    assert!(disk.used() < 200 << 10, "{} bytes", disk.used());
+}
+
 /// Found by the exhaustive runs: after a failed barrier, an old manifest remained that named a
 /// manifest which the next rollover deleted. The store no longer opened.
 #[test]
