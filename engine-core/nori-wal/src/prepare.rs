@@ -53,7 +53,7 @@ impl Wal {
         }
         let (number, bytes) = {
             let mut state = self.state.lock();
-            if core::mem::replace(&mut state.preparing, true) {
+            if state.check().is_err() || core::mem::replace(&mut state.preparing, true) {
                 return Ok(false);
             }
             // Rotations and releases that happen meanwhile use lower numbers.
@@ -62,9 +62,15 @@ impl Wal {
             state.next_number = number + 1;
             (number, state.next_size())
         };
+        let prepared = self.create_spare(number, bytes);
+        self.state.lock().preparing = false;
+        self.park.wake();
+        prepared
+    }
+
+    fn create_spare(&self, number: u64, bytes: u64) -> Result<bool, Error> {
         let created = self.store.create(ObjectId::log(number), Some(bytes));
         let mut state = self.state.lock();
-        state.preparing = false;
         state.reserved = 0..0;
         if let Err(error) = &created {
             state.unprepared = true;

@@ -184,7 +184,7 @@ impl Wal {
             self.reopen_staging(state);
             self.roll(&[], Cause::Full(0))?;
             return match kind {
-                Kind::Close => self.close(),
+                Kind::Close => self.mark_closed(),
                 _ => self.write_durability_proof(),
             };
         }

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use core::borrow::Borrow;
 
 use nori_env::sync::{Mutex, Park};
-use nori_env::{BlockStore, Entropy, IoErrorKind};
+use nori_env::{BlockStore, Entropy, IoErrorKind, Owner};
 use norikv_types::Mono;
 
 use crate::event::Event;
@@ -29,6 +29,8 @@ pub struct Wal {
     pub(crate) store: Arc<dyn BlockStore>,
     pub(crate) entropy: Arc<dyn Entropy>,
     pub(crate) options: Options,
+    /// The owner of the store's lock, unless the lock is the host's.
+    drawn_owner: Option<Owner>,
     /// Frames start at multiples of this.
     pub(crate) align: u32,
     pub(crate) state: Mutex<State>,
@@ -78,8 +80,16 @@ impl Wal {
         options: Options,
         replay: &mut dyn FnMut(Replayed<'_>),
     ) -> Result<(Self, Recovery), Error> {
+        let drawn_owner = options.owner.is_none().then(|| Owner(entropy.draw()));
+        let options = Options {
+            owner: options.owner.or(drawn_owner),
+            ..options
+        };
         let (state, recovery) = crate::recovery::open(&store, entropy.as_ref(), &options, replay)?;
-        Ok((Self::new(store, entropy, options, state), recovery))
+        Ok((
+            Self::new(store, entropy, options, drawn_owner, state),
+            recovery,
+        ))
     }
 
     /// Replays the log in `store`, as [`open`](Self::open) does, without opening it: takes no lock
@@ -100,6 +110,7 @@ impl Wal {
         store: Arc<dyn BlockStore>,
         entropy: Arc<dyn Entropy>,
         options: Options,
+        drawn_owner: Option<Owner>,
         state: State,
     ) -> Self {
         let align = frame_align(store.as_ref());
@@ -107,6 +118,7 @@ impl Wal {
             store,
             entropy,
             options,
+            drawn_owner,
             align,
             state: Mutex::new(state),
             park: Park::new(),
@@ -278,11 +290,27 @@ impl Wal {
         self.write_durability_proof()
     }
 
-    /// Commits, marks the log as cleanly closed, and accepts nothing more.
+    /// Commits, marks the log as cleanly closed, and accepts nothing more. Ends the store's lock,
+    /// unless [`Options::owner`] is set.
     ///
     /// # Errors
     /// As [`commit`](Self::commit); `Closed` when it was closed before.
     pub fn close(&self) -> Result<(), Error> {
+        self.mark_closed()?;
+        // A release or a preallocation that began earlier must not run beside the next owner.
+        let _one = self.releasing.lock();
+        let mut state = self.state.lock();
+        while state.preparing {
+            state = self.wait(state);
+        }
+        drop(state);
+        if let Some(owner) = self.drawn_owner {
+            self.store.unlock(owner);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn mark_closed(&self) -> Result<(), Error> {
         let mut state = self.state.lock();
         if state.pending.is_some() {
             // Nothing was written since opening, and there may be no room for the mark.

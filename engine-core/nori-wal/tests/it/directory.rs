@@ -34,3 +34,13 @@ fn errors_of_open_name_the_path() {
         assert!(message.contains(path.to_str().unwrap()), "{message}");
     }
 }
+
+#[test]
+fn closed_log_can_be_opened_while_its_handle_lives() {
+    let folder = tempfile::tempdir().unwrap();
+    let closed = Wal::open_dir(folder.path(), WalConfig::default()).unwrap();
+    closed.close().unwrap();
+    let _open = Wal::open_dir(folder.path(), WalConfig::default()).unwrap();
+    drop(closed);
+    assert!(Wal::open_dir(folder.path(), WalConfig::default()).is_err());
+}
