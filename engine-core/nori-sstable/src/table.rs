@@ -26,6 +26,7 @@ use crate::{
 
 mod cached;
 pub(crate) mod load;
+mod sample;
 pub(crate) mod top;
 
 /// An open table. Shared by any number of readers; dropping the last handle closes it.
