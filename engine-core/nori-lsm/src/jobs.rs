@@ -2,7 +2,8 @@
 //! writers when it falls behind.
 //!
 //! Owns [`Scheduler`]: the jobs under way with their reservations, the rate limit, the position of
-//! the scrub and the counters. Uses [`write`](crate::write) to install results,
+//! the scrub, the samples of tables and the counters.
+//! Uses [`write`](crate::write) to install results,
 //! [`read`](crate::read), [`tree`](crate::tree), [`memory`](crate::memory) and
 //! [`base`](crate::base).
 
@@ -11,18 +12,23 @@ mod compaction;
 mod counters;
 pub(crate) mod fifo;
 mod flush;
+pub(crate) mod manual;
 #[cfg(feature = "mutants")]
 mod mutants;
+mod neighbours;
 mod picker;
 #[cfg(any(unix, windows))]
 pub(crate) mod pool;
 pub(crate) mod pressure;
+mod purge;
 pub(crate) mod queue;
 mod rate;
+mod reclaim;
 mod reconcile;
 pub(crate) mod scrub;
 mod shape;
 pub(crate) mod spill;
+mod survey;
 mod wait;
 
 use alloc::sync::Arc;
@@ -67,12 +73,13 @@ impl Scheduler {
         writer: Arc<Writer>,
     ) -> Self {
         let rate = Rate::new(context.options.compaction_bytes_per_second);
+        let jobs = Mutex::new(Queue::new(context.clock.now()));
         Self {
             context,
             tree,
             current,
             writer,
-            jobs: Mutex::default(),
+            jobs,
             park: Park::new(),
             waiting: AtomicU64::new(0),
             owed_nanos: AtomicU64::new(0),

@@ -61,9 +61,9 @@ pub enum Event {
 pub enum JobKind {
     /// Writes a memtable to level 0, or to a table for the snapshots that hold it.
     Flush,
-    /// Merges tables into the level below.
+    /// Merges tables into the level below, or rewrites them in place without their dead data.
     Compaction,
-    /// Deletes tables and value files that are no longer needed.
+    /// Deletes tables and value files that are no longer needed, or samples tables for dead data.
     Collect,
     /// Syncs the log, as the timer of [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), or
     /// prepares its next segment.

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::base::compaction_filter::CompactionFilter;
-use crate::base::keys::DEFAULT;
+use crate::base::keys::{self, DEFAULT};
 use crate::base::merge_operator::MergeOperator;
 use crate::{DEFAULT_KEYSPACE, Error, MergeRefused};
 
@@ -81,6 +81,11 @@ impl Rules {
 
     pub(crate) fn of(&self, keyspace: u16) -> Option<&KeyspaceOptions> {
         self.rule(keyspace)?.options.as_deref()
+    }
+
+    /// The compaction filter for a key of the tree.
+    pub(crate) fn filter(&self, key: &[u8]) -> Option<&dyn CompactionFilter> {
+        self.of(keys::id_of(key))?.compaction_filter.as_deref()
     }
 
     pub(crate) fn state(&self, keyspace: u16) -> State {

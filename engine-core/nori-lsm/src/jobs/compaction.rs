@@ -5,6 +5,8 @@
 //! older version can exist below.** In the upper level, every table in the key range is an input,
 //! so no older version is left above a newer one. In the lower level, either all tables of a slot
 //! are inputs or none are. If none are, the new tables are stacked on top of the slot's tables.
+//!
+//! A [purge](super::purge) stays in its level, and also drops what newer runs hide.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -12,7 +14,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_env::ObjectId;
-use nori_sstable::{IterOptions, RangeTombstones, SeqNo};
+use nori_sstable::{InternalKeyRef, IterOptions, RangeTombstones, SeqNo};
 
 use crate::base::event::Event;
 use crate::base::layout::{JobProgress, TreeKey};
@@ -20,14 +22,16 @@ use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::Scheduler;
 #[cfg(feature = "mutants")]
 use crate::jobs::mutants;
+use crate::jobs::neighbours::Neighbours;
 use crate::jobs::picker::{Action, Plan};
+use crate::jobs::purge::Reason;
 use crate::jobs::reconcile::{Caller, Reconcile};
 use crate::read::merging_iter::MergingIter;
 use crate::read::source::{self, Source};
 use crate::tree::change::Change;
 use crate::tree::levels::{Levels, Run};
 use crate::tree::run_writer::RunWriter;
-use crate::tree::table_file::TableFile;
+use crate::tree::table_file::{Origin, TableFile};
 use crate::tree::value_file::ValueFiles;
 use crate::{Error, LEVEL_MAX};
 
@@ -58,6 +62,8 @@ struct Rewrite {
     reconcile: Option<Reconcile>,
     /// The newest range tombstones of all inputs.
     ranges: RangeTombstones,
+    /// Only a purge looks at them.
+    neighbours: Option<Neighbours>,
     out: RunWriter,
     /// The value files that the inputs point into.
     files: Arc<ValueFiles>,
@@ -76,25 +82,36 @@ impl Compaction {
         let work = match plan.action {
             Action::Move => Work::Move,
             Action::Drop => Work::Drop,
-            Action::Rewrite => {
+            Action::Rewrite | Action::Purge(_) => {
+                let neighbours = (plan.action != Action::Rewrite)
+                    .then(|| Neighbours::of(&levels, &plan.range, &inputs));
                 let ranges = range_tombstones(&plan);
                 // A range tombstone is dropped once nothing that it could cover lies below.
                 let kept = ranges.iter().filter(|tombstone| {
                     let (start, end) = (&tombstone.start, &tombstone.end);
-                    levels.is_any_below(plan.output, start, end, &inputs)
+                    match &neighbours {
+                        Some(neighbours) => neighbours.is_any_below(tombstone),
+                        None => levels.is_any_below(plan.output, start, end, &inputs),
+                    }
                 });
                 #[cfg(feature = "mutants")]
                 let kept = kept.filter(|_| !mutants::drops_tombstones_early());
                 let out = RunWriter::new(options.table_bytes);
-                let out = match plan.output {
-                    0 => out,
-                    level => out.for_level(&levels, level),
+                let out = match (plan.action, plan.output) {
+                    (Action::Purge(Reason::Split(level)), _) => out.for_level(&levels, level),
+                    (_, 0) => out,
+                    (_, level) => out.for_level(&levels, level),
                 };
                 let tables = plan.inputs.iter();
                 let refs = tables.flat_map(|(_, table)| &table.refs);
                 let files = Arc::new(ValueFiles::of(refs));
                 Work::Rewrite(Box::new(Rewrite {
-                    merge: MergingIter::new(cursors(&levels, &inputs, &ranges)),
+                    merge: MergingIter::new(cursors(
+                        &levels,
+                        &inputs,
+                        &ranges,
+                        neighbours.as_ref(),
+                    )),
                     started: false,
                     reconcile: None,
                     out: out
@@ -102,6 +119,7 @@ impl Compaction {
                         .with_ranges(RangeTombstones::newest(kept))
                         .with_values(Arc::clone(&files), reclaimed),
                     ranges,
+                    neighbours,
                     files,
                 }))
             }
@@ -124,6 +142,16 @@ impl Compaction {
             Work::Rewrite(rewrite) => rewrite.out.bytes(),
             Work::Move | Work::Drop => 0,
         };
+        if !is_move {
+            let inputs = self.plan.inputs.iter().map(|(_, table)| table);
+            let was_futile = self.plan.action == Action::Purge(Reason::Dead)
+                && census(inputs) == census(tables.iter());
+            let origin = Origin {
+                id: self.plan.id,
+                was_futile,
+            };
+            tables.iter().for_each(|table| table.set_origin(origin));
+        }
         let level = self.plan.output;
         scheduler.writer.install(Change {
             removed: self.plan.inputs.clone(),
@@ -171,6 +199,7 @@ impl Compaction {
             started,
             reconcile,
             ranges,
+            neighbours,
             out,
             files,
         } = &mut **rewrite;
@@ -178,21 +207,32 @@ impl Compaction {
             merge.seek(None)?;
             *started = true;
         }
-        let is_below = |key: &[u8]| self.levels.is_below(self.plan.output, key, &self.inputs);
-        #[cfg(feature = "mutants")]
-        let is_below = |key: &[u8]| is_below(key) && !mutants::drops_tombstones_early();
+        let is_below = |neighbours: &Option<Neighbours>, key: &[u8]| {
+            #[cfg(feature = "mutants")]
+            if mutants::drops_tombstones_early() {
+                return false;
+            }
+            match neighbours {
+                Some(neighbours) => neighbours.is_below(key),
+                None => self.levels.is_below(self.plan.output, key, &self.inputs),
+            }
+        };
         let moved_before = out.values().relocated_bytes();
         let mut spent = 0;
         while let Some(cursor) = merge.current() {
             let key = cursor.key();
-            let reconcile = reconcile.get_or_insert_with(|| {
-                let mut first = scheduler.reconcile(Caller::Compaction, files);
-                first.begin(key.user, ranges.covering(key.user, SeqNo::MAX));
-                first
-            });
+            let reconcile = match reconcile {
+                Some(reconcile) => reconcile,
+                None => {
+                    let first = reconcile.insert(scheduler.reconcile(Caller::Compaction, files));
+                    begin(first, key, ranges, neighbours)?;
+                    first
+                }
+            };
             if reconcile.key() != key.user {
-                out.add_versions(&scheduler.tree, reconcile.end(is_below)?.iter())?;
-                reconcile.begin(key.user, ranges.covering(key.user, SeqNo::MAX));
+                let kept = reconcile.end(|key| is_below(neighbours, key))?;
+                out.add_versions(&scheduler.tree, kept.iter())?;
+                begin(reconcile, key, ranges, neighbours)?;
                 if spent + out.values().relocated_bytes() - moved_before >= budget {
                     scheduler.rate.charge(scheduler.context.clock.now(), spent);
                     return Ok(None);
@@ -205,7 +245,8 @@ impl Compaction {
             merge.next()?;
         }
         if let Some(reconcile) = reconcile {
-            out.add_versions(&scheduler.tree, reconcile.end(is_below)?.iter())?;
+            let kept = reconcile.end(|key| is_below(neighbours, key))?;
+            out.add_versions(&scheduler.tree, kept.iter())?;
         }
         scheduler.rate.charge(scheduler.context.clock.now(), spent);
         out.finish(&scheduler.tree).map(Some)
@@ -237,6 +278,31 @@ impl Compaction {
     }
 }
 
+/// Starts on the key of which `newest` is the newest version among the inputs.
+#[inline]
+fn begin(
+    reconcile: &mut Reconcile,
+    newest: InternalKeyRef<'_>,
+    ranges: &RangeTombstones,
+    neighbours: &mut Option<Neighbours>,
+) -> Result<(), Error> {
+    reconcile.begin(newest.user, ranges.covering(newest.user, SeqNo::MAX));
+    if let Some(neighbours) = neighbours
+        && neighbours.hide(newest.user, newest.seqno)?.is_some()
+    {
+        reconcile.skip();
+    }
+    Ok(())
+}
+
+/// The entries of `tables`, and the tombstones among them.
+fn census<'a>(tables: impl Iterator<Item = &'a Arc<TableFile>>) -> (u64, u64) {
+    let metas = tables.map(|table| table.meta());
+    metas.fold((0, 0), |sum, meta| {
+        (sum.0 + meta.entries, sum.1 + meta.tombstones)
+    })
+}
+
 /// The newest range tombstone of the inputs over each key.
 fn range_tombstones(plan: &Plan) -> RangeTombstones {
     let tables = plan.inputs.iter().map(|(_, file)| file);
@@ -245,9 +311,14 @@ fn range_tombstones(plan: &Plan) -> RangeTombstones {
     RangeTombstones::newest(all)
 }
 
-/// Returns a source for each run that has inputs. A table that `ranges` cover completely is
+/// Returns a source for each run that has inputs. A table that range tombstones cover completely is
 /// skipped, since none of its entries would be kept.
-fn cursors(levels: &Levels, inputs: &BTreeSet<u64>, ranges: &RangeTombstones) -> Vec<Source> {
+fn cursors(
+    levels: &Levels,
+    inputs: &BTreeSet<u64>,
+    ranges: &RangeTombstones,
+    neighbours: Option<&Neighbours>,
+) -> Vec<Source> {
     let options = IterOptions {
         fill_cache: false,
         ..IterOptions::default()
@@ -258,6 +329,7 @@ fn cursors(levels: &Levels, inputs: &BTreeSet<u64>, ranges: &RangeTombstones) ->
             .filter(|table| {
                 inputs.contains(&table.number)
                     && !source::is_covered(table.meta(), ranges, SeqNo::MAX)
+                    && !neighbours.is_some_and(|it| it.cover(table.meta()))
             })
             .cloned()
             .collect();

@@ -11,7 +11,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use nori_env::sync::{AtomicBool, Ordering};
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
@@ -19,9 +18,12 @@ use crate::LEVEL_MAX;
 use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::compaction::Compaction;
 use crate::jobs::fifo;
+use crate::jobs::manual::ManualCompaction;
 #[cfg(feature = "mutants")]
 use crate::jobs::mutants;
+use crate::jobs::purge::{Purge, Reason};
 use crate::jobs::shape::{self, Shape};
+use crate::read::view::View;
 use crate::tree::cells::{Cell, cells};
 use crate::tree::guards::{KeyRange, Slots};
 use crate::tree::levels::{Levels, Run};
@@ -33,6 +35,8 @@ use crate::tree::value_usage;
 pub(crate) struct Picker {
     busy: Vec<Reservation>,
     next_id: u64,
+    /// The rank of the candidate that went first when space was last short.
+    turn: usize,
     manual: Vec<Arc<ManualCompaction>>,
     /// A caller is waiting for the store to settle. Compactions then minimise space instead of
     /// write amplification.
@@ -40,15 +44,6 @@ pub(crate) struct Picker {
     /// The generation and heat epoch at which no compaction was due. The search is skipped until
     /// either changes.
     idle_at: Option<(u64, u64)>,
-}
-
-/// A caller's request to compact a range into the last level.
-#[derive(Debug)]
-pub(crate) struct ManualCompaction {
-    range: KeyRange,
-    /// The request covers only writes up to this seqno.
-    at: SeqNo,
-    was_done: AtomicBool,
 }
 
 /// The levels and key range that one compaction has reserved.
@@ -91,44 +86,12 @@ pub(crate) struct Plan {
 pub(crate) enum Action {
     /// They become new tables.
     Rewrite,
+    /// They become new tables in the same place, without what newer runs hide.
+    Purge(Reason),
     /// They stay as they are and only change their level or their run.
     Move,
     /// They are dropped, with all that is in them.
     Drop,
-}
-
-impl ManualCompaction {
-    pub(crate) const fn new(range: KeyRange, at: SeqNo) -> Self {
-        let was_done = AtomicBool::new(false);
-        Self {
-            range,
-            at,
-            was_done,
-        }
-    }
-
-    /// Whether the request is complete, or was complete at an earlier call. The result is
-    /// remembered because an ingestion may bring an old seqno back to level 0 after the picker has
-    /// forgotten the request.
-    pub(crate) fn is_done(&self, levels: &Levels) -> bool {
-        if self.remaining_tables(levels).next().is_none() {
-            self.was_done.store(true, Ordering::Release);
-        }
-        self.was_done.load(Ordering::Acquire)
-    }
-
-    /// The tables above the last level that still hold requested data, each with its level, the
-    /// uppermost first.
-    fn remaining_tables<'a>(
-        &'a self,
-        levels: &'a Levels,
-    ) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {
-        (0..LEVEL_MAX).flat_map(|level| {
-            let tables = levels.touching(level, &self.range);
-            let tables = tables.filter(|table| table.meta().seqno_min <= self.at);
-            tables.map(move |table| (level, table))
-        })
-    }
 }
 
 impl Candidate {
@@ -138,6 +101,12 @@ impl Candidate {
 }
 
 impl Plan {
+    /// Whether the inputs of the upper level are so small that writing them twice hardly counts.
+    fn is_cheap_to_split(&self) -> bool {
+        let above = self.inputs.iter().filter(|(level, _)| *level < self.output);
+        above.map(|(_, table)| table.meta().size).sum::<u64>() < self.bytes() / SPLIT_FRACTION
+    }
+
     /// Bytes of the inputs.
     pub(crate) fn bytes(&self) -> u64 {
         self.inputs.iter().map(|(_, table)| table.meta().size).sum()
@@ -145,13 +114,18 @@ impl Plan {
 }
 
 impl Picker {
-    /// The most urgent compaction that can run now, with its keys reserved.
+    /// The most urgent compaction that can run now, with its keys reserved. While space
+    /// `is_short`, compactions are kept small and take turns.
     pub(crate) fn pick(
         &mut self,
-        levels: &Arc<Levels>,
+        view: &View,
         options: &Options,
         now: WallMs,
+        is_short: bool,
     ) -> Option<Compaction> {
+        let levels = &view.levels;
+        self.manual
+            .retain(|manual| manual.remaining_bytes(view) > 0);
         if matches!(options.compaction, Style::Fifo { .. }) {
             return self.pick_fifo(levels, options, now);
         }
@@ -165,8 +139,7 @@ impl Picker {
         });
         let options = settled.as_ref().unwrap_or(options);
         let shape = Shape::of(levels, options);
-        self.manual.retain(|manual| !manual.is_done(levels));
-        if let Some((level, plan)) = self.pick_manual(levels, options, &shape) {
+        if let Some((level, plan)) = self.pick_manual(view, options, &shape) {
             return Some(self.reserve(levels, options, level, plan));
         }
         let mut due = Vec::new();
@@ -179,6 +152,11 @@ impl Picker {
         }
         // Sort by urgency, then by gain, then by level (the upper first).
         due.sort_by_key(|due| (core::cmp::Reverse((due.score, due.gain)), due.level));
+        if is_short && !due.is_empty() {
+            // The most urgent one may not fit, while another would make room for it.
+            self.turn = (self.turn + 1) % due.len();
+            due.rotate_left(self.turn);
+        }
         // Thousands of slots may widen to one range that is busy: widen only the first of them.
         let mut blocked: Vec<Candidate> = Vec::new();
         for candidate in due {
@@ -186,6 +164,11 @@ impl Picker {
                 continue;
             }
             match self.plan(levels, options, &shape, &candidate) {
+                Ok(plan) if is_short || plan.is_cheap_to_split() => {
+                    if let Some(plan) = self.bounded(levels, options, candidate.level, plan) {
+                        return Some(self.reserve(levels, options, candidate.level, plan));
+                    }
+                }
                 Ok(plan) => return Some(self.reserve(levels, options, candidate.level, plan)),
                 Err(range) => blocked.push(Candidate { range, ..candidate }),
             }
@@ -223,28 +206,79 @@ impl Picker {
         self.idle_at = None;
     }
 
-    /// Asks for `manual` to be compacted before anything else.
-    pub(crate) fn request_manual(&mut self, manual: Arc<ManualCompaction>) {
-        self.manual.push(manual);
+    /// Whether a caller waits for the store to settle.
+    pub(crate) const fn is_settling(&self) -> bool {
+        self.settling
+    }
+
+    /// Asks for the writes up to `at` in `range` to be compacted before anything else.
+    pub(crate) fn request_manual(
+        &mut self,
+        range: Option<KeyRange>,
+        at: SeqNo,
+    ) -> Arc<ManualCompaction> {
+        let manual = Arc::new(ManualCompaction::new(range, at, self.next_id));
+        self.manual.push(Arc::clone(&manual));
         self.idle_at = None;
+        manual
     }
 
     /// Plans the next step of a manual compaction, from the uppermost level that holds requested
     /// data.
-    fn pick_manual(&self, levels: &Levels, options: &Options, shape: &Shape) -> Option<(u8, Plan)> {
+    fn pick_manual(&self, view: &View, options: &Options, shape: &Shape) -> Option<(u8, Plan)> {
+        let levels = &view.levels;
         self.manual.iter().find_map(|manual| {
-            let (level, table) = manual.remaining_tables(levels).next()?;
-            let slots = levels.slots(below(shape, level));
+            let (level, table) = manual.next_table(view)?;
+            let slots = levels.slots(below(shape, level).min(LEVEL_MAX));
             let candidate = Candidate {
                 score: DUE,
                 gain: 0,
                 level,
                 range: slots.range(slots.of_table(table.meta())),
-                folds: false,
+                folds: level == LEVEL_MAX,
                 rewrites: false,
             };
-            Some((level, self.plan(levels, options, shape, &candidate).ok()?))
+            let plan = self.plan(levels, options, shape, &candidate).ok()?;
+            Some((level, self.bounded(levels, options, level, plan)?))
         })
+    }
+
+    /// Takes the last of `purges` that can run now. Those after it are dropped: other compactions
+    /// have their keys.
+    pub(crate) fn pick_purge(
+        &mut self,
+        levels: &Arc<Levels>,
+        options: &Options,
+        purges: &mut Vec<Purge>,
+    ) -> Option<Compaction> {
+        let mut purges = core::iter::from_fn(|| purges.pop());
+        let plan = purges.find_map(|purge| self.plan_purge(levels, &purge))?;
+        Some(self.reserve(levels, options, plan.output, plan))
+    }
+
+    fn plan_purge(&self, levels: &Levels, purge: &Purge) -> Option<Plan> {
+        let (level, (range, tables)) = (purge.level, purge.inputs(levels)?);
+        (!self.is_busy(level, level, &range)).then(|| Plan {
+            id: self.next_id,
+            output: level,
+            range,
+            inputs: tables.into_iter().map(|table| (level, table)).collect(),
+            action: Action::Purge(purge.reason),
+        })
+    }
+
+    /// `plan`, unless it is large because a table of `level` ties several slots together. Then the
+    /// plan that splits this table, or `None` if that cannot run now.
+    fn bounded(&self, levels: &Levels, options: &Options, level: u8, plan: Plan) -> Option<Plan> {
+        let is_large = plan.bytes() / BOUNDED_TABLES > options.table_bytes;
+        let slots = levels.slots(plan.output);
+        match plan.inputs.iter().find(|(_, it)| slots.cuts(it.meta())) {
+            Some((_, wide)) if is_large => self.plan_purge(
+                levels,
+                &Purge::new(level, &[wide], Reason::Split(plan.output)),
+            ),
+            _ => Some(plan),
+        }
     }
 
     /// Releases the range that `compaction` reserved.
@@ -539,6 +573,9 @@ fn gain(above: Cell, below: Cell) -> u64 {
 }
 
 const DUE: u64 = 1_000;
+/// Where space matters, a compaction of more than this many `table_bytes` goes slot by slot.
+const BOUNDED_TABLES: u64 = 2;
+const SPLIT_FRACTION: u64 = 32;
 /// A value file is reclaimed once half of it is garbage; while the store settles, an eighth.
 const GARBAGE_ONE_IN: u64 = 2;
 const GARBAGE_ONE_IN_SETTLED: u64 = 8;

@@ -2,11 +2,12 @@
 //!
 //! **Invariant: an idle thread starts any available job. Once the pool has shut down, no thread
 //! works on the store and its log is closed.** A thread sleeps only if it found no job since the
-//! last wake-up, and only until the store's next deadline.
+//! last wake-up, and only until the store's next deadline or for [`SLEEP_MAX`].
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
+use core::time::Duration;
 use std::path::PathBuf;
 use std::thread::{self, JoinHandle};
 
@@ -82,7 +83,11 @@ fn run(scheduler: &Arc<Scheduler>, shutdown: &AtomicBool) {
             let pause = scheduler
                 .next_due()
                 .map(|due| due.since(scheduler.context.clock.now()));
-            scheduler.context.work.wait(ticket, pause, &mut || false);
+            let pause = pause.map_or(SLEEP_MAX, |pause| pause.min(SLEEP_MAX));
+            scheduler
+                .context
+                .work
+                .wait(ticket, Some(pause), &mut || false);
         }
     }
 }
@@ -111,3 +116,5 @@ impl fmt::Debug for Pool {
 
 /// Bytes per step. Between steps a thread checks whether the pool is shutting down.
 const STEP_BYTES: u64 = 1 << 20;
+/// A write or a new expiry time may leave dead data. Neither wakes a thread, to keep them cheap.
+const SLEEP_MAX: Duration = Duration::from_secs(5);

@@ -9,20 +9,30 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
+use core::time::Duration;
 
+use bytes::Bytes;
+use nori_env::IoErrorKind;
 use nori_env::sync::{Mutex, Ordering};
-use norikv_types::Mono;
+use norikv_types::{Mono, WallMs};
 
 use crate::Error;
 use crate::base::event::{Event, JobKind};
 use crate::base::layout::JobProgress;
+use crate::base::options::Compaction as Style;
 use crate::jobs::Scheduler;
 use crate::jobs::collect::Collect;
 use crate::jobs::compaction::Compaction;
 use crate::jobs::fifo;
 use crate::jobs::flush::Flush;
-use crate::jobs::picker::{ManualCompaction, Picker};
+use crate::jobs::manual::CompactionProgress;
+use crate::jobs::picker::Picker;
+use crate::jobs::reclaim::{self, Haste, Reclaimer};
 use crate::jobs::spill::Spill;
+use crate::jobs::survey::Survey;
+use crate::read::view::View;
+use crate::tree::guards::KeyRange;
 
 /// A piece of background work: a flush, a compaction or the deletion of tables. Step it until
 /// it is done. Dropping it gives it up; the store will hand it out again.
@@ -53,10 +63,14 @@ pub(crate) struct Queue {
     collecting: bool,
     syncing: bool,
     scrubbing: bool,
-    /// A job failed. What it left behind is deleted before the next attempt; otherwise repeated
-    /// failures would fill the disk, and a full disk would stay full.
-    collect_first: bool,
+    /// The kind of the last job, if it failed. It lets other jobs go first, which may make room.
+    failed: Option<JobKind>,
+    /// A job ran out of space, which counts as short until this time.
+    short_until: Mono,
+    /// Purges and other compactions take turns, so that neither starves the other.
+    was_purge: bool,
     picker: Picker,
+    reclaimer: Reclaimer,
     /// Jobs that failed in a row.
     failures: u32,
     /// No job is handed out before this time.
@@ -83,6 +97,7 @@ enum Work {
     Spill(Box<Spill>),
     Compaction(Compaction),
     Collect(Collect),
+    Survey(Survey),
     Sync,
     Scrub,
 }
@@ -124,7 +139,7 @@ impl Job {
         match &**work {
             Work::Flush(flush) => Some(flush.progress()),
             Work::Compaction(compaction) => Some(compaction.progress()),
-            Work::Spill(_) | Work::Collect(_) | Work::Sync | Work::Scrub => None,
+            Work::Spill(_) | Work::Collect(_) | Work::Survey(_) | Work::Sync | Work::Scrub => None,
         }
     }
 
@@ -154,7 +169,7 @@ impl Drop for Job {
         let mut state = self.task.state.lock();
         if let TaskState::Working(work) = &*state {
             work.abandon(&self.scheduler);
-            self.task.end(&self.scheduler, work, true);
+            self.task.end(&self.scheduler, work, None);
             *state = TaskState::Ended(Ok(()));
         }
         drop(state);
@@ -188,13 +203,14 @@ impl Task {
             Work::Spill(spill) => spill.step(scheduler, budget),
             Work::Compaction(compaction) => compaction.step(scheduler, budget),
             Work::Collect(collect) => collect.step(scheduler),
+            Work::Survey(survey) => Ok(scheduler.step_survey(survey, budget)),
             Work::Sync => scheduler.writer.do_log_work().map(|()| true),
             Work::Scrub => scheduler.scrub_piece().map(|()| true),
         };
         match stepped {
             Ok(false) => Ok(JobState::More),
             Ok(true) => {
-                self.end(scheduler, work, true);
+                self.end(scheduler, work, None);
                 *state = TaskState::Ended(Ok(()));
                 Ok(JobState::Done)
             }
@@ -204,7 +220,7 @@ impl Task {
                     kind: self.kind,
                     error: error.clone(),
                 });
-                self.end(scheduler, work, false);
+                self.end(scheduler, work, Some(&error));
                 *state = TaskState::Ended(Err(error.clone()));
                 Err(error)
             }
@@ -212,7 +228,8 @@ impl Task {
     }
 
     /// Releases what the job reserved.
-    fn end(&self, scheduler: &Scheduler, work: &Work, succeeded: bool) {
+    fn end(&self, scheduler: &Scheduler, work: &Work, error: Option<&Error>) {
+        let succeeded = error.is_none();
         let mut jobs = scheduler.jobs.lock();
         jobs.running.remove(&self.id);
         // The end of a job may make more work necessary, or possible.
@@ -226,6 +243,10 @@ impl Task {
             }
             Work::Compaction(compaction) => jobs.picker.release(compaction),
             Work::Collect(_) => jobs.collecting = false,
+            Work::Survey(_) => {
+                jobs.reclaimer.is_surveying = false;
+                return;
+            }
             // The log handles a failed sync itself.
             Work::Sync => {
                 jobs.syncing = false;
@@ -238,13 +259,17 @@ impl Task {
             }
         }
         if succeeded {
-            // A successful deletion says nothing about the job that failed.
-            if !matches!(work, Work::Collect(_)) {
+            // A successful deletion says nothing about another job that failed.
+            if self.kind != JobKind::Collect || jobs.failed == Some(JobKind::Collect) {
+                jobs.failed = None;
                 jobs.failures = 0;
                 jobs.retry_at = Mono::ZERO;
             }
         } else {
-            jobs.collect_first = !matches!(work, Work::Collect(_));
+            jobs.failed = Some(self.kind);
+            if error.and_then(Error::kind) == Some(IoErrorKind::NoSpace) {
+                jobs.short_until = scheduler.context.clock.now() + SHORTAGE;
+            }
             scheduler.counters.failures.fetch_add(1, Ordering::Relaxed);
             let pause = scheduler.context.options.retry * (1 << jobs.failures.min(6));
             jobs.failures = jobs.failures.saturating_add(1);
@@ -254,6 +279,108 @@ impl Task {
 }
 
 impl Queue {
+    pub(super) fn new(now: Mono) -> Self {
+        Self {
+            reclaimer: Reclaimer::new(now),
+            ..Self::default()
+        }
+    }
+
+    /// The most urgent work on tables and memtables. `urgent`: a caller waits for it.
+    fn next(&mut self, scheduler: &Scheduler, urgent: bool) -> Option<(JobKind, Work)> {
+        let view = scheduler.current.view();
+        let is_short = scheduler.context.clock.now() < self.short_until;
+        let flush = |jobs: &mut Self| jobs.flush(scheduler, &view, urgent);
+        let collect = |jobs: &mut Self| jobs.collect(scheduler);
+        let compact = |jobs: &mut Self| {
+            let may_compact = scheduler.may_compact(urgent);
+            may_compact.then(|| jobs.compact(scheduler, &view, is_short))?
+        };
+        // Files are deleted before a compaction writes more, and what a failed job has left is
+        // deleted before the next attempt.
+        let order: [&dyn Fn(&mut Self) -> _; 3] = match self.failed {
+            Some(JobKind::Collect) => [&flush, &compact, &collect],
+            Some(JobKind::Flush) if is_short => [&collect, &compact, &flush],
+            Some(_) => [&collect, &flush, &compact],
+            None if is_short => [&collect, &flush, &compact],
+            None => [&flush, &collect, &compact],
+        };
+        // A purge may have asked for a flush.
+        let next = order.into_iter().find_map(|take| take(self));
+        next.or_else(|| self.flush(scheduler, &scheduler.current.view(), urgent))
+    }
+
+    fn flush(
+        &mut self,
+        scheduler: &Scheduler,
+        view: &View,
+        urgent: bool,
+    ) -> Option<(JobKind, Work)> {
+        let work = match view.waiting.last() {
+            Some(oldest) if !self.flushing => {
+                self.flushing = true;
+                let flush =
+                    Flush::new(Arc::clone(oldest), &view.levels, &scheduler.context.options);
+                Work::Flush(Box::new(flush))
+            }
+            // A waiting caller needs only flushes and compactions, and must not get the error of a
+            // spill.
+            _ if urgent => return None,
+            _ => Work::Spill(Box::new(self.spill(scheduler)?)),
+        };
+        Some((JobKind::Flush, work))
+    }
+
+    fn compact(
+        &mut self,
+        scheduler: &Scheduler,
+        view: &View,
+        is_short: bool,
+    ) -> Option<(JobKind, Work)> {
+        let haste = if is_short {
+            Haste::NoSpace
+        } else {
+            Haste::None
+        };
+        if !self.was_purge
+            && let Some(work) = self.reclaim(scheduler, view, haste)
+        {
+            return Some(work);
+        }
+        self.was_purge = false;
+        let (options, now) = (&scheduler.context.options, scheduler.context.clock.wall());
+        if let Some(compaction) = self.picker.pick(view, options, now, is_short) {
+            return Some((JobKind::Compaction, Work::Compaction(compaction)));
+        }
+        // `settle` purges only what the other jobs leave.
+        let is_last = self.picker.is_settling() && self.running.is_empty();
+        self.reclaim(
+            scheduler,
+            view,
+            if is_last { Haste::Settling } else { haste },
+        )
+    }
+
+    fn reclaim(
+        &mut self,
+        scheduler: &Scheduler,
+        view: &View,
+        haste: Haste,
+    ) -> Option<(JobKind, Work)> {
+        let purges = &mut self.reclaimer.purges;
+        while purges
+            .pop_if(|purge| purge.inputs(&view.levels).is_none())
+            .is_some()
+        {}
+        if let Some(survey) = self.reclaimer.poll(scheduler, haste) {
+            return Some((JobKind::Collect, Work::Survey(survey)));
+        }
+        let (options, purges) = (&scheduler.context.options, &mut self.reclaimer.purges);
+        let purge = self.picker.pick_purge(&view.levels, options, purges)?;
+        self.was_purge = true;
+        Some((JobKind::Compaction, Work::Compaction(purge)))
+    }
+
     fn start(&mut self, kind: JobKind, work: Work) -> Arc<Task> {
         let id = self.next_id;
         self.next_id += 1;
@@ -275,11 +402,13 @@ impl Queue {
         spill
     }
 
-    fn collect(&mut self, scheduler: &Scheduler) -> (JobKind, Work) {
+    fn collect(&mut self, scheduler: &Scheduler) -> Option<(JobKind, Work)> {
+        if self.collecting || scheduler.tree.garbage.is_empty() {
+            return None;
+        }
         self.collecting = true;
-        self.collect_first = false;
         let objects = scheduler.tree.garbage.take();
-        (JobKind::Collect, Work::Collect(Collect::new(objects)))
+        Some((JobKind::Collect, Work::Collect(Collect::new(objects))))
     }
 }
 
@@ -292,7 +421,7 @@ impl Work {
             Self::Spill(spill) => spill.outputs(),
             Self::Compaction(compaction) => compaction.outputs(),
             Self::Collect(collect) => collect.rest(),
-            Self::Sync | Self::Scrub => return,
+            Self::Survey(_) | Self::Sync | Self::Scrub => return,
         };
         if !scheduler.tree.is_failed() {
             scheduler.tree.garbage.add(&objects);
@@ -304,12 +433,15 @@ impl Scheduler {
     /// See [`Lsm::next_due`](crate::Lsm::next_due).
     pub(crate) fn next_due(&self) -> Option<Mono> {
         let jobs = self.jobs.lock();
-        let retry = (jobs.failures > 0 && !self.tree.is_failed()).then_some(jobs.retry_at);
+        let retry = (jobs.retry_at > Mono::ZERO && !self.tree.is_failed()).then_some(jobs.retry_at);
         let scrub = self.next_scrub().filter(|_| !jobs.scrubbing);
         let due = retry.into_iter().chain(self.writer.next_log_work());
         let rate = self.rate.due(self.context.clock.now());
         let due = due.chain(fifo::next_due(self));
-        due.chain(scrub).chain(rate).min()
+        // No survey is handed out during a pause.
+        let pause = retry.max(rate).unwrap_or(Mono::ZERO);
+        let reclaim = jobs.reclaimer.next_due(self).map(|at| at.max(pause));
+        due.chain(reclaim).chain(scrub).chain(rate).min()
     }
 
     /// The next job, as a handle for the caller.
@@ -337,40 +469,20 @@ impl Scheduler {
         if !urgent && jobs.failures > 0 && self.context.clock.now() < jobs.retry_at {
             return Reserved::Nothing;
         }
-        let view = self.current.view();
-        let can_collect = !jobs.collecting && !self.tree.garbage.is_empty();
-        let (kind, work) = match view.waiting.last() {
-            _ if jobs.collect_first && can_collect => jobs.collect(self),
-            Some(oldest) if !jobs.flushing => {
-                jobs.flushing = true;
-                let flush = Flush::new(Arc::clone(oldest), &view.levels, &self.context.options);
-                (JobKind::Flush, Work::Flush(Box::new(flush)))
+        let (kind, work) = match jobs.next(self, urgent) {
+            Some(next) => next,
+            None if !urgent && !jobs.scrubbing && self.is_due(self.next_scrub()) => {
+                jobs.scrubbing = true;
+                (JobKind::Scrub, Work::Scrub)
             }
-            // A waiting caller needs only flushes and compactions, and must not get the error of a
-            // spill.
-            _ if !urgent && let Some(spill) = jobs.spill(self) => {
-                (JobKind::Flush, Work::Spill(Box::new(spill)))
-            }
-            _ => match self
-                .may_compact(urgent)
-                .then(|| {
-                    jobs.picker.pick(
-                        &view.levels,
-                        &self.context.options,
-                        self.context.clock.wall(),
-                    )
-                })
-                .flatten()
-            {
-                Some(compaction) => (JobKind::Compaction, Work::Compaction(compaction)),
-                None if can_collect => jobs.collect(self),
-                None if !urgent && !jobs.scrubbing && self.is_due(self.next_scrub()) => {
-                    jobs.scrubbing = true;
-                    (JobKind::Scrub, Work::Scrub)
+            None if jobs.running.is_empty() => {
+                // What failed is not due any more, so there is no retry to wake up for.
+                if self.may_compact(urgent) {
+                    jobs.retry_at = Mono::ZERO;
                 }
-                None if jobs.running.is_empty() => return Reserved::Nothing,
-                None => return Reserved::ByOthers,
-            },
+                return Reserved::Nothing;
+            }
+            None => return Reserved::ByOthers,
         };
         Reserved::Work(jobs.start(kind, work))
     }
@@ -396,10 +508,38 @@ impl Scheduler {
         self.context.work.wake();
     }
 
-    /// Asks for `manual` to be compacted.
-    pub(super) fn request_compaction(&self, manual: Arc<ManualCompaction>) {
-        self.jobs.lock().picker.request_manual(manual);
+    /// Asks for everything in `range` that was written before the call to be compacted.
+    pub(crate) fn request_compaction(&self, range: KeyRange) -> Result<CompactionProgress, Error> {
+        self.context.check_writable()?;
+        if self.tree.is_failed() {
+            return Err(Error::Failed);
+        }
+        // Read the seqno before the rotation, since later writes may stay in memtables.
+        let at = self.current.visible();
+        self.writer.rotate_unless_empty();
+        // FIFO drops the lowest level first, so new entries moved there would be dropped before
+        // older ones.
+        let is_fifo = matches!(self.context.options.compaction, Style::Fifo { .. });
+        let mut jobs = self.jobs.lock();
+        let manual = jobs.picker.request_manual((!is_fifo).then_some(range), at);
         self.context.work.wake();
+        Ok(CompactionProgress::new(manual, &self.current))
+    }
+
+    /// See [`Lsm::expiring_ranges`](crate::Lsm::expiring_ranges).
+    pub(crate) fn expiring_ranges(&self, now: WallMs) -> Vec<(RangeInclusive<Bytes>, WallMs)> {
+        let findings = self.jobs.lock().reclaimer.findings();
+        reclaim::expiring_ranges(&self.current.view(), &findings, self.current.now(), now)
+    }
+
+    /// Returns true when `survey` is done.
+    fn step_survey(&self, survey: &mut Survey, budget: u64) -> bool {
+        let Some(findings) = survey.step(self, budget) else {
+            return false;
+        };
+        let now = self.context.clock.now();
+        self.jobs.lock().reclaimer.surveyed(findings, now);
+        true
     }
 
     /// Steps the oldest job that its holder is not stepping.
@@ -421,3 +561,6 @@ impl Scheduler {
         }
     }
 }
+
+/// How long space counts as short after a job has run out of it.
+const SHORTAGE: Duration = Duration::from_secs(60);

@@ -117,6 +117,11 @@ impl Reconcile {
         self.settled = self.rules.state(keys::id_of(key)) == State::Dropped;
     }
 
+    /// Drops all versions of the key: a newer table hides them.
+    pub(crate) const fn skip(&mut self) {
+        self.settled = true;
+    }
+
     /// The key that is being decided.
     pub(crate) fn key(&self) -> &[u8] {
         &self.key
@@ -269,8 +274,7 @@ impl Reconcile {
     /// Applies the keyspace's compaction filter to the newest version, which may change its value.
     /// Returns true if the version is to be removed.
     fn is_filtered(&mut self) -> Result<bool, Error> {
-        let rules = self.rules.of(keys::id_of(&self.key));
-        let Some(filter) = rules.and_then(|rules| rules.compaction_filter.as_deref()) else {
+        let Some(filter) = self.rules.filter(&self.key) else {
             return Ok(false);
         };
         let newest = &self.versions[0];
@@ -301,17 +305,13 @@ impl Reconcile {
     }
 
     fn has_filter(&self) -> bool {
-        self.caller == Caller::Compaction
-            && self
-                .rules
-                .of(keys::id_of(&self.key))
-                .is_some_and(|rules| rules.compaction_filter.is_some())
+        self.caller == Caller::Compaction && self.rules.filter(&self.key).is_some()
     }
 }
 
 /// Runs a user callback. Returns `None` if it panics, so that background work can continue. The
 /// panic has already been reported by then.
-fn catch_panic<T>(callback: impl FnOnce() -> T) -> Option<T> {
+pub(super) fn catch_panic<T>(callback: impl FnOnce() -> T) -> Option<T> {
     #[cfg(any(test, unix, windows))]
     return std::panic::catch_unwind(core::panic::AssertUnwindSafe(callback)).ok();
     #[cfg(not(any(test, unix, windows)))]

@@ -3,14 +3,11 @@
 //! **Invariant: a caller never waits for work that no thread does.** It steps jobs itself, and
 //! sleeps only while other threads step all of them.
 
-use alloc::sync::Arc;
-
 use nori_env::sync::Ordering;
 
 use crate::Error;
 use crate::base::options::Compaction;
 use crate::jobs::Scheduler;
-use crate::jobs::picker::ManualCompaction;
 use crate::jobs::queue::{JobState, Reserved, StepOutcome};
 use crate::read::view::View;
 use crate::tree::guards::KeyRange;
@@ -41,19 +38,14 @@ impl Scheduler {
     }
 
     /// Compacts everything in `range` that was written before the call into the last level. This
-    /// applies compaction filters and drops deleted entries.
+    /// applies compaction filters and drops deleted and expired entries.
     pub(crate) fn compact(&self, range: KeyRange) -> Result<(), Error> {
-        // Read the seqno before the flush, since later writes may stay in memtables.
-        let at = self.current.visible();
-        self.flush_all()?;
         if matches!(self.context.options.compaction, Compaction::Fifo { .. }) {
-            // FIFO drops the lowest level first, so new entries moved there would be dropped before
-            // older ones.
+            self.flush_all()?;
             return self.settle();
         }
-        let manual = Arc::new(ManualCompaction::new(range, at));
-        self.request_compaction(Arc::clone(&manual));
-        self.work_until(|view| manual.is_done(&view.levels))
+        let progress = self.request_compaction(range)?;
+        self.work_until(|_| progress.is_done())
     }
 
     /// Does background work, or waits for the threads that do, until `done` holds.

@@ -1,5 +1,7 @@
 //! Estimates the size of a range from the indexes of tables.
 
+mod space;
+
 use core::ops::RangeBounds;
 
 use bytes::Bytes;

@@ -13,6 +13,7 @@ use core::ops::Range;
 use bytes::Bytes;
 use nori_sstable::TableMeta;
 
+use crate::base::keys;
 use crate::tree::levels::Levels;
 use crate::{LEVEL_COUNT, LEVEL_MAX};
 
@@ -31,6 +32,19 @@ pub(crate) struct Slots {
 }
 
 impl KeyRange {
+    /// The keys that a table spans.
+    pub(crate) fn of(meta: &TableMeta) -> Self {
+        let to = if meta.largest_is_exclusive {
+            meta.largest.clone()
+        } else {
+            keys::successor(&meta.largest)
+        };
+        Self {
+            from: meta.smallest.clone(),
+            to: Some(to),
+        }
+    }
+
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
         let begins_before = |a: &Self, b: &Self| b.to.as_ref().is_none_or(|to| a.from < *to);
         begins_before(self, other) && begins_before(other, self)

@@ -181,8 +181,13 @@ impl Levels {
             .collect();
         added.sort_unstable();
         for group in added.chunk_by(|a, b| a.0 == b.0) {
-            let tables = group.iter().map(|(_, number)| find(*number)).collect();
-            next.level0.push(Arc::new(Run::new(group[0].0, tables)));
+            let id = group[0].0;
+            let mut tables: Vec<_> = group.iter().map(|(_, number)| find(*number)).collect();
+            // Tables that were rewritten in place join the rest of their run.
+            if let Some(at) = next.level0.iter().position(|run| run.id == id) {
+                tables.extend_from_slice(&next.level0.remove(at).tables);
+            }
+            next.level0.push(Arc::new(Run::new(id, tables)));
         }
         next.level0.sort_by_key(|run| core::cmp::Reverse(run.id));
         #[cfg(feature = "mutants")]

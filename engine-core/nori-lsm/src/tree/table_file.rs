@@ -27,6 +27,17 @@ pub(crate) struct TableFile {
     pub(crate) refs: Vec<ValueRef>,
     garbage: Arc<Garbage>,
     obsolete: AtomicBool,
+    origin: Mutex<Option<Origin>>,
+}
+
+/// The compaction that wrote a table since the store was opened.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Origin {
+    /// Later compactions have higher ids.
+    pub(crate) id: u64,
+    /// It was to drop dead entries and dropped none: a filter keeps what it calls expired, or
+    /// operands cannot be merged. Trying again for the same reason would never end.
+    pub(crate) was_futile: bool,
 }
 
 /// Tables and value files that may be deleted.
@@ -57,6 +68,7 @@ impl TableFile {
             table: Table::open(object, meta, Arc::clone(cache))?,
             garbage: Arc::clone(garbage),
             obsolete: AtomicBool::new(false),
+            origin: Mutex::new(None),
         }))
     }
 
@@ -81,6 +93,14 @@ impl TableFile {
         stored: &[u8],
     ) -> Result<Option<Arc<ValueFileHandle>>, Error> {
         value_file::file_of(&self.refs, self.number, kind, stored)
+    }
+
+    pub(crate) fn origin(&self) -> Option<Origin> {
+        *self.origin.lock()
+    }
+
+    pub(crate) fn set_origin(&self, origin: Origin) {
+        *self.origin.lock() = Some(origin);
     }
 
     /// Marks the table as no longer live.

@@ -307,6 +307,8 @@ fn scrub_finds_corruption_obeys_rate_and_yields_to_other_jobs() {
         (Some(&JobKind::Scrub), 1),
         "{kinds:?}"
     );
+    // This also surveys the tables for dead data, so only scrubs are left.
+    lsm.settle().unwrap();
     let levels = lsm.stats().levels;
     let tables: u32 = levels.iter().map(|level| level.tables).sum();
     assert_eq!(lsm.scrubbed().tables, 1);
