@@ -100,7 +100,7 @@ impl ManualCompaction {
     }
 
     /// The tables that are still to be compacted, each with its level, the uppermost first.
-    fn remaining_tables<'a>(
+    pub(super) fn remaining_tables<'a>(
         &'a self,
         levels: &'a Levels,
     ) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {

@@ -229,12 +229,31 @@ impl Picker {
         let levels = &view.levels;
         self.manual.iter().find_map(|manual| {
             let (level, table) = manual.next_table(view)?;
-            let slots = levels.slots(below(shape, level).min(LEVEL_MAX));
+            let output = below(shape, level).min(LEVEL_MAX);
+            let slots = levels.slots(output);
+            let mut touched = slots.of_table(table.meta());
+            let mut room = batch_bytes(levels);
+            for (_, next) in manual
+                .remaining_tables(levels)
+                .take_while(|it| it.0 == level)
+            {
+                let more = slots.of_table(next.meta());
+                let range = slots.range(more.clone());
+                let inputs = levels
+                    .touching(level, &range)
+                    .chain(levels.touching(output, &range).filter(|_| output != level));
+                let bytes: u64 = inputs.map(|table| table.meta().size).sum();
+                if bytes > room || !(touched.start..=touched.end).contains(&more.start) {
+                    break;
+                }
+                room -= bytes;
+                touched.end = touched.end.max(more.end);
+            }
             let candidate = Candidate {
                 score: DUE,
                 gain: 0,
                 level,
-                range: slots.range(slots.of_table(table.meta())),
+                range: slots.range(touched),
                 folds: level == LEVEL_MAX,
                 rewrites: false,
             };
@@ -270,7 +289,7 @@ impl Picker {
     /// `plan`, unless it is large because a table of `level` ties several slots together. Then the
     /// plan that splits this table, or `None` if that cannot run now.
     fn bounded(&self, levels: &Levels, options: &Options, level: u8, plan: Plan) -> Option<Plan> {
-        let is_large = plan.bytes() / BOUNDED_TABLES > options.table_bytes;
+        let is_large = plan.bytes() / BOUNDED_TABLES > options.table_bytes.max(batch_bytes(levels));
         let slots = levels.slots(plan.output);
         match plan.inputs.iter().find(|(_, it)| slots.cuts(it.meta())) {
             Some((_, wide)) if is_large => self.plan_purge(
@@ -426,6 +445,12 @@ impl Picker {
             GARBAGE_ONE_IN
         }
     }
+}
+
+/// A manual compaction takes neighbouring slots together up to this size. Each job takes time in
+/// proportion to the number of tables, so a job for each of thousands of slots would be quadratic.
+fn batch_bytes(levels: &Levels) -> u64 {
+    levels.bytes(LEVEL_MAX) / 64
 }
 
 /// The level that `level` is compacted into, if nothing is in between.

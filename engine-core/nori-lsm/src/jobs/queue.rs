@@ -296,17 +296,21 @@ impl Queue {
             let may_compact = scheduler.may_compact(urgent);
             may_compact.then(|| jobs.compact(scheduler, &view, is_short))?
         };
+        // On a full disk purges go first: a flush would take the room that they need.
+        let make_room = |jobs: &mut Self| {
+            let has_failed = jobs.was_purge && jobs.failed == Some(JobKind::Compaction);
+            (is_short && !has_failed).then(|| jobs.reclaim(scheduler, &view, Haste::NoSpace))?
+        };
         // Files are deleted before a compaction writes more, and what a failed job has left is
         // deleted before the next attempt.
-        let order: [&dyn Fn(&mut Self) -> _; 3] = match self.failed {
-            Some(JobKind::Collect) => [&flush, &compact, &collect],
-            Some(JobKind::Flush) if is_short => [&collect, &compact, &flush],
-            Some(_) => [&collect, &flush, &compact],
-            None if is_short => [&collect, &flush, &compact],
-            None => [&flush, &collect, &compact],
+        let order: &[&dyn Fn(&mut Self) -> _] = match self.failed {
+            None if !is_short => &[&flush, &collect, &compact],
+            Some(JobKind::Collect) => &[&flush, &compact, &collect],
+            Some(JobKind::Flush) if is_short => &[&collect, &make_room, &compact, &flush],
+            _ => &[&collect, &make_room, &flush, &compact],
         };
         // A purge may have asked for a flush.
-        let next = order.into_iter().find_map(|take| take(self));
+        let next = order.iter().find_map(|take| take(self));
         next.or_else(|| self.flush(scheduler, &scheduler.current.view(), urgent))
     }
 
