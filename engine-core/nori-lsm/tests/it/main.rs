@@ -33,6 +33,7 @@ mod replace;
 mod semantics;
 mod skips;
 mod snapshots;
+mod space;
 mod support;
 mod threads;
 mod values;

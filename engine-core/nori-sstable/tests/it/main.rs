@@ -12,5 +12,6 @@ mod format;
 mod fuzz;
 mod model;
 mod ranges;
+mod sample;
 mod shared;
 mod value_file;
