@@ -4,3 +4,4 @@ pub(super) mod files;
 pub(super) mod memory;
 pub(super) mod reads;
 pub(super) mod recovery;
+pub(super) mod space;

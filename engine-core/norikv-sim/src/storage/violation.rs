@@ -105,4 +105,12 @@ pub enum StorageViolation {
     /// Background work never ends.
     #[error("background work does not end")]
     NeverSettles,
+    /// An idle store keeps too much dead data.
+    #[error("the idle store takes {got} bytes, at most {max}")]
+    Space {
+        /// Bytes of the tables and of the values that they point to.
+        got: u64,
+        /// The bound for its live data.
+        max: u64,
+    },
 }

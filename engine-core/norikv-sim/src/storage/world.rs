@@ -24,7 +24,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::config::draw;
 use super::fault::FaultKind;
 use super::invariant::recovery::LossAllowed;
-use super::invariant::{files, memory, reads};
+use super::invariant::{files, memory, reads, space};
 use super::life::Life;
 use super::model::{Model, UNCERTAIN_MAX};
 use super::operation::Operation;
@@ -173,11 +173,17 @@ impl<'a> World<'a> {
     }
 
     /// Clears all disk faults and checks the idle store. Then reopens the store and checks it
-    /// again.
+    /// again, and its size after a rest.
     fn finish(&mut self) -> Checked {
         self.settle()?;
         self.restart(true)?;
-        self.settle()
+        self.settle_for(REST)?;
+        if self.damage.damaged {
+            return Ok(());
+        }
+        let live = self.model.visible(self.clock.wall());
+        let live = live.iter().map(|(key, value)| key.len() + value.len());
+        space::check(&self.lsm().stats(), live)
     }
 
     fn life(&mut self) -> &mut Life {
@@ -255,6 +261,12 @@ impl<'a> World<'a> {
     /// Runs background jobs until none is left, then counts the objects on the disk and reads all
     /// data.
     fn settle(&mut self) -> Checked {
+        self.settle_for(Duration::ZERO)
+    }
+
+    /// As [`settle`](Self::settle), with the jobs that become due within `time`.
+    fn settle_for(&mut self, time: Duration) -> Checked {
+        let end = self.clock.now() + time;
         self.disk.clear_failures();
         self.disk.tell_truth();
         self.lift_capacity_limit();
@@ -271,6 +283,10 @@ impl<'a> World<'a> {
         }
         for _ in 0..SETTLE_JOBS_MAX {
             let Some(mut job) = lsm.next_job() else {
+                if let Some(due) = lsm.next_due().filter(|due| *due < end) {
+                    self.clock.set(due.max(self.clock.now()));
+                    continue;
+                }
                 if self.advance_past_retry(&lsm) {
                     continue;
                 }
@@ -386,3 +402,4 @@ fn prng_of(seed: u64) -> Prng {
 }
 
 const SETTLE_JOBS_MAX: u32 = 10_000;
+const REST: Duration = Duration::from_secs(60);
