@@ -63,6 +63,30 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
 
     /// The damage that was found when the log was opened.
     fn report(&self) -> LogReport;
+
+    /// A count that grows by the bytes of every append; 0 if the log cannot tell.
+    fn appended_bytes(&self) -> u64 {
+        0
+    }
+
+    /// The bytes that the log takes on the disk; 0 if it cannot tell.
+    fn stored_bytes(&self) -> u64 {
+        0
+    }
+
+    /// By how many bytes the log exceeds the size that a quiet log may keep.
+    fn excess_bytes(&self) -> u64 {
+        0
+    }
+
+    /// Frees the space of released entries, and the space that is set aside for new ones. Call it
+    /// when the log has gone quiet. Returns the same as [`release`](Self::release).
+    ///
+    /// # Errors
+    /// I/O; the call can be retried.
+    fn shrink(&self) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
+        Ok(Vec::new())
+    }
 }
 
 /// A group's [`Persist`], borrowed for [`ReplicatedLog::append`]. Its parts take effect in the

@@ -83,8 +83,8 @@ const STATE_DIVISOR: u64 = 32;
 const ROW_BYTES: u64 = 61;
 /// Space reserved in a segment for data other than records.
 const SLACK_BYTES: u64 = 16 << 10;
-/// When the log is longer than this many segments, the oldest is emptied by rewriting its entries.
-const SEGMENTS_MAX: u64 = 4;
+/// A quiet log may keep 1/`QUIET_DIVISOR` of a segment.
+const QUIET_DIVISOR: u64 = 4;
 
 impl WalLog {
     /// Opens the log in `store` and replays its contents.
@@ -456,14 +456,7 @@ impl ReplicatedLog for WalLog {
         }
         drop(state);
         self.free()?;
-        if self.held_bytes() <= SEGMENTS_MAX * self.segment_bytes {
-            return Ok(Vec::new());
-        }
-        let emptied = self.relocate_oldest()?;
-        if emptied.is_some() {
-            self.free()?;
-        }
-        Ok(emptied.unwrap_or_default())
+        self.empty_oldest()
     }
 
     fn begin_behind(&self, group: GroupId, at: Version) -> Result<(), PortError> {
@@ -480,6 +473,23 @@ impl ReplicatedLog for WalLog {
 
     fn report(&self) -> LogReport {
         self.report.clone()
+    }
+
+    fn appended_bytes(&self) -> u64 {
+        self.wal.end_lsn().0
+    }
+
+    fn stored_bytes(&self) -> u64 {
+        self.wal.stored_bytes()
+    }
+
+    fn excess_bytes(&self) -> u64 {
+        self.stored_bytes()
+            .saturating_sub(self.segment_bytes / QUIET_DIVISOR)
+    }
+
+    fn shrink(&self) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
+        self.empty_all()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Empties the oldest segment, so that an idle group does not pin the whole log.
+//! Empties old segments, so that an idle group does not pin the whole log.
 //!
 //! **Invariant: a rewritten entry is durable in its new place before its old copy may be deleted.**
 //! An entry that cannot be read stays where it is until its replica has written it again.
@@ -13,62 +13,119 @@ use norikv_types::{GroupId, LogIndex};
 
 use super::group::Span;
 use super::record::{Arena, WalRecord, WalRecordRef};
-use super::{WalLog, port_error};
+use super::{WalLog, active_segment, port_error, table};
 use crate::{PortError, PortErrorKind};
 
-/// A segment is emptied if at most 1/`RELOCATE_DIVISOR` of it has to be rewritten.
+/// Segments are emptied if at most 1/`RELOCATE_DIVISOR` of them has to be rewritten.
 const RELOCATE_DIVISOR: u64 = 4;
+/// A log of up to this many segments waits for its entries to be released, unless they take at most
+/// 1/`FEW_DIVISOR` of the oldest.
+pub(super) const SEGMENTS_MAX: u64 = 4;
+const FEW_DIVISOR: u64 = 256;
+/// With at most one live entry in this many bytes, looking each up is cheaper than reading them all.
+const SPARSE_BYTES: u64 = 256 << 10;
+
+/// Live entries that cannot be read.
+type Unreadable = Vec<(GroupId, IndexRange)>;
 
 /// Entries that were read back.
 type Found = BTreeMap<(GroupId, LogIndex), Entry>;
 
 impl WalLog {
-    /// Rewrites the live entries of the oldest segment, durably; `None` if they are too many.
-    /// Returns those that cannot be read, the first time that it finds them.
+    /// Frees the oldest segment, if the rewriting is worth it.
+    pub(super) fn empty_oldest(&self) -> Result<Unreadable, PortError> {
+        let held_bytes = self.held_bytes();
+        if held_bytes <= 2 * self.segment_bytes {
+            return Ok(Vec::new());
+        }
+        let [oldest, .., _active] = &self.wal.segments()[..] else {
+            return Ok(Vec::new());
+        };
+        let (_, bytes) = self.live_in(oldest.number);
+        let bytes_max = if held_bytes > SEGMENTS_MAX * self.segment_bytes {
+            self.segment_bytes / RELOCATE_DIVISOR
+        } else {
+            self.segment_bytes / FEW_DIVISOR
+        };
+        if bytes > bytes_max {
+            return Ok(Vec::new());
+        }
+        let unreadable = self.relocate(oldest)?;
+        self.free()?;
+        Ok(unreadable)
+    }
+
+    /// Continues in a small segment and frees all others, if the rewriting is worth it.
+    pub(super) fn empty_all(&self) -> Result<Unreadable, PortError> {
+        let segments = self.wal.segments().into_iter();
+        let live_bytes: u64 = segments.map(|segment| self.live_in(segment.number).1).sum();
+        if live_bytes > self.wal.stored_bytes() / RELOCATE_DIVISOR {
+            return Ok(Vec::new());
+        }
+        let mut state = self.state.lock();
+        let rows = state.groups.iter().map(|(&group, own)| own.row(group));
+        let table = table::encode(rows, state.is_partial);
+        if self.wal.shrink_with(&table).map_err(port_error)? {
+            state.table_end = self.wal.end_lsn();
+            state.opened_with_table.insert(active_segment(&self.wal));
+        }
+        drop(state);
+        let mut closed = self.wal.segments();
+        closed.pop();
+        for segment in &closed {
+            let unreadable = self.relocate(segment)?;
+            self.free()?;
+            if self.live_in(segment.number).0 > 0 {
+                return Ok(unreadable);
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// Rewrites the live entries of `segment`, durably. Returns those that cannot be read, the first
+    /// time that it finds them.
     ///
     /// # Errors
     /// `Corrupt` when a live entry is not where it should be; I/O. The segment stays.
-    pub(super) fn relocate_oldest(&self) -> Result<Option<Vec<(GroupId, IndexRange)>>, PortError> {
-        let segments = self.wal.segments();
-        let [oldest, .., _active] = segments.as_slice() else {
-            return Ok(None);
-        };
-        let (wanted, bytes) = self.live_in(oldest.number);
-        let is_known_unreadable = self.state.lock().unreadable == Some((oldest.number, wanted));
-        if bytes > self.segment_bytes / RELOCATE_DIVISOR || is_known_unreadable {
-            return Ok(None);
+    fn relocate(&self, segment: &SegmentInfo) -> Result<Unreadable, PortError> {
+        let (wanted, _) = self.live_in(segment.number);
+        if wanted == 0 || self.state.lock().unreadable == Some((segment.number, wanted)) {
+            return Ok(Vec::new());
         }
         let mut found = Found::new();
+        if wanted <= (segment.end.0 - segment.base.0) / SPARSE_BYTES {
+            self.read_spans(segment, &mut found)?;
+        }
         let mut is_damaged = false;
-        if wanted > 0 {
-            match self.read_segment(oldest, &mut found) {
+        if (found.len() as u64) < wanted {
+            match self.read_segment(segment, &mut found) {
                 Err(error) if error.kind == PortErrorKind::Corrupt => {
                     is_damaged = true;
-                    self.read_spans(oldest, &mut found)?;
+                    self.read_spans(segment, &mut found)?;
                 }
                 read => read?,
             }
         }
-        self.rewrite(oldest.number, &found)?;
+        self.rewrite(segment.number, &found)?;
         self.wal.commit().map_err(port_error)?;
-        let (left, _) = self.live_in(oldest.number);
+        let (left, _) = self.live_in(segment.number);
         if left == 0 {
-            return Ok(Some(Vec::new()));
+            return Ok(Vec::new());
         }
         if is_damaged {
             let mut state = self.state.lock();
-            state.unreadable = Some((oldest.number, left));
+            state.unreadable = Some((segment.number, left));
             let groups = state.groups.iter();
             let ranges = groups.flat_map(|(&group, group_state)| {
-                let spans = group_state.spans_in(oldest.number);
+                let spans = group_state.spans_in(segment.number);
                 spans.map(move |span| {
                     let (from, up_to) = (span.low, span.high);
                     (group, IndexRange { from, up_to })
                 })
             });
-            return Ok(Some(ranges.collect()));
+            return Ok(ranges.collect());
         }
-        let number = oldest.number;
+        let number = segment.number;
         let detail = format!("log: {left} entries that count are not in segment {number}");
         Err(PortError::new(PortErrorKind::Corrupt, detail))
     }
@@ -94,7 +151,7 @@ impl WalLog {
         Ok(())
     }
 
-    /// Reads the live entries of a damaged segment, as far as possible.
+    /// Reads the live entries of a segment, and skips those that are damaged.
     ///
     /// # Errors
     /// Those of the log, except damage.

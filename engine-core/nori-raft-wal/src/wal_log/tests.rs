@@ -1,4 +1,5 @@
 mod damage;
+mod shrink;
 
 use alloc::vec;
 
@@ -260,7 +261,7 @@ fn an_idle_group_does_not_pin_the_log() {
     }
     let held = log.held_bytes();
     assert!(
-        held <= (SEGMENTS_MAX + 2) * (64 << 10),
+        held <= (relocate::SEGMENTS_MAX + 2) * (64 << 10),
         "{held} bytes of log are held"
     );
     let read = reopen(&disk, log).restore(idle).unwrap().unwrap();

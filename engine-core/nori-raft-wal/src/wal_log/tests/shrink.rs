@@ -1,0 +1,60 @@
+//! A quiet log gives back its space.
+
+use super::*;
+
+const IDLE: GroupId = GroupId(0);
+const BUSY: GroupId = GroupId(1);
+
+fn open_large(disk: &SimDisk, seed: u64) -> WalLog {
+    let options = nori_wal::Options {
+        segment_bytes: 2 << 20,
+        first_segment_bytes: 1 << 20,
+        ..nori_wal::Options::default()
+    };
+    WalLog::open(
+        Arc::new(disk.clone()),
+        Arc::new(SimEntropy::new(seed)),
+        options,
+    )
+    .unwrap()
+}
+
+#[test]
+fn shrinking_keeps_the_live_entries_through_a_power_cut_at_any_step() {
+    for mutations in 0.. {
+        let disk = SimDisk::new(DiskOptions::default());
+        let log = open_large(&disk, 1);
+        append(&log, IDLE, &[entry(1, 1, 100)]);
+        for index in 1..=20 {
+            append(&log, BUSY, &[entry(1, index, 100_000)]);
+        }
+        log.release(BUSY, LogIndex(19)).unwrap();
+        assert!(disk.used() > 2 << 20);
+
+        disk.power_off_after(mutations);
+        let is_done = log.shrink().is_ok() && !disk.is_off();
+        assert!(!is_done || disk.used() <= 1 << 20, "{}", disk.used());
+        drop(log);
+        disk.crash(&mut Prng::new(mutations));
+        disk.restart();
+
+        let log = open_large(&disk, 2);
+        let last = |group| log.restore(group).unwrap().unwrap().entries.pop();
+        assert_eq!(last(IDLE), Some(entry(1, 1, 100)));
+        assert_eq!(last(BUSY), Some(entry(1, 20, 100_000)));
+        if is_done {
+            break;
+        }
+    }
+}
+
+#[test]
+fn one_entry_of_an_idle_group_does_not_keep_a_third_segment() {
+    let log = open(&SimDisk::new(DiskOptions::default()), 1);
+    append(&log, IDLE, &[entry(1, 1, 10)]);
+    for index in 1..=200 {
+        append(&log, BUSY, &[entry(1, index, 2_000)]);
+        log.release(BUSY, LogIndex(index)).unwrap();
+        assert!(log.held_bytes() <= 2 * options().segment_bytes);
+    }
+}
