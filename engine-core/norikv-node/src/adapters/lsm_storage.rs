@@ -15,6 +15,7 @@ mod lsm_view;
 mod mutants;
 mod origin;
 mod positions;
+mod spool;
 mod staging;
 
 use alloc::boxed::Box;
