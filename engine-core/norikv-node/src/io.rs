@@ -153,6 +153,15 @@ pub enum Input {
     Settled,
     /// How well the storage keeps up.
     Pressure(Pressure),
+    /// The storage can drop expired values once the group's replicated time has reached `at`.
+    Expiring {
+        /// The group.
+        group: GroupId,
+        /// The time.
+        at: WallMs,
+    },
+    /// The log is large and hardly grows: the node releases the entries that no replica needs.
+    LogIdle,
     /// Writing the log failed: no write that is still waiting will be durable.
     LogFailed(PortError),
     /// Applying or flushing failed.

@@ -24,7 +24,6 @@ use crate::config::NodeConfig;
 use crate::host::Stored;
 use crate::io::{Input, Output};
 use crate::parts::changes::Changes;
-use crate::parts::clocks;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
 use crate::parts::lifecycle::{Completed, Lifecycle};
@@ -35,11 +34,12 @@ use crate::parts::pauses::PAUSE_MIN;
 use crate::parts::planner::Planner;
 use crate::parts::readiness::Readiness;
 use crate::parts::replicas::LocalReplicas;
-use crate::parts::requests::Requests;
+use crate::parts::requests::{NewRequest, Requests};
 use crate::parts::scans::Scans;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
 use crate::parts::watches::Watches;
+use crate::parts::{clocks, idle_log};
 use crate::{Error, Event, Membership, PortError, Router};
 
 /// One server.
@@ -261,6 +261,10 @@ impl Node {
                 }
             }
             Input::Pressure(pressure) => replicas.set_pressure(pressure),
+            Input::Expiring { group, at } => {
+                self.start(NewRequest::tick_if_due(&self.cx, &self.replicas, group, at));
+            }
+            Input::LogIdle => idle_log::release(cx, replicas, &self.liveness, &self.snapshots),
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
                 self.liveness.leave(cx.now);

@@ -20,6 +20,7 @@
 //! | `map` | this node's copy of the cluster's map |
 //! | `liveness` | connections, silent nodes, SWIM; wakes sleeping groups |
 //! | `snapshots` | transfers out and in |
+//! | `idle_log` | releases the entries that a quiet node keeps for nobody |
 //! | `lifecycle` | creation and removal of replicas |
 //! | `recovery` | groups that lost a majority for good |
 //! | `requests` | routing, forwarding, deadlines and answers of pending requests |
@@ -47,6 +48,7 @@ pub(crate) mod changes;
 pub(crate) mod clocks;
 pub(crate) mod context;
 pub(crate) mod founding;
+pub(crate) mod idle_log;
 pub(crate) mod ids;
 pub(crate) mod lifecycle;
 pub(crate) mod limits;

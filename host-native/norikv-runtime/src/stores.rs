@@ -123,6 +123,7 @@ impl Stores {
         let options = nori_wal::Options {
             segment_bytes,
             first_segment_bytes: defaults.first_segment_bytes.min(segment_bytes),
+            spares_max: 1,
             owner: Some(owner),
             ..defaults
         };

@@ -2,7 +2,8 @@
 //! background work, and a few for cold reads.
 //!
 //! **Invariant: each worker runs its tasks in the order in which the node issued them, and ends
-//! when its channel closes.** No worker polls; each blocks on its channel.
+//! when its channel closes.** Each blocks on its channel. Only background work also wakes once a
+//! second, since values expire without a task.
 
 use std::io;
 use std::sync::Arc;
@@ -13,7 +14,8 @@ use crossbeam_channel::{Receiver, Sender, TryRecvError, bounded, select, unbound
 use nori_env::Clock;
 use norikv_node::adapters::WalLog;
 use norikv_node::host::{
-    JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, SnapshotTask, SnapshotWorker,
+    JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, Reclaimer, SnapshotTask,
+    SnapshotWorker,
 };
 use norikv_node::io::Input;
 use norikv_node::{Maintenance, ReadToken};
@@ -21,7 +23,6 @@ use norikv_types::Mono;
 
 use crate::applier::{Applier, ApplyScheduler};
 use crate::inbox::{Inbox, Message};
-use crate::metrics::HostMetrics;
 use crate::queued_read::QueuedRead;
 use crate::shared::Shared;
 use crate::stores::Stores;
@@ -134,10 +135,24 @@ pub(crate) fn start(
     let (job, tasks) = unbounded();
     let groups = stores.groups.iter().copied();
     let worker = JobWorker::new(Arc::clone(storage), Arc::clone(log), groups);
-    let wal = stores.wal.clone();
+    let reclaimer = Reclaimer::new(
+        Arc::clone(storage),
+        Arc::clone(log),
+        stores.groups.clone(),
+        clock.now(),
+    );
+    let (wal, time) = (stores.wal.clone(), Arc::clone(clock));
     let run = move |inbox: &_, shared: &Shared| {
         let wal = wal.as_deref();
-        run_jobs(worker, &tasks, &woken, inbox, &shared.metrics, wal);
+        run_jobs(
+            (worker, reclaimer),
+            &tasks,
+            &woken,
+            &*time,
+            inbox,
+            shared,
+            wal,
+        );
     };
     spawn("norikv-jobs", Box::new(run))?;
 
@@ -235,11 +250,12 @@ fn run_snapshots(
 /// Does background work while there is any, and checks its channel between two steps. Creates the
 /// next segment of `wal` before an append has to wait for it.
 fn run_jobs(
-    mut worker: JobWorker,
+    (mut worker, mut reclaimer): (JobWorker, Reclaimer),
     tasks: &Receiver<JobTask>,
     woken: &Receiver<()>,
+    clock: &dyn Clock,
     inbox: &Inbox,
-    metrics: &HostMetrics,
+    shared: &Shared,
     wal: Option<&WalLog>,
 ) {
     loop {
@@ -254,12 +270,14 @@ fn run_jobs(
                 Err(TryRecvError::Disconnected) => return,
             }
         }
+        let now = clock.now();
+        inbox.put_inputs(reclaimer.poll(now, shared.time(now).unwrap_or_default()));
         let (state, inputs) = worker.step(STEP_BYTES);
         if inputs
             .iter()
             .any(|input| matches!(input, Input::Flushed { .. }))
         {
-            metrics.flushes.add(1);
+            shared.metrics.flushes.add(1);
         }
         inbox.put_inputs(inputs);
         if state == Maintenance::More {
@@ -271,6 +289,7 @@ fn run_jobs(
                 Err(_ended) => return,
             },
             recv(woken) -> _woken => {}
+            default(Reclaimer::INTERVAL) => {}
         }
     }
 }

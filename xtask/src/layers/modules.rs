@@ -38,7 +38,7 @@ const MODULES: [(&str, &[&str]); 2] = [
 ];
 
 /// The parts of `norikv-node`, from the bottom up.
-const PARTS: [&str; 25] = [
+const PARTS: [&str; 26] = [
     "mutants",
     "ids",
     "time",
@@ -54,6 +54,7 @@ const PARTS: [&str; 25] = [
     "map",
     "liveness",
     "snapshots",
+    "idle_log",
     "lifecycle",
     "recovery",
     "requests",

@@ -28,7 +28,8 @@ use bytes::Bytes;
 use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectKind};
 use nori_lsm::{
-    BATCH_BYTES_MAX, DEFAULT_KEYSPACE, Job, JobState, Log, Lsm, PressureLevel, Stats, WriteBatch,
+    BATCH_BYTES_MAX, CompactionProgress, DEFAULT_KEYSPACE, Job, JobState, Log, Lsm, PressureLevel,
+    Stats, WriteBatch,
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
@@ -72,6 +73,8 @@ struct Inner {
     replicas: BTreeMap<GroupId, GroupMemory>,
     /// The background work under way.
     job: Mutex<Option<Job>>,
+    /// The last compaction that an operator asked for.
+    compaction: Mutex<Option<CompactionProgress>>,
 }
 
 /// The in-memory state of one group.
@@ -146,6 +149,7 @@ impl LsmStorage {
                 expiry_filter,
                 replicas,
                 job: Mutex::new(None),
+                compaction: Mutex::new(None),
             }),
         })
     }
@@ -410,6 +414,22 @@ impl Storage for LsmStorage {
     fn wants_maintenance(&self) -> bool {
         let pressure = self.inner.lsm.pressure();
         pressure.memtables_waiting > 0 || pressure.level != PressureLevel::Free
+    }
+
+    fn expiring(&self, now: WallMs) -> Vec<(GroupId, WallMs)> {
+        let ranges = self.inner.lsm.expiring_ranges(now);
+        self.inner.expiry_filter.groups_behind(&ranges)
+    }
+
+    fn compact(&self) -> Result<(), PortError> {
+        let progress = self.inner.lsm.request_compaction().map_err(from_lsm)?;
+        *self.inner.compaction.lock() = Some(progress);
+        Ok(())
+    }
+
+    fn compaction_backlog(&self) -> Option<u64> {
+        let progress = self.inner.compaction.lock().clone()?;
+        (!progress.is_done()).then(|| progress.remaining_bytes())
     }
 
     fn pressure(&self) -> Pressure {

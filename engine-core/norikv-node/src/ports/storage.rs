@@ -103,6 +103,27 @@ pub trait Storage: Send + Sync + fmt::Debug {
         true
     }
 
+    /// The groups that hold back the removal of values which have expired by `now`. Each comes with
+    /// the replicated time that its flushed state must reach.
+    fn expiring(&self, now: WallMs) -> Vec<(GroupId, WallMs)> {
+        let _ = now;
+        Vec::new()
+    }
+
+    /// Schedules a flush and a rewrite of all data for the next [`maintain`](Self::maintain) calls.
+    ///
+    /// # Errors
+    /// I/O; nothing is scheduled.
+    fn compact(&self) -> Result<(), PortError> {
+        self.flush();
+        Ok(())
+    }
+
+    /// The bytes that the last [`compact`](Self::compact) has yet to rewrite; `None` once it is done.
+    fn compaction_backlog(&self) -> Option<u64> {
+        None
+    }
+
     /// How well background work keeps up.
     fn pressure(&self) -> Pressure;
 

@@ -17,7 +17,7 @@ use norikv_node::adapters::{LsmStorage, PlacementRouter, WalLog};
 use norikv_node::config::NodeConfig;
 use norikv_node::host::{
     ApplyTask, ApplyWorker, JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker,
-    SnapshotTask, SnapshotWorker, restore,
+    Reclaimer, SnapshotTask, SnapshotWorker, restore,
 };
 use norikv_node::io::Input;
 use norikv_node::node::Node;
@@ -98,6 +98,7 @@ pub(crate) struct Process {
     read: ReadWorker,
     snapshot: SnapshotWorker,
     jobs: JobWorker,
+    reclaimer: Reclaimer,
     pub(crate) queues: Queues,
     /// When the node was last told the time of day.
     wall_updated_at: Option<Mono>,
@@ -115,6 +116,8 @@ pub(crate) struct Queues {
     pub(crate) job: VecDeque<JobTask>,
     /// There may be background work.
     pub(crate) maintain: bool,
+    /// The reclaimer is due, at these times of the node's clocks.
+    pub(crate) reclaim: Option<(Mono, WallMs)>,
     /// Workers that have a run scheduled, as bits of [`Worker`].
     pub(crate) busy: u8,
 }
@@ -310,6 +313,12 @@ impl Host {
             apply: ApplyWorker::new(Arc::clone(&storage)),
             read: ReadWorker::new(Arc::clone(&storage), Arc::clone(&log)),
             snapshot: SnapshotWorker::new(Arc::clone(&storage)),
+            reclaimer: Reclaimer::new(
+                Arc::clone(&storage),
+                Arc::clone(&log),
+                groups.clone(),
+                local,
+            ),
             jobs: JobWorker::new(Arc::clone(&storage), log, groups),
             storage,
             queues: Queues::default(),
@@ -478,8 +487,11 @@ impl Process {
                     self.queues.maintain = true;
                 }
                 None => {
+                    if let Some((now, wall)) = self.queues.reclaim.take() {
+                        worked.inputs = self.reclaimer.poll(now, wall);
+                    }
                     let (state, inputs) = self.jobs.step(JOB_BYTES);
-                    worked.inputs = inputs;
+                    worked.inputs.extend(inputs);
                     self.queues.maintain = state == Maintenance::More;
                 }
             },
@@ -524,7 +536,7 @@ impl Queues {
             Worker::Apply => !self.apply.is_empty(),
             Worker::Read => !self.read.is_empty(),
             Worker::Snapshot => !self.snapshot.is_empty(),
-            Worker::Job => self.maintain || !self.job.is_empty(),
+            Worker::Job => self.maintain || self.reclaim.is_some() || !self.job.is_empty(),
         }
     }
 }

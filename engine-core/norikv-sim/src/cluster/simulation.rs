@@ -354,6 +354,7 @@ impl Simulation {
             self.invariants.installed(id, *session, configuration);
         }
         if process.is_wall_update_due(local) {
+            process.queues.reclaim = Some((local, wall));
             let wall = Input::Wall(wall);
             self.trace.input(self.now, id, &wall);
             process.node.handle_input(local, wall);

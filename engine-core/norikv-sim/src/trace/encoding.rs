@@ -92,6 +92,8 @@ impl Encode for Input {
             Self::Leave => put!(out; 21_u8),
             Self::Timeout => put!(out; 22_u8),
             Self::Wall(wall) => put!(out; 23_u8, wall),
+            Self::Expiring { group, at } => put!(out; 25_u8, group, at),
+            Self::LogIdle => put!(out; 26_u8),
             other => unknown(other),
         }
     }

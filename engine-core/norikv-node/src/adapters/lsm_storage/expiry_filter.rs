@@ -5,27 +5,39 @@
 //! must find the values that it found the first time.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::ops::{Range, RangeInclusive};
 
+use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
 use nori_lsm::{CompactionFilter, FilterDecision};
 use norikv_placement::Placement;
 use norikv_types::{GroupId, WallMs};
 
-use crate::state_machine::{expiry_of, shard_in};
+use crate::state_machine::{data_range, expiry_of, shard_in};
 
 /// The replicated time of each group's flushed state.
 #[derive(Debug)]
 pub(super) struct ExpiryFilter {
     placement: Placement,
     stamps: BTreeMap<GroupId, AtomicU64>,
+    /// The groups with the ranges of their clients' keys, ascending.
+    ranges: Vec<(GroupId, Range<Bytes>)>,
 }
 
 impl ExpiryFilter {
     /// Creates a filter that has no replicated times yet, and so removes nothing.
     pub(super) fn new(placement: Placement) -> Self {
-        let stamps = placement.groups().chain([GroupId::MAP]);
-        let stamps = stamps.map(|group| (group, AtomicU64::new(0))).collect();
-        Self { placement, stamps }
+        let groups = || placement.groups().chain([GroupId::MAP]);
+        let stamps = groups().map(|group| (group, AtomicU64::new(0))).collect();
+        let ranges = groups()
+            .map(|group| (group, data_range(&placement.shards(group))))
+            .collect();
+        Self {
+            placement,
+            stamps,
+            ranges,
+        }
     }
 
     /// Notes that the group's state at this time is on disk.
@@ -43,12 +55,51 @@ impl ExpiryFilter {
         }
     }
 
+    /// The groups whose time is before that of a range of their keys, each with the earliest such time.
+    pub(super) fn groups_behind(
+        &self,
+        ranges: &[(RangeInclusive<Bytes>, WallMs)],
+    ) -> Vec<(GroupId, WallMs)> {
+        let mut behind = BTreeMap::new();
+        for (keys, at) in ranges {
+            for (group, stamp) in self.stamps_in(keys.start(), keys.end()) {
+                if stamp < *at {
+                    let earliest = behind.entry(group).or_insert(*at);
+                    *earliest = (*at).min(*earliest);
+                }
+            }
+        }
+        behind.into_iter().collect()
+    }
+
+    /// The times of the groups with keys from `first` to `last`. A group without a time has no
+    /// values here, and is left out.
+    fn stamps_in(&self, first: &[u8], last: &[u8]) -> impl Iterator<Item = (GroupId, WallMs)> {
+        let skipped = self.ranges.partition_point(|(_, keys)| *keys.end <= *first);
+        let ranges = self.ranges.iter().skip(skipped);
+        ranges
+            .take_while(move |(_, keys)| *keys.start <= *last)
+            .filter_map(|(group, _)| {
+                let stamp = self.of(*group)?.load(Ordering::Acquire);
+                (stamp > 0).then_some((*group, WallMs(stamp)))
+            })
+    }
+
     fn of(&self, group: GroupId) -> Option<&AtomicU64> {
         self.stamps.get(&group)
     }
 }
 
 impl CompactionFilter for ExpiryFilter {
+    fn expires_at(&self, key: &[u8], value: &[u8]) -> Option<WallMs> {
+        shard_in(key).and_then(|_| expiry_of(value))
+    }
+
+    fn expired_until(&self, first: &[u8], last: &[u8]) -> WallMs {
+        let stamps = self.stamps_in(first, last).map(|(_, stamp)| stamp);
+        stamps.min().unwrap_or_default()
+    }
+
     fn filter(&self, key: &[u8], value: &[u8]) -> FilterDecision {
         let is_expired = || {
             let at = expiry_of(value)?;

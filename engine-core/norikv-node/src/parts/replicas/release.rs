@@ -43,6 +43,16 @@ impl LocalReplicas {
             self.flush_requested = true;
             cx.outbox.push_back(Output::Flush);
         }
+        self.release_flushed(cx, id, hold);
+    }
+
+    /// Releases the entries that are applied and flushed, up to `hold`.
+    pub(crate) fn release_flushed(
+        &mut self,
+        cx: &mut Context,
+        id: GroupId,
+        hold: Option<LogIndex>,
+    ) {
         self.release_keeping(cx, id, 0, 0, hold);
     }
 

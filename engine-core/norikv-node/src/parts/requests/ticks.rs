@@ -7,7 +7,7 @@
 use alloc::vec::Vec;
 
 use norikv_protocol::{Answer, Consistency, Failure};
-use norikv_types::GroupId;
+use norikv_types::{GroupId, WallMs};
 
 use super::pending::{Client, Stage};
 use super::{Action, NewRequest, Requests};
@@ -72,8 +72,24 @@ impl NewRequest {
         group: GroupId,
     ) -> Option<Self> {
         let is_ahead = !replicas.offset_of(cx, group).duration().is_zero();
+        is_ahead.then(|| Self::internal_tick(cx, group))
+    }
+
+    /// A tick that lets the storage drop the values that expire at `at`, if that time has come. Any
+    /// replica may ask the leader for it, since each has tables of its own.
+    pub(crate) fn tick_if_due(
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+        at: WallMs,
+    ) -> Option<Self> {
+        replicas.get(group)?.leader()?;
+        (at <= replicas.time_of(cx, group)).then(|| Self::internal_tick(cx, group))
+    }
+
+    fn internal_tick(cx: &Context, group: GroupId) -> Self {
         let deadline = cx.now + cx.config.raft.election_timeout_max;
-        is_ahead.then(|| Self::new(group, tick(), Client::Internal, deadline))
+        Self::new(group, tick(), Client::Internal, deadline)
     }
 }
 

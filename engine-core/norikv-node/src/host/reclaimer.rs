@@ -1,0 +1,237 @@
+//! Gives back the space that only further writes would free.
+//!
+//! - A value is dropped once it has expired by its group's flushed time. In a quiet group that takes
+//!   a tick and a flush.
+//! - A quiet log shrinks in three steps: flush, release, and move the rest into a small segment.
+//!
+//! **Invariant: a node without garbage writes nothing.**
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_protocol::Compaction;
+use norikv_types::{GroupId, Mono, WallMs};
+
+use crate::io::Input;
+use crate::ports::Storage;
+use crate::{PortErrorKind, ReplicatedLog};
+
+/// Looks for garbage, and runs the compactions that operators ask for. It shares the thread of the
+/// [`JobWorker`](super::JobWorker), which does the work that it schedules.
+#[derive(Debug)]
+pub struct Reclaimer {
+    storage: Arc<dyn Storage>,
+    log: Arc<dyn ReplicatedLog>,
+    groups: Vec<GroupId>,
+    next_round: Mono,
+    /// The highest replicated time, and when it was first seen.
+    newest_stamp: (WallMs, Mono),
+    /// The storage's flush mark at the last round.
+    flush_mark: Option<u64>,
+    /// The end of the log at the last round.
+    appended_bytes: u64,
+    /// For how many rounds the log has been large and quiet.
+    quiet_rounds: u32,
+    compaction: Option<(Phase, Compaction)>,
+    inputs: Vec<Input>,
+}
+
+/// What an operator's compaction waits for.
+#[derive(Debug)]
+enum Phase {
+    /// The groups' times pass these `stamps`. A group without a leader has until the `deadline`.
+    Tick {
+        stamps: Vec<(GroupId, WallMs)>,
+        deadline: Mono,
+    },
+    Rewrite,
+    /// The node releases its log until then.
+    Release(Mono),
+}
+
+impl Reclaimer {
+    /// The longest time between two calls of [`poll`](Self::poll).
+    pub const INTERVAL: Duration = Duration::from_secs(1);
+
+    /// A reclaimer for the groups that this node may ever hold.
+    #[must_use]
+    pub fn new(
+        storage: Arc<dyn Storage>,
+        log: Arc<dyn ReplicatedLog>,
+        groups: Vec<GroupId>,
+        now: Mono,
+    ) -> Self {
+        Self {
+            flush_mark: storage.flush_mark(),
+            appended_bytes: log.appended_bytes(),
+            storage,
+            log,
+            groups,
+            next_round: now + ROUND,
+            newest_stamp: (WallMs(0), now),
+            quiet_rounds: 0,
+            compaction: None,
+            inputs: Vec::new(),
+        }
+    }
+
+    /// Does what is due, and returns inputs for the node. `wall` is the cluster's time of day. Step
+    /// the job worker afterwards.
+    pub fn poll(&mut self, now: Mono, wall: WallMs) -> Vec<Input> {
+        if now >= self.next_round {
+            self.next_round = now + ROUND;
+            self.advance_expiry(now, wall);
+            self.shrink_log_if_quiet();
+        }
+        self.advance_compaction(now);
+        core::mem::take(&mut self.inputs)
+    }
+
+    /// Starts to drop everything that is deleted or expired now. It replaces a compaction under way.
+    pub fn compact(&mut self, now: Mono) {
+        let stamps = Vec::from_iter(self.stamps().filter(|(_, stamp)| stamp.0 > 0));
+        self.inputs.extend(
+            stamps
+                .iter()
+                .map(|&(group, at)| Input::Expiring { group, at }),
+        );
+        let mut progress = Compaction::default();
+        progress.bytes_before = self.stored_bytes();
+        progress.bytes_after = progress.bytes_before;
+        progress.remaining_bytes = self.storage.stored_bytes();
+        let deadline = now + TICK_TIMEOUT;
+        self.compaction = Some((Phase::Tick { stamps, deadline }, progress));
+    }
+
+    /// The progress of the last [`compact`](Self::compact).
+    #[must_use]
+    pub fn compaction(&self) -> Option<Compaction> {
+        self.compaction.as_ref().map(|(_, progress)| *progress)
+    }
+
+    fn advance_expiry(&mut self, now: Mono, wall: WallMs) {
+        let time = wall.max(self.replicated_time(now));
+        let mut needs_flush = false;
+        for (group, at) in self.storage.expiring(time) {
+            if self.stamp_of(group) < at {
+                self.inputs.push(Input::Expiring { group, at });
+            } else {
+                needs_flush = true;
+            }
+        }
+        // A busy storage flushes by itself, and in larger tables.
+        let mark = self.storage.flush_mark();
+        if core::mem::replace(&mut self.flush_mark, mark) == mark && needs_flush {
+            self.storage.flush();
+        }
+    }
+
+    /// Estimates the highest replicated time. It is ahead of the time of day after clocks went back.
+    fn replicated_time(&mut self, now: Mono) -> WallMs {
+        let newest = self
+            .stamps()
+            .map(|(_, stamp)| stamp)
+            .max()
+            .unwrap_or_default();
+        if newest != self.newest_stamp.0 {
+            self.newest_stamp = (newest, now);
+        }
+        let elapsed_ms = now.since(self.newest_stamp.1).as_millis();
+        WallMs(
+            newest
+                .0
+                .saturating_add(elapsed_ms.try_into().unwrap_or(u64::MAX)),
+        )
+    }
+
+    fn shrink_log_if_quiet(&mut self) {
+        let growth = self
+            .log
+            .appended_bytes()
+            .saturating_sub(self.appended_bytes);
+        if growth < self.log.excess_bytes() / QUIET_DIVISOR {
+            match self.quiet_rounds {
+                0 => {}
+                1 => self.storage.flush(),
+                2 => self.inputs.push(Input::LogIdle),
+                _ => {
+                    // A member may have come back, or the flush may have been slow.
+                    self.inputs.push(Input::LogIdle);
+                    self.shrink_log();
+                }
+            }
+            self.quiet_rounds = self.quiet_rounds.saturating_add(1);
+        } else {
+            self.quiet_rounds = 0;
+        }
+        self.appended_bytes = self.log.appended_bytes();
+    }
+
+    fn shrink_log(&mut self) {
+        match self.log.shrink() {
+            Ok(damaged) => {
+                let to_input = |(group, range)| Input::LogDamaged { group, range };
+                self.inputs.extend(damaged.into_iter().map(to_input));
+            }
+            // The next round tries again.
+            Err(error) if error.kind == PortErrorKind::NoSpace => {}
+            Err(error) => self.inputs.push(Input::LogFailed(error)),
+        }
+    }
+
+    fn advance_compaction(&mut self, now: Mono) {
+        let Some((mut phase, mut progress)) =
+            self.compaction.take_if(|(_, progress)| !progress.is_done)
+        else {
+            return;
+        };
+        match &mut phase {
+            Phase::Tick { stamps, deadline } => {
+                stamps.retain(|&(group, stamp)| self.stamp_of(group) == stamp);
+                if stamps.is_empty() || now >= *deadline {
+                    if let Err(error) = self.storage.compact() {
+                        return self.inputs.push(Input::StorageFailed(error));
+                    }
+                    phase = Phase::Rewrite;
+                }
+            }
+            Phase::Rewrite => {
+                let backlog = self.storage.compaction_backlog();
+                progress.remaining_bytes = backlog.unwrap_or(0);
+                if backlog.is_none() {
+                    self.inputs.push(Input::LogIdle);
+                    phase = Phase::Release(now + Self::INTERVAL / 2);
+                }
+            }
+            Phase::Release(until) if now >= *until => {
+                self.shrink_log();
+                progress.is_done = true;
+            }
+            Phase::Release(_) => {}
+        }
+        progress.bytes_after = self.stored_bytes();
+        self.compaction = Some((phase, progress));
+    }
+
+    fn stamps(&self) -> impl Iterator<Item = (GroupId, WallMs)> {
+        self.groups
+            .iter()
+            .map(|&group| (group, self.stamp_of(group)))
+    }
+
+    fn stamp_of(&self, group: GroupId) -> WallMs {
+        self.storage.replicated_time(group).unwrap_or_default()
+    }
+
+    fn stored_bytes(&self) -> u64 {
+        self.storage.stored_bytes() + self.log.stored_bytes()
+    }
+}
+
+/// The time between two searches for garbage.
+const ROUND: Duration = Duration::from_secs(5);
+/// A log is quiet if it grows by less than this part of its excess in a round. So a trickle of
+/// writes, such as the renewals of a lock, does not keep a large log.
+const QUIET_DIVISOR: u64 = 256;
+const TICK_TIMEOUT: Duration = Duration::from_secs(3);
