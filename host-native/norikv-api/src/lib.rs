@@ -10,6 +10,7 @@ mod admin;
 pub mod batch;
 mod bearer;
 mod body;
+mod compaction;
 #[cfg(feature = "compat")]
 mod compat;
 pub mod cursor;
@@ -36,6 +37,7 @@ pub use address::{AddressError, NodeAddress};
 pub use admin::{ChangeReplicasBody, RecoverBody, ReplicasBody, TransferBody};
 pub use bearer::BearerToken;
 pub use body::{ItemBody, VersionBody, WrittenBody};
+pub use compaction::{CompactionBody, CompactionState};
 pub use error::{ErrorBody, PositionBody, http_status, next_step};
 pub use hashed_token::HashedTokenBody;
 pub use health::{HealthBody, MayStopBody};

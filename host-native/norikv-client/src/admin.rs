@@ -4,7 +4,8 @@ mod token_recovery;
 
 use hyper::Method;
 use norikv_api::{
-    ChangeReplicasBody, HealthBody, MapBody, MapChangeBody, RecoverBody, ReplicasBody, TransferBody,
+    ChangeReplicasBody, CompactionBody, HealthBody, MapBody, MapChangeBody, RecoverBody,
+    ReplicasBody, TransferBody,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -76,6 +77,24 @@ impl Client {
     pub async fn recover(&self, group: u32, body: &RecoverBody) -> Result<ReplicasBody, Error> {
         let path = format!("/admin/groups/{group}/recover");
         self.admin(Method::POST, &path, Some(body)).await
+    }
+
+    /// Starts to drop the deleted and expired data of the endpoint's node.
+    ///
+    /// # Errors
+    /// See [`Error`]. A node that runs bb40dbb9 or an older release does not know the path.
+    pub async fn compact(&self) -> Result<CompactionBody, Error> {
+        self.admin(Method::POST, "/admin/compaction", None::<&()>)
+            .await
+    }
+
+    /// The progress of the last [`compact`](Self::compact) of the endpoint's node.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn compaction(&self) -> Result<CompactionBody, Error> {
+        self.admin(Method::GET, "/admin/compaction", None::<&()>)
+            .await
     }
 
     pub(crate) async fn admin<A: DeserializeOwned>(

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use norikv_api::prefix_text;
 use norikv_placement::{MapChange, Token};
-use norikv_protocol::{Admin, Answer, Call, Failure, KnownAccess};
+use norikv_protocol::{Admin, Call, Failure, KnownAccess};
 use norikv_types::{ErrorKind, NodeId};
 use tracing::field::display;
 
@@ -55,9 +55,18 @@ impl Change {
             Call::Admin(admin) => describe_admin(admin),
             _ => return None,
         };
+        Some(Box::new(Self::new(what, caller, access, visitor)))
+    }
+
+    pub(crate) fn new(
+        what: String,
+        caller: &Caller,
+        access: &KnownAccess,
+        visitor: Option<&Visitor>,
+    ) -> Self {
         let is_proven =
             |token: &&Token| matches!(caller, Caller::Bearer(bearer) if bearer.is(token));
-        Some(Box::new(Self {
+        Self {
             what,
             token: token_id(caller),
             name: caller
@@ -66,10 +75,10 @@ impl Change {
                 .map(|token| token.name.clone()),
             from: visitor.map(Visitor::address),
             outcome: "unknown: the client did not wait".to_owned(),
-        }))
+        }
     }
 
-    pub(crate) fn end(mut self, result: &Result<Answer, Failure>) {
+    pub(crate) fn end<T>(mut self, result: &Result<T, Failure>) {
         self.outcome = result
             .as_ref()
             .map_or_else(ToString::to_string, |_| "done".to_owned());

@@ -14,8 +14,8 @@ use axum::http::Extensions;
 use axum::http::request::Parts;
 use norikv_api::HealthBody;
 use norikv_placement::{NarrowScope, Token};
-use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus, Watch};
-use norikv_types::{NodeId, WallMs};
+use norikv_protocol::{Admin, Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Watch};
+use norikv_types::{GroupId, NodeId, WallMs};
 
 use crate::connections::Account;
 use crate::{Budget, Caller, RateLimit, Service, Visitor, audit};
@@ -85,11 +85,7 @@ impl<S: Service> Guarded<S> {
     /// # Errors
     /// As [`Caller::authorize`] and [`Service::gather_health`].
     pub async fn health(&self, timeout: Duration) -> Result<HealthBody, Failure> {
-        let access = self.service.access();
-        self.audited(
-            self.caller
-                .authorize(&access, &Call::Map, self.cluster_time()),
-        )?;
+        self.authorize(&Call::Map)?;
         self.service.gather_health(&self.caller, timeout).await
     }
 
@@ -114,6 +110,13 @@ impl<S: Service> Guarded<S> {
     pub fn check(&self) -> Result<(), Failure> {
         let access = self.service.access();
         self.audited(self.caller.admit(&access, self.cluster_time()).map(drop))
+    }
+
+    fn authorize(&self, call: &Call) -> Result<(), Failure> {
+        self.audited(
+            self.caller
+                .authorize(&self.access(), call, self.cluster_time()),
+        )
     }
 
     /// Logs `verdict` if it is a refusal.
@@ -147,10 +150,7 @@ impl<S: Service> Service for Guarded<S> {
             change.end(&result);
         }
         if let Some(watch) = watch {
-            self.audited(
-                self.caller
-                    .authorize(&self.access(), &watch, self.cluster_time()),
-            )?;
+            self.authorize(&watch)?;
         }
         if let Ok(Answer::Map(map)) = &mut result
             && let Some(NarrowScope::Join(_)) =
@@ -164,6 +164,22 @@ impl<S: Service> Service for Guarded<S> {
 
     async fn status(&self) -> Option<NodeStatus> {
         self.service.status().await
+    }
+
+    fn compact(&self) -> Result<(), Failure> {
+        // It takes the same rights as a flush.
+        self.authorize(&Call::Admin(Admin::Flush { group: GroupId(0) }))?;
+        let what = "compact this node".to_owned();
+        let change =
+            audit::Change::new(what, &self.caller, &self.access(), self.visitor.as_deref());
+        let result = self.service.compact();
+        change.end(&result);
+        result
+    }
+
+    fn compaction(&self) -> Result<Option<Compaction>, Failure> {
+        self.authorize(&Call::Map)?;
+        self.service.compaction()
     }
 
     fn access(&self) -> Arc<KnownAccess> {

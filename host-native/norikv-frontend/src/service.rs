@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use norikv_api::{DiskBody, HealthBody};
-use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
+use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
 use crate::{Caller, RateLimit, reply};
@@ -41,6 +41,25 @@ pub trait Service: Send + Sync + 'static {
     ) -> impl Future<Output = Result<HealthBody, Failure>> + Send {
         let why = "this server does not gather the health of a cluster";
         async move { Err(Failure::refused(ErrorKind::NotFound, why)) }
+    }
+
+    /// Starts to compact the node.
+    ///
+    /// # Errors
+    /// `not_found` by default, since a service need not have a storage.
+    fn compact(&self) -> Result<(), Failure> {
+        Err(Failure::refused(
+            ErrorKind::NotFound,
+            "this server does not compact on request",
+        ))
+    }
+
+    /// The progress of the last [`compact`](Self::compact); none by default.
+    ///
+    /// # Errors
+    /// When the node has stopped.
+    fn compaction(&self) -> Result<Option<Compaction>, Failure> {
+        Ok(None)
     }
 
     /// The access rules that the node knows, as from `RuntimeHandle::access`. There is no default:

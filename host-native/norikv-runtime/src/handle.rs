@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use nori_env::Clock;
 use nori_observe::Meter;
 use norikv_node::io::Input;
-use norikv_protocol::{Answer, Call, Failure, KnownAccess, Member, MemberState, NodeStatus};
+use norikv_protocol::{
+    Answer, Call, Compaction, Failure, KnownAccess, Member, MemberState, NodeStatus,
+};
 use norikv_transport_quic::{Credentials, PeerStats};
 use norikv_types::{Applied, ErrorKind, NodeId, WallMs};
 use parking_lot::Mutex;
@@ -157,6 +159,17 @@ impl RuntimeHandle {
             }
         };
         tokio::time::timeout(timeout, handed_over).await.is_ok()
+    }
+
+    /// Starts to drop everything on this node that is deleted or expired now. Never blocks.
+    pub fn compact(&self) {
+        self.0.shared.compaction.lock().request();
+    }
+
+    /// The progress of the last [`compact`](Self::compact) since the node started.
+    #[must_use]
+    pub fn compaction(&self) -> Option<Compaction> {
+        self.0.shared.compaction.lock().progress
     }
 
     /// The single-threaded runtime on which the node runs. A [call](Self::execute) from a task that

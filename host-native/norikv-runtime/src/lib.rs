@@ -9,6 +9,7 @@
 
 mod applier;
 mod atomic_file;
+mod compaction;
 mod compat;
 mod config;
 mod error;

@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use tokio::sync::{broadcast, watch};
 
 use crate::Traces;
+use crate::compaction::CompactionSlot;
 use crate::metrics::HostMetrics;
 
 /// An event that a node reports to its subscribers.
@@ -63,6 +64,7 @@ pub(crate) struct Shared {
     failed: watch::Sender<bool>,
     access: watch::Sender<Arc<KnownAccess>>,
     pub(crate) directories: Mutex<BTreeSet<u64>>,
+    pub(crate) compaction: Mutex<CompactionSlot>,
     /// The members that the audit log last named.
     members: Mutex<Vec<u64>>,
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
@@ -81,6 +83,7 @@ impl Shared {
             failed: watch::Sender::new(false),
             access: watch::Sender::default(),
             directories: Mutex::default(),
+            compaction: Mutex::default(),
             members: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
         }

@@ -271,6 +271,7 @@ fn run_jobs(
             }
         }
         let now = clock.now();
+        shared.compaction.lock().exchange(&mut reclaimer, now);
         inbox.put_inputs(reclaimer.poll(now, shared.time(now).unwrap_or_default()));
         let (state, inputs) = worker.step(STEP_BYTES);
         if inputs

@@ -217,6 +217,18 @@ Exit code 1: something is damaged; each finding names the file and the bytes.")]
         #[arg(long)]
         json: bool,
     },
+    /// Drop deleted and expired data now, on one node after another.
+    #[command(after_help = "Examples:
+  norikv compact             every node of the cluster
+  norikv compact --node 2
+
+Nodes give most space back by themselves. This rewrites all their tables, while they serve.
+Exit code 1: a node was not compacted; the others were.")]
+    Compact {
+        /// Compact only this node.
+        #[arg(long, value_name = "NUMBER")]
+        node: Option<u64>,
+    },
     /// Check for problems with disks, limits, certificates, clocks, unreachable nodes and
     /// under-replicated groups. Each finding includes a remedy.
     #[command(after_help = DOCTOR_HELP)]

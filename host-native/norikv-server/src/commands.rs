@@ -3,6 +3,7 @@
 mod backup;
 mod cert;
 mod cluster;
+mod compact;
 mod config;
 mod dev;
 mod doctor;
@@ -120,6 +121,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         }
         Command::Inspect(what) => inspect::run(&what, output),
         Command::Verify { dir, json } => verify::run(&dir, output.or_json(json)),
+        Command::Compact { node } => compact::run(&client(&target)?, node, output).await,
         Command::Doctor(args) => doctor::run(target, &args, output).await,
         Command::Bench(bench) => {
             let mut out = std::io::stdout().lock();

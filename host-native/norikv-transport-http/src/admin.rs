@@ -1,4 +1,4 @@
-//! The routes that change the cluster's map, and move replicas and leaders.
+//! The routes that change the cluster's map, move replicas and leaders, and compact a node.
 
 use std::time::Duration;
 
@@ -7,7 +7,9 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request};
 use axum::http::{Response, StatusCode};
 use http_body_util::{BodyExt, Limited};
-use norikv_api::{ChangeReplicasBody, MapBody, MapChangeBody, RecoverBody, TransferBody};
+use norikv_api::{
+    ChangeReplicasBody, CompactionBody, MapBody, MapChangeBody, RecoverBody, TransferBody,
+};
 use norikv_frontend::{Guarded, Service};
 use norikv_protocol::{Admin, Answer, Call};
 use norikv_types::{ErrorKind, GroupId, NodeId};
@@ -79,6 +81,26 @@ pub(crate) async fn change_map<S: Service>(
             answer_map(&service, call, timeout).await
         }
         Err(why) => reply::refused(ErrorKind::Invalid, why),
+    }
+}
+
+/// `POST /admin/compaction` starts a compaction of this node, and `GET` shows its progress.
+pub(crate) async fn compaction<S: Service>(
+    service: Guarded<S>,
+    request: Request,
+) -> Response<Body> {
+    let query = Query::parse(request.uri().query(), &["timeout_ms"]);
+    if let Err(why) = query.and_then(|_| preconditions::refuse(request.headers())) {
+        return reply::refused(ErrorKind::Invalid, why);
+    }
+    let started = if request.method().is_safe() {
+        Ok(())
+    } else {
+        service.compact()
+    };
+    match started.and_then(|()| service.compaction()) {
+        Ok(last) => reply::json(StatusCode::OK, &CompactionBody::from(last)),
+        Err(failure) => reply::of_result(Err(failure)),
     }
 }
 

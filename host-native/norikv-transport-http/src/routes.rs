@@ -39,6 +39,10 @@ impl Api for Http {
                 "/admin/map",
                 get(admin::map::<S>).post(admin::change_map::<S>),
             )
+            .route(
+                "/admin/compaction",
+                get(admin::compaction::<S>).post(admin::compaction::<S>),
+            )
             .route("/admin/tokens", get(tokens::list::<S>))
             .route("/admin/health", get(health::get::<S>))
             .route("/admin/nodes/{node}/may-stop", get(health::may_stop::<S>))

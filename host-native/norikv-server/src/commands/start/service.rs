@@ -9,7 +9,7 @@ use std::time::Duration;
 use norikv_api::{HealthBody, MapBody};
 use norikv_client::{Client, Config, Security};
 use norikv_frontend::{Caller, RateLimit, Service};
-use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
+use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus};
 use norikv_runtime::RuntimeHandle;
 use norikv_transport_quic::Credentials;
 use norikv_types::{ErrorKind, NodeId};
@@ -120,6 +120,17 @@ impl Service for Node {
         status.ready &= !status.halted && is_known && !self.is_stopping.load(Ordering::Relaxed);
         wildcard::complete(&mut status.members, &self.file.peers);
         Some(status)
+    }
+
+    fn compact(&self) -> Result<(), Failure> {
+        self.compaction().map(|_| self.handle.compact())
+    }
+
+    fn compaction(&self) -> Result<Option<Compaction>, Failure> {
+        match self.handle.failure() {
+            Some(why) => Err(Failure::refused(ErrorKind::Internal, why)),
+            None => Ok(self.handle.compaction()),
+        }
     }
 
     fn access(&self) -> Arc<KnownAccess> {
