@@ -21,6 +21,7 @@ mod follower_reads;
 mod founding;
 mod groups;
 mod history;
+mod idle;
 mod learners;
 mod long_log;
 mod map;

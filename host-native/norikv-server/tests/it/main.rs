@@ -41,6 +41,7 @@ mod redis;
 mod sim;
 mod snapshot;
 mod sockets;
+mod space;
 mod status;
 mod stopping;
 mod telemetry;

@@ -411,4 +411,5 @@ mod damage;
 mod endings;
 mod in_memory;
 mod snapshots;
+mod space;
 mod watching;

@@ -4,7 +4,7 @@ use norikv_types::Mutant;
 
 use super::*;
 
-fn tick(index: u64, stamp: u64) -> Entry {
+pub(super) fn tick(index: u64, stamp: u64) -> Entry {
     let command = Command {
         stamp: WallMs(stamp),
         ..Command::new(Operation::Tick, None)
