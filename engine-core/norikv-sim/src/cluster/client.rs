@@ -179,6 +179,8 @@ pub(crate) enum ClientEvent {
     /// A call reaches a node.
     Arrive {
         host: usize,
+        /// The paused process in whose socket the call waits.
+        generation: Option<u64>,
         request: RequestId,
         call: Call,
         timeout: Duration,
@@ -431,11 +433,16 @@ impl Simulation {
             ClientEvent::Watch { watcher } => self.poll_watcher(watcher),
             ClientEvent::Arrive {
                 host,
+                generation,
                 request,
                 call,
                 timeout,
             } => {
                 let machine = &mut self.hosts[host];
+                if generation.is_some_and(|own| own != machine.generation) {
+                    // A socket dies with its process.
+                    return self.schedule_result(request, CallResult::NoResponse);
+                }
                 let deadline = machine.local(self.now + timeout);
                 // A node without the cluster map strips the age from a call, because it cannot know
                 // that every member can decode the field.
@@ -619,6 +626,7 @@ impl Simulation {
         });
         let arrive = ClientEvent::Arrive {
             host,
+            generation: None,
             request,
             call,
             timeout,

@@ -289,6 +289,11 @@ impl Simulation {
         };
         let mut voters: BTreeSet<NodeId> = configuration.voters().iter().copied().collect();
         if let Some(map) = self.newest_map() {
+            // The planner may put a replica there before the removal is carried out.
+            let is_unplanned = |node| !map.replicas(group).contains(node);
+            if add.is_empty() && remove.iter().any(is_unplanned) {
+                return false;
+            }
             // Count the replicas as the map places them, since some may still be moving.
             let planned = map.replicas(group).iter().copied();
             let mut planned: BTreeSet<NodeId> = planned.chain(add.iter().copied()).collect();

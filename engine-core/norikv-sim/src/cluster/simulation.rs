@@ -394,7 +394,7 @@ impl Simulation {
     }
 
     fn next_scheduled(&mut self) -> (Option<NodeId>, StepKind) {
-        let Some((_, event)) = self.schedule.pop() else {
+        let Some((_, mut event)) = self.schedule.pop() else {
             return (None, StepKind::Fault);
         };
         let paused_until = event
@@ -402,6 +402,12 @@ impl Simulation {
             .map_or(Mono::ZERO, |host| self.hosts[host].paused_until);
         if paused_until > self.now {
             let kind = event.kind();
+            if let SimEvent::Client(ClientEvent::Arrive {
+                host, generation, ..
+            }) = &mut event
+            {
+                generation.get_or_insert(self.hosts[*host].generation);
+            }
             self.schedule.push(paused_until, event);
             return (None, kind);
         }
