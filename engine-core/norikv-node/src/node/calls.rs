@@ -13,7 +13,7 @@ use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::requests::{Action, Client, NewRequest};
 use crate::parts::watches::Watch;
 use crate::parts::{calls, limits};
-use crate::wire::{Reply, Work};
+use crate::wire::Reply;
 use crate::{PortError, ReadToken, RequestId};
 
 impl Node {
@@ -45,7 +45,7 @@ impl Node {
         deadline: Mono,
     ) -> Result<(), Failure> {
         limits::check(&self.cx, &call)?;
-        self.check_load(matches!(call, Call::Watch(_)))?;
+        limits::check_load(&self.cx, self.call_count(), matches!(call, Call::Watch(_)))?;
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,
             Call::Map => {
@@ -59,16 +59,8 @@ impl Node {
                 self.start_watch(watch);
             }
             Call::Scan(call) => {
-                let (scan, limit) = self.scans.start(&self.cx, request, call.limit, call.cursor);
-                let work = Work::Scan {
-                    prefix: call.prefix,
-                    after: call.after,
-                    limit,
-                    consistency: call.consistency,
-                };
-                for group in self.cx.data_groups() {
-                    let client = Client::Scan(scan);
-                    self.start(NewRequest::new(group, work.clone(), client, deadline));
+                for part in self.scans.start(&self.cx, request, call, deadline) {
+                    self.start(part);
                 }
             }
             call => {
@@ -80,9 +72,8 @@ impl Node {
         Ok(())
     }
 
-    pub(super) fn check_load(&self, is_watch: bool) -> Result<(), Failure> {
-        let calls = self.requests.table().len() + self.watches.len();
-        limits::check_load(&self.cx, calls, is_watch)
+    pub(super) fn call_count(&self) -> usize {
+        self.requests.table().len() + self.watches.len()
     }
 
     pub(super) fn start(&mut self, request: impl Into<Option<NewRequest>>) {
@@ -224,15 +215,7 @@ impl Node {
 
     /// The failure of every call after this node has halted or was removed from the cluster.
     pub(super) fn final_failure(&self, applied: Applied) -> Failure {
-        let own = self.cx.config.id;
-        let (kind, message) = match &self.halted {
-            Some(error) => (error.error_kind(), format!("{own} stopped: {error}")),
-            None => (
-                ErrorKind::NoLeader,
-                format!("{own} was removed from the cluster"),
-            ),
-        };
-        Failure::new(kind, applied, message)
+        limits::final_failure(&self.cx, self.halted.as_ref(), applied)
     }
 
     /// Retries the requests whose attempts are lost for this reason, or fails them if that is

@@ -1,13 +1,13 @@
 //! Handles the peers' connections, frames and gossip.
 
 use bytes::Bytes;
-use norikv_protocol::{Failure, Member, MemberState};
-use norikv_types::{ErrorKind, NodeId, Term, Version};
+use norikv_protocol::{Member, MemberState};
+use norikv_types::{NodeId, Term, Version};
 
 use super::Node;
 use crate::parts::requests::Action;
-use crate::parts::{clocks, lifecycle};
-use crate::wire::{FrameReader, Item, Reply, Request, Work};
+use crate::parts::{clocks, lifecycle, limits};
+use crate::wire::{FrameReader, Item, Reply, Request};
 use crate::{Event, FrameRefusal};
 
 impl Node {
@@ -154,13 +154,7 @@ impl Node {
         if !self.requests.is_new(from, &request) {
             return;
         }
-        let admitted = if self.cx.has_group(request.group) {
-            self.check_load(matches!(request.work, Work::Watch { .. }))
-        } else {
-            let message = "the group does not exist here";
-            Err(Failure::refused(ErrorKind::Internal, message))
-        };
-        if let Err(failure) = admitted {
+        if let Err(failure) = limits::check_request(&self.cx, self.call_count(), &request) {
             let leader = self.replicas.leader_of(request.group);
             return self.cx.refuse_request(from, &request, leader, failure);
         }

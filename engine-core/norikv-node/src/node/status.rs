@@ -64,15 +64,10 @@ impl Node {
     #[must_use]
     pub fn status(&self) -> NodeStatus {
         let (cx, replicas, map) = (&self.cx, &self.replicas, &self.map);
-        let group_status = |group| report::group_status(cx, replicas, map, group);
-        let mut status = NodeStatus::new(cx.config.id, cx.config.cluster);
-        status.boot = cx.config.boot;
+        let mut status = report::node_status(cx, replicas, map, &self.liveness, &self.planner);
         status.ready = self.ready();
         status.halted = self.halted.is_some();
         status.calls = u32::try_from(self.requests.table().len()).unwrap_or(u32::MAX);
-        status.groups = cx.data_groups().map(group_status).collect();
-        status.members = self.liveness.members(map);
-        status.map = report::map_status(cx, replicas, map, &self.planner);
         status
     }
 

@@ -14,10 +14,12 @@ use norikv_placement::SHARD_COUNT;
 use norikv_protocol::{
     Call, Delete, Expiry, Failure, Get, Increment, Scan, ScanShards, Step, Transaction, Watch,
 };
-use norikv_types::{ErrorKind, GroupId, LogIndex};
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex};
 
 use super::context::Context;
+use crate::PortError;
 use crate::command::UNTIL;
+use crate::wire::{Request, Work};
 
 pub(crate) fn check(cx: &Context, call: &Call) -> Result<(), Failure> {
     let idempotency = call.idempotency();
@@ -106,6 +108,28 @@ pub(crate) fn check_load(cx: &Context, calls: usize, is_watch: bool) -> Result<(
         return Err(Failure::refused(ErrorKind::Overloaded, message));
     }
     Ok(())
+}
+
+/// The failure of every call at a node that has `halted`, or else was removed from the cluster.
+pub(crate) fn final_failure(cx: &Context, halted: Option<&PortError>, applied: Applied) -> Failure {
+    let own = cx.config.id;
+    let (kind, message) = match halted {
+        Some(error) => (error.error_kind(), format!("{own} stopped: {error}")),
+        None => (
+            ErrorKind::NoLeader,
+            format!("{own} was removed from the cluster"),
+        ),
+    };
+    Failure::new(kind, applied, message)
+}
+
+/// Refuses a peer's request for an unknown group, or beyond the limit of `calls`.
+pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Result<(), Failure> {
+    if !cx.has_group(request.group) {
+        let message = "the group does not exist here";
+        return Err(Failure::refused(ErrorKind::Internal, message));
+    }
+    check_load(cx, calls, matches!(request.work, Work::Watch { .. }))
 }
 
 /// Refuses a watch sooner than other calls. Watches never end, so they could keep a node full.

@@ -4,16 +4,34 @@ use alloc::vec::Vec;
 
 use nori_raft as raft;
 use norikv_protocol::{
-    Configuration, GroupStatus, MapStatus, PeerState, PeerStatus, ReplicaStatus, Role,
+    Configuration, GroupStatus, MapStatus, NodeStatus, PeerState, PeerStatus, ReplicaStatus, Role,
 };
 use norikv_types::{GroupId, NodeId};
 
 use super::context::Context;
+use super::liveness::Liveness;
 use super::map::MapCopy;
 use super::planner::Planner;
 use super::replicas::{LocalReplica, LocalReplicas};
 
-pub(crate) fn group_status(
+/// The node's groups, members and map.
+pub(crate) fn node_status(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    liveness: &Liveness,
+    planner: &Planner,
+) -> NodeStatus {
+    let group_status = |group| group_status(cx, replicas, map, group);
+    let mut status = NodeStatus::new(cx.config.id, cx.config.cluster);
+    status.boot = cx.config.boot;
+    status.groups = cx.data_groups().map(group_status).collect();
+    status.members = liveness.members(map);
+    status.map = map_status(cx, replicas, map, planner);
+    status
+}
+
+fn group_status(
     cx: &Context,
     replicas: &LocalReplicas,
     map: &MapCopy,
@@ -43,7 +61,7 @@ fn members_of(
     }
 }
 
-pub(crate) fn map_status(
+fn map_status(
     cx: &Context,
     replicas: &LocalReplicas,
     map: &MapCopy,

@@ -9,14 +9,16 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::{Answer, Failure, Item, Page};
+use norikv_protocol::{Answer, Failure, Item, Page, Scan};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::context::Context;
 use super::context::metrics::CallKind;
 use super::ids::ScanId;
 use super::limits::PARTS_PER_PAGE;
+use super::requests::{Client, NewRequest};
 use crate::RequestId;
+use crate::wire::Work;
 
 /// The scans in progress.
 #[derive(Debug, Default)]
@@ -40,30 +42,36 @@ struct ScatterGather {
 }
 
 impl Scans {
-    /// Registers a scan for a page of `limit` items. Returns its id, and how many items to ask of
-    /// each group.
+    /// Registers a scan. Returns the request for each group.
     pub(crate) fn start(
         &mut self,
         cx: &Context,
         request: RequestId,
-        limit: u32,
-        cursor: Vec<(GroupId, LogIndex)>,
-    ) -> (ScanId, u32) {
-        let limit = limit.min(cx.config.limits.scan_items_max);
+        call: Scan,
+        deadline: Mono,
+    ) -> impl Iterator<Item = NewRequest> + use<> {
+        let limit = call.limit.min(cx.config.limits.scan_items_max);
         let groups = cx.router.groups();
         let scan = ScatterGather {
             request,
             started: cx.now,
             limit,
             missing: groups,
-            cursor,
+            cursor: call.cursor,
             parts: Vec::new(),
             bytes: 0,
         };
         self.next += 1;
         let id = ScanId(self.next);
         self.by_id.insert(id, scan);
-        (id, share(limit, groups))
+        let work = Work::Scan {
+            prefix: call.prefix,
+            after: call.after,
+            limit: share(limit, groups),
+            consistency: call.consistency,
+        };
+        cx.data_groups()
+            .map(move |group| NewRequest::new(group, work.clone(), Client::Scan(id), deadline))
     }
 
     /// Collects a group's page, and answers the scan after the last one. The first failure fails
