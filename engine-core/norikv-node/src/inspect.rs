@@ -58,5 +58,6 @@ fn describe(item: Item) -> FrameItem {
         Item::Clock { .. } => Notice("wall clock"),
         Item::Sent { .. } => Notice("timestamp"),
         Item::LostEntries(_) => Notice("lost entries"),
+        Item::Space(_) => Notice("space"),
     }
 }

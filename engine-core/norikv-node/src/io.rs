@@ -174,6 +174,15 @@ pub enum Input {
     /// The time of day. It may jump. Between two such inputs the node extrapolates with its
     /// monotonic clock.
     Wall(WallMs),
+    /// The space on the node's volume. Report it before the first call, and then about ten times a
+    /// second: each report admits a limited amount of writes. Without any report there is no limit.
+    Space {
+        /// What the node can still use.
+        free_bytes: u64,
+        /// With less than this, its groups refuse writes that add data. At least four times
+        /// [`unflushed_bytes_max`](crate::config::NodeConfig::unflushed_bytes_max).
+        reserve_bytes: u64,
+    },
 }
 
 /// An output of a node. After every input drain them all, in order.

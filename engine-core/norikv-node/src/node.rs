@@ -38,6 +38,7 @@ use crate::parts::requests::{NewRequest, Requests};
 use crate::parts::scans::Scans;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
+use crate::parts::space;
 use crate::parts::watches::Watches;
 use crate::parts::{clocks, idle_log};
 use crate::{Error, Event, Membership, PortError, Router};
@@ -274,6 +275,10 @@ impl Node {
             }
             Input::Timeout => self.handle_timeout(),
             Input::Wall(wall) => clocks::handle_wall(cx, wall),
+            Input::Space {
+                free_bytes,
+                reserve_bytes,
+            } => space::handle_sample(cx, replicas, free_bytes, reserve_bytes),
         }
     }
 

@@ -10,6 +10,7 @@
 //! | `time` | a group's replicated time, its recent history, and the majority's time of day |
 //! | `pauses` | how long a request may have waited in a socket |
 //! | `transit` | how long a forwarded write was under way |
+//! | `volumes` | the free space of each node, and how much of it this node may fill |
 //! | `context` | settings, the clock, meters, and the queue of outputs |
 //! | `clocks` | exchanges wall clocks with the peers |
 //! | `limits` | checks that refuse a call at once |
@@ -23,6 +24,7 @@
 //! | `idle_log` | releases the entries that a quiet node keeps for nobody |
 //! | `lifecycle` | creation and removal of replicas |
 //! | `recovery` | groups that lost a majority for good |
+//! | `space` | exchanges free space with the peers, and admits writes by it |
 //! | `requests` | routing, forwarding, deadlines and answers of pending requests |
 //! | `scans` | merges the pages of all groups into one |
 //! | `watches` | calls that wait for changes of keys |
@@ -67,6 +69,8 @@ pub(crate) mod requests;
 pub(crate) mod scans;
 pub(crate) mod scrub;
 pub(crate) mod snapshots;
+pub(crate) mod space;
 pub(crate) mod time;
 pub(crate) mod transit;
+pub(crate) mod volumes;
 pub(crate) mod watches;

@@ -10,6 +10,7 @@
 
 mod apply;
 mod changes;
+mod growth;
 mod keys;
 #[cfg(feature = "mutants")]
 mod mutants;

@@ -112,6 +112,17 @@ pub(crate) enum Item {
     LostEntries(LostEntries),
     /// The sender's monotonic clock. It dates the request that follows, if one does.
     Sent { at: Mono },
+    /// The space on the sender's volume.
+    Space(SpaceReport),
+}
+
+/// See [`Input::Space`](crate::io::Input::Space).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SpaceReport {
+    pub(crate) free_bytes: u64,
+    pub(crate) reserve_bytes: u64,
+    /// The entries of its log that have yet to take space in tables too.
+    pub(crate) unflushed_bytes: u64,
 }
 
 /// An entry that a follower has acknowledged to the leader of `term`, and no longer has.

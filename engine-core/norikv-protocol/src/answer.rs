@@ -60,6 +60,13 @@ pub enum Answer {
     Replicas(Replicas),
     /// The cluster's map.
     Map(Box<ClusterMap>),
+    /// What a write would store. A storage tells this to its node; no client gets it.
+    Growth {
+        /// By how much the keys and values would grow; 0 if they would shrink.
+        added_bytes: u64,
+        /// The size of the keys and values that it would put.
+        written_bytes: u64,
+    },
 }
 
 /// Part of a watch. The next page is asked for with its cursor.

@@ -38,12 +38,13 @@ const MODULES: [(&str, &[&str]); 2] = [
 ];
 
 /// The parts of `norikv-node`, from the bottom up.
-const PARTS: [&str; 26] = [
+const PARTS: [&str; 28] = [
     "mutants",
     "ids",
     "time",
     "pauses",
     "transit",
+    "volumes",
     "context",
     "clocks",
     "limits",
@@ -57,6 +58,7 @@ const PARTS: [&str; 26] = [
     "idle_log",
     "lifecycle",
     "recovery",
+    "space",
     "requests",
     "scans",
     "watches",

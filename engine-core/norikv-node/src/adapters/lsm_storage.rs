@@ -36,7 +36,7 @@ use norikv_placement::Placement;
 use norikv_protocol::{Answer, WatchPage};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
-use crate::command::Decided;
+use crate::command::{Command, Decided};
 use crate::ports::{Query, Storage};
 use crate::state_machine::{
     self, ANSWER_BYTES_MAX, Executed, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions,
@@ -239,6 +239,35 @@ impl Inner {
         Ok(())
     }
 
+    /// See [`Query::Growth`].
+    fn growth(
+        &self,
+        group: GroupId,
+        command: &[u8],
+        since: Option<WallMs>,
+    ) -> Result<Answer, PortError> {
+        let nothing = Answer::Growth {
+            added_bytes: 0,
+            written_bytes: 0,
+        };
+        let Ok(command) = Command::decode(command) else {
+            return Ok(nothing);
+        };
+        // Applies hold this lock, so the view agrees with the sessions.
+        let mut sessions = self.replica(group).sessions.lock();
+        let view = LsmView::new(&self.lsm);
+        let record = self.replica(group).positions.lock().last();
+        let machine = StateMachine::new(&view, group, self.shards(group), record, &mut sessions);
+        if machine.may_repeat(&command, since)? {
+            return Ok(nothing);
+        }
+        // Applies must not wait while values are read from the disk.
+        drop(sessions);
+        let unused = &mut Sessions::new(1);
+        StateMachine::new(&view, group, self.shards(group), record, unused)
+            .growth(command.operation)
+    }
+
     /// Collects the events after each position until the page is full. Groups that no longer fit in
     /// the page keep their position.
     fn watch(
@@ -360,6 +389,11 @@ impl Storage for LsmStorage {
                 limit,
                 bytes_max,
             } => Ok(self.inner.watch(positions, prefix, *limit, *bytes_max)),
+            Query::Growth {
+                group,
+                command,
+                since,
+            } => self.inner.growth(*group, command, *since),
         }
     }
 

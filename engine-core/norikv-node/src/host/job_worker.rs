@@ -10,7 +10,7 @@ use norikv_types::{GroupId, LogIndex};
 use super::JobTask;
 use crate::io::Input;
 use crate::ports::Storage;
-use crate::{Maintenance, Pressure, ReplicatedLog};
+use crate::{Maintenance, PortErrorKind, Pressure, ReplicatedLog};
 
 /// Runs the storage's jobs in bounded pieces and tells the node how far its groups are flushed.
 #[derive(Debug)]
@@ -93,6 +93,8 @@ impl JobWorker {
         }
         let state = match self.storage.maintain(budget_bytes) {
             Ok(state) => state,
+            // The storage repeats the job after a pause. Its next one may free space.
+            Err(error) if error.kind == PortErrorKind::NoSpace => Maintenance::Idle,
             Err(error) => {
                 self.failed = true;
                 return (Maintenance::Idle, alloc::vec![Input::StorageFailed(error)]);

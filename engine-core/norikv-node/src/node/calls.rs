@@ -90,7 +90,7 @@ impl Node {
             let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
             let (founding, liveness, map) = (&self.founding, &self.liveness, &self.map);
             next = match action {
-                Action::Dispatch => requests.dispatch(cx, replicas, id),
+                Action::Dispatch => requests.dispatch(cx, replicas, liveness, id),
                 Action::Resume => Some(requests.resume(id)),
                 Action::Retry => requests.retry(id),
                 Action::RetryLater => requests.retry_later(cx, id),
@@ -98,7 +98,7 @@ impl Node {
                 Action::FindReplica => requests.find_replica(cx, replicas, liveness, map, id),
                 Action::Forward(to) => requests.forward(cx, founding, liveness, id, to),
                 Action::Park => requests.park(cx, replicas, liveness, id),
-                Action::Read => requests.read(cx, id),
+                Action::Read => requests.read(cx, replicas, id),
                 Action::Change => self
                     .changes
                     .advance(cx, replicas, liveness, map, requests, id),
@@ -198,7 +198,8 @@ impl Node {
             let tick = self.requests.await_tick(id);
             self.start(tick);
         } else {
-            self.finish(id, result);
+            let action = self.requests.after_read(id, result);
+            self.advance(id, action);
         }
         self.lifecycle.note_read_completed(&mut self.cx, read);
     }

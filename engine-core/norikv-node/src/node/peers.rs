@@ -6,7 +6,7 @@ use norikv_types::{NodeId, Term, Version};
 
 use super::Node;
 use crate::parts::requests::Action;
-use crate::parts::{clocks, lifecycle, limits};
+use crate::parts::{clocks, lifecycle, limits, space};
 use crate::wire::{FrameReader, Item, Reply, Request};
 use crate::{Event, FrameRefusal};
 
@@ -44,6 +44,7 @@ impl Node {
             self.resume_all_parked();
         }
         clocks::peer_up(&mut self.cx, peer, self.founding.is_extended(peer));
+        space::peer_up(&mut self.cx, peer);
         self.map.peer_up(&mut self.cx, &self.founding, peer);
         self.snapshots.peer_up(&mut self.cx, peer);
     }
@@ -146,6 +147,7 @@ impl Node {
             Item::Map { bytes } => self.handle_map(from, &bytes),
             Item::Clock { wall } => cx.clocks.note_report(cx.now, from, wall),
             Item::Sent { at } => clocks::handle_sent(cx, from, at),
+            Item::Space(report) => space::handle_report(cx, replicas, from, report),
             Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
         }
     }

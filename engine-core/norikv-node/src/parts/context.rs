@@ -14,6 +14,7 @@ use self::metrics::{CallKind, NodeMetrics};
 use super::pauses::Pauses;
 use super::time::majority::Clocks;
 use super::transit::Transit;
+use super::volumes::Volumes;
 use crate::config::NodeConfig;
 use crate::io::Output;
 use crate::wire::{FrameWriter, Item, Reply, Request};
@@ -29,6 +30,7 @@ pub(crate) struct Context {
     pub(crate) clocks: Clocks,
     pub(crate) pauses: Pauses,
     pub(crate) transit: Transit,
+    pub(crate) volumes: Volumes,
     pub(crate) outbox: VecDeque<Output>,
     /// Items for peers. They join `outbox` as frames once the Rafts are drained.
     pub(crate) frames: FrameWriter,
@@ -49,6 +51,7 @@ impl Context {
             clocks: Clocks::new(members.unwrap_or(config.nodes.len())),
             pauses: Pauses::default(),
             transit: Transit::default(),
+            volumes: Volumes::default(),
             outbox: VecDeque::new(),
             frames: FrameWriter::new(config.cluster, config.id),
             metrics: NodeMetrics::register(meter)?,

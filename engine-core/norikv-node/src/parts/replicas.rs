@@ -388,6 +388,11 @@ impl LocalReplicas {
         self.get(group).filter(|replica| replica.leads())
     }
 
+    /// The size of all groups' entries that are not flushed.
+    pub(crate) const fn unflushed_bytes(&self) -> u64 {
+        self.unflushed_bytes
+    }
+
     pub(crate) fn contains(&self, group: GroupId) -> bool {
         self.by_group.contains_key(&group)
     }

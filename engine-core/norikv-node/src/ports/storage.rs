@@ -271,6 +271,16 @@ pub enum Query {
         /// The size limit of the page's keys and values, in bytes; the first item always fits.
         bytes_max: u32,
     },
+    /// What a command would store if it were applied now. Answered by `Growth`, with zeros if its
+    /// condition fails, or if it may repeat an applied write. Asked only while space is short.
+    Growth {
+        /// The command's group.
+        group: GroupId,
+        /// An encoded [`Command`](crate::command::Command).
+        command: Bytes,
+        /// A lower bound on the replicated time at which its idempotency key was created.
+        since: Option<WallMs>,
+    },
 }
 
 /// The result of a piece of background work.

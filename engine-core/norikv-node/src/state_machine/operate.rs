@@ -53,7 +53,7 @@ impl<V: StateView> StateMachine<'_, V> {
     }
 
     /// The value of a client's key, unless it has expired.
-    fn value(&self, key: &[u8]) -> Result<Option<StoredValue>, PortError> {
+    pub(super) fn value(&self, key: &[u8]) -> Result<Option<StoredValue>, PortError> {
         let key = keys::data_key(shard_for(self.group, key), key);
         let Some(stored) = self.lookup(&key)? else {
             return Ok(None);

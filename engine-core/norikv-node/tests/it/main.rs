@@ -19,6 +19,7 @@ mod doubt;
 mod failures;
 mod follower_reads;
 mod founding;
+mod full_disk;
 mod groups;
 mod history;
 mod idle;

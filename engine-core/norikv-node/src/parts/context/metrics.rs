@@ -35,6 +35,8 @@ pub(crate) struct NodeMetrics {
     pub(crate) groups_led: Gauge,
     pub(crate) groups_asleep: Gauge,
     pub(crate) halted: Gauge,
+    pub(crate) disk_full: Gauge,
+    pub(crate) disk_reserve: Gauge,
     pub(crate) clock_ahead: Gauge,
     commits: Counter,
     committed: BTreeMap<GroupId, LogIndex>,
@@ -102,6 +104,14 @@ impl NodeMetrics {
             halted: gauge(
                 "norikv_halted",
                 "1 when the node stopped for a failed disk.",
+            )?,
+            disk_full: gauge(
+                "norikv_disk_full",
+                "1 while this node is below its reserve, so that its groups refuse new data.",
+            )?,
+            disk_reserve: gauge(
+                "norikv_disk_reserve_bytes",
+                "Free bytes that the node keeps for deletes, flushes and compactions.",
             )?,
             clock_ahead: gauge(
                 "norikv_clock_ahead_seconds",

@@ -162,6 +162,16 @@ impl LocalReplica {
         self.retention.bytes_after(from)
     }
 
+    /// The size of the entries that this leader streams to `node`, and that may not be on its disk yet.
+    pub(crate) fn bytes_under_way(&self, node: NodeId) -> u64 {
+        if self.leader() == Some(node) {
+            return self.unapplied_bytes();
+        }
+        let mut peers = self.raft.status().peers.into_iter();
+        let peer = peers.find(|peer| peer.id == node && peer.state == raft::PeerState::Replicate);
+        peer.map_or(0, |peer| self.retention.bytes_after(peer.match_index))
+    }
+
     /// Raises the group's replicated time to the restored `time`.
     pub(super) fn restore_time(&mut self, time: WallMs, now: Mono) {
         self.time.note(time, now);

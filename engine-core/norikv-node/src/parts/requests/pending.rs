@@ -7,12 +7,14 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version};
+use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 
 use super::NewRequest;
 use crate::parts::context::Context;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{MapTaskId, PendingId, ScanId, WatchId};
+use crate::parts::replicas::LocalReplica;
+use crate::parts::space::Growth;
 use crate::wire::Work;
 use crate::{ReadToken, RequestId};
 
@@ -37,6 +39,8 @@ pub(crate) struct PendingRequest {
     pub(crate) uncertain: bool,
     /// It is a read that has already waited for a tick.
     pub(crate) ticked: bool,
+    /// It is a write that was just measured. The next dispatch takes the result.
+    pub(super) growth: Option<Growth>,
     pub(crate) stage: Stage,
 }
 
@@ -66,6 +70,7 @@ impl PendingRequest {
             attempts: 0,
             uncertain: false,
             ticked: false,
+            growth: None,
             stage: Stage::New,
         }
     }
@@ -75,6 +80,12 @@ impl PendingRequest {
         let waited = now.since(self.started).as_nanos().div_ceil(1_000_000);
         let waited = u64::try_from(waited).unwrap_or(u64::MAX);
         Some(self.key_age_ms?.saturating_add(waited))
+    }
+
+    /// A lower bound on the replicated time at which the write's idempotency key was created.
+    pub(super) fn key_since(&self, cx: &Context, replica: &LocalReplica) -> Option<WallMs> {
+        let (age_ms, drift_ppm) = (self.key_age_ms(cx.now)?, cx.config.raft.clock_drift_ppm);
+        Some(replica.time_history.before(cx.now, age_ms, drift_ppm))
     }
 
     /// Whether the request's write was applied, as far as this node knows.

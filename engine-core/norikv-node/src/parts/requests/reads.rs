@@ -4,6 +4,7 @@
 //! index is applied here.** A later lookup is also correct: applied entries are committed, and the
 //! read is still pending.
 
+use norikv_protocol::{Answer, Failure};
 use norikv_types::LogIndex;
 
 use super::pending::Stage;
@@ -16,6 +17,7 @@ use crate::parts::limits::share_bytes;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::replicas::LocalReplicas;
+use crate::parts::space::Growth;
 use crate::ports::Query;
 use crate::wire::Work;
 
@@ -27,7 +29,13 @@ impl Requests {
         id: PendingId,
         index: LogIndex,
     ) -> Option<Action> {
-        let replica = replicas.get_mut(self.table.get(id)?.group)?;
+        let pending = self.table.get(id)?;
+        let replica = replicas.get_mut(pending.group)?;
+        let index = match pending.work {
+            // An earlier attempt of the write may be in the log, and not committed yet.
+            Work::Write { .. } => index.max(replica.raft.status().last.index),
+            _ => index,
+        };
         let is_applied = replica.applied.index >= index;
         #[cfg(feature = "mutants")]
         let is_applied = is_applied || mutants::reads_before_applied();
@@ -39,7 +47,12 @@ impl Requests {
         None
     }
 
-    pub(crate) fn read(&mut self, cx: &mut Context, id: PendingId) -> Option<Action> {
+    pub(crate) fn read(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: PendingId,
+    ) -> Option<Action> {
         let pending = self.table.get(id)?;
         let (group, limits) = (pending.group, &cx.config.limits);
         let query = match &pending.work {
@@ -77,11 +90,40 @@ impl Requests {
                 self.table.set_stage(id, Stage::Reading);
                 return Some(Action::Watch);
             }
-            Work::Write { .. } | Work::Change { .. } | Work::Transfer { .. } => return None,
+            Work::Write { command, .. } => Query::Growth {
+                group,
+                command: command.clone(),
+                since: pending.key_since(cx, replicas.get(group)?),
+            },
+            Work::Change { .. } | Work::Transfer { .. } => return None,
         };
         self.table.set_stage(id, Stage::Reading);
         let read = ReadToken(id.0);
         cx.outbox.push_back(Output::Read { read, query });
         None
+    }
+
+    /// Ends a read with the `result` of its lookup, or dispatches a write with its growth.
+    pub(crate) fn after_read(
+        &mut self,
+        id: PendingId,
+        result: Result<Answer, Failure>,
+    ) -> Option<Action> {
+        let pending = self.table.get_mut(id)?;
+        if !pending.work.is_write() {
+            return Some(Action::Finish(result));
+        }
+        if let Ok(Answer::Growth {
+            added_bytes,
+            written_bytes,
+        }) = result
+        {
+            pending.growth = Some(Growth::new(added_bytes, written_bytes));
+        } else {
+            // The storage could not tell whether an earlier attempt was applied.
+            pending.uncertain |= pending.is_repeatable();
+            pending.growth = Some(Growth::Adds);
+        }
+        Some(Action::Resume)
     }
 }

@@ -14,6 +14,7 @@ use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
+use crate::parts::space::{self, Admission};
 use crate::parts::time::offset::Offset;
 use crate::wire::Work;
 
@@ -22,9 +23,11 @@ impl Requests {
         &mut self,
         cx: &mut Context,
         replicas: &mut LocalReplicas,
+        liveness: &Liveness,
         id: PendingId,
     ) -> Option<Action> {
-        let pending = self.table.get(id)?;
+        let pending = self.table.get_mut(id)?;
+        let growth = pending.growth.take();
         if pending.deadline <= cx.now {
             return Some(Action::Expire);
         }
@@ -40,7 +43,17 @@ impl Requests {
         match (pending.work.consistency(), replica.leader()) {
             _ if replicas.awaits_skip(cx, replica.id) => Some(Action::RetryLater),
             (Some(Consistency::StaleOk), _) => Some(Action::Read),
-            _ if leads => self.submit(cx, replicas, id),
+            _ if leads => {
+                let Work::Write { command, .. } = &pending.work else {
+                    return self.submit(cx, replicas, id);
+                };
+                match space::admit(cx, liveness, replica, command, growth) {
+                    Admission::Propose => self.propose(cx, replicas, id),
+                    Admission::Measure => self.submit(cx, replicas, id),
+                    Admission::Wait => Some(Action::RetryLater),
+                    Admission::Refuse(failure) => Some(Action::Finish(Err(failure))),
+                }
+            }
             (Some(Consistency::Follower), Some(_)) => self.submit(cx, replicas, id),
             (_, Some(leader)) if leader != cx.config.id => Some(Action::Forward(leader)),
             _ => Some(Action::Park),
@@ -119,7 +132,7 @@ impl Requests {
             .map(Action::Forward)
     }
 
-    /// Submits a request to the local replica.
+    /// Submits a request to the local replica. A write is only measured, which is a read.
     fn submit(
         &mut self,
         cx: &mut Context,
@@ -128,7 +141,7 @@ impl Requests {
     ) -> Option<Action> {
         let pending = self.table.get(id)?;
         let consistency = match pending.work {
-            Work::Write { .. } => return self.propose(cx, replicas, id),
+            Work::Write { .. } => Consistency::Linearizable,
             Work::Change { .. } | Work::Transfer { .. } => return Some(Action::Change),
             Work::Watch { .. } => return Some(Action::Read),
             Work::Get { consistency, .. }
@@ -162,11 +175,7 @@ impl Requests {
         }
         let time = replicas.time_of(cx, group);
         let replica = replicas.get_mut(group)?;
-        let since = pending.key_age_ms(cx.now).map(|age_ms| {
-            replica
-                .time_history
-                .before(cx.now, age_ms, cx.config.raft.clock_drift_ppm)
-        });
+        let since = pending.key_since(cx, replica);
         let Work::Write { command, .. } = &mut pending.work else {
             unreachable!("only a write is proposed");
         };
@@ -184,6 +193,7 @@ impl Requests {
         };
         // Note the stamp now: the next command may be stamped before this one is in the log.
         replica.time.note(time, cx.now);
+        space::charge(cx, replica, &command);
         cx.metrics.proposals.add(1);
         self.table.set_stage(id, Stage::Proposed);
         let proposal = raft::ProposalId(id.0);
