@@ -68,7 +68,7 @@ impl SimConfig {
     }
 }
 
-/// Adds an incident to three of five runs.
+/// Adds an incident to about two of three runs.
 fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
     let node = 1 + draw(prng, config.nodes);
     let incident = match prng.below(40) {
@@ -85,6 +85,7 @@ fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
             return config.plan.push(Entry { at_ms: 0, action });
         }
         22 | 23 => Incident::DelayedWrite,
+        26..=28 => Incident::LowSpace,
         _ => return,
     };
     let (at_ms, action) = (config.until_ms, Action::Incident { incident, node });

@@ -357,6 +357,14 @@ impl Host {
         self.clock.wall()
     }
 
+    /// The report of its free space. Its disks have no size until they are full for the first time.
+    pub(crate) fn space(&self, now: Mono) -> Option<Input> {
+        (self.full_until > Mono::ZERO).then_some(Input::Space {
+            free_bytes: if now < self.full_until { 0 } else { 1 << 30 },
+            reserve_bytes: 16 << 20,
+        })
+    }
+
     /// Lets its clock jump ahead.
     pub(crate) fn jump_clock(&mut self, by: Duration) {
         let due = self.deadline.map(|deadline| self.local(deadline));

@@ -8,6 +8,7 @@ mod commands;
 mod delays;
 mod machines;
 mod recovery;
+mod space;
 mod watches;
 
 use alloc::string::String;
@@ -34,6 +35,7 @@ impl Simulation {
                 Incident::WrongClock => Self::set_clock_wrong,
                 Incident::DelayedWrite => Self::delay_write,
                 Incident::CutOffWatch => Self::watch_while_cut_off,
+                Incident::LowSpace => Self::run_low_on_space,
                 Incident::Recovery => continue,
             };
             if self.prepare_incident(host) {

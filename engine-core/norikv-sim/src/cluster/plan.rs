@@ -212,6 +212,8 @@ pub enum Incident {
     CutOffWatch,
     /// The node and another one are lost, the operator recovers the cluster, and they come back.
     Recovery,
+    /// The node falls below its reserve of space, is killed, starts, and gets room again.
+    LowSpace,
 }
 
 /// Which disk of a node.

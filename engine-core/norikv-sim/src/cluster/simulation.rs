@@ -330,7 +330,7 @@ impl Simulation {
         let machine = &mut self.hosts[host];
         let id = machine.id;
         let local = machine.read_clock(self.now);
-        let wall = machine.wall();
+        let (wall, space) = (machine.wall(), machine.space(self.now));
         let Some(process) = &mut machine.process else {
             return;
         };
@@ -358,6 +358,10 @@ impl Simulation {
             let wall = Input::Wall(wall);
             self.trace.input(self.now, id, &wall);
             process.node.handle_input(local, wall);
+            if let Some(space) = space {
+                self.trace.input(self.now, id, &space);
+                process.node.handle_input(local, space);
+            }
         }
         process.node.handle_input(local, input);
         if !machine.input_cost.is_zero() {

@@ -89,6 +89,7 @@ impl Encode for Input {
             Self::Pressure(pressure) => put!(out; 18_u8, pressure),
             Self::LogFailed(error) => put!(out; 19_u8, error),
             Self::StorageFailed(error) => put!(out; 20_u8, error),
+            Self::Space { free_bytes, reserve_bytes } => put!(out; 24_u8, free_bytes, reserve_bytes),
             Self::Leave => put!(out; 21_u8),
             Self::Timeout => put!(out; 22_u8),
             Self::Wall(wall) => put!(out; 23_u8, wall),
@@ -190,6 +191,7 @@ impl Encode for Answer {
             Self::Compacted { group, oldest } => put!(out; 7_u8, group, oldest),
             Self::Replicas(replicas) => put!(out; 8_u8, replicas),
             Self::Map(map) => put!(out; 9_u8, map),
+            Self::Growth { added_bytes, written_bytes } => put!(out; 10_u8, added_bytes, written_bytes),
             other => unknown(other),
         }
     }
@@ -203,6 +205,7 @@ impl Encode for Query {
             Self::Scan { group, prefix, after, limit, bytes_max } => put!(out; 1_u8, group, prefix, after, limit, bytes_max),
             Self::Watch { positions, prefix, limit, bytes_max } => put!(out; 2_u8, positions, prefix, limit, bytes_max),
             Self::ScanShards { group, shard, prefix, after, limit, bytes_max } => put!(out; 3_u8, group, shard, prefix, after, limit, bytes_max),
+            Self::Growth { group, command, since } => put!(out; 4_u8, group, command, since),
             other => unknown(other),
         }
     }

@@ -33,6 +33,11 @@ fn a_recovery_mends_every_group_and_shuts_the_lost_nodes_out() {
 }
 
 #[test]
+fn a_node_below_its_reserve_stops_only_new_data() {
+    passes(Incident::LowSpace, 5);
+}
+
+#[test]
 fn a_delayed_write_is_applied_once() {
     passes(Incident::DelayedWrite, 16);
 }

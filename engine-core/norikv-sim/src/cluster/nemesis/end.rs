@@ -77,7 +77,7 @@ impl Simulation {
             machine.receiver_slow_until = Mono::ZERO;
             machine.disk_slowness = 1;
             machine.input_cost = Duration::ZERO;
-            machine.full_until = Mono::ZERO;
+            machine.full_until = machine.full_until.min(self.now);
             machine.log_disk.set_capacity(None);
             machine.data_disk.set_capacity(None);
             self.network.slow_receiver(machine.id, Duration::ZERO);

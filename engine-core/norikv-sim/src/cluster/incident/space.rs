@@ -1,0 +1,79 @@
+//! A voter falls below its reserve of space.
+
+use alloc::format;
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_protocol::{Answer, Call, Consistency, Delete, Get, Put};
+use norikv_types::{Applied, ErrorKind};
+
+use crate::cluster::Simulation;
+
+impl Simulation {
+    /// The clients go on, so the check of their histories judges their refused writes too.
+    pub(super) fn run_low_on_space(&mut self, host: usize) {
+        let mut tags = (0..256).map(|nth| format!("space/{{{nth}}}"));
+        let Some(tag) = tags.find(|tag| self.votes_on(host, tag)) else {
+            self.nemesis.held_back += 1;
+            return;
+        };
+        let other = self.pick_other(&[host]);
+        self.must_pass(other, &put(&tag));
+        self.hosts[host].full_until = self.now + Duration::from_secs(3_600);
+        self.must_refuse_new_keys(host, &tag);
+        self.must_pass(other, &put(&tag));
+
+        self.stop(host, false);
+        self.must_take_writes("while the full node is down");
+        self.start(host);
+        self.must_refuse_new_keys(host, &tag);
+        self.must_pass(other, &Call::Delete(Delete::new(tag.into())));
+
+        self.hosts[host].full_until = self.now;
+        self.must_take_writes("after room is back");
+    }
+
+    fn votes_on(&self, host: usize, key: &str) -> bool {
+        let members = self.invariants.configuration(self.group_of(key.as_bytes()));
+        members.is_some_and(|members| members.voters().contains(&self.hosts[host].id))
+    }
+
+    fn must_pass(&mut self, host: usize, call: &Call) {
+        if let Err(failure) = self.call_with_retries(host, call)
+            && failure.kind == ErrorKind::NoSpace
+        {
+            self.mishandled(format!("{call:?} failed: {failure}"));
+        }
+    }
+
+    /// Writes until the leader has heard that `full` is full: links still lose its reports.
+    fn must_refuse_new_keys(&mut self, full: usize, tag: &str) {
+        for _ in 0..ATTEMPTS_MAX {
+            self.run_for_ms(500);
+            // The planner may have moved the replica while the node was down.
+            if self.violation.is_some() || !self.votes_on(full, tag) {
+                return;
+            }
+            let (key, host) = (format!("{tag}/{}", self.now), self.pick_other(&[]));
+            let result = self.call(host, put(&key));
+            if result.is_err_and(|it| (it.kind, it.applied) == (ErrorKind::NoSpace, Applied::No)) {
+                let get = Call::Get(Get::new(key.clone().into(), Consistency::Linearizable));
+                if let Ok(Answer::Value { .. }) = self.call_with_retries(host, &get) {
+                    self.mishandled(format!("{key} was refused, and is stored"));
+                }
+                return;
+            }
+        }
+        let node = self.hosts[full].id;
+        self.mishandled(format!("{node} is full, and its group takes new keys"));
+    }
+}
+
+fn put(key: &str) -> Call {
+    Call::Put(Put::new(
+        Bytes::copy_from_slice(key.as_bytes()),
+        Bytes::new(),
+    ))
+}
+
+const ATTEMPTS_MAX: u32 = 60;
