@@ -30,6 +30,7 @@ mod stores;
 mod supplied;
 mod traces;
 pub mod transport;
+mod volume;
 mod workers;
 
 #[expect(deprecated, reason = "the released type stays available")]

@@ -13,7 +13,7 @@ use norikv_node::config::NodeConfig;
 use norikv_node::host::{Stored, begin, restore};
 use norikv_node::node::Node;
 use norikv_node::ports::Storage;
-use norikv_node::{Maintenance, Membership, Router};
+use norikv_node::{Maintenance, Membership, PortErrorKind, Router};
 use norikv_types::Mono;
 use tokio::sync::{mpsc, oneshot};
 
@@ -43,13 +43,13 @@ impl Runtime {
     ///
     /// # Errors
     /// See [`Error`]. After an error, nothing is running and nothing is locked.
-    pub fn compose(settings: Settings, ports: Ports) -> Result<Self, Error> {
+    pub fn compose(mut settings: Settings, ports: Ports) -> Result<Self, Error> {
         settings.check()?;
         ports.check(&settings.node)?;
         if ports.log.is_some() || ports.storage.is_some() {
             check_by_dry_run(&settings.node)?;
         }
-        let stores = Stores::open(&settings, ports.log, ports.storage)?;
+        let stores = Stores::open(&mut settings, ports.log, ports.storage)?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let Settings {
             mut node,
@@ -136,6 +136,14 @@ impl Runtime {
         &self.handle
     }
 
+    /// The free bytes below which the node's groups refuse writes that add data. It is 0 with a
+    /// supplied storage, and on a file system without a size.
+    #[must_use]
+    pub fn reserve_bytes(&self) -> u64 {
+        let volume = self.stores.as_ref().and_then(|own| own.volume.as_ref());
+        volume.map_or(0, |volume| volume.reserve_bytes)
+    }
+
     /// A counter of the cluster's keys. It does not keep the storage open.
     #[must_use]
     pub fn key_counter(&self) -> KeyCounter {
@@ -218,9 +226,11 @@ fn finish(stores: Stores, clean: bool) -> Result<(), Error> {
     }
     let clock = SystemClock;
     let deadline = clock.now() + FLUSH_TIMEOUT;
-    flush(stores.storage.as_ref(), || clock.now() < deadline)
-        .map_err(|source| stores.failed(source))?;
-    stores.close()
+    match flush(stores.storage.as_ref(), || clock.now() < deadline) {
+        // What finds no room stays in the log.
+        Err(source) if source.kind != PortErrorKind::NoSpace => Err(stores.failed(source)),
+        _ => stores.close(),
+    }
 }
 
 fn flush(storage: &dyn Storage, in_time: impl Fn() -> bool) -> Result<(), norikv_node::PortError> {

@@ -7,6 +7,7 @@
 //! <data_dir>/lock       held while the node runs
 //! <data_dir>/identity   the node and cluster that own the data
 //! <data_dir>/map        the node's latest copy of the cluster map
+//! <data_dir>/ballast    takes space that the node frees on a full disk
 //! <data_dir>/log/       the replicated log of all groups
 //! <data_dir>/data/      the storage
 //! ```
@@ -27,6 +28,7 @@ use norikv_placement::ClusterMap;
 use norikv_types::GroupId;
 
 use crate::identity::{DATA, Identity, LOG};
+use crate::volume::Volume;
 use crate::{Error, Settings, kept_map, supplied};
 
 /// Durably records in the data directory whether the node founds the cluster or joins it.
@@ -48,6 +50,8 @@ pub(crate) struct Stores {
     pub(crate) map: Option<ClusterMap>,
     /// The same log, for operations that only [`WalLog`] has.
     pub(crate) wal: Option<Arc<WalLog>>,
+    /// `None` if its size is unknown, or if the caller supplies the storage.
+    pub(crate) volume: Option<Volume>,
     directory: PathBuf,
     /// Holds the lock.
     _root: DirStore,
@@ -55,13 +59,13 @@ pub(crate) struct Stores {
 
 impl Stores {
     /// Locks the directory, checks that it belongs to this node, and opens the log and the storage
-    /// unless the caller supplies them.
+    /// unless the caller supplies them. Lowers the sizes in `config` to fit a small volume.
     ///
     /// # Errors
     /// `Locked`, `Foreign`, `Unidentified`, `BadIdentity`, `Store` or `Stored`. The last two name
     /// the object and the byte range. After an error nothing is open or locked.
     pub(crate) fn open(
-        config: &Settings,
+        config: &mut Settings,
         log: Option<Arc<dyn ReplicatedLog>>,
         storage: Option<Arc<dyn Storage>>,
     ) -> Result<Self, Error> {
@@ -73,7 +77,7 @@ impl Stores {
         } = &config.node;
         let router = PlacementRouter::new(nodes, *groups, *replication).map_err(Error::config)?;
         let groups = Node::groups_of(&config.node).map_err(Error::config)?;
-        let directory = config.data_dir.as_path();
+        let directory = &config.data_dir.clone();
         let owner = Owner(OsEntropy.draw());
         let root = open_locked(directory, owner)?;
         supplied::check(&directory.join(LOG), log.is_some())?;
@@ -86,13 +90,14 @@ impl Stores {
             source,
         })?;
 
+        let volume = storage.is_none().then(|| Volume::open(config)).flatten();
         let (log, wal) = match log {
             Some(log) => {
                 supplied::record(&directory.join(LOG))?;
                 (log, None)
             }
             None => {
-                let wal = Arc::new(Self::open_log(config, owner)?);
+                let wal = Arc::new(Self::open_log(config, owner, volume.as_ref())?);
                 (Arc::clone(&wal) as Arc<dyn ReplicatedLog>, Some(wal))
             }
         };
@@ -101,7 +106,7 @@ impl Stores {
                 supplied::record(&directory.join(DATA))?;
                 storage
             }
-            None => Arc::new(Self::open_storage(config, owner, &router)?),
+            None => Arc::new(Self::open_storage(config, owner, &router, volume.as_ref())?),
         };
         Ok(Self {
             log,
@@ -110,23 +115,27 @@ impl Stores {
             identity,
             map,
             wal,
+            volume,
             directory: config.data_dir.clone(),
             _root: root,
         })
     }
 
-    fn open_log(config: &Settings, owner: Owner) -> Result<WalLog, Error> {
+    fn open_log(config: &Settings, owner: Owner, volume: Option<&Volume>) -> Result<WalLog, Error> {
         let path = config.data_dir.join(LOG);
         let store = Arc::new(open_locked(&path, owner)?);
         let segment_bytes = config.storage.segment_bytes;
         let defaults = nori_wal::Options::default();
-        let options = nori_wal::Options {
+        let mut options = nori_wal::Options {
             segment_bytes,
             first_segment_bytes: defaults.first_segment_bytes.min(segment_bytes),
             spares_max: 1,
             owner: Some(owner),
             ..defaults
         };
+        if let Some(volume) = volume {
+            volume.fit_log(&mut options, config.node.limits.value_bytes_max);
+        }
         let wal =
             WalLog::open_replica(store, Arc::new(OsEntropy), options, config.node.replication)
                 .map_err(|source| Error::Stored {
@@ -159,15 +168,19 @@ impl Stores {
         config: &Settings,
         owner: Owner,
         router: &PlacementRouter,
+        volume: Option<&Volume>,
     ) -> Result<LsmStorage, Error> {
         let path = config.data_dir.join(DATA);
         let store = Arc::new(open_locked(&path, owner)?);
-        let options = nori_lsm::Options {
+        let mut options = nori_lsm::Options {
             memtable_bytes: config.storage.memtable_bytes,
             cache_bytes: config.storage.cache_bytes,
             owner: Some(owner),
             ..nori_lsm::Options::default()
         };
+        if let Some(volume) = volume {
+            volume.fit_tables(&mut options);
+        }
         let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
         LsmStorage::open(store, clock, entropy, options, router.placement().clone())
             .map_err(|source| Error::Stored { path, source })

@@ -27,6 +27,7 @@ use crate::queued_read::QueuedRead;
 use crate::shared::Shared;
 use crate::stores::Stores;
 use crate::traces::StepKind;
+use crate::volume::Volume;
 
 /// The channels to the workers. Dropping them ends the workers after their queued tasks.
 pub(crate) struct WorkerQueues {
@@ -38,6 +39,8 @@ pub(crate) struct WorkerQueues {
     read: Sender<QueuedRead>,
     snapshot: Sender<SnapshotTask>,
     job: Sender<JobTask>,
+    /// Keeps the thread that watches the volume alive.
+    _volume: mpsc::Sender<()>,
 }
 
 /// The loop of a worker's thread.
@@ -129,7 +132,8 @@ pub(crate) fn start(
 
     let (snapshot, tasks) = unbounded();
     let worker = SnapshotWorker::new(Arc::clone(storage));
-    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, inbox, &waker);
+    let volume = stores.volume.clone();
+    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, volume.as_ref(), inbox, &waker);
     spawn("norikv-snapshot", Box::new(run))?;
 
     let (job, tasks) = unbounded();
@@ -167,6 +171,14 @@ pub(crate) fn start(
         };
         spawn(&format!("norikv-read-{number}"), Box::new(run))?;
     }
+
+    let (watching, stop) = mpsc::channel();
+    if let Some(volume) = stores.volume.clone() {
+        // The first report precedes every call.
+        volume.report(inbox);
+        let run = move |inbox: &_, _: &_| volume.watch(&stop, inbox);
+        spawn("norikv-volume", Box::new(run))?;
+    }
     let queues = WorkerQueues {
         log: log_queue,
         applies,
@@ -174,6 +186,7 @@ pub(crate) fn start(
         read,
         snapshot,
         job,
+        _volume: watching,
     };
     Ok((queues, threads))
 }
@@ -236,10 +249,22 @@ fn run_log(
 fn run_snapshots(
     mut worker: SnapshotWorker,
     tasks: &Receiver<SnapshotTask>,
+    volume: Option<&Volume>,
     inbox: &Inbox,
     jobs: &JobWaker,
 ) {
     for task in tasks {
+        if let SnapshotTask::Stage {
+            session, ref bytes, ..
+        } = task
+            && let Some(Err(error)) = volume.map(|volume| volume.admit_chunk(bytes))
+        {
+            tracing::warn!(%error, "snapshot refused");
+            worker.run(&SnapshotTask::Abandon { session });
+            let result = Err(error);
+            inbox.put_inputs(vec![Input::Staged { session, result }]);
+            continue;
+        }
         inbox.put_inputs(worker.run(&task).into_iter().collect());
         if matches!(task, SnapshotTask::Install { .. }) {
             jobs.wake();
