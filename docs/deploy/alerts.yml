@@ -34,13 +34,21 @@ groups:
           summary: "{{ $labels.instance }} stopped for a failure of its disk"
           description: "Its standard error names the cause. If the disk is full, make room. If it is broken, start the node on an empty one."
 
+      - alert: NorikvDiskFull
+        # Compactions move a full node back and forth across its reserve.
+        expr: max_over_time(norikv_disk_full[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full, so its groups refuse new data"
+          description: "Delete keys, or enlarge the disk. Writes resume when there is room."
+
       - alert: NorikvDiskAlmostFull
-        expr: norikv_disk_free_bytes / norikv_disk_size_bytes < 0.1
+        expr: (norikv_disk_free_bytes - norikv_disk_reserve_bytes) / norikv_disk_size_bytes < 0.1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free"
-          description: "A node stops when its disk is full. Enlarge the disk, or add nodes."
+          summary: "{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is left for data"
+          description: "A full node's groups refuse new data. Enlarge the disk, or add nodes."
 
       - alert: NorikvStoreOutgrowsDisk
         expr: deriv(norikv_store_bytes[6h]) * 86400 > norikv_disk_free_bytes

@@ -128,7 +128,9 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
         (ErrorKind::Forbidden, _) => "use TLS, the right socket, and a token that allows it",
         (ErrorKind::TooLarge, _) => "make it smaller, or split it",
         (ErrorKind::Invalid, _) => "correct the request",
-        (ErrorKind::NoSpace, _) => "free space on the node's disk and restart it",
+        (ErrorKind::NoSpace, _) => {
+            "delete keys, or enlarge the node's disk; writes resume when there is room"
+        }
         (ErrorKind::Corrupt, _) => {
             "keep the data directory, read the node's log, and restore the node from its peers"
         }

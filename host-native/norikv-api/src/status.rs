@@ -54,6 +54,9 @@ pub struct DiskBody {
     pub free_bytes: u64,
     /// The size of the file system.
     pub total_bytes: u64,
+    /// With fewer free bytes, the node's groups refuse writes that add data; 0 if unknown.
+    #[serde(default)]
+    pub reserve_bytes: u64,
 }
 
 impl DiskBody {
@@ -63,7 +66,14 @@ impl DiskBody {
         Self {
             free_bytes,
             total_bytes,
+            reserve_bytes: 0,
         }
+    }
+
+    /// Whether the node is below its reserve.
+    #[must_use]
+    pub const fn is_full(&self) -> bool {
+        self.free_bytes < self.reserve_bytes
     }
 }
 

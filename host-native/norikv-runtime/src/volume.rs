@@ -72,7 +72,11 @@ impl Volume {
         options.manifest_bytes = options.manifest_bytes.min(self.reserve_bytes / 64);
         // More of the smaller memtables may wait. So deletes pass while a flush finds no room.
         let shrunk_by = self.memtable_bytes / options.memtable_bytes.max(1);
-        options.memtables_waiting_max *= u32::try_from(shrunk_by.clamp(1, 64)).unwrap_or(1);
+        options.memtables_waiting_max *= u32::try_from(shrunk_by.clamp(1, 32)).unwrap_or(1);
+        if shrunk_by > 1 {
+            // Level 0 may be too large to compact. A stall would hold back the deletes that shrink it.
+            options.fresh_runs_max *= 16;
+        }
     }
 
     /// Tells the node the free bytes, and returns them.
@@ -128,13 +132,13 @@ impl Volume {
 fn fit(settings: &mut Settings, total_bytes: u64) -> u64 {
     let Settings { node, storage, .. } = settings;
     let needed = RESERVE_BYTES
-        .max(storage.memtable_bytes.saturating_mul(32))
+        .max(storage.memtable_bytes.saturating_mul(16))
         .max(storage.segment_bytes.saturating_mul(5));
     let reserve = (total_bytes / 8).max(RESERVE_BYTES_MIN.min(total_bytes / 3));
     if needed <= reserve {
         return needed;
     }
-    storage.memtable_bytes = storage.memtable_bytes.min(reserve / 32);
+    storage.memtable_bytes = storage.memtable_bytes.min(reserve / 16);
     storage.segment_bytes = storage.segment_bytes.min(reserve / 5);
     node.unflushed_bytes_max = node.unflushed_bytes_max.min(reserve / 4);
     let kept_by_group = reserve / 4 / u64::from(node.groups.max(1));

@@ -121,6 +121,10 @@ impl From<Failure> for Reply {
             ErrorKind::Overflow => {
                 return Self::error("increment or decrement would overflow");
             }
+            // Redis answers so at `maxmemory`, where reads and deletes pass too.
+            ErrorKind::NoSpace => {
+                return Self::Error(format!("OOM {message}; delete keys, or enlarge the disk"));
+            }
             ErrorKind::Unauthenticated => "NOAUTH Authentication required; send a token with AUTH:",
             ErrorKind::Forbidden => "NOPERM",
             ErrorKind::SeveralGroups => "CROSSSLOT",

@@ -157,7 +157,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         let mut stopping = stop.subscribe();
         async move { drop(stopping.wait_for(|stop| *stop).await) }
     };
-    let service = Node::new(&file, folder, handle.clone(), telemetry.clone());
+    let service = Node::new(&file, folder, &runtime, telemetry.clone());
     let service = Arc::new(service);
     let connections = connections.with_reserve(Arc::clone(&service));
     let measurements = Measurements::start(&runtime, &service, folder, certificate);

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use norikv_api::next_step;
 use norikv_node::health::{Condition, GroupHealth};
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
 
 use super::{Survey, name_groups};
 
@@ -56,7 +58,26 @@ impl Survey {
                 remedy: "stop the nodes of one side for good; `norikv export --endpoint` saves their keys first",
             }),
         ];
-        problems.into_iter().flatten().collect()
+        let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
+        let full = full.map(|(node, _)| self.full_disk(NodeId(*node)));
+        full.chain(problems).flatten().collect()
+    }
+
+    /// The problem of the groups in which a full `node` votes.
+    fn full_disk(&self, node: NodeId) -> Option<Problem> {
+        let groups = self
+            .groups
+            .iter()
+            .filter(|own| own.members.voters.contains(&node));
+        let groups = Vec::from_iter(groups.map(|own| own.group).filter(|it| *it != GroupId::MAP));
+        (!groups.is_empty()).then(|| Problem {
+            groups: name_groups(groups),
+            found: format!(
+                "new data is refused, since the disk of node {} is full",
+                node.0
+            ),
+            remedy: next_step(ErrorKind::NoSpace, Applied::No),
+        })
     }
 }
 

@@ -1,107 +1,188 @@
-//! A disk that fills up, on a small file system of the test's own.
+//! Nodes on volumes of 90 MB, in mount namespaces of the test's own.
 
-use std::fs;
-use std::path::Path;
+use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::thread;
 
-use crate::cluster::{Cluster, Node, start};
-use crate::{http, wait_for};
+use norikv_types::Prng;
+use tempfile::TempDir;
 
-/// Runs in a mount namespace of its own: `$1` becomes a file system of 12 MiB, `$2` is the binary,
-/// `$3` the node's configuration; what the disk holds at the end is copied to `$4`.
-const SCRIPT: &str = r#"mount -t tmpfs -o size=12m none "$1" || exit 77
-"$2" start --config "$3"
-code=$?
-cp -a "$1"/. "$4"/
-exit $code"#;
+use crate::cluster::{Cluster, Node, Started};
+use crate::{http, norikv, output_text, wait_for};
+
+const VALUE_BYTES: usize = 200_000;
+const WRITERS: usize = 8;
+
+/// A node whose store is a small file system.
+struct SmallNode {
+    node: Node,
+    /// Keeps the file system while the node is down.
+    namespace: Started,
+}
+
+impl SmallNode {
+    fn mount(node: Node) -> Self {
+        let script = r#"mount -t tmpfs -o size=90000000 none "$0" && echo && exec cat"#;
+        let mut unshare = Command::new("unshare");
+        unshare.args(["--map-root-user", "--mount", "sh", "-c", script]);
+        unshare.arg(node.folder.join("store"));
+        unshare.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut namespace = Started(unshare.spawn().unwrap());
+        let mounted = namespace.0.stdout.as_mut().unwrap().read_exact(&mut [0]);
+        mounted.expect("a mount in a user namespace");
+        Self { node, namespace }
+    }
+
+    fn start(&self) -> Started {
+        self.node.wait_for_port();
+        let mut nsenter = Command::new("nsenter");
+        nsenter.args(["--user", "--mount", "--preserve-credentials", "--target"]);
+        nsenter.arg(self.namespace.0.id().to_string());
+        nsenter
+            .arg(norikv().get_program())
+            .args(["start", "--config"]);
+        nsenter.arg(self.node.folder.join("norikv.toml"));
+        nsenter
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
+        Started(nsenter.spawn().unwrap())
+    }
+
+    /// Takes every free byte with a file, and returns its path.
+    fn fill(&self) -> PathBuf {
+        let (pid, folder) = (self.namespace.0.id(), self.node.folder.display());
+        let path = PathBuf::from(format!("/proc/{pid}/root{folder}/store/filler"));
+        let mut filler = File::create(&path).unwrap();
+        while filler.write_all(&[0; 4_096]).is_ok() {}
+        path
+    }
+
+    /// Repeats a request until it is decided.
+    fn ask(&self, method: &str, key: usize, body: &[u8]) -> http::Reply {
+        let (path, name) = (format!("/kv/{key}"), format!("{method}-{key}"));
+        let headers = [("idempotency-key", name.as_str())];
+        let headers = if method == "GET" { &[][..] } else { &headers };
+        wait_for("an answer", || {
+            let reply = http::ask(&self.node.http, method, &path, headers, body);
+            let reply = reply.unwrap_or_else(|| panic!("the node has ended:\n{}", self.log()));
+            (reply.status == 200 || reply.status == 404 || is_refusal(&reply)).then_some(reply)
+        })
+    }
+
+    /// Whether there was room.
+    fn put(&self, key: usize) -> bool {
+        self.ask("PUT", key, &value(key)).status == 200
+    }
+
+    fn log(&self) -> String {
+        fs::read_to_string(self.node.folder.join("log/norikv.log")).unwrap()
+    }
+}
+
+fn is_refusal(reply: &http::Reply) -> bool {
+    reply.status == 507 && reply.json()["applied"] == "no"
+}
+
+/// A value that does not compress.
+fn value(key: usize) -> Vec<u8> {
+    let mut prng = Prng::new(key as u64);
+    let words = (0..VALUE_BYTES / 8).map(|_| prng.below(u64::MAX).to_le_bytes());
+    Vec::from_iter(words).into_flattened()
+}
+
+fn small_nodes(count: &str) -> (TempDir, Vec<SmallNode>) {
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", count]);
+    let nodes = cluster.nodes.clone();
+    let folder = cluster.stop();
+    (folder, nodes.into_iter().map(SmallNode::mount).collect())
+}
+
+fn start(nodes: &[SmallNode]) -> Vec<Started> {
+    let mut running = Vec::from_iter(nodes.iter().map(SmallNode::start));
+    for (small, process) in nodes.iter().zip(&mut running) {
+        wait_for("a node on a small volume", || {
+            assert_eq!(process.0.try_wait().unwrap(), None, "{}", small.log());
+            small.node.ready().then_some(())
+        });
+    }
+    running
+}
 
 #[test]
 #[ignore = "needs unshare"]
-fn a_full_disk_is_named_and_nothing_acknowledged_is_lost() {
-    let folder = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]).stop();
-    let node = folder.path().join("node-1");
-    let (store, copy) = (node.join("store"), node.join("copy"));
-    fs::create_dir(&copy).unwrap();
-    let config = node.join("norikv.toml");
-    let mut text = fs::read_to_string(&config).unwrap();
-    text.push_str("\n[tuning]\nwal_segment_bytes = 1048576\nmemtable_bytes = 1048576\n");
-    fs::write(&config, text).unwrap();
-    let seen: toml::Table = fs::read_to_string(&config).unwrap().parse().unwrap();
-    let address = seen["http"].as_str().unwrap().to_owned();
-
-    let mut child = Command::new("unshare")
-        .args(["--map-root-user", "--mount", "sh", "-c", SCRIPT, "sh"])
-        .args([
-            store.as_path(),
-            Path::new(env!("CARGO_BIN_EXE_norikv")),
-            config.as_path(),
-            copy.as_path(),
-        ])
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let ready =
-        |address: &str| http::get(address, "/readyz").is_some_and(|reply| reply.status == 200);
-    wait_for("the node on the small disk", || {
-        ready(&address).then_some(())
+fn three_full_nodes_are_killed_and_emptied_and_take_writes_again() {
+    let (_folder, nodes) = small_nodes("3");
+    let at = |key: usize| &nodes[key % 3];
+    let running = start(&nodes);
+    let refused = thread::scope(|scope| {
+        let write = |first| {
+            (first..1_000)
+                .step_by(WRITERS)
+                .find(|key| !at(*key).put(*key))
+        };
+        let writers = Vec::from_iter((0..WRITERS).map(|first| scope.spawn(move || write(first))));
+        Vec::from_iter(writers.into_iter().map(|it| it.join().unwrap().unwrap()))
     });
-    let value = |key: usize| vec![u8::try_from(key % 251).unwrap(); 100_000];
-    let mut acknowledged = Vec::new();
-    let refusal = (0..1_000)
-        .find_map(
-            |key| match http::put(&address, &format!("/kv/key-{key}"), &value(key)) {
-                Some(reply) if reply.status == 200 => {
-                    acknowledged.push(key);
-                    None
-                }
-                other => Some(other),
-            },
-        )
-        .unwrap();
-    if let Some(reply) = refusal {
-        assert!(
-            [500, 507].contains(&reply.status),
-            "{}: {}",
-            reply.status,
-            reply.json()
-        );
-        assert_ne!(reply.json()["applied"], "yes");
-    }
-    assert!(
-        acknowledged.len() > 20,
-        "the disk was full after {}",
-        acknowledged.len()
-    );
-    let output = {
-        let status = child.wait().unwrap();
-        let mut output_text = String::new();
-        std::io::Read::read_to_string(&mut child.stderr.take().unwrap(), &mut output_text).unwrap();
-        (status.code(), output_text)
-    };
-    assert_eq!(output.0, Some(1), "{}", output.1);
-    let cause = "No space left on device (os error 28)";
-    assert!(output.1.contains(cause), "{}", output.1);
-    let log = fs::read_to_string(node.join("log/norikv.log")).unwrap();
-    assert!(log.lines().last().unwrap().contains(cause), "{log}");
+    let stored = Vec::from_iter((0..1_000).filter(|key| *key < refused[key % WRITERS]));
+    assert!(stored.len() * VALUE_BYTES > 30_000_000, "{}", stored.len());
 
-    // The disk has grown: the same files, with free space.
-    fs::remove_dir_all(&store).unwrap();
-    fs::rename(&copy, &store).unwrap();
-    let _again = start(&config);
-    let node = Node {
-        number: 1,
-        pid: 0,
-        http: address,
-        folder: node,
-    };
-    wait_for("the node with room", || node.ready().then_some(()));
-    for key in acknowledged {
-        let read = http::get(&node.http, &format!("/kv/key-{key}")).unwrap();
-        assert!(
-            read.status == 200 && read.body == value(key),
-            "key-{key} is lost"
+    drop(running);
+    let _running = start(&nodes);
+    for key in refused {
+        assert_eq!(
+            at(key).ask("GET", key, b"").status,
+            404,
+            "{key} was refused"
         );
     }
+    for &key in &stored {
+        assert!(
+            at(key).ask("GET", key, b"").body == value(key),
+            "{key} is lost"
+        );
+        assert_eq!(at(key).ask("DELETE", key, b"").status, 200);
+    }
+    for key in (1_000..).take(stored.len() * 3 / 4) {
+        wait_for("room", || at(key).put(key).then_some(()));
+    }
+}
+
+#[test]
+#[ignore = "needs unshare"]
+fn a_node_starts_without_a_free_byte_and_says_that_it_is_full() {
+    let (folder, nodes) = small_nodes("1");
+    let small = &nodes[0];
+    let running = start(&nodes);
+    assert!((0..12).all(|key| small.put(key)));
+    drop(running);
+    let filler = small.fill();
+
+    let _running = start(&nodes);
+    assert!((0..12).all(|key| small.ask("GET", key, b"").body == value(key)));
+    assert_eq!(small.ask("DELETE", 0, b"").status, 200);
+    assert!(small.put(0), "a retry gets the first answer");
+    assert!(!small.put(12));
+    fs::write(folder.path().join("rows.tsv"), "a\t1\nb\t2\n").unwrap();
+    for command in [
+        "put a 1",
+        "import rows.tsv --format tsv",
+        "cluster status",
+        "doctor",
+    ] {
+        let mut client = norikv();
+        client
+            .current_dir(&folder)
+            .args(["--endpoint", &small.node.http]);
+        let text = output_text(&client.args(command.split(' ')).output().unwrap());
+        let words = ["the disk of node 1 is full", "delete keys, or enlarge"];
+        assert!(
+            words.iter().all(|it| text.contains(it)),
+            "{command}: {text}"
+        );
+    }
+    fs::remove_file(filler).unwrap();
+    wait_for("room", || small.put(12).then_some(()));
 }

@@ -48,6 +48,7 @@ fn failures_use_standard_error_prefixes() {
         (ErrorKind::SeveralGroups, "CROSSSLOT "),
         (ErrorKind::NoLeader, "TRYAGAIN "),
         (ErrorKind::NotANumber, "ERR value is not an integer"),
+        (ErrorKind::NoSpace, "OOM "),
         (ErrorKind::TooLarge, "ERR "),
     ] {
         let reply = Reply::from(Failure::refused(kind, "why"));

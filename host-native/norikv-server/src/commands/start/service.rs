@@ -10,7 +10,7 @@ use norikv_api::{HealthBody, MapBody};
 use norikv_client::{Client, Config, Security};
 use norikv_frontend::{Caller, RateLimit, Service};
 use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus};
-use norikv_runtime::RuntimeHandle;
+use norikv_runtime::{Runtime, RuntimeHandle};
 use norikv_transport_quic::Credentials;
 use norikv_types::{ErrorKind, NodeId};
 
@@ -22,6 +22,7 @@ use crate::telemetry::Telemetry;
 
 pub(super) struct Node {
     handle: RuntimeHandle,
+    reserve_bytes: u64,
     /// Whether it was told to stop.
     is_stopping: AtomicBool,
     founders: Vec<NodeId>,
@@ -37,12 +38,13 @@ impl Node {
     pub(super) fn new(
         file: &NodeFile,
         folder: &Path,
-        handle: RuntimeHandle,
+        runtime: &Runtime,
         telemetry: Option<Arc<Telemetry>>,
     ) -> Self {
         let rate = file.tuning.client_requests_per_second;
         Self {
-            handle,
+            handle: runtime.handle().clone(),
+            reserve_bytes: runtime.reserve_bytes(),
             is_stopping: AtomicBool::new(false),
             founders: file.founders(),
             names: file.names(),
@@ -140,7 +142,9 @@ impl Service for Node {
     async fn disk(&self) -> Option<norikv_api::DiskBody> {
         let store = self.folder.join("store");
         let measured = tokio::task::spawn_blocking(move || crate::health::disk_of(&store));
-        measured.await.ok()?
+        let mut disk = measured.await.ok()??;
+        disk.reserve_bytes = self.reserve_bytes;
+        Some(disk)
     }
 
     async fn gather_health(

@@ -1,14 +1,20 @@
 //! Checks the free space of a disk.
 
-use norikv_api::DiskBody;
+use norikv_api::{DiskBody, next_step};
+use norikv_types::{Applied, ErrorKind};
 
 use super::Finding;
 
 pub(crate) fn check_space(place: impl ToString, disk: DiskBody) -> Finding {
     let (free, all) = (disk.free_bytes, disk.total_bytes);
     let found = format!("{:.1} of {:.1} GiB are free", gib(free), gib(all));
-    if free < FREE_BYTES_MIN || free < all / 10 {
-        let remedy = "make room: a node stops when its disk is full";
+    if disk.is_full() {
+        let (free, reserve) = (free >> 20, disk.reserve_bytes.div_ceil(1 << 20));
+        let found = format!("it is full: {free} MiB are free, and the reserve is {reserve} MiB");
+        let remedy = next_step(ErrorKind::NoSpace, Applied::No);
+        Finding::problem("disk", place, found, remedy)
+    } else if free < FREE_BYTES_MIN || free < all / 10 {
+        let remedy = "make room: writes that add data are refused when the disk is full";
         Finding::problem("disk", place, found, remedy)
     } else {
         Finding::healthy("disk", place, found)

@@ -143,16 +143,23 @@ fn a_disk_that_fills_up_raises_alerts_until_the_node_halts() {
         while fstatvfs(&filler).is_ok_and(|disk| disk.f_bavail * disk.f_frsize > 12_000_000) {
             filler.write_all(&[0; 8_192]).unwrap();
         }
-        Some(nodes.scrape(1)).filter(|after| after["norikv_disk_free_bytes"] < 13e6)
+        Some(nodes.scrape(1)).filter(|after| {
+            after["norikv_disk_free_bytes"] < 13e6 && after["norikv_disk_full"] > 0.0
+        })
     });
     assert_fires("NorikvStoreOutgrowsDisk", &before, &after, Then::Stays);
     assert_fires("NorikvDiskAlmostFull", &before, &after, Then::Stays);
+    assert_fires("NorikvDiskFull", &before, &after, Then::Stays);
 
-    while filler.write_all(&[0; 8_192]).is_ok() {}
-    let mut keys = 8..;
+    // Deletes pass, until the log finds no byte.
+    let keys = format!(
+        "https://{}/kv/{}[1-500]",
+        nodes.addresses[0],
+        "k".repeat(1_000)
+    );
     wait_until("the node to fail", || {
-        let put = format!("--timeout 1 put {} --file value", keys.next().unwrap());
-        nodes.command(&put).output().unwrap();
+        while filler.write_all(&[0; 8_192]).is_ok() {}
+        delete(&nodes, &keys).arg("--fail-early").output().unwrap();
         nodes.read("node-1/stderr").contains("for a last scrape")
     });
     let status = |path| http::get(&nodes.addresses[0], path).unwrap().status;
@@ -176,11 +183,8 @@ fn keys_are_counted_and_their_loss_raises_an_alert() {
     nodes.healthy(1);
     import("few", 1_100);
     let before = nodes.scrape_when(1, "norikv_keys", |keys| keys == 1_100.0);
-    let mut delete = Command::new("curl");
-    delete.args(["--fail", "--noproxy", "*", "--parallel", "-X", "DELETE"]);
-    delete.arg("--cacert").arg(nodes.path("authority/ca.crt"));
-    delete.args(["--oauth2-bearer", nodes.read("token").trim()]);
-    succeed(delete.arg(format!("https://{}/kv/[1-600]", nodes.addresses[0])));
+    let keys = format!("https://{}/kv/[1-600]", nodes.addresses[0]);
+    succeed(&mut delete(&nodes, &keys));
     let after = nodes.scrape_when(1, "norikv_keys", |keys| keys == 500.0);
     assert_fires("NorikvKeysVanished", &before, &after, Then::Stays);
 
@@ -210,4 +214,13 @@ fn a_certificate_that_ends_soon_raises_an_alert() {
     let series = "norikv_certificate_expiry_timestamp_seconds{certificate=\"clients\"}";
     let after = nodes.scrape_when(1, series, |at| at == end.as_secs_f64().floor());
     assert_fires("NorikvCertificateEndsSoon", &before, &after, Then::Stays);
+}
+
+/// Deletes the keys of a URL with a range.
+fn delete(nodes: &Nodes, url: &str) -> Command {
+    let mut delete = Command::new("curl");
+    delete.args(["--fail", "--noproxy", "*", "--parallel", "-X", "DELETE"]);
+    delete.arg("--cacert").arg(nodes.path("authority/ca.crt"));
+    delete.args(["--oauth2-bearer", nodes.read("token").trim(), url]);
+    delete
 }
