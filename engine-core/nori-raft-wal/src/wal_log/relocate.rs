@@ -38,7 +38,10 @@ impl WalLog {
         if held_bytes <= 2 * self.segment_bytes {
             return Ok(Vec::new());
         }
-        let [oldest, .., _active] = &self.wal.segments()[..] else {
+        let mut closed = self.wal.segments();
+        closed.pop();
+        // Segments of earlier starts are freed only together, so the first may be empty already.
+        let Some(oldest) = closed.iter().find(|it| self.live_in(it.number).0 > 0) else {
             return Ok(Vec::new());
         };
         let (_, bytes) = self.live_in(oldest.number);

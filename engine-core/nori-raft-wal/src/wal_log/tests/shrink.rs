@@ -58,3 +58,19 @@ fn one_entry_of_an_idle_group_does_not_keep_a_third_segment() {
         assert!(log.held_bytes() <= 2 * options().segment_bytes);
     }
 }
+
+#[test]
+fn an_idle_entry_of_an_earlier_start_does_not_keep_the_whole_log() {
+    let disk = SimDisk::new(DiskOptions::default());
+    let log = open(&disk, 1);
+    for index in 1..=40 {
+        append(&log, BUSY, &[entry(1, index, 2_000)]);
+    }
+    append(&log, IDLE, &[entry(1, 1, 10)]);
+    let log = reopen(&disk, log);
+    for index in 41..=200 {
+        append(&log, BUSY, &[entry(1, index, 2_000)]);
+        log.release(BUSY, LogIndex(index)).unwrap();
+    }
+    assert!(log.held_bytes() <= 2 * options().segment_bytes);
+}
