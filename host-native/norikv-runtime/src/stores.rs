@@ -174,6 +174,7 @@ impl Stores {
         let store = Arc::new(open_locked(&path, owner)?);
         let mut options = nori_lsm::Options {
             memtable_bytes: config.storage.memtable_bytes,
+            table_bytes: TABLE_BYTES,
             cache_bytes: config.storage.cache_bytes,
             owner: Some(owner),
             ..nori_lsm::Options::default()
@@ -273,3 +274,6 @@ fn open_locked(path: &Path, owner: Owner) -> Result<DirStore, Error> {
         Err(error) => Err(failed(error)),
     }
 }
+
+/// As large as the default memtable. A compaction needs room for a few tables.
+const TABLE_BYTES: u64 = 32 << 20;

@@ -107,6 +107,12 @@ impl Plan {
         above.map(|(_, table)| table.meta().size).sum::<u64>() < self.bytes() / SPLIT_FRACTION
     }
 
+    /// Whether its outputs would raise the store's size by much until the inputs are deleted.
+    fn is_huge(&self, levels: &Levels, options: &Options) -> bool {
+        let stored: u64 = (0..=LEVEL_MAX).map(|level| levels.bytes(level)).sum();
+        self.bytes() / HUGE_TABLES > options.table_bytes && self.bytes() > stored / HUGE_FRACTION
+    }
+
     /// Bytes of the inputs.
     pub(crate) fn bytes(&self) -> u64 {
         self.inputs.iter().map(|(_, table)| table.meta().size).sum()
@@ -164,7 +170,9 @@ impl Picker {
                 continue;
             }
             match self.plan(levels, options, &shape, &candidate) {
-                Ok(plan) if is_short || plan.is_cheap_to_split() => {
+                Ok(plan)
+                    if is_short || plan.is_cheap_to_split() || plan.is_huge(levels, options) =>
+                {
                     if let Some(plan) = self.bounded(levels, options, candidate.level, plan) {
                         return Some(self.reserve(levels, options, candidate.level, plan));
                     }
@@ -601,6 +609,9 @@ const DUE: u64 = 1_000;
 /// Where space matters, a compaction of more than this many `table_bytes` goes slot by slot.
 const BOUNDED_TABLES: u64 = 2;
 const SPLIT_FRACTION: u64 = 32;
+/// A compaction is huge above this many `table_bytes` and this part of the store.
+const HUGE_TABLES: u64 = 8;
+const HUGE_FRACTION: u64 = 3;
 /// A value file is reclaimed once half of it is garbage; while the store settles, an eighth.
 const GARBAGE_ONE_IN: u64 = 2;
 const GARBAGE_ONE_IN_SETTLED: u64 = 8;

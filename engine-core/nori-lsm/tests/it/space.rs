@@ -441,8 +441,11 @@ fn flush_without_space_does_not_starve_the_purges_that_make_room() {
 
 #[test]
 fn wide_compaction_without_space_goes_slot_by_slot() {
-    // These tables hold too much to be split in any case.
-    let host = Host::loaded(options());
+    // These tables hold too much to be split in any case, and the compaction is not huge.
+    let host = Host::loaded(Options {
+        table_bytes: 3 * TABLE_BYTES / 2,
+        ..options()
+    });
     for run in 0..8 {
         let mut ingestion = host.lsm.ingest().unwrap();
         for number in (run..KEYS).step_by(50) {
@@ -451,7 +454,7 @@ fn wide_compaction_without_space_goes_slot_by_slot() {
         ingestion.finish().unwrap();
     }
     host.disk
-        .set_capacity(Some(host.disk.used() + 3 * TABLE_BYTES));
+        .set_capacity(Some(host.disk.used() + 9 * TABLE_BYTES / 2));
     assert!(host.lsm.settle().is_err());
     host.lsm.settle().unwrap();
     assert!(host.lsm.pressure().fresh_runs < 4);

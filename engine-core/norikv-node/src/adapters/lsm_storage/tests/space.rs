@@ -8,7 +8,7 @@ use crate::adapters::WalLog;
 use crate::host::{JobWorker, Reclaimer};
 use crate::io::Input;
 
-const VALUE_BYTES: u64 = 500;
+const VALUE_BYTES: u64 = 2_000;
 const BEGIN_MS: u64 = 1_000;
 
 /// A storage with a host's background work, and a leader that grants every tick.
@@ -25,9 +25,37 @@ struct Host {
     peak_bytes: u64,
 }
 
+/// A storage with the sizes of a node, divided by 512.
+fn replica() -> Replica {
+    let options = nori_lsm::Options {
+        memtable_bytes: 64 << 10,
+        table_bytes: 64 << 10,
+        level_base_bytes: 512 << 10,
+        ..nori_lsm::Options::default()
+    };
+    let Replica { clock, starts, .. } = Replica::new();
+    let disk = SimDisk::new(DiskOptions::default());
+    let (store, entropy) = (Arc::new(disk.clone()), Arc::new(SimEntropy::new(1)));
+    let placement = Placement::new(&[NodeId(1)], 8, 1).unwrap();
+    let storage = LsmStorage::open(
+        store,
+        Arc::<VirtualClock>::clone(&clock),
+        entropy,
+        options,
+        placement,
+    )
+    .unwrap();
+    Replica {
+        disk,
+        clock,
+        storage,
+        starts,
+    }
+}
+
 impl Host {
     fn new() -> Self {
-        let replica = Replica::new();
+        let replica = replica();
         let storage: Arc<dyn Storage> = Arc::new(replica.storage.clone());
         let disk = Arc::new(SimDisk::new(DiskOptions::default()));
         let log = WalLog::open(
@@ -63,8 +91,9 @@ impl Host {
         for _ in 0..count {
             self.written += 1;
             let key = Bytes::from(format!("key-{}", self.written));
-            let value =
-                Vec::from_iter((0..VALUE_BYTES).map(|_| self.prng.below(256).to_le_bytes()[0]));
+            let value = Vec::from_iter(
+                (0..VALUE_BYTES / 8).flat_map(|_| self.prng.below(u64::MAX).to_le_bytes()),
+            );
             let group = self
                 .replica
                 .storage
@@ -148,7 +177,7 @@ fn cache_levels_off_within_twice_its_live_data() {
 #[test]
 fn import_peaks_within_half_as_much_again() {
     let mut host = Host::new();
-    host.write(2_000, None);
+    host.write(1_000, None);
     let (peak, settled) = (host.peak_bytes, host.replica.disk.used());
     assert!(peak < settled * 3 / 2, "{peak} for {settled}");
 }
@@ -156,10 +185,10 @@ fn import_peaks_within_half_as_much_again() {
 #[test]
 fn snapshot_is_installed_within_half_as_much_again() {
     let mut source = Host::new();
-    source.write(4_000, None);
+    source.write(2_000, None);
     let (at, chunks) = source.replica.export();
     let bytes: u64 = chunks.iter().map(|chunk| chunk.len() as u64).sum();
-    let target = Replica::new();
+    let target = replica();
     target.disk.set_capacity(Some(bytes * 3 / 2));
     target.install(at, &chunks).unwrap();
     target.maintain();
