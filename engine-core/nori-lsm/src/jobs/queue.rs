@@ -533,7 +533,13 @@ impl Scheduler {
     /// See [`Lsm::expiring_ranges`](crate::Lsm::expiring_ranges).
     pub(crate) fn expiring_ranges(&self, now: WallMs) -> Vec<(RangeInclusive<Bytes>, WallMs)> {
         let findings = self.jobs.lock().reclaimer.findings();
-        reclaim::expiring_ranges(&self.current.view(), &findings, self.current.now(), now)
+        reclaim::expiring_ranges(
+            &self.current.view(),
+            &findings,
+            self.current.now(),
+            now,
+            self.context.options.memtable_bytes,
+        )
     }
 
     /// Returns true when `survey` is done.

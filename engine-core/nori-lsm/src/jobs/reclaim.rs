@@ -35,6 +35,8 @@ pub(crate) struct Reclaimer {
     has_news: bool,
     /// Without haste nothing is looked at before this time.
     rest_until: Mono,
+    /// When a survey last saw new writes.
+    written_at: Mono,
     /// When the tables that could not be read are tried again.
     retry_at: Option<Mono>,
     /// By the number of their first table: since when units are due.
@@ -110,6 +112,9 @@ impl Reclaimer {
 
     pub(crate) fn surveyed(&mut self, findings: Findings, now: Mono) {
         self.retry_at = findings.is_partial.then(|| now + RETRY);
+        if findings.visible != self.findings.visible {
+            self.written_at = now;
+        }
         self.findings = Arc::new(findings);
         self.has_news = true;
     }
@@ -162,8 +167,9 @@ impl Reclaimer {
         let unflushed = estimates
             .iter()
             .map(|(_, [it, flushed])| flushed.dead() - it.dead());
-        let worth_flushing = (all / FLUSH_FRACTION).min(scheduler.context.options.memtable_bytes);
-        if unflushed.sum::<u64>() < worth_flushing {
+        let memtable_bytes = scheduler.context.options.memtable_bytes;
+        let unflushed: u64 = unflushed.sum();
+        if unflushed < (all / FLUSH_FRACTION).min(memtable_bytes) {
             estimates
                 .iter_mut()
                 .for_each(|(_, [it, flushed])| *flushed = *it);
@@ -203,7 +209,9 @@ impl Reclaimer {
         // The purge that writes least goes first, and makes room for the next.
         purges.sort_by_key(|(written, _)| Reverse(*written));
         self.purges = purges.into_iter().map(|(_, purge)| purge).collect();
-        if needs_flush && findings.oldest_memtable == view.active.id {
+        let is_worth_flushing =
+            unflushed >= memtable_bytes / FLUSH_MIN_FRACTION || self.written_at + GRACE <= now;
+        if needs_flush && is_worth_flushing && findings.oldest_memtable == view.active.id {
             scheduler.writer.rotate_unless_empty();
         }
 
@@ -263,6 +271,7 @@ pub(super) fn expiring_ranges(
     findings: &Findings,
     wall: WallMs,
     now: WallMs,
+    memtable_bytes: u64,
 ) -> Vec<(RangeInclusive<Bytes>, WallMs)> {
     let is_expiring = |sample: &&Sample| {
         sample.filtered_at.is_some_and(|at| at <= now)
@@ -283,6 +292,7 @@ pub(super) fn expiring_ranges(
                 ..Estimate::default()
             };
         }
+        let bytes: u64 = samples.iter().map(|sample| sample.bytes).sum();
         let decisive = samples.iter().find(|sample| {
             it.expired += sample.bytes;
             it.is_due()
@@ -293,12 +303,12 @@ pub(super) fn expiring_ranges(
         let lasts = lasts.filter(|key| keys::id_of(key) == keys::DEFAULT);
         let last = lasts.fold(last_sampled, Ord::max);
         let user = |key: &Bytes| key.slice_ref(keys::user_key(key));
-        Some((user(first)..=user(last), decisive.filtered_at?))
+        Some((bytes, (user(first)..=user(last), decisive.filtered_at?)))
     };
-    purge::units(&view.levels)
-        .iter()
-        .filter_map(range_of)
-        .collect()
+    let units = purge::units(&view.levels);
+    let (bytes, ranges): (Vec<u64>, _) = units.iter().filter_map(range_of).unzip();
+    let is_worthwhile = bytes.iter().sum::<u64>() >= memtable_bytes / FLUSH_MIN_FRACTION;
+    if is_worthwhile { ranges } else { Vec::new() }
 }
 
 /// FIFO compaction has its own bound on space, and is chosen to avoid rewriting.
@@ -321,6 +331,9 @@ const fn is_most(part: u64, all: u64) -> bool {
 const GRACE: Duration = Duration::from_secs(15);
 /// A memtable is flushed early only if it hides this part of the store, or `memtable_bytes`.
 const FLUSH_FRACTION: u64 = 32;
+/// Beside writes, less dead data than this part of `memtable_bytes` is worth no flush. Otherwise each
+/// flush of a hot key would make a tiny table that asks for the next.
+const FLUSH_MIN_FRACTION: u64 = 64;
 /// The pause between two surveys. It grows with their cost.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
 const INTERVAL_PER_TABLE: Duration = Duration::from_millis(5);

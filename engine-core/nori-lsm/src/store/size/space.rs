@@ -28,7 +28,7 @@ impl Lsm {
     /// The key ranges of the default keyspace in which tables would become due if the
     /// [time of its filter](crate::CompactionFilter::expired_until) were `now`, each with the time
     /// from which that is so. A host for which advancing that time is costly needs to do so only
-    /// there. Ranges may overlap.
+    /// there. Ranges may overlap. There are none until a 64th of `memtable_bytes` can be dropped.
     ///
     /// Reads nothing from the disk. A new table counts once a job has sampled it, after about a
     /// second.

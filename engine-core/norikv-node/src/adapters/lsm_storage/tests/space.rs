@@ -215,3 +215,19 @@ fn compaction_on_request_drops_what_is_too_little_to_be_due() {
         50 * 19
     );
 }
+
+#[test]
+fn renewals_of_a_lock_cause_no_flushes() {
+    let mut host = Host::new();
+    let lock = &keys(1)[0];
+    for second in 0..120 {
+        host.apply(GROUP, |index, stamp| {
+            put_until(index, stamp, lock, &[1; 100], Some(3_000))
+        });
+        if second == 0 {
+            host.replica.flush();
+        }
+        host.wait(1);
+    }
+    assert_eq!((host.ticks, host.replica.storage.stats().flushes), (0, 1));
+}
