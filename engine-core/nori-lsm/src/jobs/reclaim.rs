@@ -23,7 +23,7 @@ use crate::base::stats::count;
 use crate::jobs::Scheduler;
 use crate::jobs::neighbours::Hidden;
 use crate::jobs::purge::{self, Purge, Reason, Unit};
-use crate::jobs::survey::{Findings, Sample, Survey};
+use crate::jobs::survey::{Findings, LARGE_LOG_BYTES, Sample, Survey};
 use crate::read::view::View;
 
 /// What is known about dead data, and the purges that are to run.
@@ -37,7 +37,7 @@ pub(crate) struct Reclaimer {
     rest_until: Mono,
     /// When a survey last saw new writes.
     written_at: Mono,
-    /// When the tables that could not be read are tried again.
+    /// When a large log, or the tables that could not be read, are tried again.
     retry_at: Option<Mono>,
     /// By the number of their first table: since when units are due.
     due_since: BTreeMap<u64, Mono>,
@@ -102,7 +102,8 @@ impl Reclaimer {
         let is_retry = self.retry_at.is_some_and(|at| at <= now);
         if self.is_outdated(&view) || self.rest_until <= now && (is_written || is_retry) {
             self.is_surveying = true;
-            return Some(Survey::new(&view, visible, Arc::clone(&self.findings)));
+            let is_quiet = !is_written && self.written_at + GRACE <= now;
+            return Some(Survey::new(&view, visible, self.findings(), is_quiet));
         }
         if is_hurried || self.next_due(scheduler).is_some_and(|at| at <= now) {
             self.assess(scheduler, &view, haste);
@@ -111,7 +112,11 @@ impl Reclaimer {
     }
 
     pub(crate) fn surveyed(&mut self, findings: Findings, now: Mono) {
-        self.retry_at = findings.is_partial.then(|| now + RETRY);
+        self.retry_at = if findings.has_large_log {
+            Some(now + GRACE)
+        } else {
+            findings.is_partial.then(|| now + RETRY)
+        };
         if findings.visible != self.findings.visible {
             self.written_at = now;
         }
@@ -315,7 +320,8 @@ pub(super) fn expiring_ranges(
 fn is_reclaimable(scheduler: &Scheduler, view: &View) -> bool {
     !matches!(scheduler.context.options.compaction, Style::Fifo { .. })
         && !scheduler.tree.is_failed()
-        && view.levels.runs().next().is_some()
+        && (view.levels.runs().next().is_some()
+            || scheduler.writer.logged_bytes() > LARGE_LOG_BYTES)
 }
 
 /// Whether `part` is a quarter of `all` or more.

@@ -32,6 +32,8 @@ pub(crate) struct Survey {
     levels: Arc<Levels>,
     remaining: Vec<Arc<TableFile>>,
     before: Arc<Findings>,
+    /// Nothing was written for a while.
+    is_quiet: bool,
     findings: Findings,
 }
 
@@ -46,6 +48,8 @@ pub(crate) struct Findings {
     pub(crate) rules: Arc<Rules>,
     /// A table could not be read.
     pub(crate) is_partial: bool,
+    /// The log takes much space beside the tables.
+    pub(crate) has_large_log: bool,
 }
 
 /// An entry that stands for a part of its table.
@@ -69,12 +73,13 @@ pub(crate) struct Sample {
 
 impl Survey {
     /// `view` holds every write up to `visible`.
-    pub(crate) fn new(view: &View, visible: SeqNo, before: Arc<Findings>) -> Self {
+    pub(crate) fn new(view: &View, visible: SeqNo, before: Arc<Findings>, is_quiet: bool) -> Self {
         let tables = view.levels.runs().flat_map(|run| &run.tables);
         Self {
             levels: Arc::clone(&view.levels),
             remaining: tables.cloned().collect(),
             before,
+            is_quiet,
             findings: Findings {
                 generation: view.levels.generation,
                 visible,
@@ -102,8 +107,29 @@ impl Survey {
                 }
             }
         }
-        let is_done = self.remaining.is_empty();
-        is_done.then(|| core::mem::take(&mut self.findings))
+        if !self.remaining.is_empty() {
+            return None;
+        }
+        self.findings.has_large_log = self.log_stays_large(scheduler);
+        Some(core::mem::take(&mut self.findings))
+    }
+
+    /// Shrinks the large log of a quiet store. The flush before that also drops the memtable's dead
+    /// data, or brings it into a table.
+    fn log_stays_large(&self, scheduler: &Scheduler) -> bool {
+        let tables = self.levels.runs().flat_map(|run| &run.tables);
+        let table_bytes: u64 = tables.map(|table| table.bytes()).sum();
+        let is_large =
+            scheduler.writer.log_bytes() > LARGE_LOG_BYTES.max(table_bytes / LARGE_LOG_FRACTION);
+        if !(is_large && self.is_quiet) {
+            return is_large;
+        }
+        scheduler.writer.rotate_unless_empty();
+        !scheduler.writer.shrink_log().unwrap_or_else(|error| {
+            let kind = JobKind::Collect;
+            scheduler.context.events.push(Event::Failed { kind, error });
+            false
+        })
     }
 
     fn examine(&self, table: &TableFile, view: &View) -> Result<Vec<Sample>, Error> {
@@ -251,3 +277,6 @@ const SAMPLES_MAX: u32 = 64;
 const SAMPLES_MIN: u32 = 16;
 /// The sampled keys stay in memory, so a table with long keys gets fewer samples.
 const SAMPLED_KEY_BYTES: u64 = 16 << 10;
+/// A log is large above these bytes and this part of the tables.
+pub(super) const LARGE_LOG_BYTES: u64 = 2 << 20;
+const LARGE_LOG_FRACTION: u64 = 4;

@@ -89,6 +89,49 @@ impl Writer {
         Some(flushed.log_end().min(wal.durable_lsn()))
     }
 
+    /// Gives back the log's space if all writes are flushed, as in a store that has gone quiet.
+    /// Returns whether they are.
+    pub(crate) fn shrink_log(&self) -> Result<bool, Error> {
+        let Some(wal) = self.wal.as_ref().filter(|_| self.is_flushed()) else {
+            return Ok(false);
+        };
+        wal.shrink()?;
+        let base = wal.segments().last().map_or(Lsn(0), |active| active.base);
+        // A write may have come meanwhile.
+        if !self.is_flushed() {
+            return Ok(false);
+        }
+        let mut manifest = self.tree.manifest();
+        if manifest.live().log_from < base {
+            let mut edit = manifest.live().no_change();
+            edit.log_from = Some(base);
+            manifest.commit(&edit)?;
+        }
+        drop(manifest);
+        wal.release_before(base)?;
+        Ok(true)
+    }
+
+    /// The bytes that the store's own log takes.
+    pub(crate) fn log_bytes(&self) -> u64 {
+        self.wal.as_ref().map_or(0, |wal| wal.stored_bytes())
+    }
+
+    /// The bytes of its records. Unlike [`log_bytes`](Self::log_bytes), this does not ask the disk.
+    pub(crate) fn logged_bytes(&self) -> u64 {
+        self.wal
+            .as_ref()
+            .map_or(0, |wal| wal.end_lsn().0.saturating_sub(wal.first_lsn().0))
+    }
+
+    fn is_flushed(&self) -> bool {
+        // A write is staged, in a memtable or flushed, and moves in that order.
+        let _staging = self.staging.lock();
+        let is_staged = !self.staged.lock().is_empty();
+        let view = self.current.view();
+        !is_staged && view.active.is_empty() && view.waiting.is_empty()
+    }
+
     /// Releases the log of a flushed memtable. Errors are ignored: the next flush tries again.
     pub(crate) fn release_log(&self, flushed: &Memtable) {
         if let Some(wal) = &self.wal {

@@ -460,3 +460,35 @@ fn wide_compaction_without_space_goes_slot_by_slot() {
     assert!(host.lsm.pressure().fresh_runs < 4);
     assert_eq!(host.count(), KEYS);
 }
+
+#[test]
+fn emptied_store_gives_back_its_log() {
+    let options = Options {
+        log: Log::Inside,
+        memtable_bytes: 1 << 20,
+        ..options()
+    };
+    let host = Host::new(options.clone());
+    for number in 0..4_000 {
+        host.lsm.put(&key(number), &value(number)).unwrap();
+    }
+    host.lsm.compact_range(b"", None).unwrap();
+    host.delete(1..4_000);
+    host.wait(MINUTE);
+    assert!(host.disk.used() < 2 << 20, "{}", host.disk.used());
+    host.lsm.put(&key(1), &value(1)).unwrap();
+    assert_eq!(host.reopen(options).count(), 2);
+}
+
+#[test]
+fn dead_data_that_is_only_in_the_log_goes_too() {
+    let host = Host::new(Options::default());
+    for number in 0..4_000 {
+        host.lsm
+            .put_with_ttl(&key(number), &value(number), MINUTE)
+            .unwrap();
+    }
+    host.wait(2 * MINUTE);
+    assert!(host.disk.used() < 2 << 20, "{}", host.disk.used());
+    assert_eq!(host.lsm.next_due(), None);
+}
