@@ -173,17 +173,43 @@ impl<'a> World<'a> {
     }
 
     /// Clears all disk faults and checks the idle store. Then reopens the store and checks it
-    /// again, and its size after a rest.
+    /// again. Last, checks its size after a rest, with its data and after all of it was deleted.
     fn finish(&mut self) -> Checked {
         self.settle()?;
         self.restart(true)?;
-        self.settle_for(REST)?;
+        self.settle()?;
         if self.damage.damaged {
             return Ok(());
         }
+        let lsm = self.lsm();
+        self.rest(&lsm)?;
+        self.read_all("after a rest")?;
         let live = self.model.visible(self.clock.wall());
         let live = live.iter().map(|(key, value)| key.len() + value.len());
-        space::check(&self.lsm().stats(), live)
+        space::check(&lsm.stats(), live)?;
+        if let Err(error) = lsm.clear(..) {
+            return self.check_error("clear", FaultFired { any: false }, &error);
+        }
+        self.rest(&lsm)?;
+        space::check(&lsm.stats(), core::iter::empty())
+    }
+
+    /// Lets [`REST`] pass without writes or faults, and runs the jobs that the store asks for.
+    fn rest(&mut self, lsm: &Lsm) -> Checked {
+        let end = self.clock.now() + REST;
+        for _ in 0..SETTLE_JOBS_MAX {
+            if let Some(mut job) = lsm.next_job() {
+                let mut steps = core::iter::repeat_with(|| job.step(1 << 20));
+                if let Some(Err(error)) = steps.find(|it| *it != Ok(nori_lsm::JobState::More)) {
+                    return self.check_error("a job", FaultFired { any: false }, &error);
+                }
+            } else if let Some(due) = lsm.next_due().filter(|due| *due < end) {
+                self.clock.set(due.max(self.clock.now()));
+            } else {
+                return Ok(());
+            }
+        }
+        Err(StorageViolation::NeverSettles)
     }
 
     fn life(&mut self) -> &mut Life {
@@ -261,12 +287,6 @@ impl<'a> World<'a> {
     /// Runs background jobs until none is left, then counts the objects on the disk and reads all
     /// data.
     fn settle(&mut self) -> Checked {
-        self.settle_for(Duration::ZERO)
-    }
-
-    /// As [`settle`](Self::settle), with the jobs that become due within `time`.
-    fn settle_for(&mut self, time: Duration) -> Checked {
-        let end = self.clock.now() + time;
         self.disk.clear_failures();
         self.disk.tell_truth();
         self.lift_capacity_limit();
@@ -282,14 +302,7 @@ impl<'a> World<'a> {
             return self.recover_from_failure();
         }
         for _ in 0..SETTLE_JOBS_MAX {
-            let Some(mut job) = lsm.next_job() else {
-                if let Some(due) = lsm.next_due().filter(|due| *due < end) {
-                    self.clock.set(due.max(self.clock.now()));
-                    continue;
-                }
-                if self.advance_past_retry(&lsm) {
-                    continue;
-                }
+            let Some(mut job) = lsm.next_job().or_else(|| self.job_after_retry(&lsm)) else {
                 drop(lsm);
                 return self.check_idle();
             };
@@ -308,12 +321,11 @@ impl<'a> World<'a> {
         Err(StorageViolation::NeverSettles)
     }
 
-    /// Advances the clock past the retry delay of a failed job. Returns whether a job is then
-    /// ready.
-    fn advance_past_retry(&self, lsm: &Lsm) -> bool {
+    /// Advances the clock past the retry delay of a failed job. Returns the job that is then ready.
+    fn job_after_retry(&self, lsm: &Lsm) -> Option<nori_lsm::Job> {
         let retry = Duration::from_millis(self.config.engine.retry_ms);
         self.clock.advance(retry * 64);
-        lsm.next_job().is_some()
+        lsm.next_job()
     }
 
     fn check_idle(&mut self) -> Checked {
