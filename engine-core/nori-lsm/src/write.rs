@@ -15,6 +15,7 @@ pub(crate) mod read_set;
 pub(crate) mod replay;
 pub(crate) mod reservation;
 pub(crate) mod rotation;
+mod unproven;
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -30,6 +31,7 @@ use crate::tree::Tree;
 use crate::write::commit::{Staged, Staging};
 use crate::write::durability::Durability;
 use crate::write::reservation::Reservations;
+use crate::write::unproven::Unproven;
 
 /// The writing side of an open store, shared by all threads that write.
 #[derive(Debug)]
@@ -41,6 +43,7 @@ pub(crate) struct Writer {
     /// Seeds the memtables.
     seed: u64,
     durability: Durability,
+    unproven: Unproven,
     pub(crate) reservations: Reservations,
     /// Whether any keyspace has a time to live for its values.
     has_ttl: AtomicBool,
@@ -73,6 +76,7 @@ impl Writer {
             wal,
             seed,
             durability: Durability::new(last),
+            unproven: Unproven::default(),
             reservations: Reservations::default(),
             has_ttl: AtomicBool::new(has_ttl),
             staging: Mutex::new(Staging::new(last)),

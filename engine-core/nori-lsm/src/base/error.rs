@@ -188,10 +188,18 @@ pub enum Damage {
 }
 
 impl Error {
+    /// Whether the disk is full. Reads still work, and writes resume once there is room.
+    #[must_use]
+    pub const fn is_no_space(&self) -> bool {
+        matches!(self.kind(), Some(IoErrorKind::NoSpace))
+    }
+
     /// The kind of the underlying I/O error, if there is one.
     pub(crate) const fn kind(&self) -> Option<IoErrorKind> {
         match self {
-            Self::Io(error) | Self::Table(nori_sstable::Error::Io(error)) => Some(error.kind),
+            Self::Io(error)
+            | Self::Log(nori_wal::Error::Io(error))
+            | Self::Table(nori_sstable::Error::Io(error)) => Some(error.kind),
             _ => None,
         }
     }

@@ -104,6 +104,10 @@ impl Lsm {
     /// Opens the store in `store`, or creates a new one if `store` is empty. Every acknowledged
     /// write is recovered.
     ///
+    /// An existing store also opens on a full disk; see [`Error::is_no_space`]. It needs room only
+    /// with `Log::External`, after an interrupted edit of its manifest.
+    /// Even then it can be opened read-only.
+    ///
     /// # Errors
     /// `Io` with `Fenced` when another owner has the store open; `NoStore` when there is nothing to
     /// be opened read-only. `Corrupt`, `Log` or `Table` when anything that was durable is damaged

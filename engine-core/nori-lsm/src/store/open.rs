@@ -103,8 +103,15 @@ pub(crate) fn open(
     let seed = entropy.draw();
     let mut replay = Replay::new(flushed, options, seed);
     let replayed = &mut |record: Replayed<'_>| replay.record(&record);
+    let is_sealed = recovered.is_sealed();
     let (mut manifest, wal) = if writable {
-        let manifest = Manifest::start(
+        // A host with its own log would trim it on the word of an unsealed edit.
+        let start = if is_sealed || log.is_some() {
+            Manifest::open
+        } else {
+            Manifest::start
+        };
+        let manifest = start(
             Arc::clone(&store),
             Arc::clone(entropy),
             recovered,
@@ -128,22 +135,32 @@ pub(crate) fn open(
     }
     last = last.max(replay.last);
     if writable {
-        let needed = |wal: &Wal| replay.unflushed.unwrap_or_else(|| wal.durable_lsn());
+        // A log that opened on a full disk has not made its last records durable yet.
+        let needed = |wal: &Wal| {
+            let durable = wal.durable_lsn().max(log_from);
+            replay.unflushed.map_or(durable, |first| first.min(durable))
+        };
         let needed = wal.as_ref().map_or(Lsn(0), needed);
-        if needed != log_from {
-            manifest.commit(&VersionEdit {
-                log_from: Some(needed),
-                ..manifest.live().no_change()
-            })?;
+        let edit = VersionEdit {
+            log_from: Some(needed),
+            ..manifest.live().no_change()
+        };
+        match (needed != log_from).then(|| manifest.commit(&edit)) {
+            // The log then stays as long as the manifest says.
+            Some(Err(error)) if error.is_no_space() && needed > log_from => {}
+            committed => committed.unwrap_or(Ok(()))?,
         }
     }
-    if let Some(wal) = &wal {
+    let is_unproven = writable && manifest.is_inherited() && !is_sealed;
+    if let Some(wal) = &wal
+        && !is_unproven
+    {
         // Otherwise each reopening would leave a few segments more. Errors are ignored: the next
         // flush tries again.
-        let _ = wal.release_before(replay.unflushed.unwrap_or_else(|| wal.durable_lsn()));
+        let _ = wal.release_before(manifest.live().log_from);
     }
 
-    if writable && !orphans.is_empty() {
+    if writable && !is_unproven && !orphans.is_empty() {
         garbage.add(&orphans);
     }
     // Each open adds a few marks to the log, and one unflushed write keeps them all. In a store
@@ -178,6 +195,9 @@ pub(crate) fn open(
         wal,
         seed,
     ));
+    if is_unproven {
+        writer.require_rollover(orphans);
+    }
     let scheduler = Arc::new(Scheduler::new(
         Arc::clone(&context),
         Arc::clone(&tree),

@@ -9,6 +9,7 @@
 //! A manifest is replaced by a new one (rollover) when it has grown and at every open. The steps
 //! are: write and sync N+1; append and sync `superseded by N+1` to N (the commit point); barrier;
 //! delete N. An open thereby makes the recovered state durable before anything is built on it.
+//! An open on a full disk leaves the rollover to the first edit.
 
 mod inspect;
 pub(crate) mod record;
@@ -53,9 +54,39 @@ pub(crate) struct Manifest {
     superseded: Vec<u64>,
     /// A sync failed: nothing can be appended any more.
     failed: bool,
+    /// An earlier opening wrote it. It may end in a torn tail, so it takes no edits.
+    is_inherited: bool,
 }
 
 impl Manifest {
+    /// As [`start`](Self::start), but succeeds on a full disk; see
+    /// [`is_inherited`](Self::is_inherited).
+    pub(crate) fn open(
+        store: Arc<dyn BlockStore>,
+        entropy: Arc<dyn Entropy>,
+        mut recovered: Recovered,
+        rollover_bytes: u64,
+    ) -> Result<Self, Error> {
+        if recovered.current.is_none() {
+            return Self::start(store, entropy, recovered, rollover_bytes);
+        }
+        let mut superseded = core::mem::take(&mut recovered.old);
+        let inherited = Self::read_only(store, entropy, recovered)?;
+        superseded.retain(|number| *number != inherited.number());
+        let mut manifest = Self {
+            end: inherited.object.len()?,
+            rollover_bytes,
+            superseded,
+            failed: false,
+            ..inherited
+        };
+        manifest.rollover_unless_full()?;
+        if manifest.is_inherited {
+            manifest.sync()?;
+        }
+        Ok(manifest)
+    }
+
     /// Starts a new manifest with all of `recovered` and makes it the store's only one.
     ///
     /// # Errors
@@ -107,6 +138,7 @@ impl Manifest {
             number_max: recovered.number_max,
             superseded: Vec::new(),
             failed: true,
+            is_inherited: true,
         })
     }
 
@@ -147,6 +179,7 @@ impl Manifest {
             number_max: number,
             superseded: Vec::new(),
             failed: false,
+            is_inherited: false,
         };
         manifest.seal()?;
         Ok(manifest)
@@ -162,12 +195,11 @@ impl Manifest {
         if self.failed {
             return Err(Error::Failed);
         }
-        if self.end > self.rollover_bytes {
-            match self.rollover(self.live.clone()) {
-                // There may still be room for an edit.
-                Err(error) if error.kind() == Some(IoErrorKind::NoSpace) && !self.failed => {}
-                done => done?,
-            }
+        if self.is_inherited {
+            self.rollover(self.live.clone())?;
+        } else if self.end > self.rollover_bytes {
+            // There may still be room for an edit.
+            self.rollover_unless_full()?;
         }
         let fits = "an edit of our own fits the live set";
         let mut trial = self.trial.take().unwrap_or_else(|| self.live.clone());
@@ -206,9 +238,22 @@ impl Manifest {
         self.head.number
     }
 
+    /// Whether the rollover of the opening still waits for room. Until then the last edit is
+    /// durable only if it [is sealed](Recovered::is_sealed): a sync does not undo a failed one.
+    pub(crate) const fn is_inherited(&self) -> bool {
+        self.is_inherited
+    }
+
     /// Whether an edit failed in a way after which it may or may not be durable.
     pub(crate) const fn is_failed(&self) -> bool {
         self.failed
+    }
+
+    fn rollover_unless_full(&mut self) -> Result<(), Error> {
+        match self.rollover(self.live.clone()) {
+            Err(error) if error.is_no_space() && !self.failed => Ok(()),
+            done => done,
+        }
     }
 
     /// Replaces the manifest by one whose base is `live`.
@@ -232,6 +277,7 @@ impl Manifest {
         let mut superseded = core::mem::take(&mut self.superseded);
         superseded.push(self.head.number);
         let rollover_bytes = self.rollover_bytes.max(2 * next.base_end);
+        let was_inherited = self.is_inherited;
         *self = Self {
             rollover_bytes,
             superseded,
@@ -239,10 +285,16 @@ impl Manifest {
         };
         // If a deletion fails, the later manifests stay too; the next rollover or open tries again.
         while let Some(oldest) = self.superseded.first().copied() {
-            if self.store.barrier().is_err() || self.delete_manifest(oldest).is_err() {
-                break;
-            }
-            self.superseded.remove(0);
+            let ordered = self.store.barrier().map_err(Error::from);
+            match ordered.and_then(|()| self.delete_manifest(oldest)) {
+                Ok(()) => self.superseded.remove(0),
+                // A link of an inherited chain may not be durable, so no edit may depend on it.
+                Err(error) if was_inherited => {
+                    self.failed = true;
+                    return Err(error);
+                }
+                Err(_) => break,
+            };
         }
         Ok(())
     }
@@ -316,6 +368,7 @@ pub(crate) struct Predecessor {
     head: Head,
     /// Where its verified records end.
     watermark: u64,
+    is_sealed: bool,
 }
 
 impl Predecessor {

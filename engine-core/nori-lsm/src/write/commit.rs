@@ -99,6 +99,7 @@ impl Writer {
     }
 
     fn write_logged(&self, wal: &Wal, batch: Batch, watch: Option<&Watch>) -> Result<SeqNo, Error> {
+        self.prove_manifest()?;
         let (end, last) = {
             let mut staging = self.staging.lock();
             if staging.commit_failed {

@@ -1,5 +1,7 @@
 //! Operations of the store that fail while it runs.
 
+mod full_disk;
+
 use std::sync::Arc;
 
 use nori_env::{BlockStore, IoErrorKind, IoOp, ObjectKind};

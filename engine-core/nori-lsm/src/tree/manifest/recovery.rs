@@ -41,6 +41,11 @@ impl Recovered {
             old: Vec::new(),
         }
     }
+
+    /// Whether a seal proves that the last edit is durable.
+    pub(crate) fn is_sealed(&self) -> bool {
+        self.current.as_ref().is_some_and(|it| it.is_sealed)
+    }
 }
 
 /// The live set of manifest `number` alone, regardless of its position in a chain.
@@ -65,6 +70,8 @@ struct Contents {
     /// Where the verified records end.
     end: u64,
     edits: u32,
+    /// A seal follows its last edit, so the sync of every edit has completed.
+    is_sealed: bool,
 }
 
 /// Why a manifest cannot be read.
@@ -108,6 +115,7 @@ pub(crate) fn recover(store: &dyn BlockStore, has_log: bool) -> Result<Recovered
         };
     };
     let mut chain = vec![contents.head.number];
+    let mut is_sealed = contents.is_sealed;
     while let Some(successor) = contents.successor {
         let id = ObjectId::manifest(successor.number);
         if successor.number <= contents.head.number {
@@ -124,6 +132,8 @@ pub(crate) fn recover(store: &dyn BlockStore, has_log: bool) -> Result<Recovered
         if contents.head.uid != successor.uid {
             return Err(corrupt(id, 0, Damage::NotTheSuccessor));
         }
+        // Until a successor has an edit, a crash may still bring back its predecessor.
+        is_sealed = contents.is_sealed && (is_sealed || contents.edits > 0);
         chain.push(contents.head.number);
     }
     for &number in numbers.iter().filter(|n| **n > contents.head.number) {
@@ -142,6 +152,7 @@ pub(crate) fn recover(store: &dyn BlockStore, has_log: bool) -> Result<Recovered
             object: contents.object,
             head: contents.head,
             watermark: contents.end,
+            is_sealed,
         }),
         number_max: numbers.last().copied().unwrap_or(0),
         old: debris_first(&numbers, &chain),
@@ -187,6 +198,7 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
         successor: None,
         end: 0,
         edits: 0,
+        is_sealed: false,
     };
     let base_at = align_up(HEAD_BYTES, head.align);
     let mut at = base_at;
@@ -212,6 +224,9 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
             Kind::Superseded => {
                 contents.successor = Some(Successor::decode(record.payload).ok_or_else(malformed)?);
             }
+        }
+        if record.kind != Kind::Superseded {
+            contents.is_sealed = record.kind == Kind::Seal;
         }
         contents.end = record.end;
         at = align_up(record.end, head.align);
