@@ -7,7 +7,7 @@
 use core::ops::Range;
 
 use bytes::Bytes;
-use nori_sstable::{InternalKeyRef, RangeTombstone, SeqNo, ValueKind};
+use nori_sstable::{InternalKeyRef, RangeTombstone, SeqNo};
 
 use crate::Error;
 use crate::base::keys;
@@ -81,6 +81,7 @@ impl Engine {
         let mut ranges = ranges.iter().peekable();
         let mut last: Option<Bytes> = None;
         let mut index = 0;
+        let ttl = self.ttl_of(keys::DEFAULT);
         while let Some((key, value)) = entries()? {
             while ranges.next_if(|range| range.end <= key).is_some() {}
             let is_inside = ranges.peek().is_some_and(|range| range.start <= key);
@@ -88,8 +89,9 @@ impl Engine {
                 return Err(Error::BadEntry { index });
             }
             let tree_key = keys::tree_key(keys::DEFAULT, &key);
-            let internal = InternalKeyRef::new(&tree_key, seqno, ValueKind::Put);
-            out.add(&self.tree, &internal, &value)?;
+            let (kind, stored) = self.stored_put(&value, ttl);
+            let internal = InternalKeyRef::new(&tree_key, seqno, kind);
+            out.add(&self.tree, &internal, &stored)?;
             last = Some(key);
             index += 1;
         }

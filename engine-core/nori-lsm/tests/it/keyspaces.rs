@@ -7,7 +7,7 @@ use std::time::Duration;
 use nori_lsm::{Error, Expiry, KeyspaceOptions, Log, Lsm, Options, WriteBatch};
 use norikv_types::WallMs;
 
-use crate::support::{forward, mem, open};
+use crate::support::{entries, forward, mem, open};
 
 const NUMBERS: u32 = 65_534;
 
@@ -134,6 +134,9 @@ fn every_way_to_put_honours_the_keyspace_ttl() {
         let mut ingestion = lsm.ingest().unwrap();
         ingestion.put(b"ingested", b"value").unwrap();
         ingestion.finish().unwrap();
+        let mut replacement = entries(vec![("replaced".into(), "value".into())]);
+        lsm.replace_ranges(&["r".into().."s".into()], &mut replacement)
+            .unwrap();
         lsm.compare_and_set(b"set", None, Some(b"value")).unwrap();
         let mut tx = lsm.transaction();
         tx.put(b"committed", b"value");
@@ -144,7 +147,7 @@ fn every_way_to_put_honours_the_keyspace_ttl() {
 
         lsm.advance_expiry(WallMs(104));
         let values: Vec<_> = lsm.range(..).map(|entry| entry.unwrap().1).collect();
-        assert_eq!(values, ["value"; 4]);
+        assert_eq!(values, ["value"; 5]);
         lsm.advance_expiry(WallMs(105));
         assert_eq!(lsm.range(..).count(), 0);
     }
