@@ -27,6 +27,7 @@ pub(super) const PAGES: &[Page] = &[
     clusters::KEYS_AND_VALUES,
     clusters::MONITORING,
     clusters::SECURITY,
+    clusters::SPACE,
     crates::CLIENT,
     crates::OTLP,
 ];

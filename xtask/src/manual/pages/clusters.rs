@@ -198,6 +198,13 @@ pub(super) const MONITORING: Page = Page {
     prose: &[],
 };
 
+pub(super) const SPACE: Page = Page {
+    path: "docs/space.md",
+    scene: &[ONE_NODE[0], ONE_NODE[1], "norikv put hello world"],
+    notes: &[("norikv compact", &[Then("holds hello world")])],
+    prose: &[],
+};
+
 pub(super) const OPERATIONS: Page = Page {
     path: "docs/operations.md",
     scene: &[ONE_NODE[0], ONE_NODE[1], "norikv put hello world"],
