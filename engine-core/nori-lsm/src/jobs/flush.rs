@@ -1,4 +1,5 @@
-//! Flushes a memtable to a run of level 0.
+//! Flushes a memtable to a run of level 0. On a full disk several may become one run, so that a
+//! delete in a newer one saves the room of a value in an older one.
 //!
 //! **Invariant: memtables are flushed in the order in which they were filled**, so the tables
 //! always hold a prefix of the writes.
@@ -27,8 +28,10 @@ use crate::tree::run_writer::RunWriter;
 /// A flush under way.
 #[derive(Debug)]
 pub(crate) struct Flush {
-    memtable: Arc<Memtable>,
-    next: Option<Position>,
+    /// The newest first; at least one.
+    memtables: Vec<Arc<Memtable>>,
+    /// The next entry of each.
+    next: Vec<Option<Position>>,
     /// Decides which versions of each key are kept. Created when the work begins.
     reconcile: Option<Reconcile>,
     ranges: RangeTombstones,
@@ -36,18 +39,20 @@ pub(crate) struct Flush {
 }
 
 impl Flush {
-    /// The flush of `memtable` to level 0, cut where slots of the base level and keyspaces end.
-    pub(crate) fn new(memtable: Arc<Memtable>, levels: &Levels, options: &Options) -> Self {
+    /// The flush of `memtables` to level 0, cut where slots of the base level and keyspaces end.
+    pub(crate) fn new(memtables: &[Arc<Memtable>], levels: &Levels, options: &Options) -> Self {
         let base = Shape::of(levels, options).base;
-        let bits = filter_bits(levels, memtable.bytes(), options);
-        let ranges = memtable.ranges().newest();
+        let bytes = memtables.iter().map(|memtable| memtable.bytes()).sum();
+        let bits = filter_bits(levels, bytes, options);
+        let ranges = Vec::from_iter(memtables.iter().map(|it| it.ranges().newest()));
+        let ranges = RangeTombstones::newest(ranges.iter().flat_map(RangeTombstones::iter));
         let out = RunWriter::new(u64::MAX)
             .above_level(levels, base, options)
             .with_filter(bits)
             .with_ranges(ranges.clone());
         Self {
-            next: memtable.list().first(),
-            memtable,
+            next: memtables.iter().map(|it| it.list().first()).collect(),
+            memtables: memtables.to_vec(),
             reconcile: None,
             ranges,
             out,
@@ -56,28 +61,28 @@ impl Flush {
 
     /// Writes about `budget` bytes; true when the flush is installed.
     pub(crate) fn step(&mut self, scheduler: &Scheduler, budget: u64) -> Result<bool, Error> {
-        let list = self.memtable.list();
         let mut spent = 0;
-        while let Some(at) = self.next {
+        while let Some(user) = next_key(&self.memtables, &self.next) {
             if spent >= budget {
                 return Ok(false);
             }
-            let user = self.memtable.key(at).user;
             let reconcile = self
                 .reconcile
                 .get_or_insert_with(|| scheduler.reconcile(Caller::Flush, &Arc::default()));
             reconcile.begin(user, self.ranges.covering(user, SeqNo::MAX));
-            while let Some(at) = self.next {
-                let key = self.memtable.key(at);
-                if key.user != user {
-                    break;
+            for (memtable, next) in self.memtables.iter().zip(&mut self.next) {
+                while let Some(at) = *next {
+                    let key = memtable.key(at);
+                    if key.user != user {
+                        break;
+                    }
+                    if reconcile.wants(key.seqno) {
+                        let value = memtable.value(at);
+                        spent += (user.len() + value.len()) as u64;
+                        reconcile.add(key.seqno, key.kind, value);
+                    }
+                    *next = memtable.list().next(at);
                 }
-                if reconcile.wants(key.seqno) {
-                    let value = self.memtable.value(at);
-                    spent += (user.len() + value.len()) as u64;
-                    reconcile.add(key.seqno, key.kind, value);
-                }
-                self.next = list.next(at);
             }
             self.out
                 .add_versions(&scheduler.tree, reconcile.end(|_| true)?.iter())?;
@@ -87,14 +92,14 @@ impl Flush {
         let tables_written = count(tables.len());
         scheduler
             .writer
-            .install_flush(Change::new_run(tables), &self.memtable)?;
+            .install_flush(Change::new_run(tables), &self.memtables)?;
         scheduler.counters.flushed(bytes);
         scheduler.counters.separated(self.out.values());
         scheduler.context.events.push(Event::Flushed {
             bytes,
             tables: tables_written,
         });
-        scheduler.writer.release_log(&self.memtable);
+        scheduler.writer.release_log(&self.memtables[0]);
         Ok(true)
     }
 
@@ -102,11 +107,18 @@ impl Flush {
         JobProgress {
             inputs: Vec::new(),
             level: 0,
-            next: self.next.map(|at| TreeKey::of(self.memtable.key(at).user)),
+            next: next_key(&self.memtables, &self.next).map(TreeKey::of),
         }
     }
 
     pub(crate) fn outputs(&self) -> Vec<ObjectId> {
         self.out.objects()
     }
+}
+
+fn next_key<'a>(memtables: &'a [Arc<Memtable>], next: &[Option<Position>]) -> Option<&'a [u8]> {
+    let positions = memtables.iter().zip(next);
+    positions
+        .filter_map(|(memtable, at)| Some(memtable.key((*at)?).user))
+        .min()
 }

@@ -9,7 +9,7 @@
 use core::time::Duration;
 
 use nori_env::sync::Ordering;
-use nori_sstable::SeqNo;
+use nori_sstable::{SeqNo, ValueKind};
 
 use crate::Error;
 use crate::base::event::Event;
@@ -17,7 +17,7 @@ use crate::base::stats::count;
 use crate::jobs::Scheduler;
 use crate::jobs::queue::StepOutcome;
 use crate::jobs::wait::Waiting;
-use crate::memory::batch::Batch;
+use crate::memory::batch::{Batch, WriteKind};
 use crate::read::view::View;
 
 /// How far the store is behind with its background work.
@@ -94,7 +94,17 @@ impl Scheduler {
 
     /// Writes `batch` after the delay or the work that the current pressure demands.
     pub(crate) fn write_throttled(&self, batch: Batch) -> Result<SeqNo, Error> {
-        self.make_room(batch.bytes())?;
+        let stores = |kind| {
+            !matches!(
+                kind,
+                WriteKind::RangeDelete | WriteKind::Version(ValueKind::Tombstone)
+            )
+        };
+        match self.make_room(batch.bytes()) {
+            // Deletes are the way out of a full disk.
+            Err(error) if error.is_no_space() && !batch.any(|kind, _, _| stores(kind)) => {}
+            other => other?,
+        }
         self.writer.write(batch)
     }
 
@@ -138,6 +148,8 @@ impl Scheduler {
         for _ in 0..pieces {
             let ticket = self.park.ticket();
             match self.step_any(STEP_BYTES) {
+                // The write does not need this job.
+                StepOutcome::Stepped(Err(error)) if error.is_no_space() => break,
                 StepOutcome::Stepped(stepped) => stepped?,
                 StepOutcome::Busy => {
                     let left = until.since(self.context.clock.now());

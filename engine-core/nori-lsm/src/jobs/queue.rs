@@ -67,6 +67,9 @@ pub(crate) struct Queue {
     failed: Option<JobKind>,
     /// A job ran out of space, which counts as short until this time.
     short_until: Mono,
+    /// While space is short, flushes of all waiting memtables and of the oldest take turns. Either may
+    /// be the smaller one.
+    flushes_all: bool,
     /// Purges and other compactions take turns, so that neither starves the other.
     was_purge: bool,
     picker: Picker,
@@ -323,8 +326,14 @@ impl Queue {
         let work = match view.waiting.last() {
             Some(oldest) if !self.flushing => {
                 self.flushing = true;
-                let flush =
-                    Flush::new(Arc::clone(oldest), &view.levels, &scheduler.context.options);
+                let is_short = scheduler.context.clock.now() < self.short_until;
+                self.flushes_all = is_short && !self.flushes_all;
+                let memtables = if self.flushes_all {
+                    &view.waiting[..]
+                } else {
+                    core::slice::from_ref(oldest)
+                };
+                let flush = Flush::new(memtables, &view.levels, &scheduler.context.options);
                 Work::Flush(Box::new(flush))
             }
             // A waiting caller needs only flushes and compactions, and must not get the error of a

@@ -37,28 +37,28 @@ impl Writer {
         if !allowed(&self.current.view().levels) {
             return Ok(false);
         }
-        self.install_locked(&mut manifest, &change, None)?;
+        self.install_locked(&mut manifest, &change, &[])?;
         Ok(true)
     }
 
-    /// As [`install`](Self::install), for tables that replace `memtable`.
+    /// As [`install`](Self::install), for tables that replace the oldest `memtables`, the newest first.
     pub(crate) fn install_flush(
         &self,
         change: Change,
-        memtable: &Arc<Memtable>,
+        memtables: &[Arc<Memtable>],
     ) -> Result<(), Error> {
         let mut manifest = self.tree.manifest();
-        self.install_locked(&mut manifest, &change, Some(memtable))
+        self.install_locked(&mut manifest, &change, memtables)
     }
 
     fn install_locked(
         &self,
         manifest: &mut ManifestGuard<'_>,
         change: &Change,
-        flushed: Option<&Arc<Memtable>>,
+        flushed: &[Arc<Memtable>],
     ) -> Result<(), Error> {
         let before = Arc::clone(&self.current.view().levels);
-        let flush = flushed.map(|memtable| FlushPoint {
+        let flush = flushed.first().map(|memtable| FlushPoint {
             last: memtable.last(),
             log_from: self.log_needed_from(memtable),
         });
@@ -66,8 +66,8 @@ impl Writer {
         let heat = Arc::clone(&levels.heat);
         let replaced = self.current.update(|view| {
             view.levels = levels;
-            if let Some(flushed) = flushed {
-                view.waiting.retain(|memtable| memtable.id != flushed.id);
+            if let Some(newest) = flushed.first() {
+                view.waiting.retain(|memtable| memtable.id > newest.id);
             }
         });
         change.retire_removed(manifest.live());
@@ -75,7 +75,7 @@ impl Writer {
         for (_, table) in change.added.iter().filter(|(level, _)| *level == 0) {
             heat.written(table.meta());
         }
-        if let Some(flushed) = flushed {
+        for flushed in flushed.iter().rev() {
             self.current.pins.note_flushed(flushed);
             heat.flushed();
         }

@@ -492,3 +492,28 @@ fn dead_data_that_is_only_in_the_log_goes_too() {
     assert!(host.disk.used() < 2 << 20, "{}", host.disk.used());
     assert_eq!(host.lsm.next_due(), None);
 }
+
+#[test]
+fn store_that_has_filled_its_disk_can_be_emptied() {
+    for is_range in [false, true] {
+        let host = Host::new(Options {
+            log: Log::Own(Arc::new(disk().0)),
+            memtable_bytes: 512 << 10,
+            ..options()
+        });
+        for number in 0..2_600 {
+            host.lsm.put(&key(number), &value(number)).unwrap();
+        }
+        host.disk.set_capacity(Some(host.disk.used() + (200 << 10)));
+        let is_refused = |number: &u64| host.lsm.put(&key(*number), &value(*number)).is_err();
+        let count = (2_600..10_000).find(is_refused).unwrap();
+        if is_range {
+            host.lsm.clear(..).unwrap();
+        } else {
+            host.delete(0..count);
+        }
+        host.wait(2 * MINUTE);
+        assert_eq!((host.count(), host.bytes()), (0, 0));
+        host.lsm.put(&key(0), &value(0)).unwrap();
+    }
+}
