@@ -145,6 +145,11 @@ impl<M: StateMachine> Member<M> {
             )));
         }
         let id = joiner.own.id;
+        if id == self.0.config.id && self.status().is_none_or(|it| !it.voters.contains(&id)) {
+            return Err(Error::invalid(format!(
+                "{id} cannot add itself; call add_member on a member of the group"
+            )));
+        }
         self.change(Operation::Add(joiner.own), deadline, |it| {
             it.voters.contains(&id)
         })

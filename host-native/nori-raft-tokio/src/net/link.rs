@@ -20,7 +20,12 @@ pub(crate) struct Link {
     task: AbortHandle,
 }
 
-type Queued = (Vec<u8>, OwnedSemaphorePermit);
+struct Queued {
+    bytes: Vec<u8>,
+    /// What this member hears if the frame never leaves it.
+    if_unsent: Option<Frame>,
+    _room: OwnedSemaphorePermit,
+}
 
 impl Link {
     pub(crate) fn new(route: Route, inbox: mpsc::Sender<Arrival>) -> Self {
@@ -39,7 +44,16 @@ impl Link {
         let bytes = wire::encode(frame);
         let size = u32::try_from(bytes.len() + size_of::<Queued>()).unwrap_or(u32::MAX);
         let room = Arc::clone(&self.room).try_acquire_many_owned(size);
-        room.is_ok_and(|room| self.queue.send((bytes, room)).is_ok())
+        let if_unsent = match *frame {
+            Frame::Propose { id, term, .. } => Some(Frame::Refused { id, term }),
+            _ => None,
+        };
+        let queued = room.map(|_room| Queued {
+            bytes,
+            if_unsent,
+            _room,
+        });
+        queued.is_ok_and(|queued| self.queue.send(queued).is_ok())
     }
 }
 
@@ -57,9 +71,9 @@ async fn run(
     let (peer, hello) = (route.to.clone(), Hello::Frames(route));
     let mut logged = String::new();
     while let Some(first) = frames.recv().await {
-        let result = match wire::connect(&peer.address, &hello).await {
-            Ok(stream) => write(stream, first, &mut frames).await,
-            Err(error) => Err(error),
+        let (result, mut unsent) = match wire::connect(&peer.address, &hello).await {
+            Ok(stream) => (write(stream, first, &mut frames).await, Vec::new()),
+            Err(error) => (Err(error), vec![first]),
         };
         if let Err(error) = result
             && error.to_string() != logged
@@ -67,7 +81,10 @@ async fn run(
             logged = error.to_string();
             tracing::warn!(peer = %peer.id, address = peer.address, %error, "cannot reach a member");
         }
-        while frames.try_recv().is_ok() {}
+        unsent.extend(std::iter::from_fn(|| frames.try_recv().ok()));
+        for refusal in unsent.into_iter().filter_map(|queued| queued.if_unsent) {
+            _ = inbox.send(Arrival::Frame(peer.id, refusal)).await;
+        }
         _ = inbox.send(Arrival::Unreachable(peer.id)).await;
         tokio::time::sleep(RECONNECT_DELAY).await;
     }
@@ -81,9 +98,9 @@ async fn write(
     let (reader, writer) = stream.split();
     let writing = async {
         let (mut writer, mut next) = (BufWriter::new(writer), Some(first));
-        while let Some((bytes, room)) = next {
-            writer.write_all(&bytes).await?;
-            drop((bytes, room));
+        while let Some(queued) = next {
+            writer.write_all(&queued.bytes).await?;
+            drop(queued);
             if frames.is_empty() {
                 writer.flush().await?;
             }
@@ -100,3 +117,6 @@ async fn write(
 /// Twice the bytes that Raft has in flight to a peer.
 const QUEUE_BYTES_MAX: usize = 16 << 20;
 const RECONNECT_DELAY: Duration = Duration::from_millis(50);
+
+#[cfg(test)]
+mod tests;
