@@ -33,7 +33,9 @@ impl Requests {
         }
         let replica = replicas.get(pending.group);
         let leads = replica.is_some_and(LocalReplica::leads);
-        if matches!(pending.client, Client::Internal | Client::Placing) && !leads {
+        // A tick goes to the leader like any write.
+        let is_write = matches!(pending.work, Work::Write { .. });
+        if matches!(pending.client, Client::Internal | Client::Placing) && !leads && !is_write {
             // The next leader starts the same request itself.
             return Some(Action::refuse(ErrorKind::NotLeader, ""));
         }
