@@ -64,7 +64,8 @@ pub enum Answer {
     Growth {
         /// By how much the keys and values would grow; 0 if they would shrink.
         added_bytes: u64,
-        /// The size of the keys and values that it would put.
+        /// The size of the values that it would store, those in a remembered answer included. A small
+        /// value that stays the same does not count.
         written_bytes: u64,
     },
 }

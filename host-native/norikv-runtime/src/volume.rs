@@ -102,7 +102,9 @@ impl Volume {
             let is_full = free_bytes < reserve_bytes;
             match (was_full, is_full) {
                 (false, true) => tracing::warn!(free_bytes, reserve_bytes, "{FULL}"),
-                (true, false) => tracing::info!(free_bytes, "the disk has room again"),
+                (true, false) => {
+                    tracing::info!(target: "lifecycle", free_bytes, "the disk has room again");
+                }
                 _ => {}
             }
             was_full = is_full;

@@ -264,8 +264,7 @@ impl Inner {
         // Applies must not wait while values are read from the disk.
         drop(sessions);
         let unused = &mut Sessions::new(1);
-        StateMachine::new(&view, group, self.shards(group), record, unused)
-            .growth(command.operation)
+        StateMachine::new(&view, group, self.shards(group), record, unused).growth(command)
     }
 
     /// Collects the events after each position until the page is full. Groups that no longer fit in

@@ -57,6 +57,8 @@ impl JobWorker {
                     let to_input = |(group, range)| Input::LogDamaged { group, range };
                     damaged.into_iter().map(to_input).collect()
                 }
+                // The next release frees these segments too.
+                Err(error) if error.kind == PortErrorKind::NoSpace => Vec::new(),
                 Err(error) => {
                     self.failed = true;
                     vec![Input::LogFailed(error)]

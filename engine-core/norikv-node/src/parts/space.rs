@@ -22,7 +22,7 @@ use crate::wire::{Item, SpaceReport};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Growth {
     Adds,
-    /// It adds nothing, but the old values take space until a compaction.
+    /// It adds nothing, but the old values stay until a compaction, and the new ones may compress less.
     OverwritesMuch,
     Negligible,
 }
@@ -42,7 +42,7 @@ impl Growth {
     pub(crate) const fn new(added_bytes: u64, written_bytes: u64) -> Self {
         match (added_bytes, written_bytes) {
             (1.., _) => Self::Adds,
-            (0, ..=SMALL_BYTES) => Self::Negligible,
+            (0, ..=NEGLIGIBLE_BYTES) => Self::Negligible,
             (0, _) => Self::OverwritesMuch,
         }
     }
@@ -131,7 +131,16 @@ pub(crate) fn admit(
     };
     let is_small = command.len() as u64 <= SMALL_BYTES;
     match growth {
-        None if leader.id == GroupId::MAP || !may_store(command) => Admission::Propose,
+        None if leader.id == GroupId::MAP => Admission::Propose,
+        // Deletes take space too, until a compaction has caught up with them.
+        None if !may_store(command) => {
+            let is_flood = !is_small && volume.is_exhausted() && !volume.has_credit(leaders);
+            if is_flood {
+                Admission::Wait
+            } else {
+                Admission::Propose
+            }
+        }
         None if volume.is_full() || is_small => Admission::Measure,
         Some(Growth::Adds) if volume.is_full() => refuse(leader.id, node, volume),
         Some(Growth::OverwritesMuch) if volume.is_exhausted() => refuse(leader.id, node, volume),
@@ -158,7 +167,11 @@ fn voters(leader: &LocalReplica) -> &[NodeId] {
 fn may_store(command: &[u8]) -> bool {
     Command::decode(command).is_ok_and(|command| match command.operation {
         Operation::Put { .. } | Operation::Increment { .. } => true,
-        Operation::Transaction(it) => it.steps().any(|step| matches!(step, Step::Put { .. })),
+        Operation::Transaction(it) => it.steps().any(|step| match step {
+            Step::Put { .. } => true,
+            Step::Get { .. } => command.idempotency.is_some(),
+            Step::Delete { .. } => false,
+        }),
         Operation::Delete { .. } | Operation::Tick => false,
     })
 }
@@ -173,6 +186,8 @@ fn refuse(group: GroupId, node: NodeId, volume: Volume) -> Admission {
     Admission::Refuse(Failure::refused(ErrorKind::NoSpace, message))
 }
 
-/// A write up to this size that adds nothing, such as the renewal of a lock, always passes at once.
+/// A negligible write up to this size, such as the renewal of a lock, always passes at once.
 const SMALL_BYTES: u64 = 4 << 10;
+/// Values up to this size, such as counters and heartbeats, may always be replaced.
+const NEGLIGIBLE_BYTES: u64 = 64;
 const IDLE_REPORT_INTERVAL: Duration = Duration::from_secs(1);

@@ -31,9 +31,9 @@ impl Volume {
         self.report.free_bytes < self.report.reserve_bytes
     }
 
-    /// Whether three quarters of the reserve are gone too.
+    /// Whether half of the reserve is gone too.
     pub(crate) const fn is_exhausted(self) -> bool {
-        self.report.free_bytes < self.report.reserve_bytes / 4
+        self.report.free_bytes < self.report.reserve_bytes / 2
     }
 
     /// Whether one of `leaders` may send another write. The last write may exceed the credit.

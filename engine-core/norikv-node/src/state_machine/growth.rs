@@ -3,7 +3,7 @@
 //! **Invariant: a dry run changes the outcome of no entry.**
 
 use bytes::Bytes;
-use norikv_protocol::{Answer, Change};
+use norikv_protocol::{Answer, Change, StepAnswer};
 use norikv_types::WallMs;
 
 use super::apply::StateMachine;
@@ -11,7 +11,7 @@ use super::changes::Changes;
 use super::sessions::Sessions;
 use super::view::StateView;
 use crate::PortError;
-use crate::command::{Command, Operation};
+use crate::command::{Command, Operation, Outcome};
 
 impl<V: StateView> StateMachine<'_, V> {
     /// Whether the idempotency key alone would decide the outcome of `command`.
@@ -31,26 +31,38 @@ impl<V: StateView> StateMachine<'_, V> {
         })
     }
 
-    /// The [`Answer::Growth`] of `operation`.
-    pub(crate) fn growth(mut self, operation: Operation) -> Result<Answer, PortError> {
-        let is_increment = matches!(operation, Operation::Increment { .. });
-        self.operate(operation)?;
+    /// The [`Answer::Growth`] of `command`.
+    pub(crate) fn growth(mut self, command: Command) -> Result<Answer, PortError> {
+        let is_increment = matches!(command.operation, Operation::Increment { .. });
+        let outcome = self.operate(command.operation)?;
         // Lookups find the old values again.
         self.changes = Changes::default();
-        let (mut written_bytes, mut replaced_bytes) = (0, 0);
+        let (mut new_bytes, mut old_bytes, mut written_bytes) = (0, 0, 0);
         for event in &self.events {
             // A counter has a bounded size, and must not stop when it gains a digit.
             let size = |value: &Bytes| event.key.len() + if is_increment { 0 } else { value.len() };
+            let old = self.value(&event.key)?.map(|old| old.value);
+            old_bytes += old.as_ref().map_or(0, size) as u64;
             if let Change::Put { value, .. } = &event.change {
-                written_bytes += size(value) as u64;
+                new_bytes += size(value) as u64;
+                let is_renewal = old.as_ref() == Some(value) && value.len() <= RENEWAL_BYTES_MAX;
+                written_bytes += if is_renewal { 0 } else { value.len() as u64 };
             }
-            if let Some(old) = self.value(&event.key)? {
-                replaced_bytes += size(&old.value) as u64;
+        }
+        // The answer is stored with the idempotency key.
+        if let (Outcome::Transacted { answers, .. }, Some(_)) = (outcome, command.idempotency) {
+            for answer in answers {
+                if let StepAnswer::Value { value, .. } = answer {
+                    written_bytes += value.len() as u64;
+                }
             }
         }
         Ok(Answer::Growth {
-            added_bytes: written_bytes.saturating_sub(replaced_bytes),
+            added_bytes: new_bytes.saturating_sub(old_bytes),
             written_bytes,
         })
     }
 }
+
+/// Putting the same value again counts as no write up to this size.
+const RENEWAL_BYTES_MAX: usize = 4 << 10;

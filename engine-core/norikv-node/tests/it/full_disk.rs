@@ -121,14 +121,44 @@ fn writes_that_add_nothing_pass() {
 }
 
 #[test]
-fn large_overwrites_leave_the_last_quarter_of_the_reserve() {
+fn overwrites_and_remembered_answers_leave_half_of_the_reserve() {
     let (mut cluster, leader, _) = cluster(4);
-    let value = "v".repeat(10_000);
-    cluster.put(leader, "hello", &value);
-    report(&mut cluster, leader, RESERVE / 4);
-    cluster.put(leader, "hello", &value);
-    report(&mut cluster, leader, RESERVE / 4 - 1);
-    refused(&mut cluster, leader, put("hello", &value));
+    let [first, second] = ["a", "b"].map(|letter| letter.repeat(1_000));
+    let large = put("{hello}large", &"v".repeat(10_000));
+    let read = |name: Option<&'static str>| {
+        let then = vec![Step::Get {
+            key: "hello".into(),
+        }];
+        let read = Transact::new(Transaction {
+            then,
+            ..Transaction::default()
+        });
+        Call::Transact(read.with_idempotency(name.map(bytes::Bytes::from)))
+    };
+    cluster.put(leader, "hello", &first);
+    written(cluster.call(leader, large.clone()));
+    report(&mut cluster, leader, RESERVE / 2);
+    for call in [put("hello", &second), large.clone(), read(Some("one"))] {
+        cluster.call(leader, call).unwrap();
+    }
+    report(&mut cluster, leader, RESERVE / 2 - 1);
+    for call in [put("hello", &first), large, read(Some("two"))] {
+        refused(&mut cluster, leader, call);
+    }
+    for call in [put("hello", &second), read(Some("one")), read(None)] {
+        cluster.call(leader, call).unwrap();
+    }
+}
+
+#[test]
+fn node_that_has_lost_half_of_its_reserve_keeps_no_flushed_log() {
+    let (mut cluster, leader, follower) = cluster(8);
+    cluster.put(leader, "hello", "v");
+    cluster.run_for(Duration::from_millis(500));
+    report(&mut cluster, follower, 0);
+    cluster.flush(follower);
+    let replica = crate::idle::replica(&cluster, follower, HELLO);
+    assert_eq!(replica.released_index, replica.last_index);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, WallMs};
 
 use crate::cluster::{Cluster, HELLO};
 
-fn replica(cluster: &Cluster, node: NodeId, group: GroupId) -> ReplicaStatus {
+pub(crate) fn replica(cluster: &Cluster, node: NodeId, group: GroupId) -> ReplicaStatus {
     let mut groups = cluster.status(node).groups.into_iter();
     groups
         .find(|own| own.group == group)

@@ -1,12 +1,13 @@
 //! A file that only takes space, for the day when somebody else fills the disk to its last byte.
 //!
-//! **Invariant: a running node gives up only half of it.** Whoever filled the disk may take that
-//! too, and the next start needs the rest.
+//! **Invariant: a running node keeps a quarter of it.** Whoever filled the disk may take the rest
+//! too, and the next start needs room.
 
 use std::fs::{self, OpenOptions};
 use std::io;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use rustix::fs::{FallocateFlags, fallocate};
 
@@ -38,7 +39,9 @@ impl Ballast {
     pub(super) fn adjust(&self, free_bytes: u64) {
         let held = fs::metadata(&self.path).map_or(0, |file| file.len());
         let half = self.bytes / 2;
-        let wanted = if free_bytes < half {
+        let wanted = if free_bytes < half / 8 && held <= half && self.has_rested() {
+            held.min(half / 2)
+        } else if free_bytes < half {
             held.min(half)
         } else if free_bytes >= self.reserve_bytes + self.bytes {
             self.bytes
@@ -52,6 +55,11 @@ impl Ballast {
         }
     }
 
+    fn has_rested(&self) -> bool {
+        let changed = fs::metadata(&self.path).and_then(|file| file.modified());
+        changed.is_ok_and(|at| at.elapsed().unwrap_or(REST) >= REST)
+    }
+
     fn resize(&self, bytes: u64) -> io::Result<()> {
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(false).mode(0o600);
@@ -63,3 +71,5 @@ impl Ballast {
 
 /// Room for the first segments of the log, and for a flush of deletes.
 const BYTES_MAX: u64 = 8 << 20;
+/// The time between two shrinkings. A program that has filled the disk has usually failed by then.
+const REST: Duration = Duration::from_secs(10);

@@ -70,10 +70,16 @@ impl Survey {
             .iter()
             .filter(|own| own.members.voters.contains(&node));
         let groups = Vec::from_iter(groups.map(|own| own.group).filter(|it| *it != GroupId::MAP));
+        let is_behind = self.view_of(node.0).is_some_and(|view| !view.ready);
+        let lag = if is_behind {
+            "; that node is not ready, and a snapshot may need more room than it has"
+        } else {
+            ""
+        };
         (!groups.is_empty()).then(|| Problem {
             groups: name_groups(groups),
             found: format!(
-                "new data is refused, since the disk of node {} is full",
+                "new data is refused, since the disk of node {} is full{lag}",
                 node.0
             ),
             remedy: next_step(ErrorKind::NoSpace, Applied::No),

@@ -23,6 +23,15 @@ impl LocalReplicas {
     /// Releases entries that are applied and flushed, except those kept for followers and snapshot
     /// transfers. The transfers need the entries after `hold`.
     pub(crate) fn release(&mut self, cx: &mut Context, id: GroupId, hold: Option<LogIndex>) {
+        if cx
+            .volumes
+            .by_node
+            .get(&cx.config.id)
+            .is_some_and(|own| own.is_exhausted())
+        {
+            // New entries need the room more than slow followers do.
+            return self.release_flushed(cx, id, hold);
+        }
         let (bytes, entries) = (cx.config.keep_log_bytes, cx.config.keep_log_entries);
         self.release_keeping(cx, id, bytes, entries, hold);
     }
