@@ -42,9 +42,14 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    pub(crate) fn new(clock: Arc<dyn Clock>, entropy: Arc<dyn Entropy>, options: Options) -> Self {
+    pub(crate) fn new(
+        id: StoreId,
+        clock: Arc<dyn Clock>,
+        entropy: Arc<dyn Entropy>,
+        options: Options,
+    ) -> Self {
         Self {
-            id: StoreId::next(),
+            id,
             clock,
             entropy,
             options,
@@ -54,9 +59,9 @@ impl Context {
         }
     }
 
-    /// Refuses later writes.
-    pub(crate) fn close(&self) {
-        self.is_closed.store(true, Ordering::Release);
+    /// Refuses later writes. Returns whether it was closed already.
+    pub(crate) fn close(&self) -> bool {
+        self.is_closed.swap(true, Ordering::AcqRel)
     }
 
     pub(crate) fn is_closed(&self) -> bool {

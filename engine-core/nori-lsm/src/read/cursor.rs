@@ -342,7 +342,7 @@ impl Cursor {
         let merge = match &mut self.merge {
             Some(merge) => merge,
             None => {
-                self.store.check(self.keyspace_store)?;
+                self.store.check_place(self.keyspace_store)?;
                 self.view.levels.heat.note_scan(key);
                 let mut sources = self.view.sources(self.within.as_ref());
                 let mut covering = Vec::new();

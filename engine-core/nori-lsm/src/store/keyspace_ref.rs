@@ -89,7 +89,7 @@ impl<'a> KeyspaceRef<'a> {
     }
 
     pub(crate) fn get_at(self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
-        self.lsm.id().check(snapshot.store)?;
+        self.lsm.id().check_place(snapshot.store)?;
         let found = keys::with_tree_key(self.id, key, |key| snapshot.get(key))?;
         Ok(found.map(|found| found.value))
     }

@@ -94,7 +94,10 @@ impl Lsm {
     ) -> Result<Self, Error> {
         let (mode, threads) = (options.mode, options.threads);
         let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
-        let engine = open::open(store, path.is_none(), clock, entropy, options)?;
+        let directory = path
+            .as_ref()
+            .map(|path| path.as_os_str().as_encoded_bytes());
+        let engine = open::open(store, directory, clock, entropy, options)?;
         let pool =
             (mode == OpenMode::ReadWrite).then(|| Pool::start(&engine.scheduler, path, threads));
         let pool = Arc::new(Mutex::new(pool.transpose()?));
@@ -121,7 +124,7 @@ impl Lsm {
         entropy: Arc<dyn Entropy>,
         options: Options,
     ) -> Result<Self, Error> {
-        let engine = open::open(store, true, clock, entropy, options)?;
+        let engine = open::open(store, None, clock, entropy, options)?;
         Ok(Self {
             engine,
             #[cfg(any(unix, windows))]
@@ -355,11 +358,15 @@ impl Lsm {
     /// log of the store's own, call [`flush`](Self::flush) first.
     ///
     /// # Errors
-    /// `Log`; nothing acknowledged is lost, and the store is closed all the same.
+    /// `Log`; nothing acknowledged is lost, and the store is closed all the same. A second call succeeds.
     pub fn close(&self) -> Result<(), Error> {
         let engine = &self.engine;
-        engine.context.close();
-        let closed = engine.writer.close_log();
+        let was_closed = engine.context.close();
+        let closed = if was_closed {
+            Ok(())
+        } else {
+            engine.writer.close_log()
+        };
         #[cfg(any(unix, windows))]
         drop(self.pool.lock().take());
         LockedStore::close_all(&engine.locks);

@@ -16,6 +16,7 @@ use crate::Error;
 use crate::base::Context;
 use crate::base::options::{Log, OpenMode, Options};
 use crate::base::rules::Rules;
+use crate::base::store_id::StoreId;
 use crate::jobs::Scheduler;
 use crate::jobs::fifo;
 use crate::read::Current;
@@ -33,16 +34,17 @@ use crate::tree::version_edit::VersionEdit;
 use crate::write::Writer;
 use crate::write::replay::{self, Replay};
 
-/// See [`Lsm::open_in`](crate::Lsm::open_in). `is_shared`: the host has a handle on `store` too.
+/// See [`Lsm::open_in`](crate::Lsm::open_in). `directory`: the path of `store`, unless the host gave it.
 pub(crate) fn open(
     store: Arc<dyn BlockStore>,
-    is_shared: bool,
+    directory: Option<&[u8]>,
     clock: Arc<dyn Clock>,
     entropy: Arc<dyn Entropy>,
     options: Options,
 ) -> Result<Arc<Engine>, Error> {
     options.check();
-    let context = Arc::new(Context::new(clock, entropy, options));
+    let id = StoreId::next(&*store, directory);
+    let context = Arc::new(Context::new(id, clock, entropy, options));
     let Context {
         clock,
         entropy,
@@ -64,7 +66,7 @@ pub(crate) fn open(
         locks.push(locked.clone());
         Ok(Arc::new(locked))
     };
-    let store = lock(store, is_shared)?;
+    let store = lock(store, directory.is_none())?;
     let log = match &options.log {
         Log::Inside => Some(Arc::clone(&store)),
         Log::Own(log) => Some(lock(Arc::clone(log), true)?),
