@@ -232,7 +232,7 @@ fn draw(table: &TableFile, rules: &Rules) -> Result<Vec<Sample>, Error> {
     let count = u32::try_from(SAMPLED_KEY_BYTES / key_bytes.max(1)).unwrap_or(u32::MAX);
     let count = count.clamp(SAMPLES_MIN, SAMPLES_MAX);
     let mut samples = Vec::new();
-    table.table.sample(count, |key, stored, bytes| {
+    table.table.sample(count, &mut |key, stored, bytes| {
         samples.push(describe(table, rules, key, stored, bytes));
     })?;
     samples.into_iter().collect()

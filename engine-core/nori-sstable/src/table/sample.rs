@@ -20,7 +20,7 @@ impl Table {
     pub fn sample(
         &self,
         count: u32,
-        mut visit: impl FnMut(InternalKeyRef<'_>, &[u8], u64),
+        mut visit: &mut dyn FnMut(InternalKeyRef<'_>, &[u8], u64),
     ) -> Result<(), Error> {
         let Some(top) = self.top().filter(|_| count > 0) else {
             return Ok(());

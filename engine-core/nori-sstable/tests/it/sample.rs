@@ -22,7 +22,7 @@ fn sample_weighs_entries_by_their_size() {
     };
     let table = table(&(0..2_000).map(entry).collect::<Vec<_>>(), options);
     let (mut keys, mut all, mut large) = (Vec::new(), 0, 0);
-    let sampled = table.sample(64, |key, value, bytes| {
+    let sampled = table.sample(64, &mut |key, value, bytes| {
         keys.push(key.user.to_vec());
         all += bytes;
         large += if value.len() > 8 { bytes } else { 0 };
@@ -31,5 +31,5 @@ fn sample_weighs_entries_by_their_size() {
     assert!(keys.len() <= 64 && keys.is_sorted_by(|a, b| a < b));
     assert!(all.abs_diff(table.properties().data_bytes) < all / 32);
     assert!(large > all * 8 / 10, "{large} of {all}");
-    table.sample(0, |_, _, _| unreachable!()).unwrap();
+    table.sample(0, &mut |_, _, _| unreachable!()).unwrap();
 }
