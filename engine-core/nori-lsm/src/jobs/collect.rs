@@ -21,6 +21,10 @@ impl Collect {
 
     /// Deletes a few objects. Returns true when none is left.
     pub(crate) fn step(&mut self, scheduler: &Scheduler) -> Result<bool, Error> {
+        // Without other garbage, this job is for the orphans of an opening on a full disk.
+        if self.objects.is_empty() {
+            scheduler.writer.prove_manifest()?;
+        }
         for _ in 0..DELETES_PER_STEP {
             let Some(&id) = self.objects.last() else {
                 return Ok(true);

@@ -416,7 +416,7 @@ impl Queue {
     }
 
     fn collect(&mut self, scheduler: &Scheduler) -> Option<(JobKind, Work)> {
-        if self.collecting || scheduler.tree.garbage.is_empty() {
+        if self.collecting || scheduler.tree.garbage.is_empty() && !scheduler.writer.has_orphans() {
             return None;
         }
         self.collecting = true;

@@ -25,9 +25,14 @@ impl Writer {
         self.unproven.is_waiting.store(true, Ordering::Release);
     }
 
+    /// Whether files wait for that rollover.
+    pub(crate) fn has_orphans(&self) -> bool {
+        self.unproven.is_waiting.load(Ordering::Acquire) && !self.unproven.orphans.lock().is_empty()
+    }
+
     /// Does that rollover, if it is still required.
     #[inline]
-    pub(super) fn prove_manifest(&self) -> Result<(), Error> {
+    pub(crate) fn prove_manifest(&self) -> Result<(), Error> {
         if self.unproven.is_waiting.load(Ordering::Acquire) {
             let mut manifest = self.tree.manifest();
             manifest.commit(&manifest.live().no_change())?;

@@ -96,10 +96,10 @@ fn run_with_omitted_operations_executes_the_rest_and_passes() {
 }
 
 /// Seed 331 found a log that was taken for a new one, 42 a disk that filled up, 477 a log that grew
-/// at each opening, and 19 a manifest that gave up when it was interrupted.
+/// at each opening, 19 a manifest that gave up when it was interrupted, and 191 orphans that stayed.
 #[test]
 fn regression_seeds_pass() {
-    for seed in [19, 42, 113, 230, 331, 477, 520, 537, 1_029, 1_105] {
+    for seed in [19, 42, 113, 191, 230, 331, 477, 520, 537, 1_029, 1_105] {
         let report = storage::run(&StorageConfig::standard(seed));
         assert_eq!(report.violation, None, "{report}");
     }
