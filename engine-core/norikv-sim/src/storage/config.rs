@@ -189,6 +189,9 @@ impl StorageConfig {
             misremember: None,
         };
         let mut faults = fault::draw_all(prng, operations);
+        if seed.is_multiple_of(16) {
+            fault::rot_log_then_die(&mut faults, &mut Prng::new(seed), operations);
+        }
         let more = &mut Prng::new(seed ^ 0x4d4f_5245);
         let kinds = WriteKinds {
             ranges: draw(more, 2) > 0,

@@ -305,6 +305,25 @@ fn draw_one(prng: &mut Prng, kind: usize) -> StorageFaultKind {
     }
 }
 
+/// Ends a run with a flipped bit in the newest log and a crash. Drawn apart, the two rarely meet before
+/// a flush has released the damaged bytes.
+pub(super) fn rot_log_then_die(faults: &mut Vec<StorageFault>, prng: &mut Prng, operations: u32) {
+    let before = operations.saturating_sub(20);
+    let pick = ObjectPick {
+        object: PickedKind::Log,
+        nth: 0,
+        at_ppm: draw(prng, 1_000_000),
+    };
+    let death = StorageFaultKind::ProcessDeath {
+        after: 0,
+        recovery: Vec::new(),
+    };
+    faults.retain(|fault| fault.before < before);
+    faults.extend(
+        [StorageFaultKind::BitRot(pick), death].map(|fault| StorageFault { before, fault }),
+    );
+}
+
 /// Redirects half of the faults that target tables to value files.
 pub(super) fn target_value_files(faults: &mut [StorageFault]) {
     for fault in faults {
