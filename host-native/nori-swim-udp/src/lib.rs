@@ -18,3 +18,4 @@ pub use options::Options;
 
 // The types of other crates that appear in this crate's signatures.
 pub use nori_swim::{Bytes, Config, Error as SwimError, MemberState, NodeId};
+pub use tokio;
