@@ -158,7 +158,8 @@ test("a node is added, drained, restored and replaced", () =>
   }));
 
 test("a probe, an indirect probe, a suspicion and its refutation can be followed", async () => {
-  const run = `acts=2000.split.${FOLLOWER}_5500.heal`;
+  // The sentence about the healing comes first. This node’s refutation still spreads after it.
+  const run = `acts=2000.split.${(FOLLOWER % 5) + 1}_5500.heal`;
   const { frameAt } = open(run);
   const inFlight = (kind: string) => {
     let at = 2_001;
