@@ -1,13 +1,14 @@
 //! The answers to successful calls.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::ClusterMap;
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
-use crate::{Page, StepAnswer, WatchEvent};
+use crate::{Change, EditResult, Page, StepAnswer, Walked, WatchEvent};
 
 /// The answer to a successful [`Call`](crate::Call).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -47,6 +48,27 @@ pub enum Answer {
         /// One for each step of the branch that was carried out, in order.
         answers: Vec<StepAnswer>,
     },
+    /// The edit is durable on a majority and applied.
+    Edited {
+        /// The version of every key that the edit wrote.
+        version: Version,
+        /// One for each step, in order.
+        results: Vec<EditResult>,
+    },
+    /// One step of a count.
+    RangeCounted {
+        /// The keys of the step, and where the next one starts.
+        walked: Walked,
+        /// The time of day at which the first of these keys expires.
+        expires_at: Option<WallMs>,
+    },
+    /// One step of a range deletion is durable on a majority and applied.
+    RangeDeleted {
+        /// The version of its deletions.
+        version: Version,
+        /// The removed keys, and where the next step starts.
+        walked: Walked,
+    },
     /// A page of a watch.
     Watched(WatchPage),
     /// The events that a watch asks for are no longer kept. The client gets this as a failure.
@@ -78,6 +100,8 @@ pub struct WatchPage {
     pub events: Vec<WatchEvent>,
     /// The position that the watch has reached in each group, sorted by group.
     pub cursor: Vec<(GroupId, LogIndex)>,
+    /// The log entries whose deletions in `events` are expiries. Empty unless the watch asked for them.
+    pub expiries: BTreeSet<(GroupId, LogIndex)>,
 }
 
 /// The replicas of a group.
@@ -98,6 +122,17 @@ impl WatchPage {
     /// A page of `events`, after which the watch is at `cursor`.
     #[must_use]
     pub const fn new(events: Vec<WatchEvent>, cursor: Vec<(GroupId, LogIndex)>) -> Self {
-        Self { events, cursor }
+        Self {
+            events,
+            cursor,
+            expiries: BTreeSet::new(),
+        }
+    }
+
+    /// Whether an event of this page says that a value has expired. Its change is a deletion.
+    #[must_use]
+    pub fn is_expiry(&self, event: &WatchEvent) -> bool {
+        event.change == Change::Delete
+            && self.expiries.contains(&(event.group, event.version.index))
     }
 }

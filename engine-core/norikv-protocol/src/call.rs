@@ -3,11 +3,11 @@
 //! **Invariant: every [`Call`] gets exactly one [`Answer`](crate::Answer) or one
 //! [`Failure`](crate::Failure).**
 
-use bytes::Bytes;
 use norikv_placement::{MapChange, Scope};
 
 use crate::{
-    Admin, Delete, Get, Idempotency, Increment, Put, Scan, ScanShards, Transact, Transaction, Watch,
+    Admin, Count, Delete, DeleteRange, Edit, EditPlan, Get, Idempotency, Increment, Put, Scan,
+    ScanShards, Transact, Transaction, Watch,
 };
 
 /// One request of a client.
@@ -22,6 +22,12 @@ pub enum Call {
     Increment(Increment),
     /// Runs a transaction.
     Transact(Transact),
+    /// Changes values or their expiry in place.
+    Edit(Edit),
+    /// Removes the keys of one step through a range.
+    DeleteRange(DeleteRange),
+    /// Counts the keys of one step through a range.
+    Count(Count),
     /// Reads one key.
     Get(Get),
     /// Reads a page of keys in byte order.
@@ -52,8 +58,11 @@ impl Call {
             Self::Put(Put { idempotency, .. })
             | Self::Delete(Delete { idempotency, .. })
             | Self::Increment(Increment { idempotency, .. })
+            | Self::Edit(Edit { idempotency, .. })
+            | Self::DeleteRange(DeleteRange { idempotency, .. })
             | Self::Transact(Transact { idempotency, .. }) => Some(idempotency),
             Self::Get(_)
+            | Self::Count(_)
             | Self::Scan(_)
             | Self::ScanShards(_)
             | Self::Watch(_)
@@ -70,8 +79,11 @@ impl Call {
             Self::Put(Put { idempotency, .. })
             | Self::Delete(Delete { idempotency, .. })
             | Self::Increment(Increment { idempotency, .. })
+            | Self::Edit(Edit { idempotency, .. })
+            | Self::DeleteRange(DeleteRange { idempotency, .. })
             | Self::Transact(Transact { idempotency, .. }) => Some(idempotency),
             Self::Get(_)
+            | Self::Count(_)
             | Self::Scan(_)
             | Self::ScanShards(_)
             | Self::Watch(_)
@@ -86,29 +98,62 @@ impl Call {
     #[must_use]
     pub fn scope(&self) -> Scope {
         match self {
-            Self::Get(_) | Self::Scan(_) | Self::ScanShards(_) | Self::Watch(_) => Scope::Read,
+            Self::Get(_)
+            | Self::Count(_)
+            | Self::Scan(_)
+            | Self::ScanShards(_)
+            | Self::Watch(_) => Scope::Read,
             Self::Transact(call) if !call.transaction.writes() => Scope::Read,
-            Self::Put(_) | Self::Delete(_) | Self::Increment(_) | Self::Transact(_) => Scope::Write,
+            Self::Edit(call) if !call.plan.writes() => Scope::Read,
+            Self::Put(_)
+            | Self::Delete(_)
+            | Self::DeleteRange(_)
+            | Self::Edit(_)
+            | Self::Increment(_)
+            | Self::Transact(_) => Scope::Write,
             Self::Admin(_) | Self::Map | Self::ChangeMap(_) => Scope::Admin,
         }
     }
 
-    /// The keys that it names. For a scan or a watch this is the prefix, with which every key of
-    /// the answer begins.
-    pub fn keys(&self) -> impl Iterator<Item = &Bytes> {
-        let (key, transaction) = match self {
+    /// The keys that it names. For a range or a watch this is a prefix of every key that it can
+    /// touch.
+    pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
+        let (mut own, mut transaction, mut edit) = (None, None, None);
+        match self {
             Self::Put(Put { key, .. })
             | Self::Delete(Delete { key, .. })
             | Self::Increment(Increment { key, .. })
             | Self::Get(Get { key, .. })
-            | Self::Scan(Scan { prefix: key, .. })
             | Self::ScanShards(ScanShards { prefix: key, .. })
-            | Self::Watch(Watch { prefix: key, .. }) => (Some(key), None),
-            Self::Transact(call) => (None, Some(&call.transaction)),
-            Self::Admin(_) | Self::Map | Self::ChangeMap(_) => (None, None),
+            | Self::Watch(Watch { prefix: key, .. }) => own = Some(&key[..]),
+            Self::Scan(scan) => own = Some(scan.listing.bounds.narrow(&scan.prefix)),
+            Self::Count(Count { walk, .. }) | Self::DeleteRange(DeleteRange { walk, .. }) => {
+                own = Some(walk.bounds.narrow(&walk.prefix));
+            }
+            Self::Transact(call) => transaction = Some(&call.transaction),
+            Self::Edit(call) => edit = Some(&call.plan),
+            Self::Admin(_) | Self::Map | Self::ChangeMap(_) => {}
+        }
+        let others = transaction.into_iter().flat_map(Transaction::keys);
+        let others = others.chain(edit.into_iter().flat_map(EditPlan::keys));
+        own.into_iter().chain(others.map(|key| &key[..]))
+    }
+
+    /// The cluster version that it needs, with the name of its feature; `None` if every cluster
+    /// serves it.
+    #[must_use]
+    pub fn requirement(&self) -> Option<(&'static str, u16)> {
+        let feature = match self {
+            Self::Edit(_) => "changing a value or its expiry in place",
+            Self::DeleteRange(_) => "deleting a prefix or a range",
+            Self::Count(_) => "counting keys",
+            Self::Scan(scan) if !scan.listing.is_plain() => {
+                "listing keys only, a range, backwards or by a delimiter"
+            }
+            Self::Watch(watch) if watch.expiries => "watching for expiries",
+            _ => return None,
         };
-        key.into_iter()
-            .chain(transaction.into_iter().flat_map(Transaction::keys))
+        Some((feature, 3))
     }
 }
 

@@ -3,6 +3,7 @@
 //! **Invariant: a failure says whether the write took effect.** It says "unknown" only if the node
 //! cannot find out.
 
+use alloc::format;
 use alloc::string::String;
 use core::fmt;
 
@@ -24,6 +25,8 @@ pub struct Failure {
     pub actual: Option<Version>,
     /// The oldest position that can be watched, if the events that were asked for are gone.
     pub oldest: Option<(GroupId, LogIndex)>,
+    /// Whether the call was refused because the cluster is too old for it.
+    pub needs_upgrade: bool,
 }
 
 impl Failure {
@@ -43,6 +46,19 @@ impl Failure {
             leader: None,
             actual: None,
             oldest: None,
+            needs_upgrade: false,
+        }
+    }
+
+    /// Refuses a `feature` that a cluster offers only from `version` on.
+    #[must_use]
+    pub fn upgrade_needed(feature: &str, version: u16) -> Self {
+        let message = format!(
+            "{feature} needs cluster version {version}; upgrade every node (`norikv doctor` lists their releases)"
+        );
+        Self {
+            needs_upgrade: true,
+            ..Self::refused(ErrorKind::Invalid, message)
         }
     }
 

@@ -9,8 +9,10 @@ mod admin;
 mod answer;
 mod call;
 mod compaction;
+mod edit;
 mod failure;
 mod member;
+mod ranges;
 mod reads;
 mod replica;
 mod status;
@@ -23,8 +25,13 @@ pub use admin::{Admin, Recovery};
 pub use answer::{Answer, Replicas, WatchPage};
 pub use call::Call;
 pub use compaction::Compaction;
+pub use edit::{
+    Action, Condition, Edit, EditPlan, EditResult, EditState, EditStatus, EditStep, Evaluation,
+    Guard, parse_float, parse_integer,
+};
 pub use failure::Failure;
 pub use member::{Member, MemberState};
+pub use ranges::{Bounds, Count, DeleteRange, Listing, Position, Walk, Walked};
 pub use reads::{Get, Scan, ScanShards, Watch};
 pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
 pub use status::{GroupStatus, MapStatus, NodeStatus};

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_types::{GroupId, LogIndex, ShardId};
 
-use crate::Consistency;
+use crate::{Consistency, Listing};
 
 /// Reads one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,6 +32,8 @@ pub struct Scan {
     /// The cursor of the previous page, empty for the first. The answer's cursor is never above
     /// it. It must list either every group or no group.
     pub cursor: Vec<(GroupId, LogIndex)>,
+    /// Bounds, order and form of the items.
+    pub listing: Listing,
 }
 
 /// Reads the keys of one group shard by shard. Keys are in byte order within each shard. The page
@@ -63,6 +65,8 @@ pub struct Watch {
     pub cursor: Vec<(GroupId, LogIndex)>,
     /// The maximum number of events. The events of one index are never split across pages.
     pub limit: u32,
+    /// Whether the watch also reports values that expire; see [`WatchPage::is_expiry`](crate::WatchPage::is_expiry).
+    pub expiries: bool,
 }
 
 impl Get {
@@ -76,13 +80,14 @@ impl Get {
 impl Scan {
     /// The first page of a scan.
     #[must_use]
-    pub const fn new(prefix: Bytes, limit: u32, consistency: Consistency) -> Self {
+    pub fn new(prefix: Bytes, limit: u32, consistency: Consistency) -> Self {
         Self {
             prefix,
             after: None,
             limit,
             consistency,
             cursor: Vec::new(),
+            listing: Listing::default(),
         }
     }
 
@@ -90,6 +95,13 @@ impl Scan {
     #[must_use]
     pub fn with_after(mut self, after: Option<Bytes>) -> Self {
         self.after = after;
+        self
+    }
+
+    /// Sets bounds, order and form of the items.
+    #[must_use]
+    pub fn with_listing(mut self, listing: Listing) -> Self {
+        self.listing = listing;
         self
     }
 
@@ -130,6 +142,7 @@ impl Watch {
             prefix,
             cursor,
             limit,
+            expiries: false,
         }
     }
 }

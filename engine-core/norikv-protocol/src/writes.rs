@@ -5,6 +5,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use norikv_placement::Tenant;
 use norikv_types::WallMs;
+use serde::{Deserialize, Serialize};
 
 use crate::{Expect, Transaction};
 
@@ -59,7 +60,7 @@ pub struct Transact {
 }
 
 /// When a value expires, by its group's time.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Expiry {
     /// The value stays until it is removed.

@@ -2,7 +2,6 @@
 
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
-use bytes::Bytes;
 use norikv_api::{BearerToken, prefix_text};
 use norikv_placement::{Access, AccessMode, NarrowScope, Tenant, Token};
 use norikv_protocol::{Call, Failure, KnownAccess};
@@ -153,8 +152,8 @@ impl Caller {
 
 /// Returns a key of `call` that the token does not allow. For a scan or a watch the prefix is
 /// checked, since every key that it can return begins with that prefix.
-fn forbidden_key<'a>(token: &Token, call: &'a Call) -> Option<&'a Bytes> {
-    let is_allowed = |key: &&Bytes| {
+fn forbidden_key<'a>(token: &Token, call: &'a Call) -> Option<&'a [u8]> {
+    let is_allowed = |key: &&[u8]| {
         let mut prefixes = token.prefixes.iter();
         token.prefixes.is_empty() || prefixes.any(|prefix| key.starts_with(prefix))
     };

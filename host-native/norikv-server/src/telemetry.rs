@@ -11,7 +11,6 @@ use anyhow::Result;
 use axum::Router;
 use axum::extract::Request;
 use axum::middleware::{Next, from_fn};
-use bytes::Bytes;
 use nori_env::{Clock, SystemClock};
 use nori_observe::{EventSink, Ring};
 use nori_observe_otlp::{Exporter, Reading, Span, SpanContext, SpanId, SpanKind, TraceId};
@@ -273,7 +272,7 @@ impl Telemetry {
 }
 
 /// The name of a call, and a key that it writes.
-fn describe(call: &Call) -> (&'static str, Option<&Bytes>) {
+fn describe(call: &Call) -> (&'static str, Option<&[u8]>) {
     let name = match call {
         Call::Put(_) => "put",
         Call::Delete(_) => "delete",

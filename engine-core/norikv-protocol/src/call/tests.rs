@@ -1,6 +1,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use norikv_types::ShardId;
 
 use super::*;

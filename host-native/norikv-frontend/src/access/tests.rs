@@ -1,4 +1,5 @@
 use axum::http::HeaderValue;
+use bytes::Bytes;
 use norikv_placement::{MapChange, Scope, TokenId};
 use norikv_protocol::{
     Admin, Check, Compare, Consistency, Get, Put, Scan, Step, Transact, Transaction, Watch,

@@ -1,0 +1,126 @@
+use alloc::vec;
+use core::convert::Infallible;
+
+use super::*;
+use crate::{Change, Item};
+
+/// At the time 100, `a` has the value `41` until 200.
+struct State;
+
+impl EditState for State {
+    type Error = Infallible;
+
+    fn get(&self, key: &Bytes) -> Result<Option<Item>, Infallible> {
+        Ok((key == "a").then(|| Item {
+            key: key.clone(),
+            value: "41".into(),
+            version: Version::default(),
+            expires_at: Some(WallMs(200)),
+        }))
+    }
+
+    fn existed_after(&self, _: &Bytes, _: LogIndex) -> Result<bool, Infallible> {
+        Ok(false)
+    }
+
+    fn now(&self) -> WallMs {
+        WallMs(100)
+    }
+
+    fn value_bytes_max(&self) -> u32 {
+        1 << 20
+    }
+}
+
+fn run(steps: Vec<EditStep>) -> (Vec<EditStatus>, Vec<(Bytes, Change)>) {
+    let Ok(Evaluation::Done { results, changes }) = Edit::new(steps).plan.evaluate(&State) else {
+        panic!("the edit was refused");
+    };
+    (
+        results.iter().map(|result| result.status).collect(),
+        changes,
+    )
+}
+
+fn put(value: &'static str, expires_at: Option<u64>) -> Change {
+    Change::Put {
+        value: value.into(),
+        expires_at: expires_at.map(WallMs),
+    }
+}
+
+fn overwrite(offset: u64) -> Action {
+    Action::Overwrite {
+        offset,
+        bytes: "x".into(),
+    }
+}
+
+#[test]
+fn actions_keep_what_they_do_not_name() {
+    for (action, change) in [
+        (Action::SetExpiry(Expiry::Never), put("41", None)),
+        (Action::SetExpiry(Expiry::AfterMs(5)), put("41", Some(105))),
+        (Action::SetExpiry(Expiry::At(WallMs(100))), Change::Delete),
+        (Action::Append("x".into()), put("41x", Some(200))),
+        (overwrite(0), put("x1", Some(200))),
+        (overwrite(3), put("41\0x", Some(200))),
+        (Action::Increment(1), put("42", Some(200))),
+    ] {
+        let (_, changes) = run(vec![EditStep::new("a".into(), action)]);
+        assert_eq!(changes, [("a".into(), change)]);
+    }
+}
+
+#[test]
+fn refused_step_stops_only_the_steps_chained_to_it() {
+    let mut chained = EditStep::new("a".into(), Action::Delete);
+    chained.chained = true;
+    let later = Condition::ExpiresAfter(Expiry::AfterMs(100));
+    let (statuses, changes) = run(vec![
+        EditStep::new("a".into(), overwrite(u64::MAX)),
+        chained,
+        EditStep::new("a".into(), Action::Rename("b".into())),
+        EditStep::new("b".into(), Action::Delete).with_guard("b".into(), later),
+    ]);
+    assert_eq!(
+        statuses,
+        [
+            EditStatus::TooLarge,
+            EditStatus::Skipped,
+            EditStatus::Done,
+            EditStatus::Skipped
+        ]
+    );
+    assert_eq!(
+        changes,
+        [
+            ("a".into(), Change::Delete),
+            ("b".into(), put("41", Some(200)))
+        ]
+    );
+}
+
+#[test]
+fn small_edit_cannot_store_without_bound() {
+    let steps = ["a", "b", "c", "d"].map(|key| EditStep::new(key.into(), overwrite(999_999)));
+    let evaluation = Edit::new(steps.into()).plan.evaluate(&State);
+    assert_eq!(evaluation, Ok(Evaluation::TooLarge { bytes: 3_000_000 }));
+}
+
+#[test]
+fn fractions_add_as_decimals() {
+    for (a, b, sum) in [
+        ("0.1", "0.2", Ok("0.3")),
+        ("5.0e3", "2.0e2", Ok("5200")),
+        ("-0.0", "-0", Ok("0")),
+        ("9007199254740992", "1", Ok("9007199254740993")),
+        ("1", "inf", Err(EditStatus::Overflow)),
+        (" 1", "1", Err(EditStatus::NotANumber)),
+    ] {
+        assert_eq!(
+            numbers::add_float(a.as_bytes(), b.as_bytes()),
+            sum.map(Into::into)
+        );
+    }
+}
