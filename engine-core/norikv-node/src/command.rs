@@ -15,19 +15,23 @@
 //! Format 4 has nine more bytes after `since`: whether `since` is set, and the tenant that owns the
 //! idempotency key.
 //!
+//! Format 5 has the layout of format 4, with two flags in that byte: 1 if `since` is set, and 2 if
+//! the tenant is. It has further operations and rules; see [`Command::tracked`].
+//!
 //! The time to live of a value counts from the stamp. A put with an absolute expiry time travels to
 //! the leader with that time in the stamp field and the top bit set ([`Command::until`]). The
 //! leader sets its own stamp and computes the time to live. No stamp in the log has the top bit
 //! set.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 use norikv_placement::Tenant;
-use norikv_protocol::{Expect, StepAnswer, Transaction};
-use norikv_types::{Version, WallMs};
+use norikv_protocol::{EditPlan, EditResult, Expect, StepAnswer, Transaction, Walk, Walked};
+use norikv_types::{LogIndex, Version, WallMs};
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::xxh3_64;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// One replicated write.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,6 +46,8 @@ pub struct Command {
     pub idempotency: Option<Bytes>,
     /// The owner of the idempotency key; `None` in formats 2 and 3, where all clients share the keys.
     pub tenant: Option<Tenant>,
+    /// Whether it has format 5, in which the group tracks the removals that a command causes.
+    pub tracked: bool,
 }
 
 /// What a [`Command`] does.
@@ -77,6 +83,22 @@ pub enum Operation {
     Transaction(Transaction),
     /// Only advances the replicated time, by its stamp.
     Tick,
+    /// Changes values or their expiry in place. Format 5.
+    Edit {
+        /// How far the group's time is ahead of the times of day in `plan`. The leader sets it.
+        lead_ms: u64,
+        /// The size limit of a value.
+        value_bytes_max: u32,
+        /// The guards and the steps.
+        plan: EditPlan,
+    },
+    /// Removes the keys of one step of a walk. Format 5.
+    DeleteRange {
+        /// Keys written after this index stay.
+        up_to: LogIndex,
+        /// The step.
+        walk: Box<Walk>,
+    },
 }
 
 /// The outcome of one applied entry.
@@ -135,6 +157,25 @@ pub enum Outcome {
     /// The group has forgotten idempotency keys that are newer than this one, so it may have
     /// executed this write before; nothing changed.
     IdempotencyExpired,
+    /// The steps of the edit ran.
+    Edited {
+        /// The version of every key that the edit wrote.
+        version: Version,
+        /// One for each step, in order.
+        results: Vec<EditResult>,
+    },
+    /// The edit reads or stores too much; nothing changed.
+    EditTooLarge {
+        /// The size that exceeded its limit.
+        bytes: u64,
+    },
+    /// The keys of the step were removed.
+    RangeDeleted {
+        /// The version of the deletions.
+        version: Version,
+        /// Their number, and where the next step starts.
+        walked: Walked,
+    },
 }
 
 /// An applied entry and its outcome.
@@ -152,7 +193,7 @@ pub struct Decided {
 #[non_exhaustive]
 pub enum CommandError {
     /// The first byte names a format that this version does not know.
-    #[error("command of format {0}, this version reads formats {FORMAT} to {FORMAT_WITH_TENANT}")]
+    #[error("command of format {0}, this version reads formats {FORMAT} to {FORMAT_TRACKED}")]
     UnknownFormat(u8),
     /// The bytes are truncated, have trailing data, or contain an invalid value.
     #[error("malformed command of {len} bytes")]
@@ -179,6 +220,7 @@ impl Command {
             operation,
             idempotency,
             tenant: None,
+            tracked: false,
         }
     }
 
@@ -206,7 +248,7 @@ impl Command {
     /// The stamp of an encoded command; 0 for bytes that are not a command.
     pub(crate) fn stamp_of(encoded: &[u8]) -> WallMs {
         match encoded.split_first() {
-            Some((&(FORMAT..=FORMAT_WITH_TENANT), rest)) => {
+            Some((&(FORMAT..=FORMAT_TRACKED), rest)) => {
                 let stamp = rest.first_chunk().copied().unwrap_or_default();
                 WallMs(u64::from_le_bytes(stamp))
             }
@@ -220,7 +262,7 @@ impl Command {
         let since = encoded.get(SINCE_AT..)?.first_chunk()?;
         let is_set = match *encoded.first()? {
             FORMAT_WITH_SINCE => true,
-            FORMAT_WITH_TENANT => *encoded.get(HAS_SINCE_AT)? != 0,
+            FORMAT_WITH_TENANT | FORMAT_TRACKED => *encoded.get(FLAGS_AT)? & HAS_SINCE != 0,
             _ => false,
         };
         is_set.then(|| u64::from_le_bytes(*since))
@@ -232,6 +274,28 @@ impl Command {
             Some(_) => with_number(encoded, SINCE_AT, since),
             None => encoded,
         }
+    }
+
+    /// Whether an encoded, unstamped command may have times of day in it.
+    pub(crate) fn has_times_of_day(encoded: &[u8]) -> bool {
+        Self::end(encoded).is_some() || body_of(encoded).first() == Some(&EDIT)
+    }
+
+    /// The same encoded edit for a group whose time is `ahead_ms` ahead; `None` for other commands.
+    pub(crate) fn with_lead(encoded: &[u8], ahead_ms: u64) -> Option<Bytes> {
+        let mut command = Self::decode(encoded).ok()?;
+        let Operation::Edit { lead_ms, .. } = &mut command.operation else {
+            return None;
+        };
+        *lead_ms = ahead_ms;
+        Some(command.encode_since(Self::since_of(encoded)))
+    }
+
+    /// The prefix of the keys that an encoded command changes without naming them, if it does.
+    pub(crate) fn prefix_of(encoded: &[u8]) -> Option<&[u8]> {
+        let fields = body_of(encoded).strip_prefix(&[DELETE_RANGE])?;
+        let ((_, prefix), _) = postcard::take_from_bytes::<(LogIndex, &[u8])>(fields).ok()?;
+        Some(prefix)
     }
 
     /// Calls `with` for each key that an encoded command names. A single key is not copied.
@@ -260,6 +324,7 @@ impl Command {
     pub(crate) fn encode_since(&self, since: Option<u64>) -> Bytes {
         let mut bytes = Vec::with_capacity(self.operation.bytes() + 96);
         let format = match (self.tenant, since) {
+            _ if self.tracked => FORMAT_TRACKED,
             (Some(_), _) => FORMAT_WITH_TENANT,
             (None, Some(_)) => FORMAT_WITH_SINCE,
             (None, None) => FORMAT,
@@ -269,9 +334,13 @@ impl Command {
         if format != FORMAT {
             bytes.extend_from_slice(&since.unwrap_or(0).to_le_bytes());
         }
-        if let Some(tenant) = self.tenant {
-            bytes.push(u8::from(since.is_some()));
-            bytes.extend_from_slice(&tenant.to_bytes());
+        if format >= FORMAT_WITH_TENANT {
+            let has_tenant = self
+                .tenant
+                .filter(|_| self.tracked)
+                .map_or(0, |_| HAS_TENANT);
+            bytes.push(since.map_or(0, |_| HAS_SINCE) | has_tenant);
+            bytes.extend_from_slice(&self.tenant.unwrap_or_default().to_bytes());
         }
         match postcard::to_extend(&(&self.operation, &self.idempotency), bytes) {
             Ok(bytes) => bytes.into(),
@@ -288,7 +357,7 @@ impl Command {
             len: bytes.len() as u64,
         };
         match bytes.first() {
-            Some(&(FORMAT..=FORMAT_WITH_TENANT)) => {}
+            Some(&(FORMAT..=FORMAT_TRACKED)) => {}
             Some(&format) => return Err(CommandError::UnknownFormat(format)),
             None => return Err(malformed),
         }
@@ -298,6 +367,7 @@ impl Command {
                 operation,
                 idempotency,
                 tenant: tenant_of(bytes),
+                tracked: bytes.first() == Some(&FORMAT_TRACKED),
             }),
             Ok(_) | Err(_) => Err(malformed),
         }
@@ -313,7 +383,7 @@ impl Command {
             return stamped;
         }
         match encoded.first() {
-            Some(&(FORMAT..=FORMAT_WITH_TENANT)) => with_number(encoded, STAMP_AT, stamp.0),
+            Some(&(FORMAT..=FORMAT_TRACKED)) => with_number(encoded, STAMP_AT, stamp.0),
             _ => encoded,
         }
     }
@@ -348,20 +418,30 @@ impl Command {
     /// another fingerprint was used for another request.
     #[must_use]
     pub fn fingerprint(encoded: &[u8]) -> u64 {
-        xxh3_64(body_of(encoded))
+        let body = body_of(encoded);
+        match postcard::take_from_bytes::<(u8, u64)>(body) {
+            // The first field of these may differ between two attempts.
+            Ok(((tag @ (EDIT | DELETE_RANGE), _), rest)) => xxh3_64_with_seed(rest, tag.into()),
+            _ => xxh3_64(body),
+        }
     }
 }
 
 fn tenant_of(encoded: &[u8]) -> Option<Tenant> {
     let tenant = encoded.get(TENANT_AT..)?.first_chunk()?;
-    (encoded.first() == Some(&FORMAT_WITH_TENANT)).then(|| Tenant::from_bytes(*tenant))
+    let is_set = match *encoded.first()? {
+        FORMAT_WITH_TENANT => true,
+        FORMAT_TRACKED => *encoded.get(FLAGS_AT)? & HAS_TENANT != 0,
+        _ => false,
+    };
+    is_set.then(|| Tenant::from_bytes(*tenant))
 }
 
 /// The operation and the idempotency key of an encoded command.
 fn body_of(encoded: &[u8]) -> &[u8] {
     let at = match encoded.first() {
         Some(&FORMAT_WITH_SINCE) => SINCE_AT + 8,
-        Some(&FORMAT_WITH_TENANT) => TENANT_AT + 8,
+        Some(&(FORMAT_WITH_TENANT | FORMAT_TRACKED)) => TENANT_AT + 8,
         _ => SINCE_AT,
     };
     encoded.get(at..).unwrap_or_default()
@@ -382,15 +462,25 @@ fn with_number(encoded: Bytes, at: usize, number: u64) -> Bytes {
 impl Operation {
     /// Every key that it names, those of both branches of a transaction included.
     pub fn keys(&self) -> impl Iterator<Item = &Bytes> {
-        let (own, transaction) = match self {
+        let (own, transaction, edit) = match self {
             Self::Put { key, .. } | Self::Delete { key, .. } | Self::Increment { key, .. } => {
-                (Some(key), None)
+                (Some(key), None, None)
             }
-            Self::Transaction(transaction) => (None, Some(transaction)),
-            Self::Tick => (None, None),
+            Self::Transaction(transaction) => (None, Some(transaction), None),
+            Self::Edit { plan, .. } => (None, None, Some(plan)),
+            Self::Tick | Self::DeleteRange { .. } => (None, None, None),
         };
         own.into_iter()
             .chain(transaction.into_iter().flat_map(Transaction::keys))
+            .chain(edit.into_iter().flat_map(EditPlan::keys))
+    }
+
+    /// Whether it may remove a key, now or by an expiry.
+    pub(crate) const fn may_remove(&self) -> bool {
+        !matches!(
+            self,
+            Self::Put { ttl_ms: None, .. } | Self::Increment { .. } | Self::Tick
+        )
     }
 
     /// Bytes of its keys and values.
@@ -399,6 +489,8 @@ impl Operation {
             Self::Put { key, value, .. } => key.len() + value.len(),
             Self::Delete { key, .. } | Self::Increment { key, .. } => key.len(),
             Self::Transaction(transaction) => transaction.bytes(),
+            Self::Edit { plan, .. } => plan.bytes(),
+            Self::DeleteRange { walk, .. } => walk.prefix.len(),
             Self::Tick => 0,
         }
     }
@@ -410,20 +502,27 @@ const FORMAT: u8 = 2;
 const FORMAT_WITH_SINCE: u8 = 3;
 /// Version of the layout with `since` and a tenant.
 const FORMAT_WITH_TENANT: u8 = 4;
+/// Version of the same layout with the rules of [`Command::tracked`].
+const FORMAT_TRACKED: u8 = 5;
 /// Marks a stamp that holds the time of expiry, until a leader stamps the command.
 pub(crate) const UNTIL: u64 = 1 << 63;
 /// Where the stamp is.
 const STAMP_AT: usize = 1;
 /// Where `since` is, or the operation in format 2.
 const SINCE_AT: usize = 9;
-/// Where format 4 says whether `since` is set.
-const HAS_SINCE_AT: usize = 17;
-/// Where the tenant is in format 4.
+/// Where formats 4 and 5 say which fields are set.
+const FLAGS_AT: usize = 17;
+const HAS_SINCE: u8 = 1;
+const HAS_TENANT: u8 = 2;
+/// Where the tenant is in formats 4 and 5.
 const TENANT_AT: usize = 18;
 /// The tags (first bytes) of the operations whose encoding begins with their only key.
 const PUT: u8 = 0;
 const DELETE: u8 = 1;
 const INCREMENT: u8 = 2;
+/// The tags of the operations whose encoding begins with a number.
+const EDIT: u8 = 5;
+const DELETE_RANGE: u8 = 6;
 
 #[cfg(test)]
 mod tests;

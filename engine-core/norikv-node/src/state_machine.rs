@@ -10,6 +10,7 @@
 
 mod apply;
 mod changes;
+mod edit;
 mod growth;
 mod keys;
 #[cfg(feature = "mutants")]
@@ -19,7 +20,9 @@ mod reads;
 mod records;
 mod scan;
 mod sessions;
+mod span;
 mod view;
+mod walk;
 
 pub(crate) use apply::{Executed, StateMachine};
 #[cfg(feature = "mutants")]
@@ -32,6 +35,7 @@ pub(crate) use records::{
 pub(crate) use scan::{ScanQuery, get, group_record, scan, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};
 pub(crate) use view::{Cursor, StateView};
+pub(crate) use walk::count;
 
 /// Longest key of a command, bytes. A longer one is refused on every replica; a node's own limit
 /// is lower.

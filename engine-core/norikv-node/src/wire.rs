@@ -10,11 +10,12 @@ mod introduction;
 mod result;
 mod snapshot;
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_raft as raft;
-use norikv_protocol::Consistency;
+use norikv_protocol::{Consistency, Listing, Walk};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
@@ -193,6 +194,19 @@ pub(crate) enum Work {
         limit: u32,
         consistency: Consistency,
     },
+    /// Like `Scan`, with a listing. From cluster version 3 on.
+    List {
+        prefix: Bytes,
+        listing: Box<Listing>,
+        after: Option<Bytes>,
+        limit: u32,
+        consistency: Consistency,
+    },
+    /// Count the keys of a step. From cluster version 3 on.
+    Count {
+        walk: Box<Walk>,
+        consistency: Consistency,
+    },
 }
 
 /// The answer to a [`Request`].
@@ -240,6 +254,8 @@ impl Work {
             Self::Write { .. } | Self::Change { .. } | Self::Transfer { .. } => None,
             Self::Get { consistency, .. }
             | Self::Scan { consistency, .. }
+            | Self::List { consistency, .. }
+            | Self::Count { consistency, .. }
             | Self::ScanShards { consistency, .. } => Some(*consistency),
             // Any replica can serve a watch.
             Self::Watch { .. } => Some(Consistency::StaleOk),

@@ -33,7 +33,7 @@ use nori_lsm::{
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
-use norikv_protocol::{Answer, WatchPage};
+use norikv_protocol::{Answer, Listing, WatchPage};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
 use crate::command::{Command, Decided};
@@ -353,8 +353,21 @@ impl Storage for LsmStorage {
                 after,
                 limit,
                 bytes_max,
+            }
+            | Query::List {
+                group,
+                prefix,
+                after,
+                limit,
+                bytes_max,
+                ..
             } => {
+                let listing = match query {
+                    Query::List { listing, .. } => listing,
+                    _ => &Listing::default(),
+                };
                 let query = ScanQuery {
+                    listing,
                     group: *group,
                     shards: self.inner.shards(*group),
                     prefix,
@@ -373,6 +386,7 @@ impl Storage for LsmStorage {
                 bytes_max,
             } => {
                 let query = ScanQuery {
+                    listing: &Listing::default(),
                     group: *group,
                     shards: *shard..self.inner.shards(*group).end,
                     prefix,
@@ -381,6 +395,9 @@ impl Storage for LsmStorage {
                     bytes_max: *bytes_max,
                 };
                 state_machine::scan_shards(&view, &query).map(Answer::Page)
+            }
+            Query::Count { group, walk } => {
+                state_machine::count(&view, *group, self.inner.shards(*group).end, walk)
             }
             Query::Watch {
                 positions,

@@ -44,7 +44,7 @@ impl Node {
         call: Call,
         deadline: Mono,
     ) -> Result<(), Failure> {
-        limits::check(&self.cx, &call)?;
+        limits::check(&self.cx, self.map.version(), &call)?;
         limits::check_load(&self.cx, self.call_count(), matches!(call, Call::Watch(_)))?;
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,

@@ -1,5 +1,7 @@
 //! Turns a call that concerns one group into the work for that group.
 
+use alloc::boxed::Box;
+
 use norikv_protocol::{Call, Expiry, Put};
 use norikv_types::GroupId;
 
@@ -7,8 +9,8 @@ use super::context::Context;
 use crate::command::{Command, Operation};
 use crate::wire::Work;
 
-/// The group and the work of a write, a get or a scan of shards. The call has passed the limits.
-/// `version` is the cluster's.
+/// The group and the work of a write, a get, a count or a scan of shards. The call has passed the
+/// limits. `version` is the cluster's.
 pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work) {
     match call {
         Call::Get(get) => {
@@ -25,6 +27,13 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
             };
             (cx.router.group_of(scan.shard), work)
         }
+        Call::Count(count) => {
+            let (walk, consistency) = (Box::new(count.walk), count.consistency);
+            (
+                cx.router.group_of(walk.start.shard),
+                Work::Count { walk, consistency },
+            )
+        }
         write => write_of(cx, version, write),
     }
 }
@@ -37,8 +46,11 @@ fn write_of(cx: &Context, version: u16, write: Call) -> (GroupId, Work) {
     let mut command = command_of(cx, write);
     command.tenant =
         tenant.filter(|_| command.idempotency.is_some() && version >= TENANT_VERSION_MIN);
-    let Some(group) = command.operation.keys().next().map(|key| cx.group_of(key)) else {
-        unreachable!("a checked write names a key");
+    command.tracked = command.operation.may_remove() && version >= TRACKED_VERSION_MIN;
+    let group = match (&command.operation, command.operation.keys().next()) {
+        (Operation::DeleteRange { walk, .. }, _) => cx.router.group_of(walk.start.shard),
+        (_, Some(key)) => cx.group_of(key),
+        (_, None) => unreachable!("a checked write names a key"),
     };
     let work = Work::Write {
         command: command.encode_since(age_ms),
@@ -59,6 +71,18 @@ fn command_of(cx: &Context, write: Call) -> Command {
             (Operation::Increment { key, by }, increment.idempotency)
         }
         Call::Transact(call) => (Operation::Transaction(call.transaction), call.idempotency),
+        Call::Edit(edit) => {
+            let operation = Operation::Edit {
+                lead_ms: 0,
+                value_bytes_max: cx.config.limits.value_bytes_max,
+                plan: edit.plan,
+            };
+            (operation, edit.idempotency)
+        }
+        Call::DeleteRange(delete) => {
+            let (up_to, walk) = (delete.up_to, Box::new(delete.walk));
+            (Operation::DeleteRange { up_to, walk }, delete.idempotency)
+        }
         call => unreachable!("{call:?} is no write"),
     };
     Command::new(operation, idempotency.key)
@@ -86,3 +110,5 @@ fn command_of_put(cx: &Context, put: Put) -> Command {
 const KEY_AGE_VERSION_MIN: u16 = 2;
 /// The same for format 4.
 const TENANT_VERSION_MIN: u16 = 3;
+/// The same for format 5.
+const TRACKED_VERSION_MIN: u16 = 3;

@@ -12,16 +12,21 @@ use core::fmt::Write as _;
 use bytes::Bytes;
 use norikv_placement::SHARD_COUNT;
 use norikv_protocol::{
-    Call, Delete, Expiry, Failure, Get, Increment, Scan, ScanShards, Step, Transaction, Watch,
+    Action, Call, Count, Delete, DeleteRange, EditPlan, Expiry, Failure, Get, Increment, Scan,
+    ScanShards, Step, Transaction, Watch,
 };
-use norikv_types::{Applied, ErrorKind, GroupId, LogIndex};
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 
 use super::context::Context;
 use crate::PortError;
 use crate::command::UNTIL;
 use crate::wire::{Request, Work};
 
-pub(crate) fn check(cx: &Context, call: &Call) -> Result<(), Failure> {
+/// Checks a call in a cluster of this `version`.
+pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failure> {
+    if let Some((feature, needed)) = call.requirement().filter(|(_, needed)| version < *needed) {
+        return Err(Failure::upgrade_needed(feature, needed));
+    }
     let idempotency = call.idempotency();
     if idempotency.is_some_and(|own| own.key.is_none() && own.age_ms.is_some()) {
         let message = "an age belongs to the idempotency key of a write, and there is none";
@@ -36,19 +41,41 @@ pub(crate) fn check(cx: &Context, call: &Call) -> Result<(), Failure> {
         Call::Delete(Delete { key, .. })
         | Call::Increment(Increment { key, .. })
         | Call::Get(Get { key, .. }) => check_key(cx, key)?,
-        Call::Transact(call) => check_transaction(cx, &call.transaction)?,
+        Call::Transact(transact) => {
+            check_transaction(cx, &transact.transaction)?;
+            check_one_group(cx, call)?;
+        }
+        Call::Edit(edit) => {
+            check_edit(cx, &edit.plan)?;
+            check_one_group(cx, call)?;
+        }
+        Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
+            check_shard(walk.start.shard)?
+        }
         Call::Scan(Scan { limit: 0, .. })
         | Call::ScanShards(ScanShards { limit: 0, .. })
         | Call::Watch(Watch { limit: 0, .. }) => {
             let message = "a page of 0 items was asked for";
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
-        Call::ScanShards(ScanShards { shard, .. }) if shard.0 >= SHARD_COUNT => {
-            let message = format!("there is no {shard}, only {SHARD_COUNT} shards");
-            return Err(Failure::refused(ErrorKind::Invalid, message));
-        }
-        Call::Admin(_) | Call::Map | Call::ChangeMap(_) | Call::ScanShards(_) => {}
-        Call::Scan(Scan { cursor, .. }) => {
+        Call::ScanShards(scan) => check_shard(scan.shard)?,
+        Call::Admin(_) | Call::Map | Call::ChangeMap(_) => {}
+        Call::Scan(Scan {
+            cursor, listing, ..
+        }) => {
+            if let Some(delimiter) = &listing.delimiter {
+                if delimiter.is_empty() {
+                    return Err(Failure::refused(
+                        ErrorKind::Invalid,
+                        "the delimiter is empty",
+                    ));
+                }
+                within(
+                    "a delimiter",
+                    delimiter.len(),
+                    cx.config.limits.key_bytes_max,
+                )?;
+            }
             check_cursor(cx, cursor)?;
             let groups = cx.router.groups();
             let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
@@ -71,22 +98,51 @@ pub(crate) fn unsupported() -> Failure {
     Failure::refused(ErrorKind::Invalid, message)
 }
 
-/// Cuts a prefix or a start key that is longer than any key. The call matches the same keys,
-/// and no longer copies megabytes for every shard.
+/// Cuts a prefix or a bound that is longer than any key. The call matches the same keys, and no
+/// longer copies megabytes for every shard. Also cuts the step of a walk to its limit.
 pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
-    let key_max = cx.config.limits.key_bytes_max as usize;
-    let (prefix, after) = match &mut call {
-        Call::Scan(scan) => (&mut scan.prefix, scan.after.as_mut()),
-        Call::ScanShards(scan) => (&mut scan.prefix, scan.after.as_mut()),
-        Call::Watch(watch) => (&mut watch.prefix, None),
+    let keys_max = if call.is_write() {
+        DeleteRange::KEYS_MAX
+    } else {
+        Count::KEYS_MAX
+    };
+    let (prefix, after, bounds) = match &mut call {
+        Call::Scan(scan) => (
+            &mut scan.prefix,
+            scan.after.as_mut(),
+            Some(&mut scan.listing.bounds),
+        ),
+        Call::ScanShards(scan) => (&mut scan.prefix, scan.after.as_mut(), None),
+        Call::Watch(watch) => (&mut watch.prefix, None, None),
+        Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
+            walk.limit = walk.limit.clamp(1, keys_max);
+            (
+                &mut walk.prefix,
+                walk.start.after.as_mut(),
+                Some(&mut walk.bounds),
+            )
+        }
         _ => return call,
     };
-    // With one byte more than the longest key, the prefix still matches nothing.
-    cut(prefix, key_max.saturating_add(1));
-    if let Some(after) = after {
-        cut(after, key_max);
+    let bounds = bounds
+        .into_iter()
+        .flat_map(|it| it.from.iter_mut().chain(&mut it.to));
+    // With one byte more than the longest key, each compares to every key as before.
+    for bytes in bounds.chain(after).chain([prefix]) {
+        cut(
+            bytes,
+            (cx.config.limits.key_bytes_max as usize).saturating_add(1),
+        );
     }
     call
+}
+
+fn check_shard(shard: ShardId) -> Result<(), Failure> {
+    if shard.0 >= SHARD_COUNT {
+        let message = format!("there is no {shard}, only {SHARD_COUNT} shards");
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    Ok(())
 }
 
 fn check_cursor(cx: &Context, cursor: &[(GroupId, LogIndex)]) -> Result<(), Failure> {
@@ -182,20 +238,47 @@ fn check_transaction(cx: &Context, transaction: &Transaction) -> Result<(), Fail
             check_expiry(Expiry::from_ttl_ms(*ttl_ms))?;
         }
     }
-    within("a transaction", transaction.bytes(), TRANSACTION_BYTES_MAX)?;
-    check_one_group(cx, transaction)
+    within("a transaction", transaction.bytes(), TRANSACTION_BYTES_MAX)
 }
 
-/// Refuses a transaction whose keys are in several groups.
-fn check_one_group(cx: &Context, transaction: &Transaction) -> Result<(), Failure> {
-    let mut keys = transaction.keys();
+fn check_edit(cx: &Context, plan: &EditPlan) -> Result<(), Failure> {
+    let (steps, guards) = (plan.steps.len() as u64, plan.all_guards().count() as u64);
+    if steps + guards == 0 {
+        let message = "the edit has neither guards nor steps";
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    for (what, count, max) in [
+        ("steps", steps, PARTS_MAX),
+        ("guards", guards, 2 * PARTS_MAX),
+    ] {
+        if count > max {
+            let message = format!("an edit of {count} {what} is over the limit of {max}");
+            return Err(Failure::refused(ErrorKind::TooLarge, message));
+        }
+    }
+    plan.keys().try_for_each(|key| check_key(cx, key))?;
+    plan.values().try_for_each(|value| check_value(cx, value))?;
+    for step in &plan.steps {
+        if let Action::SetExpiry(expiry)
+        | Action::Put {
+            expiry: Some(expiry),
+            ..
+        } = step.action
+        {
+            check_expiry(expiry)?;
+        }
+    }
+    within("an edit", plan.bytes(), TRANSACTION_BYTES_MAX)
+}
+
+/// Refuses a call whose keys are in several groups.
+fn check_one_group(cx: &Context, call: &Call) -> Result<(), Failure> {
+    let mut keys = call.keys();
     let first = keys.next().map(|key| cx.group_of(key));
     if keys.all(|key| Some(cx.group_of(key)) == first) {
         return Ok(());
     }
-    let mut shards: Vec<_> = (transaction.keys())
-        .map(|key| cx.router.shard_of(key))
-        .collect();
+    let mut shards: Vec<_> = call.keys().map(|key| cx.router.shard_of(key)).collect();
     shards.sort_unstable();
     shards.dedup();
     let mut message = String::from("the keys are in several groups:");

@@ -2,9 +2,10 @@
 //!
 //! **Invariant: a page never skips a key.** Each group sends about its share of the page. If a
 //! group has more keys than it sent, the page ends at the last key that it sent; if several have,
-//! at the smallest of these. **The cursor never skips a change**: all changes that the page does
+//! at the first of these. **The cursor never skips a change**: all changes that the page does
 //! not show come after it.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
@@ -33,6 +34,7 @@ struct ScatterGather {
     request: RequestId,
     started: Mono,
     limit: u32,
+    reverse: bool,
     missing: u32,
     /// The cursor of the previous page.
     cursor: Vec<(GroupId, LogIndex)>,
@@ -56,6 +58,7 @@ impl Scans {
             request,
             started: cx.now,
             limit,
+            reverse: call.listing.reverse,
             missing: groups,
             cursor: call.cursor,
             parts: Vec::new(),
@@ -64,11 +67,33 @@ impl Scans {
         self.next += 1;
         let id = ScanId(self.next);
         self.by_id.insert(id, scan);
-        let work = Work::Scan {
-            prefix: call.prefix,
-            after: call.after,
-            limit: share(limit, groups),
-            consistency: call.consistency,
+        let Scan {
+            prefix,
+            after,
+            consistency,
+            listing,
+            ..
+        } = call;
+        // Every group may have keys in every folder.
+        let limit = match listing.delimiter {
+            Some(_) => share(limit, groups).max(limit.min(FOLDERS_PER_GROUP)),
+            None => share(limit, groups),
+        };
+        let work = if listing.is_plain() {
+            Work::Scan {
+                prefix,
+                after,
+                limit,
+                consistency,
+            }
+        } else {
+            Work::List {
+                prefix,
+                listing: Box::new(listing),
+                after,
+                limit,
+                consistency,
+            }
         };
         cx.data_groups()
             .map(move |group| NewRequest::new(group, work.clone(), Client::Scan(id), deadline))
@@ -89,7 +114,7 @@ impl Scans {
                 if scan.missing > 0 && scan.bytes <= 2 * bytes_max {
                     return;
                 }
-                let mut page = merge(scan.parts.drain(..), scan.limit, bytes_max);
+                let mut page = merge(scan.parts.drain(..), scan.limit, bytes_max, scan.reverse);
                 if scan.missing > 0 {
                     // Merging early frees the items that cannot be in the page.
                     scan.bytes = page.items.iter().map(size).sum();
@@ -120,7 +145,8 @@ const fn share(limit: u32, groups: u32) -> u32 {
 
 /// Merges the pages and returns the first `limit` items, up to `bytes_max`; the first item always
 /// fits. Stops at the point beyond which a group's page may be missing keys.
-fn merge(pages: impl Iterator<Item = Page>, limit: u32, bytes_max: u64) -> Page {
+fn merge(pages: impl Iterator<Item = Page>, limit: u32, bytes_max: u64, reverse: bool) -> Page {
+    let order = |a: &Bytes, b: &Bytes| if reverse { b.cmp(a) } else { a.cmp(b) };
     let mut items: Vec<Item> = Vec::new();
     let mut more = false;
     let mut end: Option<Bytes> = None;
@@ -130,16 +156,15 @@ fn merge(pages: impl Iterator<Item = Page>, limit: u32, bytes_max: u64) -> Page 
         if page.more {
             more = true;
             let last = page.items.last().map(|item| item.key.clone());
-            end = match (end, last) {
-                (Some(end), Some(last)) => Some(end.min(last)),
-                (end, last) => end.or(last),
-            };
+            end = end.into_iter().chain(last).min_by(order);
         }
         items.extend(page.items);
     }
-    items.sort_unstable_by(|a, b| a.key.cmp(&b.key));
+    items.sort_by(|a, b| order(&a.key, &b.key));
+    // Several groups may list the same folder.
+    items.dedup_by(|a, b| a.key == b.key);
     if let Some(end) = end {
-        items.retain(|item| item.key <= end);
+        items.retain(|item| order(&item.key, &end).is_le());
     }
     cursor.sort_unstable();
     let mut bytes = 0;
@@ -172,6 +197,9 @@ fn lower(cursor: &mut [(GroupId, LogIndex)], before: &[(GroupId, LogIndex)]) {
         }
     }
 }
+
+/// Bounds the seeks of one page of a tree.
+const FOLDERS_PER_GROUP: u32 = 100;
 
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,7 @@
 use alloc::format;
 use core::time::Duration;
 
-use norikv_protocol::{Failure, Step};
+use norikv_protocol::{Action, Failure, Step};
 use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use super::context::Context;
@@ -172,7 +172,11 @@ fn may_store(command: &[u8]) -> bool {
             Step::Get { .. } => command.idempotency.is_some(),
             Step::Delete { .. } => false,
         }),
-        Operation::Delete { .. } | Operation::Tick => false,
+        Operation::Edit { plan, .. } => plan.steps.iter().any(|step| {
+            !matches!(step.action, Action::Keep | Action::Delete)
+                || step.reads && command.idempotency.is_some()
+        }),
+        Operation::Delete { .. } | Operation::DeleteRange { .. } | Operation::Tick => false,
     })
 }
 

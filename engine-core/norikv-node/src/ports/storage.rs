@@ -6,7 +6,7 @@ use core::fmt;
 
 use bytes::Bytes;
 use nori_raft::{Configuration, Entry};
-use norikv_protocol::Answer;
+use norikv_protocol::{Answer, Listing, Walk};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -280,6 +280,28 @@ pub enum Query {
         command: Bytes,
         /// A lower bound on the replicated time at which its idempotency key was created.
         since: Option<WallMs>,
+    },
+    /// Like `Scan`, with bounds, in another order or without values.
+    List {
+        /// The group.
+        group: GroupId,
+        /// Empty for every key.
+        prefix: Bytes,
+        /// Bounds, order and form of the items.
+        listing: Box<Listing>,
+        /// Only items that come after this one.
+        after: Option<Bytes>,
+        /// The maximum number of items.
+        limit: u32,
+        /// The size limit of the page's keys and values, in bytes; the first item always fits.
+        bytes_max: u32,
+    },
+    /// The number of keys in one step of a walk. Answered by `RangeCounted`.
+    Count {
+        /// The group of the step's first shard.
+        group: GroupId,
+        /// The step.
+        walk: Box<Walk>,
     },
 }
 

@@ -13,7 +13,7 @@ use norikv_types::{GroupId, ShardId, WallMs};
 #[cfg(feature = "mutants")]
 use super::mutants;
 use crate::PortError;
-use crate::command::{Command, Decided, Outcome};
+use crate::command::{Command, Decided, Operation, Outcome};
 
 use super::changes::Changes;
 use super::records::{GroupRecord, Session, encode_configuration, encode_group};
@@ -30,7 +30,9 @@ use super::{IDEMPOTENCY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX, keys};
 pub(crate) struct StateMachine<'a, V> {
     pub(super) view: &'a V,
     pub(super) group: GroupId,
-    shards: Range<ShardId>,
+    pub(super) shards: Range<ShardId>,
+    /// [`Command::tracked`] of the command that is being executed.
+    pub(super) tracked: bool,
     /// The applied (term, index), and the replicated time: the highest stamp of any command so far.
     /// Values expire by it alone.
     pub(super) record: GroupRecord,
@@ -64,6 +66,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             view,
             group,
             shards,
+            tracked: false,
             record,
             sessions,
             changes: Changes::default(),
@@ -149,11 +152,22 @@ impl<'a, V: StateView> StateMachine<'a, V> {
     fn fits(&self, command: &Command) -> bool {
         let within = |len: usize, max: u32| len as u64 <= u64::from(max);
         let idempotency_key = command.idempotency.as_ref();
-        within(
-            command.operation.bytes(),
-            VALUE_BYTES_MAX.saturating_add(KEY_BYTES_MAX),
-        ) && idempotency_key
-            .is_none_or(|idempotency_key| within(idempotency_key.len(), IDEMPOTENCY_BYTES_MAX))
+        let is_valid = match &command.operation {
+            Operation::Edit {
+                value_bytes_max, ..
+            } => command.tracked && *value_bytes_max <= VALUE_BYTES_MAX,
+            Operation::DeleteRange { walk, .. } => {
+                command.tracked && self.shards.contains(&walk.start.shard)
+            }
+            _ => true,
+        };
+        is_valid
+            && within(
+                command.operation.bytes(),
+                VALUE_BYTES_MAX.saturating_add(KEY_BYTES_MAX),
+            )
+            && idempotency_key
+                .is_none_or(|idempotency_key| within(idempotency_key.len(), IDEMPOTENCY_BYTES_MAX))
             && command.operation.keys().all(|key| {
                 within(key.len(), KEY_BYTES_MAX)
                     && self.shards.contains(&shard_for(self.group, key))
@@ -161,6 +175,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
     }
 
     fn command(&mut self, command: Command, encoded: &Bytes) -> Result<Outcome, PortError> {
+        self.tracked = command.tracked;
         self.record.stamp = self.record.stamp.max(command.stamp);
         #[cfg(feature = "mutants")]
         mutants::let_stamp_go_back(&mut self.record, command.stamp);

@@ -1,8 +1,12 @@
 //! The changes of applied entries, buffered until they are written in one batch.
 
 use alloc::collections::BTreeMap;
+use core::iter;
 
 use bytes::Bytes;
+
+use super::view::{Cursor as _, StateView};
+use crate::PortError;
 
 /// Puts and deletes by stored key; if a key is changed several times, the last change wins.
 ///
@@ -30,6 +34,36 @@ impl Changes {
     /// What `key` was changed to: `None` when it was not, `Some(None)` when it was removed.
     pub(crate) fn of(&self, key: &[u8]) -> Option<Option<&Bytes>> {
         self.by_key.get(key).map(Option::as_ref)
+    }
+
+    /// The records of `view` at or above `from` and below `to`, with these changes made.
+    pub(crate) fn over<V: StateView>(
+        &self,
+        view: &V,
+        from: Bytes,
+        to: Bytes,
+    ) -> impl Iterator<Item = Result<(Bytes, Bytes), PortError>> {
+        let mut changed = self.by_key.range::<Bytes, _>(&from..&to).peekable();
+        let mut cursor = view.range(from, to);
+        let mut stored = iter::from_fn(move || cursor.next().transpose())
+            .fuse()
+            .peekable();
+        iter::from_fn(move || {
+            loop {
+                let change = changed.next_if(|(key, _)| {
+                    stored
+                        .peek()
+                        .is_none_or(|old| old.as_ref().is_ok_and(|(old, _)| *key <= old))
+                });
+                let Some((key, value)) = change else {
+                    return stored.next();
+                };
+                stored.next_if(|old| old.as_ref().is_ok_and(|(old, _)| old == key));
+                if let Some(value) = value {
+                    return Some(Ok((key.clone(), value.clone())));
+                }
+            }
+        })
     }
 
     /// All changes, ascending by key.

@@ -50,17 +50,31 @@ impl<V: StateView> StateMachine<'_, V> {
             }
         }
         // The answer is stored with the idempotency key.
-        if let (Outcome::Transacted { answers, .. }, Some(_)) = (outcome, command.idempotency) {
-            for answer in answers {
-                if let StepAnswer::Value { value, .. } = answer {
-                    written_bytes += value.len() as u64;
-                }
-            }
+        if command.idempotency.is_some() {
+            written_bytes += value_bytes(&outcome) as u64;
         }
         Ok(Answer::Growth {
             added_bytes: new_bytes.saturating_sub(old_bytes),
             written_bytes,
         })
+    }
+}
+
+fn value_bytes(outcome: &Outcome) -> usize {
+    match outcome {
+        Outcome::Transacted { answers, .. } => answers
+            .iter()
+            .map(|answer| match answer {
+                StepAnswer::Value { value, .. } => value.len(),
+                StepAnswer::Done | StepAnswer::Absent => 0,
+            })
+            .sum(),
+        Outcome::Edited { results, .. } => results
+            .iter()
+            .flat_map(|result| &result.value)
+            .map(Bytes::len)
+            .sum(),
+        _ => 0,
     }
 }
 

@@ -10,6 +10,7 @@
 //! | `01 ‖ group u32 ‖ 02` | the newest configuration |
 //! | `01 ‖ group u32 ‖ 03 ‖ tenant u64 ‖ slot u32` | a named write of a tenant |
 //! | `01 ‖ group u32 ‖ 04` | the horizon: the newest named write of all tenants that were dropped |
+//! | `01 ‖ group u32 ‖ 05 ‖ shard u16 ‖ bucket u8` | a removal mark: the last entry that removed a key of the bucket |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
 //!
 //! Integers are big-endian, so that the order of bytes is the order of numbers.
@@ -21,6 +22,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_placement::Tenant;
 use norikv_types::{GroupId, ShardId};
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The group's record.
 pub(crate) fn group_key(group: GroupId) -> Bytes {
@@ -50,6 +52,12 @@ pub(crate) fn tenant_in(stored: &[u8]) -> Option<Tenant> {
 /// The record of the group's horizon.
 pub(crate) fn horizon_key(group: GroupId) -> Bytes {
     metadata(group, HORIZON, &[])
+}
+
+/// The removal mark of a client's key. Keys share marks, so that their number is bounded.
+pub(crate) fn removal_key(group: GroupId, shard: ShardId, key: &[u8]) -> Bytes {
+    let bucket = xxh3_64(key).to_le_bytes()[0] % BUCKETS_PER_SHARD;
+    metadata(group, REMOVAL, &[&shard.0.to_be_bytes(), &[bucket]])
 }
 
 /// The record of the group's configuration.
@@ -126,6 +134,9 @@ const SLOT: u8 = 1;
 const CONFIGURATION: u8 = 2;
 const TENANT_SLOT: u8 = 3;
 const HORIZON: u8 = 4;
+const REMOVAL: u8 = 5;
+
+const BUCKETS_PER_SHARD: u8 = 64;
 
 const METADATA_PREFIX_BYTES: usize = 5;
 const DATA_PREFIX_BYTES: usize = 3;

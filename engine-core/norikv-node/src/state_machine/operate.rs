@@ -8,7 +8,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::shard_for;
-use norikv_protocol::{Change, Check, Compare, Expect, Step, StepAnswer, Transaction, WatchEvent};
+use norikv_protocol::{
+    Change, Check, Compare, Expect, Step, StepAnswer, Transaction, WatchEvent, parse_integer,
+};
 use norikv_types::WallMs;
 
 #[cfg(feature = "mutants")]
@@ -19,7 +21,7 @@ use crate::command::{Operation, Outcome};
 use super::ANSWER_BYTES_MAX;
 use super::apply::StateMachine;
 use super::keys;
-use super::records::{StoredValue, decode_value, encode_value};
+use super::records::{StoredValue, decode_value, encode_removal, encode_value};
 use super::view::StateView;
 
 impl<V: StateView> StateMachine<'_, V> {
@@ -49,6 +51,12 @@ impl<V: StateView> StateMachine<'_, V> {
             Operation::Increment { key, by } => self.increment(key, by),
             Operation::Transaction(transaction) => self.transact(transaction),
             Operation::Tick => Ok(Outcome::Written { version }),
+            Operation::Edit {
+                lead_ms,
+                value_bytes_max,
+                plan,
+            } => self.edit(&plan, lead_ms, value_bytes_max),
+            Operation::DeleteRange { up_to, walk } => self.delete_range(&walk, up_to),
         }
     }
 
@@ -94,16 +102,21 @@ impl<V: StateView> StateMachine<'_, V> {
         ttl_ms.map(|ttl| WallMs(self.record.stamp.0.saturating_add(ttl)))
     }
 
-    fn put(&mut self, key: Bytes, value: Bytes, expires_at: Option<WallMs>) {
+    pub(super) fn put(&mut self, key: Bytes, value: Bytes, expires_at: Option<WallMs>) {
         let stored = encode_value(self.record.applied, expires_at, &value);
         self.changes
             .put(keys::data_key(shard_for(self.group, &key), &key), stored);
         self.add_event(key, Change::Put { value, expires_at });
     }
 
-    fn delete(&mut self, key: Bytes) {
-        self.changes
-            .delete(keys::data_key(shard_for(self.group, &key), &key));
+    pub(super) fn delete(&mut self, key: Bytes) {
+        let shard = shard_for(self.group, &key);
+        self.changes.delete(keys::data_key(shard, &key));
+        if self.tracked {
+            let mark = encode_removal(self.record.applied.index);
+            self.changes
+                .put(keys::removal_key(self.group, shard, &key), mark);
+        }
         self.add_event(key, Change::Delete);
     }
 
@@ -131,7 +144,7 @@ impl<V: StateView> StateMachine<'_, V> {
         let before = self.value(&key)?;
         let number = match &before {
             None => 0,
-            Some(stored) => match decimal(&stored.value) {
+            Some(stored) => match parse_integer(&stored.value) {
                 Some(number) => number,
                 None => {
                     let actual = stored.version;
@@ -226,11 +239,4 @@ fn answer_of(stored: Option<StoredValue>) -> StepAnswer {
         },
         None => StepAnswer::Absent,
     }
-}
-
-/// The number in `value`, if it is written as [`i64`] prints it: no plus sign, no leading zeros.
-fn decimal(value: &[u8]) -> Option<i64> {
-    let text = core::str::from_utf8(value).ok()?;
-    let number: i64 = text.parse().ok()?;
-    (number.to_string() == text).then_some(number)
 }

@@ -4,7 +4,7 @@
 
 use nori_raft::{Entry, Payload};
 use norikv_placement::shard_for;
-use norikv_protocol::{Expect, Step};
+use norikv_protocol::{Condition, Expect, Step};
 use norikv_types::{GroupId, WallMs};
 
 use super::keys::data_key;
@@ -30,6 +30,16 @@ pub(crate) fn reads_only_cached(
             return false;
         }
     }
+    let reads_more = match &command.operation {
+        Operation::DeleteRange { .. } => true,
+        Operation::Edit { plan, .. } => plan
+            .all_guards()
+            .any(|guard| matches!(guard.condition, Condition::AbsentSince(_))),
+        _ => false,
+    };
+    if reads_more {
+        return false;
+    }
     let mut keys = command.operation.keys();
     is_blind(&command.operation) || keys.all(|key| is_cached(&data_key(shard_for(group, key), key)))
 }
@@ -42,7 +52,9 @@ fn is_blind(operation: &Operation) -> bool {
             let reads = |step: &Step| matches!(step, Step::Get { .. });
             transaction.compares.is_empty() && !transaction.steps().any(reads)
         }
-        Operation::Increment { .. } => false,
+        Operation::Increment { .. } | Operation::Edit { .. } | Operation::DeleteRange { .. } => {
+            false
+        }
         Operation::Tick => true,
     }
 }

@@ -11,6 +11,7 @@
 //! | the group | 03 | term varint ‖ index varint ‖ replicated time varint |
 //! | the configuration | 05 | voters, outgoing voters, learners, learners to come, witnesses: each count varint ‖ as many node varints; leaves by itself: `00` or `01` |
 //! | the horizon | 06 | stamp varint |
+//! | a removal mark | 07 | index varint |
 //! | a named write | 04 | number varint ‖ hash of the name, varint of 128 bits ‖ fingerprint varint ‖ stamp varint ‖ its outcome |
 //!
 //! Varints are postcard's: seven bits a byte, lowest first. The outcome is in postcard, too: the
@@ -23,7 +24,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_raft::Configuration;
-use norikv_types::{Version, WallMs};
+use norikv_types::{LogIndex, Version, WallMs};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -172,6 +173,19 @@ pub(crate) fn decode_horizon(key: &[u8], stored: &Bytes) -> Result<WallMs, PortE
     decode_exact(HORIZON, key, stored)
 }
 
+/// The mark of a removal by the entry at `index`.
+pub(crate) fn encode_removal(index: LogIndex) -> Bytes {
+    encode(REMOVAL, &index)
+}
+
+/// The removal mark that is stored under `key`.
+///
+/// # Errors
+/// `Corrupt` when the bytes are not a valid record of this kind.
+pub(crate) fn decode_removal(key: &[u8], stored: &Bytes) -> Result<LogIndex, PortError> {
+    decode_exact(REMOVAL, key, stored)
+}
+
 fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
     let mut bytes = Vec::with_capacity(1 + 6 * VARINT_BYTES_MAX);
     bytes.push(kind);
@@ -233,6 +247,7 @@ const GROUP: u8 = 3;
 const SESSION: u8 = 4;
 const CONFIGURATION: u8 = 5;
 const HORIZON: u8 = 6;
+const REMOVAL: u8 = 7;
 /// Longest varint of 64 bits.
 const VARINT_BYTES_MAX: usize = 10;
 

@@ -1,21 +1,23 @@
 //! Lookups in the state of one group.
 
-use core::cmp::{Ordering, Reverse};
+use core::cmp::Ordering;
 use core::ops::Range;
 
 use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use norikv_placement::shard_for;
-use norikv_protocol::{Answer, Item, Page};
+use norikv_protocol::{Answer, Item, Listing, Page};
 use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
 use crate::PortError;
 
-use super::keys::{data_key, group_key, shard_in, successor, user_key};
+use super::keys::{data_key, group_key, shard_in, user_key};
 use super::records::{GroupRecord, decode_group, decode_value};
+use super::span::Span;
 use super::view::{Cursor, StateView};
 
 /// A scan of one group.
@@ -27,12 +29,67 @@ pub(crate) struct ScanQuery<'a> {
     pub(crate) shards: Range<ShardId>,
     /// Only keys that begin with it.
     pub(crate) prefix: &'a [u8],
-    /// Only keys above it.
+    /// Bounds, order and form of the items.
+    pub(crate) listing: &'a Listing,
+    /// Only keys that come after it in that order.
     pub(crate) after: Option<&'a [u8]>,
     /// The maximum number of items. 0 is treated as 1, so that a page with `more` is never empty.
     pub(crate) limit: u32,
     /// Key and value bytes that a page does not exceed, unless its first item alone does.
     pub(crate) bytes_max: u32,
+}
+
+impl ScanQuery<'_> {
+    /// The keys whose items come after the item `after`.
+    fn span(&self, after: Option<&[u8]>) -> Span {
+        let span = Span::new(self.prefix, &self.listing.bounds);
+        match after.and_then(|after| self.listing.folder(self.prefix, after)) {
+            _ if self.listing.reverse => span.below(after),
+            Some(folder) => span.above_prefix(folder),
+            None => span.above(after),
+        }
+    }
+
+    /// Adds an item to a page that has `bytes`. If the page is full, sets `more` instead.
+    fn add(&self, page: &mut Page, bytes: &mut u64, item: Item) {
+        *bytes += (item.key.len() + item.value.len()) as u64;
+        let is_full =
+            page.items.len() as u64 >= u64::from(self.limit) || *bytes > u64::from(self.bytes_max);
+        page.more = is_full && !page.items.is_empty();
+        if !page.more {
+            page.items.push(item);
+        }
+    }
+
+    /// The next item that has not expired at `now`.
+    fn take(&self, cursor: &mut impl Cursor, now: WallMs) -> Result<Option<Item>, PortError> {
+        let advance = if self.listing.reverse {
+            Cursor::prev
+        } else {
+            Cursor::next
+        };
+        while let Some((stored_key, stored)) = advance(cursor)? {
+            let stored = decode_value(&stored_key, &stored)?;
+            if stored.is_expired(now) {
+                continue;
+            }
+            let (mut key, mut value) = (user_key(&stored_key), stored.value);
+            if !self.listing.has_values() {
+                // A copy, since the key may share its buffer with the value.
+                key =
+                    Bytes::copy_from_slice(self.listing.folder(self.prefix, &key).unwrap_or(&key));
+                value = Bytes::new();
+            }
+            let (version, expires_at) = (stored.version, stored.expires_at);
+            return Ok(Some(Item {
+                key,
+                value,
+                version,
+                expires_at,
+            }));
+        }
+        Ok(None)
+    }
 }
 
 /// The record of `group`; zero if it has applied nothing.
@@ -72,7 +129,8 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
 
 /// The page that `query` asks for: a merge of its shards, each in order already.
 ///
-/// Costs one seek per shard and one step per item. A run of empty shards costs one seek.
+/// Costs one seek per shard and one step per item. A run of empty shards costs one seek. A folder
+/// costs a seek in each shard that has keys in it.
 ///
 /// # Errors
 /// As [`get`].
@@ -80,20 +138,24 @@ pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page
     let record = group_record(view, query.group)?;
     let now = record.stamp;
     let mut page = empty_page(query.group, record.applied.index);
-    let Some((from, to)) = bounds(query.prefix, query.after) else {
-        return Ok(page);
-    };
+    let (span, reverse) = (query.span(query.after), query.listing.reverse);
     let mut cursors = Vec::new();
     let mut heads = BinaryHeap::new();
     let mut next = query.shards.start.0;
-    while next < query.shards.end.0 {
+    while next < query.shards.end.0
+        && let Some((from, to)) = span.in_shard(next)
+    {
         let shard = next;
         next += 1;
-        let mut cursor = range(view, shard, &from, to.as_deref());
-        if let Some(head) = Head::take(&mut cursor, cursors.len(), now)? {
-            heads.push(Reverse(head));
-            cursors.push(cursor);
-        } else {
+        let mut cursor = view.range(from, to);
+        if let Some(item) = query.take(&mut cursor, now)? {
+            heads.push(Head {
+                item,
+                cursor: cursors.len(),
+                reverse,
+            });
+            cursors.push((shard, cursor));
+        } else if !reverse {
             match cursor.key_after_range().as_deref().and_then(shard_in) {
                 Some(next_shard) => next = next.max(next_shard.0),
                 None => break,
@@ -101,20 +163,29 @@ pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page
         }
     }
 
-    let limit = usize::try_from(query.limit.max(1)).unwrap_or(usize::MAX);
     let mut bytes = 0;
-    while let Some(Reverse(head)) = heads.pop() {
-        bytes += (head.item.key.len() + head.item.value.len()) as u64;
-        let full = page.items.len() >= limit || bytes > u64::from(query.bytes_max);
-        if full && !page.items.is_empty() {
-            page.more = true;
+    while let Some(head) = heads.pop() {
+        let folder = query.listing.folder(query.prefix, &head.item.key);
+        let rest = folder.map(|folder| query.span(Some(folder)));
+        if page
+            .items
+            .last()
+            .is_none_or(|last| last.key != head.item.key)
+        {
+            query.add(&mut page, &mut bytes, head.item);
+        }
+        if page.more {
             break;
         }
-        page.items.push(head.item);
-        if let Some(cursor) = cursors.get_mut(head.cursor)
-            && let Some(next) = Head::take(cursor, head.cursor, now)?
-        {
-            heads.push(Reverse(next));
+        let (shard, cursor) = &mut cursors[head.cursor];
+        if let Some(rest) = rest {
+            let Some((from, to)) = rest.in_shard(*shard) else {
+                break;
+            };
+            *cursor = view.range(from, to);
+        }
+        if let Some(item) = query.take(cursor, now)? {
+            heads.push(Head { item, ..head });
         }
     }
     Ok(page)
@@ -133,23 +204,19 @@ pub(crate) fn scan_shards<V: StateView>(
 ) -> Result<Page, PortError> {
     let record = group_record(view, query.group)?;
     let mut page = empty_page(query.group, record.applied.index);
-    let limit = usize::try_from(query.limit.max(1)).unwrap_or(usize::MAX);
     let (mut bytes, mut next, mut after) = (0, query.shards.start.0, query.after);
     while next < query.shards.end.0 {
         let shard = next;
         next += 1;
-        let Some((from, to)) = bounds(query.prefix, after.take()) else {
+        let Some((from, to)) = query.span(after.take()).in_shard(shard) else {
             continue;
         };
-        let mut cursor = range(view, shard, &from, to.as_deref());
-        while let Some(head) = Head::take(&mut cursor, 0, record.stamp)? {
-            bytes += (head.item.key.len() + head.item.value.len()) as u64;
-            let full = page.items.len() >= limit || bytes > u64::from(query.bytes_max);
-            if full && !page.items.is_empty() {
-                page.more = true;
+        let mut cursor = view.range(from, to);
+        while let Some(item) = query.take(&mut cursor, record.stamp)? {
+            query.add(&mut page, &mut bytes, item);
+            if page.more {
                 return Ok(page);
             }
-            page.items.push(head.item);
         }
         match cursor.key_after_range().as_deref().and_then(shard_in) {
             Some(next_shard) => next = next.max(next_shard.0),
@@ -157,15 +224,6 @@ pub(crate) fn scan_shards<V: StateView>(
         }
     }
     Ok(page)
-}
-
-/// The keys of a shard from `from` on, below `to`.
-fn range<V: StateView>(view: &V, shard: u16, from: &[u8], to: Option<&[u8]>) -> V::Cursor {
-    let end = match to {
-        Some(to) => data_key(ShardId(shard), to),
-        None => data_key(ShardId(shard + 1), &[]),
-    };
-    view.range(data_key(ShardId(shard), from), end)
 }
 
 /// A page without items, read when `group` had applied everything up to `applied`.
@@ -178,60 +236,22 @@ fn empty_page(group: GroupId, applied: LogIndex) -> Page {
     }
 }
 
-/// The inclusive lower bound and the exclusive upper bound of a scan. The upper bound is `None` if
-/// the scan has none. Returns `None` if no key can match.
-fn bounds(prefix: &[u8], after: Option<&[u8]>) -> Option<(Vec<u8>, Option<Vec<u8>>)> {
-    let to = successor(prefix);
-    let from = match after {
-        Some(after) if after >= prefix => {
-            let mut from = Vec::with_capacity(after.len() + 1);
-            from.extend_from_slice(after);
-            from.push(0);
-            from
-        }
-        _ => prefix.to_vec(),
-    };
-    let empty = to.as_ref().is_some_and(|to| from >= *to);
-    (!empty).then_some((from, to))
-}
-
 /// The next item of a shard.
 struct Head {
     item: Item,
     cursor: usize,
-}
-
-impl Head {
-    /// The next item that has not expired at `now`.
-    fn take<C: Cursor>(
-        cursor: &mut C,
-        number: usize,
-        now: WallMs,
-    ) -> Result<Option<Self>, PortError> {
-        while let Some((stored_key, stored)) = cursor.next()? {
-            let stored = decode_value(&stored_key, &stored)?;
-            if stored.is_expired(now) {
-                continue;
-            }
-            let item = Item {
-                key: user_key(&stored_key),
-                value: stored.value,
-                version: stored.version,
-                expires_at: stored.expires_at,
-            };
-            return Ok(Some(Self {
-                item,
-                cursor: number,
-            }));
-        }
-        Ok(None)
-    }
+    reverse: bool,
 }
 
 impl Ord for Head {
-    /// Orders by key; no two shards have a key in common.
+    /// The item that comes first in the page is the greatest.
     fn cmp(&self, other: &Self) -> Ordering {
-        self.item.key.cmp(&other.item.key)
+        let ascending = self.item.key.cmp(&other.item.key);
+        if self.reverse {
+            ascending
+        } else {
+            ascending.reverse()
+        }
     }
 }
 

@@ -50,6 +50,10 @@ impl Cursor for MapCursor {
         Ok(self.items.next())
     }
 
+    fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
+        Ok(self.items.next_back())
+    }
+
     fn key_after_range(&self) -> Option<Bytes> {
         self.next_key.clone()
     }
@@ -581,4 +585,5 @@ fn the_mutant_accepts_a_different_request_with_the_same_idempotency_key() {
 }
 
 mod model;
+mod ranges;
 mod tenants;

@@ -21,6 +21,9 @@ pub(crate) trait Cursor {
     /// The next key and value; `None` after the last.
     fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError>;
 
+    /// Like [`next`](Self::next), from the end of the range. A cursor goes in one direction only.
+    fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError>;
+
     /// After [`next`](Self::next) has returned `None`: a key after the range, with no stored key
     /// between them; `None` if no stored key follows the range.
     fn key_after_range(&self) -> Option<Bytes>;

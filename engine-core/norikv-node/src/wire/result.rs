@@ -9,7 +9,9 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::ClusterMap;
-use norikv_protocol::{Answer, Failure, Page, Replicas, StepAnswer, WatchEvent, WatchPage};
+use norikv_protocol::{
+    Answer, EditResult, Failure, Page, Replicas, StepAnswer, Walked, WatchEvent, WatchPage,
+};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +36,9 @@ enum WireAnswer {
         leader: Option<NodeId>,
     },
     Map(Box<ClusterMap>),
+    Edited(Version, Vec<EditResult>),
+    RangeCounted(Walked, Option<WallMs>),
+    RangeDeleted(Version, Walked),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,6 +99,9 @@ fn encode(answer: Answer) -> Result<WireAnswer, Failure> {
             leader: replicas.leader,
         },
         Answer::Map(map) => WireAnswer::Map(map),
+        Answer::Edited { version, results } => WireAnswer::Edited(version, results),
+        Answer::RangeCounted { walked, expires_at } => WireAnswer::RangeCounted(walked, expires_at),
+        Answer::RangeDeleted { version, walked } => WireAnswer::RangeDeleted(version, walked),
         _ => {
             let why = "the protocol between nodes cannot carry this answer";
             return Err(Failure::new(ErrorKind::Internal, Applied::Unknown, why));
@@ -131,6 +139,9 @@ fn decode(answer: WireAnswer) -> Answer {
             Answer::Replicas(replicas)
         }
         WireAnswer::Map(map) => Answer::Map(map),
+        WireAnswer::Edited(version, results) => Answer::Edited { version, results },
+        WireAnswer::RangeCounted(walked, expires_at) => Answer::RangeCounted { walked, expires_at },
+        WireAnswer::RangeDeleted(version, walked) => Answer::RangeDeleted { version, walked },
     }
 }
 

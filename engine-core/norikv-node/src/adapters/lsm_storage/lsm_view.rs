@@ -61,6 +61,10 @@ impl Cursor for LsmCursor {
         self.0.next().map_err(from_lsm)
     }
 
+    fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
+        self.0.prev().map_err(from_lsm)
+    }
+
     fn key_after_range(&self) -> Option<Bytes> {
         self.0.key_after_range()
     }

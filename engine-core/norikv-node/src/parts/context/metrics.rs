@@ -243,11 +243,11 @@ impl CallKind {
     pub(crate) fn of(call: &Call) -> Self {
         match call {
             Call::Put(_) => Self::Put,
-            Call::Delete(_) => Self::Delete,
+            Call::Delete(_) | Call::DeleteRange(_) => Self::Delete,
             Call::Get(_) => Self::Get,
-            Call::Scan(_) | Call::ScanShards(_) => Self::Scan,
+            Call::Scan(_) | Call::ScanShards(_) | Call::Count(_) => Self::Scan,
             Call::Increment(_) => Self::Increment,
-            Call::Transact(_) => Self::Transaction,
+            Call::Transact(_) | Call::Edit(_) => Self::Transaction,
             Call::Watch(_) => Self::Watch,
             _ => Self::Admin,
         }

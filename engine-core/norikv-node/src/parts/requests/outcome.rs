@@ -58,6 +58,18 @@ fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
             succeeded: *succeeded,
             answers: answers.clone(),
         }),
+        Outcome::Edited { version, results } => Ok(Answer::Edited {
+            version: *version,
+            results: results.clone(),
+        }),
+        Outcome::RangeDeleted { version, walked } => Ok(Answer::RangeDeleted {
+            version: *version,
+            walked: walked.clone(),
+        }),
+        Outcome::EditTooLarge { bytes } => {
+            let message = format!("the edit needs {bytes} bytes; it may read 1 MiB and store 2");
+            Err(Failure::refused(ErrorKind::TooLarge, message))
+        }
         Outcome::NotANumber { actual } => {
             let message = format!("the value of version {actual} is no decimal number");
             let mut failure = Failure::refused(ErrorKind::NotANumber, message);

@@ -72,6 +72,24 @@ impl Requests {
                 limit: (*limit).clamp(1, limits.scan_items_max),
                 bytes_max: share_bytes(limits.scan_bytes_max, cx.router.groups()),
             },
+            Work::List {
+                prefix,
+                listing,
+                after,
+                limit,
+                ..
+            } => Query::List {
+                group,
+                prefix: prefix.clone(),
+                listing: listing.clone(),
+                after: after.clone(),
+                limit: (*limit).clamp(1, limits.scan_items_max),
+                bytes_max: share_bytes(limits.scan_bytes_max, cx.router.groups()),
+            },
+            Work::Count { walk, .. } => Query::Count {
+                group,
+                walk: walk.clone(),
+            },
             Work::ScanShards {
                 shard,
                 prefix,

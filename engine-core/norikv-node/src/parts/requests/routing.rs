@@ -148,6 +148,8 @@ impl Requests {
             Work::Watch { .. } => return Some(Action::Read),
             Work::Get { consistency, .. }
             | Work::Scan { consistency, .. }
+            | Work::List { consistency, .. }
+            | Work::Count { consistency, .. }
             | Work::ScanShards { consistency, .. } => consistency,
         };
         let mode = match consistency {
@@ -185,7 +187,7 @@ impl Requests {
             Some(since) => Command::with_since(Command::stamped(command, time), since.0),
             None => Command::stamped(command, time),
         };
-        let command = if Command::end(command).is_some() {
+        let command = if Command::has_times_of_day(command) {
             // Another attempt needs the unstamped command, which holds the expiry time.
             stamped(Offset::of(replica.time, &cx.clocks, cx.now).add_to(command.clone()))
         } else {

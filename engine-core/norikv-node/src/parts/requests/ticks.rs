@@ -27,7 +27,9 @@ impl Requests {
         answer: &Answer,
     ) -> bool {
         let expires_at = match answer {
-            Answer::Value { expires_at, .. } => *expires_at,
+            Answer::Value { expires_at, .. } | Answer::RangeCounted { expires_at, .. } => {
+                *expires_at
+            }
             Answer::Page(page) => page.items.iter().filter_map(|item| item.expires_at).min(),
             _ => None,
         };

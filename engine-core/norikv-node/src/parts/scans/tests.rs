@@ -33,7 +33,7 @@ fn merged_cursor_covers_every_group_and_keeps_lowest_position_across_pages() {
     for (part, position) in parts.iter_mut().zip(&own) {
         part.cursor = vec![*position];
     }
-    let mut merged = merge(parts.into_iter(), 10, u64::MAX);
+    let mut merged = merge(parts.into_iter(), 10, u64::MAX, false);
     assert_eq!(merged.cursor, own);
     lower(&mut merged.cursor, &[]);
     assert_eq!(merged.cursor, own);
@@ -52,6 +52,7 @@ fn parts_are_merged_in_byte_order() {
         .into_iter(),
         10,
         u64::MAX,
+        false,
     );
     assert_eq!(merged, page(&["a", "b", "c", "d"], false));
 }
@@ -62,6 +63,7 @@ fn limit_truncates_the_page_and_sets_more() {
         vec![page(&["a", "c"], false), page(&["b"], false)].into_iter(),
         2,
         u64::MAX,
+        false,
     );
     assert_eq!(merged, page(&["a", "b"], true));
 }
@@ -77,6 +79,7 @@ fn merge_stops_at_the_last_key_of_an_incomplete_part() {
         .into_iter(),
         10,
         u64::MAX,
+        false,
     );
     assert_eq!(merged, page(&["a", "a1", "b"], true));
 }
@@ -95,7 +98,7 @@ fn a_group_is_asked_for_its_share_and_never_for_more_than_the_page() {
 fn a_page_ends_at_its_limit_of_bytes_but_is_never_empty() {
     let merged = |bytes_max| {
         let parts = [page(&["aa", "cc"], false), page(&["bb"], false)];
-        merge(parts.into_iter(), 10, bytes_max)
+        merge(parts.into_iter(), 10, bytes_max, false)
     };
     assert_eq!(merged(6), page(&["aa", "bb", "cc"], false));
     assert_eq!(merged(5), page(&["aa", "bb"], true));

@@ -35,9 +35,10 @@ impl Offset {
 
     /// Moves the expiry time of an unstamped command into the group's time.
     pub(crate) fn add_to(self, command: Bytes) -> Bytes {
-        match Command::end(&command).filter(|_| self.0 > 0) {
+        match Command::end(&command) {
+            _ if self.0 == 0 => command,
             Some(end) => Command::with_end(command, WallMs(end.0.saturating_add(self.0))),
-            None => command,
+            None => Command::with_lead(&command, self.0).unwrap_or(command),
         }
     }
 
@@ -55,7 +56,14 @@ impl Offset {
     pub(crate) fn remove_from(self, answer: &mut Answer) {
         match answer {
             _ if self.0 == 0 => {}
-            Answer::Value { expires_at, .. } => self.remove(expires_at),
+            Answer::Edited { results, .. } => {
+                for result in results {
+                    self.remove(&mut result.expires_at);
+                }
+            }
+            Answer::Value { expires_at, .. } | Answer::RangeCounted { expires_at, .. } => {
+                self.remove(expires_at);
+            }
             Answer::Page(page) => {
                 for item in &mut page.items {
                     self.remove(&mut item.expires_at);

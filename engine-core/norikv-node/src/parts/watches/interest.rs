@@ -47,6 +47,13 @@ impl Interest {
             for entry in entries {
                 if let Payload::Command(command) = &entry.payload {
                     Command::for_each_key(command, |key| collect(prefixes, key, &mut found));
+                    if let Some(prefix) = Command::prefix_of(command) {
+                        collect(prefixes, prefix, &mut found);
+                        let above =
+                            prefixes.range::<[u8], _>((Bound::Excluded(prefix), Bound::Unbounded));
+                        let inside = above.take_while(|(watched, _)| watched.starts_with(prefix));
+                        found.extend(inside.flat_map(|(_, watches)| watches));
+                    }
                 }
             }
         }

@@ -44,6 +44,7 @@ fn group(seed: u64) -> (MapView, Vec<(Bytes, Bytes)>) {
 
 fn page(view: &MapView, prefix: &[u8], after: Option<&[u8]>, limit: u32, bytes_max: u32) -> Page {
     let query = ScanQuery {
+        listing: &Listing::default(),
         group: super::super::tests::GROUP,
         shards: shards(),
         prefix,
@@ -121,6 +122,7 @@ fn concatenated_shard_pages_are_ordered_by_shard_then_key() {
                     .as_ref()
                     .map_or_else(|| shards().start, |key| shard_of(key));
                 let query = ScanQuery {
+                    listing: &Listing::default(),
                     group: super::super::tests::GROUP,
                     shards: from..shards().end,
                     prefix,
@@ -217,6 +219,7 @@ fn scan_continues_past_empty_shards() {
 fn empty_page_carries_the_applied_index() {
     let (view, _) = group(5);
     let query = ScanQuery {
+        listing: &Listing::default(),
         group: super::super::tests::GROUP,
         shards: ShardId(1023)..ShardId(1024),
         prefix: b"",

@@ -115,6 +115,7 @@ impl Model {
                     answers,
                 }
             }
+            Operation::Edit { .. } | Operation::DeleteRange { .. } => unreachable!("not drawn"),
             Operation::Tick => Outcome::Written { version },
         }
     }
@@ -300,6 +301,7 @@ fn outcomes_and_content_agree_with_a_model() {
         }
         assert_eq!(view, steady, "seed {seed}");
         let query = ScanQuery {
+            listing: &norikv_protocol::Listing::default(),
             group: GROUP,
             shards: shards(),
             prefix: b"",

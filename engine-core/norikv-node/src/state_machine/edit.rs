@@ -1,0 +1,83 @@
+//! Executes edits. Their rules are in `norikv-protocol`.
+
+use bytes::Bytes;
+use norikv_placement::shard_for;
+use norikv_protocol::{Change, EditPlan, EditState, Evaluation, Item};
+use norikv_types::{LogIndex, WallMs};
+
+use super::apply::StateMachine;
+use super::keys::removal_key;
+use super::records::decode_removal;
+use super::view::StateView;
+use crate::PortError;
+use crate::command::Outcome;
+
+impl<V: StateView> StateMachine<'_, V> {
+    pub(super) fn edit(
+        &mut self,
+        plan: &EditPlan,
+        lead_ms: u64,
+        value_bytes_max: u32,
+    ) -> Result<Outcome, PortError> {
+        let state = State {
+            machine: self,
+            lead_ms,
+            value_bytes_max,
+        };
+        Ok(match plan.evaluate(&state)? {
+            Evaluation::Done { results, changes } => {
+                for (key, change) in changes {
+                    match change {
+                        Change::Put { value, expires_at } => self.put(key, value, expires_at),
+                        Change::Delete => self.delete(key),
+                    }
+                }
+                let version = self.record.applied;
+                Outcome::Edited { version, results }
+            }
+            Evaluation::Refused { actual } => Outcome::PreconditionFailed { actual },
+            Evaluation::TooLarge { bytes } => Outcome::EditTooLarge { bytes },
+            _ => Outcome::Malformed,
+        })
+    }
+}
+
+struct State<'a, 'm, V> {
+    machine: &'a StateMachine<'m, V>,
+    lead_ms: u64,
+    value_bytes_max: u32,
+}
+
+impl<V: StateView> EditState for State<'_, '_, V> {
+    type Error = PortError;
+
+    fn get(&self, key: &Bytes) -> Result<Option<Item>, PortError> {
+        Ok(self.machine.value(key)?.map(|stored| Item {
+            key: key.clone(),
+            value: stored.value,
+            version: stored.version,
+            expires_at: stored.expires_at,
+        }))
+    }
+
+    fn existed_after(&self, key: &Bytes, index: LogIndex) -> Result<bool, PortError> {
+        let group = self.machine.group;
+        let mark = removal_key(group, shard_for(group, key), key);
+        match self.machine.lookup(&mark)? {
+            Some(stored) => Ok(decode_removal(&mark, &stored)? > index),
+            None => Ok(false),
+        }
+    }
+
+    fn now(&self) -> WallMs {
+        self.machine.record.stamp
+    }
+
+    fn lead_ms(&self) -> u64 {
+        self.lead_ms
+    }
+
+    fn value_bytes_max(&self) -> u32 {
+        self.value_bytes_max
+    }
+}
