@@ -96,7 +96,8 @@ fn store_builds_nothing_on_an_edit_that_may_not_be_durable() {
     let lsm = open(&store, options.clone(), 2).unwrap();
     let keyspace = lsm.keyspace("unproven").unwrap();
     assert!(keyspace.put(b"key", b"value").unwrap_err().is_no_space());
-    lsm.settle().unwrap();
+    // The job that deletes the orphan needs the same proof.
+    assert!(lsm.settle().unwrap_err().is_no_space());
     assert!(store.open(orphan).is_ok());
 
     sim.set_capacity(None);
