@@ -25,12 +25,13 @@ export class Player {
   failure: unknown = null;
 
   #isStale = false;
+  #lookaheads = 0;
   #following: Promise<void> | null = null;
 
   constructor(private readonly changed: () => void) {}
 
   get isBusy() {
-    return this.#following !== null;
+    return this.#following !== null || this.#lookaheads > 0;
   }
 
   get isAtEnd() {
@@ -80,7 +81,12 @@ export class Player {
       branch.end === null &&
       branch.reached < from + LOOKAHEAD_MS
     ) {
-      await this.explore(branch, branch.reached + LOOKAHEAD_SLICE_MS);
+      this.#lookaheads++;
+      try {
+        await this.explore(branch, branch.reached + LOOKAHEAD_SLICE_MS);
+      } finally {
+        this.#lookaheads--;
+      }
     }
     await this.seek(Math.ceil(find()?.at ?? (direction > 0 ? branch.reached : 0)));
   }
