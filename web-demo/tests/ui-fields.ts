@@ -24,7 +24,7 @@ const FIELDS: Fields<Overview> = {
       address: "string",
       role: "string",
       zone: "string",
-      disk: { free_bytes: "number", total_bytes: "number" },
+      disk: { free_bytes: "number", total_bytes: "number", reserve_bytes: "number" },
       stored_bytes: "number",
       beliefs: "object",
     },

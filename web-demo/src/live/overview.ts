@@ -19,7 +19,7 @@ export interface Member {
   address: string | null;
   role: string | null;
   zone: string | null;
-  disk: { free_bytes: number; total_bytes: number } | null;
+  disk: { free_bytes: number; total_bytes: number; reserve_bytes: number } | null;
   stored_bytes: number | null;
   beliefs: Record<string, number[]>;
 }
