@@ -158,8 +158,21 @@ test("a node is added, drained, restored and replaced", () =>
   }));
 
 test("a probe, an indirect probe, a suspicion and its refutation can be followed", async () => {
-  // The sentence about the healing comes first. This node’s refutation still spreads after it.
-  const run = `acts=2000.split.${(FOLLOWER % 5) + 1}_5500.heal`;
+  // The sentence about the healing comes first, so the refutation must still spread after it.
+  const run = [2_000, 2_100, 2_200]
+    .flatMap((at) =>
+      [1, 2, 3, 4, 5]
+        .filter((node) => node !== LEADER)
+        .map((node) => `acts=${at}.split.${node}_5500.heal`),
+    )
+    .find((run) =>
+      open(run)
+        .frameAt(6_500)
+        .events.some(
+          ({ at, what }) => at > 5_800 && what.kind === "trusts" && what.incarnation > 0,
+        ),
+    );
+  assert.ok(run);
   const { frameAt } = open(run);
   const inFlight = (kind: string) => {
     let at = 2_001;

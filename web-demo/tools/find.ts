@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 
 import type { Mutant } from "../src/clients/rules";
+import { story } from "../src/cluster/story";
 import { AWAITED, campaign } from "../src/run/events";
 import { OPENS_AT_MS as START } from "../src/run/goal";
 import type { RunEvent } from "../src/run/types";
@@ -38,9 +39,10 @@ const query = (seed: number, acts: string[], at: number) =>
 const turns = (events: RunEvent[], role: string) =>
   events.filter(({ what }) => what.kind === "role" && what.role === role);
 
-/** A step whose event comes within `span` ms, and whose events pass `isClear`. */
+/** A step whose event comes within `span` ms, whose events pass `isClear`, and which ends with `sentence`. */
 function step(
   until: string,
+  sentence: RegExp,
   span: number,
   script: Script,
   isClear: (event: RunEvent, events: RunEvent[]) => boolean,
@@ -50,9 +52,14 @@ function step(
       .frameAt(START + span, acts)
       .events.filter(({ at, group }) => at > START && !group);
     const event = events.find((event) => AWAITED.get(until)?.(event, events));
-    return event && isClear(event, events)
-      ? `cluster?${query(seed, acts, START)}&until=${until}`
-      : undefined;
+    if (!event || !isClear(event, events)) return undefined;
+    const frame = run.frameAt(Math.ceil(event.at), acts);
+    const [title] = story(
+      frame,
+      frame.events.filter(({ group }) => !group),
+      false,
+    );
+    return sentence.test(title) ? `cluster?${query(seed, acts, START)}&until=${until}` : undefined;
   });
 }
 
@@ -77,18 +84,21 @@ const found = {
   tour: {
     calm: step(
       "acknowledged",
+      /Try to lose/,
       900,
       () => [],
       (event, events) => event.at > START + 350 && isCalm(events),
     ),
     write: step(
       "written",
+      /Your write is safe/,
       600,
       (_, follower) => [`2100.put.${follower}.0`],
       (_, events) => isCalm(events),
     ),
     election: step(
       "leader",
+      /has won term/,
       1_000,
       (leader) => [`2200.kill.${leader}`],
       (_, events) =>
@@ -96,6 +106,7 @@ const found = {
     ),
     split: step(
       "rival",
+      /compete for term/,
       1_500,
       (leader) => [`2100.kill.${leader}`],
       (event, events) => {
@@ -105,6 +116,7 @@ const found = {
     ),
     partition: step(
       "truncated",
+      /drops its entries/,
       1_600,
       (leader, follower) => [
         `2100.split.${leader}.${follower}`,
