@@ -12,7 +12,7 @@ use crate::roster::Peer;
 use crate::status::Phase;
 use crate::{Config, Error, ErrorKind};
 
-/// Asks until the founders are known. `phase` says meanwhile who is missing.
+/// Polls the peers until it knows all founders. `phase` names the missing ones.
 pub(crate) async fn find_founders(
     config: &Config,
     own: &Peer,

@@ -26,7 +26,7 @@ use crate::jobs::purge::{self, Purge, Reason, Unit};
 use crate::jobs::survey::{Findings, LARGE_LOG_BYTES, Sample, Survey};
 use crate::read::view::View;
 
-/// What is known about dead data, and the purges that are to run.
+/// The estimates of dead data, and the pending purges.
 #[derive(Debug, Default)]
 pub(crate) struct Reclaimer {
     findings: Arc<Findings>,

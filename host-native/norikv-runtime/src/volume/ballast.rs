@@ -1,6 +1,6 @@
 //! A file that only takes space, for the day when somebody else fills the disk to its last byte.
 //!
-//! **Invariant: a running node keeps a quarter of it.** Whoever filled the disk may take the rest
+//! **Invariant: a running node keeps a quarter of the file.** Another program may take the rest
 //! too, and the next start needs room.
 
 use std::fs::{self, OpenOptions};
