@@ -223,7 +223,15 @@ impl Reclaimer {
         let expiries = findings.all().filter_map(|sample| sample.expires_at);
         self.next_expiry = expiries.filter(|at| *at > wall).min();
         self.polls_filter = findings.all().any(|sample| sample.filtered_at.is_some());
-        self.rest_until = now + INTERVAL_MIN.max(INTERVAL_PER_TABLE * count(units.len()));
+        let interval = INTERVAL_MIN.max(INTERVAL_PER_TABLE * count(units.len()));
+        let has_expiries = self.polls_filter || findings.all().any(|it| it.expires_at.is_some());
+        let is_busy = now < self.written_at + INTERVAL_MIN && !has_expiries;
+        self.rest_until = now
+            + if is_busy {
+                interval.max(INTERVAL_BUSY)
+            } else {
+                interval
+            };
     }
 }
 
@@ -343,6 +351,8 @@ const FLUSH_MIN_FRACTION: u64 = 64;
 /// The pause between two surveys. It grows with their cost.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
 const INTERVAL_PER_TABLE: Duration = Duration::from_millis(5);
+/// The pause beside writes. Only expired data is urgent then: compactions take the rest.
+const INTERVAL_BUSY: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_secs(30);
 /// The wait for an expiry is bounded because the wall clock may be adjusted.
 const SLEEP_MAX: Duration = Duration::from_secs(600);
