@@ -9,6 +9,7 @@ mod chunk;
 mod errors;
 mod expiry_filter;
 mod export;
+mod histories;
 mod history;
 mod lsm_view;
 #[cfg(feature = "mutants")]
@@ -33,7 +34,7 @@ use nori_lsm::{
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
-use norikv_protocol::{Answer, Listing, WatchPage};
+use norikv_protocol::{Answer, Listing};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
 use crate::command::{Command, Decided};
@@ -48,7 +49,7 @@ use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging
 use self::errors::{from_io, from_lsm};
 use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
-use self::history::History;
+use self::histories::Histories;
 use self::lsm_view::LsmView;
 use self::positions::Positions;
 use self::staging::LsmStaging;
@@ -71,6 +72,7 @@ struct Inner {
     placement: Placement,
     expiry_filter: Arc<ExpiryFilter>,
     replicas: BTreeMap<GroupId, GroupMemory>,
+    histories: Histories,
     /// The background work under way.
     job: Mutex<Option<Job>>,
     /// The last compaction that an operator asked for.
@@ -82,7 +84,6 @@ struct Inner {
 struct GroupMemory {
     positions: Mutex<Positions>,
     sessions: Mutex<Sessions>,
-    history: Mutex<History>,
 }
 
 impl LsmStorage {
@@ -124,7 +125,7 @@ impl LsmStorage {
         let view = LsmView::new(&lsm);
         let groups = placement.groups().count() as u64;
         let sessions_max = sessions_max(groups);
-        let history_bytes = (HISTORY_BYTES / groups).max(HISTORY_BYTES_MIN);
+        let history_bytes = HISTORY_BYTES.max(groups * HISTORY_BYTES_MIN);
         let all = placement.groups().chain([GroupId::MAP]);
         let replicas = all
             .map(|group| {
@@ -133,11 +134,14 @@ impl LsmStorage {
                 let replica = GroupMemory {
                     positions: Mutex::new(Positions::opened(record)),
                     sessions: Mutex::new(Sessions::new(sessions_max)),
-                    history: Mutex::new(History::new(record.applied.index, history_bytes)),
                 };
                 Ok((group, replica))
             })
-            .collect::<Result<_, PortError>>()?;
+            .collect::<Result<BTreeMap<_, _>, PortError>>()?;
+        let applied = replicas
+            .iter()
+            .map(|(group, replica)| (*group, replica.positions.lock().last().applied.index));
+        let histories = Histories::new(applied, history_bytes);
         Ok(Self {
             inner: Arc::new(Inner {
                 lsm,
@@ -148,6 +152,7 @@ impl LsmStorage {
                 placement,
                 expiry_filter,
                 replicas,
+                histories,
                 job: Mutex::new(None),
                 compaction: Mutex::new(None),
             }),
@@ -194,7 +199,8 @@ impl Inner {
         let replica = self.replica(group);
         replica.positions.lock().installed(record);
         replica.sessions.lock().forget();
-        replica.history.lock().reset(record.applied.index);
+        self.histories
+            .update(group, |history| history.reset(record.applied.index));
     }
 
     /// Executes some of `entries`, at least one, and writes their changes in one batch.
@@ -235,7 +241,8 @@ impl Inner {
         }
         let seqno = self.lsm.write(batch).map_err(from_lsm)?;
         replica.positions.lock().applied(seqno, record);
-        replica.history.lock().add(events, record.applied.index);
+        self.histories
+            .update(group, |history| history.add(events, record.applied.index));
         Ok(())
     }
 
@@ -265,37 +272,6 @@ impl Inner {
         drop(sessions);
         let unused = &mut Sessions::new(1);
         StateMachine::new(&view, group, self.shards(group), record, unused).growth(command)
-    }
-
-    /// Collects the events after each position until the page is full. Groups that no longer fit in
-    /// the page keep their position.
-    fn watch(
-        &self,
-        positions: &[(GroupId, LogIndex)],
-        prefix: &[u8],
-        limit: u32,
-        bytes_max: u32,
-    ) -> Answer {
-        let mut page = WatchPage::default();
-        let limit = usize::try_from(limit.max(1)).unwrap_or(usize::MAX);
-        let mut bytes_left = u64::from(bytes_max.max(1));
-        for &(group, after) in positions {
-            if page.events.len() >= limit || bytes_left == 0 {
-                page.cursor.push((group, after));
-                continue;
-            }
-            let history = self.replica(group).history.lock();
-            let left = limit - page.events.len();
-            match history.events_after(after, prefix, left, bytes_left) {
-                Ok(seen) => {
-                    bytes_left = bytes_left.saturating_sub(seen.bytes);
-                    page.events.extend(seen.events);
-                    page.cursor.push((group, seen.up_to));
-                }
-                Err(oldest) => return Answer::Compacted { group, oldest },
-            }
-        }
-        Answer::Watched(page)
     }
 }
 
@@ -404,7 +380,10 @@ impl Storage for LsmStorage {
                 prefix,
                 limit,
                 bytes_max,
-            } => Ok(self.inner.watch(positions, prefix, *limit, *bytes_max)),
+            } => Ok(self
+                .inner
+                .histories
+                .watch(positions, prefix, *limit, *bytes_max)),
             Query::Growth {
                 group,
                 command,
@@ -566,7 +545,7 @@ const SESSIONS: u64 = 131_072;
 const SESSIONS_OF_GROUP_MAX: u32 = 16_384;
 /// Bytes of events that all groups keep for watchers.
 const HISTORY_BYTES: u64 = 16 << 20;
-/// The minimum size of each group's event history, in bytes.
+/// With many groups, the budget is this many bytes for each.
 const HISTORY_BYTES_MIN: u64 = 64 << 10;
 
 const _: () = {

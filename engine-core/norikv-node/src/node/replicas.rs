@@ -152,7 +152,8 @@ impl Node {
             self.advance(request, Action::after_apply(index, term, results));
         }
         self.advance_all(batch.reads, &Action::Read);
-        self.wake_watches(self.watches.interested_in(group, &entries), group);
+        let watches = self.watches.note_applied(group, &entries);
+        self.wake_watches(watches, group);
         if batch.is_reconfigured {
             self.promote_learners(group);
             self.advance_all(self.requests.table().changing(group), &Action::Change);

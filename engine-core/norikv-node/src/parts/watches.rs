@@ -109,8 +109,16 @@ impl Watches {
     }
 
     /// The watches that may see a key of the entries that were applied to a group.
-    pub(crate) fn interested_in(&self, group: GroupId, entries: &Entries) -> BTreeSet<WatchId> {
-        self.interest.in_entries(group, entries)
+    /// Their cursors move up to these entries, since the storage may have evicted the events before.
+    pub(crate) fn note_applied(&mut self, group: GroupId, entries: &Entries) -> BTreeSet<WatchId> {
+        let ids = self.interest.in_entries(group, entries);
+        let before = entries.first().map(|entry| entry.index.prev());
+        for id in &ids {
+            if let Some(watch) = self.by_id.get_mut(id) {
+                watch.skip_to(group, before);
+            }
+        }
+        ids
     }
 
     fn insert(&mut self, watch: Watch) -> WatchId {
@@ -452,6 +460,16 @@ impl Watch {
         match self.client {
             WatchClient::Host(_) => None,
             WatchClient::Peer(_) => self.cursor.keys().next().copied(),
+        }
+    }
+
+    /// Moves the cursor of a local group to `index`, unless the group may have unread events.
+    fn skip_to(&mut self, group: GroupId, index: Option<LogIndex>) {
+        let unread = [&self.stale, &self.reading, &self.remote];
+        if !unread.iter().any(|groups| groups.contains(&group))
+            && let Some(seen) = self.cursor.get_mut(&group)
+        {
+            *seen = index.max(*seen);
         }
     }
 

@@ -112,3 +112,17 @@ fn watch_outlasts_an_election() {
     cluster.run_for(Duration::from_millis(10));
     assert_eq!(watched(&mut cluster, NodeId(2)), Ok(()));
 }
+
+#[test]
+fn waiting_watch_outlasts_the_eviction_of_neighbouring_keys() {
+    let mut cluster = Cluster::with(1, 1, |config| config.replication = 1);
+    cluster.until_ready();
+    // The keys differ too late for the summary of evicted events.
+    let stem = format!("{{tag}}{}", "/".repeat(64));
+    let request = watch(&mut cluster, NodeId(1), &format!("{stem}quiet"), 1)[0];
+    for _ in 0..19 {
+        cluster.put(NodeId(1), &format!("{stem}busy"), &"v".repeat(1 << 20));
+    }
+    cluster.put(NodeId(1), &format!("{stem}quiet"), "v");
+    assert_eq!(page(&mut cluster, request).events.len(), 1);
+}

@@ -1,9 +1,10 @@
 //! The latest events of a group, for watchers.
 //!
-//! **Invariant: every event with an index above `floor` and up to `seen` is here**, in the order of
-//! the log. Older events are dropped, an index at a time, to keep within the bound; those of the
-//! newest index always stay. A restart or an installed snapshot drops all events. A watch that asks
-//! for dropped events gets the oldest position that it can ask for.
+//! **Invariant: a watch gets every event after its position, or is refused.** Events are evicted in
+//! the order of the log, an index at a time; those of the newest index always stay. A restart or an
+//! installed snapshot drops all events.
+
+mod evicted;
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -11,6 +12,7 @@ use alloc::vec::Vec;
 use norikv_protocol::WatchEvent;
 use norikv_types::LogIndex;
 
+use self::evicted::Evicted;
 #[cfg(feature = "mutants")]
 use super::mutants;
 
@@ -20,8 +22,9 @@ pub(super) struct History {
     events: VecDeque<WatchEvent>,
     /// The bytes of `events`.
     bytes: u64,
-    bytes_max: u64,
-    floor: LogIndex,
+    /// The bytes of the events with the newest index.
+    newest_bytes: u64,
+    evicted: Evicted,
     seen: LogIndex,
 }
 
@@ -37,12 +40,12 @@ pub(super) struct EventPage {
 
 impl History {
     /// The empty history of a group that has applied everything up to `applied`.
-    pub(super) const fn new(applied: LogIndex, bytes_max: u64) -> Self {
+    pub(super) fn new(applied: LogIndex) -> Self {
         Self {
             events: VecDeque::new(),
             bytes: 0,
-            bytes_max,
-            floor: applied,
+            newest_bytes: 0,
+            evicted: Evicted::new(applied),
             seen: applied,
         }
     }
@@ -54,36 +57,56 @@ impl History {
             self.seen = at;
             return;
         }
-        *self = Self::new(at, self.bytes_max);
+        *self = Self::new(at);
     }
 
     /// Adds the events of the entries up to `applied`.
     pub(super) fn add(&mut self, events: Vec<WatchEvent>, applied: LogIndex) {
         for event in events {
+            if self
+                .events
+                .back()
+                .is_some_and(|last| last.version != event.version)
+            {
+                self.newest_bytes = 0;
+            }
             self.bytes += cost(&event);
+            self.newest_bytes += cost(&event);
             self.events.push_back(event);
         }
         self.seen = applied;
-        let newest = self.events.back().map(|event| event.version.index);
-        while self.bytes > self.bytes_max
-            && let Some(oldest) = self.events.front()
-            && Some(oldest.version.index) != newest
+    }
+
+    /// Evicts at least `bytes` of the oldest events, or all that may go.
+    pub(super) fn evict(&mut self, bytes: u64) {
+        let target = self.evictable_bytes().saturating_sub(bytes);
+        while self.evictable_bytes() > target
+            && let Some(oldest) = self.events.front().map(|event| event.version.index)
         {
-            self.floor = oldest.version.index;
-            while let Some(evicted) = self
+            while let Some(event) = self
                 .events
-                .pop_front_if(|event| event.version.index == self.floor)
+                .pop_front_if(|event| event.version.index == oldest)
             {
-                self.bytes -= cost(&evicted);
+                self.bytes -= cost(&event);
+                self.evicted.add(&event.key, oldest);
             }
         }
+        // Otherwise every group that was busy once would keep room for the whole budget.
+        if self.events.len() < self.events.capacity() / 3 {
+            self.events.shrink_to(self.events.len() * 3 / 2);
+        }
+    }
+
+    /// The size of all events but those of the newest index.
+    pub(super) const fn evictable_bytes(&self) -> u64 {
+        self.bytes - self.newest_bytes
     }
 
     /// Returns the events after `after` whose keys begin with `prefix`. `limit` and `bytes_max` are
     /// approximate bounds, because the events of one index are never split across pages.
     ///
     /// # Errors
-    /// The oldest position that can be asked for, if `after` is older than that position.
+    /// The oldest position from which `prefix` can be watched, if `after` is older.
     pub(super) fn events_after(
         &self,
         after: LogIndex,
@@ -91,8 +114,9 @@ impl History {
         limit: usize,
         bytes_max: u64,
     ) -> Result<EventPage, LogIndex> {
-        if after < self.floor {
-            return Err(self.floor);
+        let oldest = self.evicted.last_under(prefix);
+        if after < oldest {
+            return Err(oldest);
         }
         let mut page = EventPage {
             events: Vec::new(),

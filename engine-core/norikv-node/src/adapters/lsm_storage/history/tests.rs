@@ -1,6 +1,6 @@
 use bytes::Bytes;
 use norikv_protocol::Change;
-use norikv_types::{GroupId, Mutant, Term, Version};
+use norikv_types::{GroupId, Mutant, Prng, Term, Version};
 use std::string::ToString;
 use std::vec;
 
@@ -25,7 +25,7 @@ fn indexes(seen: &EventPage) -> Vec<u64> {
 
 #[test]
 fn events_come_once_and_in_order_for_any_page_size() {
-    let mut history = History::new(LogIndex(4), 1 << 20);
+    let mut history = History::new(LogIndex(4));
     for index in 5..105 {
         // Every third entry changes three keys at once.
         let keys = 1 + 2 * u64::from(index % 3 == 0);
@@ -50,7 +50,7 @@ fn events_come_once_and_in_order_for_any_page_size() {
 
 #[test]
 fn prefix_watch_skips_other_keys() {
-    let mut history = History::new(LogIndex(0), 1 << 20);
+    let mut history = History::new(LogIndex(0));
     history.add(
         vec![event(1, "a"), event(2, "b"), event(3, "ab")],
         LogIndex(9),
@@ -70,12 +70,12 @@ fn prefix_watch_skips_other_keys() {
 }
 
 #[test]
-fn history_is_bounded_and_compacted_cursor_gets_oldest_position() {
-    let mut history = History::new(LogIndex(0), 10 * (EVENT_BYTES + 1));
+fn compacted_cursor_gets_oldest_position() {
+    let mut history = History::new(LogIndex(0));
     for index in 1..=100 {
         history.add(vec![event(index, "k")], LogIndex(index));
-        assert!(history.bytes <= history.bytes_max);
     }
+    history.evict(90 * (EVENT_BYTES + 1));
     assert_eq!(
         history.events_after(LogIndex(89), b"", 100, u64::MAX),
         Err(LogIndex(90))
@@ -90,6 +90,7 @@ fn history_is_bounded_and_compacted_cursor_gets_oldest_position() {
         expires_at: None,
     };
     history.add(vec![large], LogIndex(101));
+    history.evict(u64::MAX);
     let seen = history
         .events_after(LogIndex(100), b"", 1, u64::MAX)
         .unwrap();
@@ -103,7 +104,7 @@ fn history_is_bounded_and_compacted_cursor_gets_oldest_position() {
 
 #[test]
 fn cursor_ahead_of_replica_gets_no_events_and_is_unchanged() {
-    let history = History::new(LogIndex(5), 1_000);
+    let history = History::new(LogIndex(5));
     let seen = history.events_after(LogIndex(8), b"", 1, u64::MAX).unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![], LogIndex(8)));
 }
@@ -111,9 +112,26 @@ fn cursor_ahead_of_replica_gets_no_events_and_is_unchanged() {
 /// The first test must detect this mutant.
 #[test]
 fn the_mutant_leaves_the_last_event_of_a_page_out() {
-    let mut history = History::new(LogIndex(0), 1 << 20);
+    let mut history = History::new(LogIndex(0));
     history.add(vec![event(1, "a"), event(2, "b")], LogIndex(2));
     let _planted = Mutant::WatchSkipsAVersion.plant();
     let seen = history.events_after(LogIndex(0), b"", 9, u64::MAX).unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![1], LogIndex(2)));
+}
+
+#[test]
+fn summary_hides_no_evicted_event() {
+    let mut prng = Prng::new(1);
+    let mut evicted = Evicted::new(LogIndex(0));
+    let mut keys = Vec::new();
+    for index in (1..=300).map(|nth| LogIndex(nth * 4_000)) {
+        let len = 2 + prng.below(5);
+        let key = Vec::from_iter((0..len).map(|_| prng.below(6).to_le_bytes()[0]));
+        evicted.add(&key, index);
+        keys.push((key, index));
+        for (key, index) in &keys {
+            let len = usize::try_from(prng.below(8)).unwrap().min(key.len());
+            assert!(evicted.last_under(&key[..len]) >= *index);
+        }
+    }
 }

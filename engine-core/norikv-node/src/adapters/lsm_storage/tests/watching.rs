@@ -123,3 +123,52 @@ fn events_lost_in_a_crash_are_emitted_again_on_replay() {
     replica.storage.apply(GROUP, &log[50..]).unwrap();
     assert_eq!(watched(&replica, 50), before);
 }
+
+/// Adds `count` events of 1 KiB to the history of `group`, from the index `first` on.
+fn add_events(histories: &Histories, group: u32, prefix: &str, first: u64, count: u64) {
+    for index in first..first + count {
+        let event = WatchEvent {
+            group: GroupId(group),
+            key: format!("{prefix}{index}").into(),
+            version: entry(index, Payload::Noop).version(),
+            change: Change::Put {
+                value: Bytes::from_static(&[0; 890]),
+                expires_at: None,
+            },
+        };
+        histories.update(event.group, |history| {
+            history.add(vec![event], LogIndex(index))
+        });
+    }
+}
+
+#[test]
+fn groups_share_the_history_by_need() {
+    let histories = Histories::new((0..64).map(|group| (GroupId(group), LogIndex(0))), 1 << 20);
+    let count = |group, after, prefix: &[u8]| {
+        let positions = [(GroupId(group), LogIndex(after))];
+        match histories.watch(&positions, prefix, u32::MAX, u32::MAX) {
+            Answer::Watched(page) => Some(page.events.len()),
+            _ => None,
+        }
+    };
+    add_events(&histories, 0, "quiet/", 1, 10);
+    add_events(&histories, 1, "app/a/", 1, 1_000);
+    assert_eq!(count(1, 0, b""), Some(1_000));
+
+    add_events(&histories, 2, "app/a/", 1, 5_000);
+    assert_eq!(count(0, 0, b""), Some(10));
+    assert_eq!((count(1, 480, b""), count(1, 520, b"")), (None, Some(480)));
+    assert_eq!(
+        (count(2, 4_480, b""), count(2, 4_520, b"")),
+        (None, Some(480))
+    );
+
+    // Only the watches that have lost an event are refused.
+    add_events(&histories, 2, "app/b/", 5_001, 1);
+    assert_eq!(count(2, 0, b"app/b/"), Some(1));
+    assert_eq!(
+        (count(2, 0, b"app/"), count(2, 0, b"app/a/17")),
+        (None, None)
+    );
+}
