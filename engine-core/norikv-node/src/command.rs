@@ -28,7 +28,7 @@ use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 use norikv_placement::Tenant;
-use norikv_protocol::{EditPlan, EditResult, Expect, StepAnswer, Transaction, Walk, Walked};
+use norikv_protocol::{EditPlan, EditResult, Expect, Step, StepAnswer, Transaction, Walk, Walked};
 use norikv_types::{LogIndex, Version, WallMs};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -46,7 +46,7 @@ pub struct Command {
     pub idempotency: Option<Bytes>,
     /// The owner of the idempotency key; `None` in formats 2 and 3, where all clients share the keys.
     pub tenant: Option<Tenant>,
-    /// Whether it has format 5, in which the group tracks the removals that a command causes.
+    /// Whether it has format 5, in which the group marks removals and sets timers for expiries.
     pub tracked: bool,
 }
 
@@ -98,6 +98,11 @@ pub enum Operation {
         up_to: LogIndex,
         /// The step.
         walk: Box<Walk>,
+    },
+    /// Announces to watches that values have expired. Only a leader makes it. Format 5.
+    Expire {
+        /// The keys whose timers were due when the leader read them.
+        keys: Vec<Bytes>,
     },
 }
 
@@ -298,6 +303,19 @@ impl Command {
         Some(prefix)
     }
 
+    /// An upper bound on the timers that an encoded command adds. It does not decode the command.
+    pub(crate) fn timers_max(encoded: &[u8]) -> u32 {
+        match body_of(encoded).split_first() {
+            _ if encoded.first() != Some(&FORMAT_TRACKED) => 0,
+            Some((&PUT, _)) => 1,
+            // There are at most 128 steps, and each takes more than four bytes.
+            Some((&(TRANSACTION | EDIT), steps)) => {
+                u32::try_from(steps.len() / 4).unwrap_or(u32::MAX).min(128)
+            }
+            _ => 0,
+        }
+    }
+
     /// Calls `with` for each key that an encoded command names. A single key is not copied.
     pub(crate) fn for_each_key(encoded: &[u8], mut with: impl FnMut(&[u8])) {
         match body_of(encoded).split_first() {
@@ -464,23 +482,33 @@ impl Operation {
     pub fn keys(&self) -> impl Iterator<Item = &Bytes> {
         let (own, transaction, edit) = match self {
             Self::Put { key, .. } | Self::Delete { key, .. } | Self::Increment { key, .. } => {
-                (Some(key), None, None)
+                (core::slice::from_ref(key), None, None)
             }
-            Self::Transaction(transaction) => (None, Some(transaction), None),
-            Self::Edit { plan, .. } => (None, None, Some(plan)),
-            Self::Tick | Self::DeleteRange { .. } => (None, None, None),
+            Self::Transaction(transaction) => (&[][..], Some(transaction), None),
+            Self::Expire { keys } => (&keys[..], None, None),
+            Self::Edit { plan, .. } => (&[][..], None, Some(plan)),
+            Self::Tick | Self::DeleteRange { .. } => (&[][..], None, None),
         };
-        own.into_iter()
+        own.iter()
             .chain(transaction.into_iter().flat_map(Transaction::keys))
             .chain(edit.into_iter().flat_map(EditPlan::keys))
     }
 
     /// Whether it may remove a key, now or by an expiry.
-    pub(crate) const fn may_remove(&self) -> bool {
-        !matches!(
-            self,
-            Self::Put { ttl_ms: None, .. } | Self::Increment { .. } | Self::Tick
-        )
+    pub(crate) fn may_remove(&self) -> bool {
+        match self {
+            Self::Put { ttl_ms: None, .. } | Self::Increment { .. } | Self::Tick => false,
+            Self::Transaction(transaction) => transaction.steps().any(|step| {
+                matches!(
+                    step,
+                    Step::Put {
+                        ttl_ms: Some(_),
+                        ..
+                    } | Step::Delete { .. }
+                )
+            }),
+            _ => true,
+        }
     }
 
     /// Bytes of its keys and values.
@@ -491,6 +519,7 @@ impl Operation {
             Self::Transaction(transaction) => transaction.bytes(),
             Self::Edit { plan, .. } => plan.bytes(),
             Self::DeleteRange { walk, .. } => walk.prefix.len(),
+            Self::Expire { keys } => keys.iter().map(Bytes::len).sum(),
             Self::Tick => 0,
         }
     }
@@ -520,6 +549,8 @@ const TENANT_AT: usize = 18;
 const PUT: u8 = 0;
 const DELETE: u8 = 1;
 const INCREMENT: u8 = 2;
+/// The tag of a transaction.
+const TRANSACTION: u8 = 3;
 /// The tags of the operations whose encoding begins with a number.
 const EDIT: u8 = 5;
 const DELETE_RANGE: u8 = 6;

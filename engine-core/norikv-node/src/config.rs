@@ -224,7 +224,7 @@ impl NodeConfig {
 /// |--:|---|
 /// | 1 | the first release |
 /// | 2 | the cluster has a map with tokens, which a group of its own replicates; commands of format 3 |
-/// | 3 | commands of format 4; tokens with a narrow scope |
+/// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
 pub(crate) const VERSION: u16 = 3;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;

@@ -25,6 +25,7 @@ use crate::host::Stored;
 use crate::io::{Input, Output};
 use crate::parts::changes::Changes;
 use crate::parts::context::{Context, all_groups};
+use crate::parts::expiry::Sweeps;
 use crate::parts::founding::Founding;
 use crate::parts::lifecycle::{Completed, Lifecycle};
 use crate::parts::liveness::Liveness;
@@ -67,6 +68,7 @@ pub struct Node {
     replicas: LocalReplicas,
     requests: Requests,
     scans: Scans,
+    sweeps: Sweeps,
     watches: Watches,
     snapshots: Snapshots,
     liveness: Liveness,
@@ -124,6 +126,7 @@ impl Node {
             replicas,
             requests: Requests::default(),
             scans: Scans::default(),
+            sweeps: Sweeps::default(),
             watches: Watches::default(),
             snapshots: Snapshots::default(),
             liveness: Liveness::new(&cx, membership, map.nodes()),
@@ -300,6 +303,7 @@ impl Node {
             self.replicas.poll_timeout(),
             self.liveness.poll_timeout(&self.cx.config.raft),
             self.requests.table().poll_timeout(),
+            self.sweeps.poll_timeout(),
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.cx.config.snapshot),
             self.lifecycle.poll_timeout(),
@@ -325,6 +329,8 @@ impl Node {
         }
         self.expire_requests();
         self.expire_watches();
+        let reads = self.sweeps.handle_timeout(&self.cx, &self.replicas);
+        self.start_all(reads);
         self.snapshots
             .handle_timeout(&mut self.cx, &mut self.replicas);
         self.lifecycle

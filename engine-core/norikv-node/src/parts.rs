@@ -27,6 +27,7 @@
 //! | `space` | exchanges free space with the peers, and admits writes by it |
 //! | `requests` | routing, forwarding, deadlines and answers of pending requests |
 //! | `scans` | merges the pages of all groups into one |
+//! | `expiry` | proposes the entries that announce expired values |
 //! | `watches` | calls that wait for changes of keys |
 //! | `changes` | moves a group's replicas and its leader |
 //! | `map_tasks` | reads the map, and changes it by compare-and-set |
@@ -49,6 +50,7 @@ pub(crate) mod calls;
 pub(crate) mod changes;
 pub(crate) mod clocks;
 pub(crate) mod context;
+pub(crate) mod expiry;
 pub(crate) mod founding;
 pub(crate) mod idle_log;
 pub(crate) mod ids;

@@ -21,12 +21,15 @@ mod records;
 mod scan;
 mod sessions;
 mod span;
+mod timers;
 mod view;
 mod walk;
 
 pub(crate) use apply::{Executed, StateMachine};
 #[cfg(feature = "mutants")]
 pub(crate) use keys::slot_ranges;
+#[cfg(any(test, feature = "mutants"))]
+pub(crate) use keys::timer_range;
 pub(crate) use keys::{configuration_key, data_range, group_key, metadata_range, shard_in};
 pub(crate) use reads::reads_only_cached;
 pub(crate) use records::{
@@ -34,6 +37,7 @@ pub(crate) use records::{
 };
 pub(crate) use scan::{ScanQuery, get, group_record, scan, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};
+pub(crate) use timers::due_timers;
 pub(crate) use view::{Cursor, StateView};
 pub(crate) use walk::count;
 

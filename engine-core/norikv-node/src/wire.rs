@@ -207,6 +207,19 @@ pub(crate) enum Work {
         walk: Box<Walk>,
         consistency: Consistency,
     },
+    /// Like `Watch`, with expiries. From cluster version 3 on.
+    WatchWithExpiries {
+        prefix: Bytes,
+        after: Option<LogIndex>,
+        limit: u32,
+    },
+    /// Read the timers that are due. It never leaves its node, and stays the last variant.
+    #[serde(skip_deserializing)]
+    Timers {
+        from: Bytes,
+        until: WallMs,
+        limit: u32,
+    },
 }
 
 /// The answer to a [`Request`].
@@ -235,6 +248,10 @@ impl Work {
         matches!(self, Self::Write { .. })
     }
 
+    pub(crate) const fn is_watch(&self) -> bool {
+        matches!(self, Self::Watch { .. } | Self::WatchWithExpiries { .. })
+    }
+
     /// The age of the idempotency key of a write that comes from a client or another node, in
     /// milliseconds, if it has one.
     pub(crate) fn key_age_ms(&self) -> Option<u64> {
@@ -258,7 +275,9 @@ impl Work {
             | Self::Count { consistency, .. }
             | Self::ScanShards { consistency, .. } => Some(*consistency),
             // Any replica can serve a watch.
-            Self::Watch { .. } => Some(Consistency::StaleOk),
+            Self::Watch { .. } | Self::WatchWithExpiries { .. } | Self::Timers { .. } => {
+                Some(Consistency::StaleOk)
+            }
         }
     }
 }

@@ -90,6 +90,15 @@ pub enum Answer {
         /// value that stays the same does not count.
         written_bytes: u64,
     },
+    /// The timers of a group that are due. A storage tells this to its node; no client gets it.
+    Timers {
+        /// Their keys, the earliest first.
+        keys: Vec<Bytes>,
+        /// No other timer is due before this time; `None` if there is no other.
+        next: Option<WallMs>,
+        /// Where a later query may start, whether or not these timers have fired by then.
+        resume: Bytes,
+    },
 }
 
 /// Part of a watch. The next page is asked for with its cursor.

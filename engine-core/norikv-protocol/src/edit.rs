@@ -72,8 +72,8 @@ pub enum Condition {
     Absent,
     /// It has exactly this version.
     Version(Version),
-    /// It has been absent ever since this index of its group's log. The removal of another key
-    /// also fails this, one time in 65,536, or in 64 if the keys share a tag.
+    /// It is absent, and was neither written nor deleted after this index of its group's log. The
+    /// removal of another key also fails this, one time in 65,536, or in 64 if the keys share a tag.
     AbsentSince(LogIndex),
     /// It exists and never expires.
     Permanent,

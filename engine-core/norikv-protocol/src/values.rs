@@ -61,7 +61,7 @@ pub struct Item {
     pub expires_at: Option<WallMs>,
 }
 
-/// A change of a key. Expiry produces no event: the event that stored the value says when it
+/// A change of a key. Only a watch that [asks](crate::Watch::expiries) gets an event when a value
 /// expires.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WatchEvent {

@@ -452,6 +452,10 @@ mutants! {
     HealthCountsAnswers: "norikv-node", Cluster, "counts every voter that answers as healthy";
     /// The other voters may be down or empty.
     MayStopByPlan: "norikv-node", Cluster, "lets a node stop if its groups list enough other voters";
+    /// A watch then hears that a value has expired which was deleted.
+    ExpiryAfterDelete: "norikv-node", Cluster, "keeps the timer of a deleted key";
+    /// The replica then misses the events of expiries.
+    SnapshotWithoutTimers: "norikv-node", Cluster, "leaves the timers out of snapshots";
 }
 
 #[cfg(all(test, feature = "mutants"))]

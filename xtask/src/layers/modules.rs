@@ -38,7 +38,7 @@ const MODULES: [(&str, &[&str]); 2] = [
 ];
 
 /// The parts of `norikv-node`, from the bottom up.
-const PARTS: [&str; 28] = [
+const PARTS: [&str; 29] = [
     "mutants",
     "ids",
     "time",
@@ -61,6 +61,7 @@ const PARTS: [&str; 28] = [
     "space",
     "requests",
     "scans",
+    "expiry",
     "watches",
     "changes",
     "map_tasks",

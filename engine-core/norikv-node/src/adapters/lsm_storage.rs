@@ -50,6 +50,7 @@ use self::errors::{from_io, from_lsm};
 use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
 use self::histories::Histories;
+use self::history::Filter;
 use self::lsm_view::LsmView;
 use self::positions::Positions;
 use self::staging::LsmStaging;
@@ -230,6 +231,7 @@ impl Inner {
             changes,
             record,
             events,
+            expiries,
         } = machine.finish();
         let bytes = usize::try_from(changes.bytes()).unwrap_or(0);
         let mut batch = WriteBatch::with_capacity(bytes);
@@ -241,8 +243,10 @@ impl Inner {
         }
         let seqno = self.lsm.write(batch).map_err(from_lsm)?;
         replica.positions.lock().applied(seqno, record);
-        self.histories
-            .update(group, |history| history.add(events, record.applied.index));
+        self.histories.update(group, |history| {
+            history.add(events, record.applied.index);
+            history.mark_expiries(expiries);
+        });
         Ok(())
     }
 
@@ -380,10 +384,26 @@ impl Storage for LsmStorage {
                 prefix,
                 limit,
                 bytes_max,
-            } => Ok(self
-                .inner
-                .histories
-                .watch(positions, prefix, *limit, *bytes_max)),
+            }
+            | Query::WatchWithExpiries {
+                positions,
+                prefix,
+                limit,
+                bytes_max,
+            } => {
+                let expiries = matches!(query, Query::WatchWithExpiries { .. });
+                let filter = Filter { prefix, expiries };
+                Ok(self
+                    .inner
+                    .histories
+                    .watch(positions, filter, *limit, *bytes_max))
+            }
+            Query::Timers {
+                group,
+                from,
+                until,
+                limit,
+            } => state_machine::due_timers(&view, *group, from, *until, *limit),
             Query::Growth {
                 group,
                 command,

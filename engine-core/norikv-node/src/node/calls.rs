@@ -53,15 +53,10 @@ impl Node {
                 self.cx.reply_to_host(request, kind, self.cx.now, Ok(map));
             }
             Call::ChangeMap(change) => self.change_map(request, change, deadline)?,
-            Call::Watch(call) => {
-                let (prefix, cursor, limit) = (call.prefix, &call.cursor, call.limit);
-                let watch = Watch::of_host(&self.cx, request, deadline, prefix, cursor, limit);
-                self.start_watch(watch);
-            }
+            Call::Watch(it) => self.start_watch(Watch::of_host(&self.cx, request, deadline, it)),
             Call::Scan(call) => {
-                for part in self.scans.start(&self.cx, request, call, deadline) {
-                    self.start(part);
-                }
+                let parts = self.scans.start(&self.cx, request, call, deadline);
+                self.start_all(parts);
             }
             call => {
                 let (group, work) = calls::work_of(&self.cx, self.map.version(), call);
@@ -81,6 +76,10 @@ impl Node {
             let id = self.requests.insert(&self.cx, request);
             self.advance(id, Action::Dispatch);
         }
+    }
+
+    pub(super) fn start_all(&mut self, requests: impl IntoIterator<Item = NewRequest>) {
+        requests.into_iter().for_each(|request| self.start(request));
     }
 
     /// Runs a request, from `action` on, until it waits or ends.
@@ -164,6 +163,10 @@ impl Node {
             Client::Tick => {
                 let waiting = self.requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));
+            }
+            Client::Sweep => {
+                let next = self.sweeps.handle_answer(&self.cx, group, result);
+                self.start_all(next);
             }
             Client::Watch(watch) => self.handle_remote_watch_answer(watch, group, result),
             Client::Map(task) => self.handle_map_answer(task, result),

@@ -131,9 +131,8 @@ impl Node {
     }
 
     fn start_survey(&mut self) {
-        for request in self.planner.start_survey(&self.cx) {
-            self.start(request);
-        }
+        let requests = self.planner.start_survey(&self.cx);
+        self.start_all(requests);
     }
 
     /// Replaces the copy here if `map` is newer.

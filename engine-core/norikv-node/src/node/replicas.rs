@@ -148,6 +148,7 @@ impl Node {
         let Some(batch) = replicas.handle_applied(cx, group, results) else {
             return;
         };
+        self.sweeps.note_applied(cx, replicas, group, &entries);
         for ((index, term), request) in batch.proposals {
             self.advance(request, Action::after_apply(index, term, results));
         }

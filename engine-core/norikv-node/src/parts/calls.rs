@@ -111,4 +111,4 @@ const KEY_AGE_VERSION_MIN: u16 = 2;
 /// The same for format 4.
 const TENANT_VERSION_MIN: u16 = 3;
 /// The same for format 5.
-const TRACKED_VERSION_MIN: u16 = 3;
+pub(crate) const TRACKED_VERSION_MIN: u16 = 3;

@@ -20,7 +20,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 use super::context::Context;
 use crate::PortError;
 use crate::command::UNTIL;
-use crate::wire::{Request, Work};
+use crate::wire::Request;
 
 /// Checks a call in a cluster of this `version`.
 pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failure> {
@@ -50,7 +50,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
             check_one_group(cx, call)?;
         }
         Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
-            check_shard(walk.start.shard)?
+            check_shard(walk.start.shard)?;
         }
         Call::Scan(Scan { limit: 0, .. })
         | Call::ScanShards(ScanShards { limit: 0, .. })
@@ -185,7 +185,7 @@ pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Re
         let message = "the group does not exist here";
         return Err(Failure::refused(ErrorKind::Internal, message));
     }
-    check_load(cx, calls, matches!(request.work, Work::Watch { .. }))
+    check_load(cx, calls, request.work.is_watch())
 }
 
 /// Refuses a watch sooner than other calls. Watches never end, so they could keep a node full.

@@ -176,7 +176,10 @@ fn may_store(command: &[u8]) -> bool {
             !matches!(step.action, Action::Keep | Action::Delete)
                 || step.reads && command.idempotency.is_some()
         }),
-        Operation::Delete { .. } | Operation::DeleteRange { .. } | Operation::Tick => false,
+        Operation::Delete { .. }
+        | Operation::DeleteRange { .. }
+        | Operation::Expire { .. }
+        | Operation::Tick => false,
     })
 }
 

@@ -22,7 +22,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft::Entries;
-use norikv_protocol::{Answer, Failure, WatchEvent, WatchPage};
+use norikv_protocol::{Answer, Failure, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use self::freshness::Freshness;
@@ -69,6 +69,8 @@ pub(crate) struct Watch {
     deadline: Mono,
     prefix: Bytes,
     limit: u32,
+    /// Whether it asks for expiries.
+    expiries: bool,
     /// The last index seen in each group; `None` until a remote replica has reported its position.
     cursor: BTreeMap<GroupId, Option<LogIndex>>,
     /// Local groups that may have unread events.
@@ -192,10 +194,20 @@ impl Watches {
         if watch.deadline <= cx.now {
             return None;
         }
-        let work = Work::Watch {
-            prefix: watch.prefix.clone(),
-            after: watch.cursor.get(&group).copied().flatten(),
-            limit: watch.limit,
+        let (prefix, limit) = (watch.prefix.clone(), watch.limit);
+        let after = watch.cursor.get(&group).copied().flatten();
+        let work = if watch.expiries {
+            Work::WatchWithExpiries {
+                prefix,
+                after,
+                limit,
+            }
+        } else {
+            Work::Watch {
+                prefix,
+                after,
+                limit,
+            }
         };
         let deadline = watch.deadline.min(cx.now + REMOTE_WAIT);
         Some(NewRequest::new(group, work, Client::Watch(id), deadline))
@@ -210,7 +222,7 @@ impl Watches {
     ) -> Option<WatchEffect> {
         let watch = self.by_id.get_mut(&id)?;
         if watch.at_once && watch.has_all_positions() {
-            return self.answer(cx, id, Vec::new());
+            return self.answer(cx, id, WatchPage::default());
         }
         if !watch.reading.is_empty() {
             return None;
@@ -225,11 +237,22 @@ impl Watches {
         }
         if !positions.is_empty() {
             watch.reading = positions.iter().map(|(group, _)| *group).collect();
-            let query = Query::Watch {
-                positions,
-                prefix: watch.prefix.clone(),
-                limit: watch.limit,
-                bytes_max: cx.config.limits.scan_bytes_max,
+            let (prefix, limit) = (watch.prefix.clone(), watch.limit);
+            let bytes_max = cx.config.limits.scan_bytes_max;
+            let query = if watch.expiries {
+                Query::WatchWithExpiries {
+                    positions,
+                    prefix,
+                    limit,
+                    bytes_max,
+                }
+            } else {
+                Query::Watch {
+                    positions,
+                    prefix,
+                    limit,
+                    bytes_max,
+                }
             };
             cx.outbox.push_back(Output::Read {
                 read: id.token(),
@@ -311,7 +334,7 @@ impl Watches {
         }
         watch.catch_up(replicas);
         if watch.has_all_positions() {
-            return self.answer(cx, id, Vec::new());
+            return self.answer(cx, id, WatchPage::default());
         }
         let message = "not every group has said where it is";
         self.end(cx, id, Err(Failure::refused(ErrorKind::TimedOut, message)))
@@ -344,14 +367,14 @@ impl Watches {
         let watch = self.by_id.get_mut(&id)?;
         let failure = match result {
             Ok(Answer::Watched(page)) => {
-                for (group, seen) in page.cursor {
+                for &(group, seen) in &page.cursor {
                     let known = watch.cursor.entry(group).or_default();
                     *known = (*known).max(Some(seen));
                 }
                 if page.events.is_empty() {
                     return self.poll(cx, replicas, id);
                 }
-                return self.answer(cx, id, page.events);
+                return self.answer(cx, id, page);
             }
             Ok(Answer::Compacted { group, oldest }) => {
                 let message = format!("what happened in {group} is known from {oldest} on");
@@ -372,9 +395,12 @@ impl Watches {
         &mut self,
         cx: &mut Context,
         id: WatchId,
-        events: Vec<WatchEvent>,
+        mut page: WatchPage,
     ) -> Option<WatchEffect> {
-        let page = self.by_id.get(&id)?.page(events);
+        let cursor = self.by_id.get(&id)?.cursor.iter();
+        page.cursor = cursor
+            .filter_map(|(group, seen)| Some((*group, (*seen)?)))
+            .collect();
         self.end(cx, id, Ok(Answer::Watched(page)))
     }
 }
@@ -385,43 +411,42 @@ impl Watch {
         cx: &Context,
         request: RequestId,
         deadline: Mono,
-        prefix: Bytes,
-        cursor: &[(GroupId, LogIndex)],
-        limit: u32,
+        call: norikv_protocol::Watch,
     ) -> Self {
         let groups = (0..cx.router.groups()).map(|group| (GroupId(group), None));
-        let known = cursor.iter().map(|(group, index)| (*group, Some(*index)));
+        let known = call
+            .cursor
+            .iter()
+            .map(|(group, index)| (*group, Some(*index)));
         let mut positions: BTreeMap<_, _> = groups.collect();
         positions.extend(known);
-        Self::new(
-            cx,
-            WatchClient::Host(request),
-            deadline,
-            prefix,
-            positions,
-            limit,
-        )
+        let client = WatchClient::Host(request);
+        Self {
+            expiries: call.expiries,
+            ..Self::new(cx, client, deadline, call.prefix, positions, call.limit)
+        }
     }
 
     /// A peer watches the one group of its request.
     pub(crate) fn of_peer(cx: &Context, id: PendingId, pending: &PendingRequest) -> Option<Self> {
-        let Work::Watch {
+        let (Work::Watch {
             prefix,
             after,
             limit,
-        } = &pending.work
+        }
+        | Work::WatchWithExpiries {
+            prefix,
+            after,
+            limit,
+        }) = &pending.work
         else {
             return None;
         };
-        let (client, positions) = (WatchClient::Peer(id), [(pending.group, *after)].into());
-        Some(Self::new(
-            cx,
-            client,
-            pending.deadline,
-            prefix.clone(),
-            positions,
-            *limit,
-        ))
+        let (client, cursor) = (WatchClient::Peer(id), [(pending.group, *after)].into());
+        Some(Self {
+            expiries: matches!(pending.work, Work::WatchWithExpiries { .. }),
+            ..Self::new(cx, client, pending.deadline, prefix.clone(), cursor, *limit)
+        })
     }
 
     fn new(
@@ -438,17 +463,13 @@ impl Watch {
             deadline,
             prefix,
             limit: limit.min(cx.config.limits.scan_items_max),
+            expiries: false,
             at_once: cursor.values().all(Option::is_none),
             cursor,
             stale: BTreeSet::new(),
             reading: BTreeSet::new(),
             remote: BTreeSet::new(),
         }
-    }
-
-    fn page(&self, events: Vec<WatchEvent>) -> WatchPage {
-        let seen = |(group, seen): (&GroupId, &Option<LogIndex>)| Some((*group, (*seen)?));
-        WatchPage::new(events, self.cursor.iter().filter_map(seen).collect())
     }
 
     fn has_all_positions(&self) -> bool {

@@ -303,6 +303,28 @@ pub enum Query {
         /// The step.
         walk: Box<Walk>,
     },
+    /// Like `Watch`, and also the events of [`Expire`](crate::command::Operation::Expire) entries.
+    WatchWithExpiries {
+        /// The position of each group.
+        positions: Vec<(GroupId, LogIndex)>,
+        /// Empty for every key.
+        prefix: Bytes,
+        /// The maximum number of events.
+        limit: u32,
+        /// The size limit of all groups' events, in bytes.
+        bytes_max: u32,
+    },
+    /// The keys whose expiry a leader should announce. Answered by `Timers`.
+    Timers {
+        /// The group.
+        group: GroupId,
+        /// The `resume` of an earlier answer, or empty.
+        from: Bytes,
+        /// Only timers that are due at this replicated time.
+        until: WallMs,
+        /// The maximum number of keys.
+        limit: u32,
+    },
 }
 
 /// The result of a piece of background work.

@@ -2,13 +2,14 @@
 
 use core::ops::Range;
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_placement::shard_for;
 use norikv_protocol::WatchEvent;
-use norikv_types::{GroupId, ShardId, WallMs};
+use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
@@ -40,6 +41,7 @@ pub(crate) struct StateMachine<'a, V> {
     pub(super) sessions: &'a mut Sessions,
     pub(super) changes: Changes,
     pub(super) events: Vec<WatchEvent>,
+    pub(super) expiries: BTreeSet<LogIndex>,
 }
 
 /// The result of executed entries.
@@ -51,6 +53,8 @@ pub(crate) struct Executed {
     pub(crate) record: GroupRecord,
     /// The events for watchers, in order.
     pub(crate) events: Vec<WatchEvent>,
+    /// The entries whose events are expiries.
+    pub(crate) expiries: BTreeSet<LogIndex>,
 }
 
 impl<'a, V: StateView> StateMachine<'a, V> {
@@ -71,6 +75,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             sessions,
             changes: Changes::default(),
             events: Vec::new(),
+            expiries: BTreeSet::new(),
         }
     }
 
@@ -137,6 +142,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             changes: self.changes,
             record: self.record,
             events: self.events,
+            expiries: self.expiries,
         }
     }
 
@@ -159,6 +165,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             Operation::DeleteRange { walk, .. } => {
                 command.tracked && self.shards.contains(&walk.start.shard)
             }
+            Operation::Expire { .. } => command.tracked,
             _ => true,
         };
         is_valid

@@ -1,13 +1,10 @@
 //! Executes edits. Their rules are in `norikv-protocol`.
 
 use bytes::Bytes;
-use norikv_placement::shard_for;
 use norikv_protocol::{Change, EditPlan, EditState, Evaluation, Item};
 use norikv_types::{LogIndex, WallMs};
 
 use super::apply::StateMachine;
-use super::keys::removal_key;
-use super::records::decode_removal;
 use super::view::StateView;
 use crate::PortError;
 use crate::command::Outcome;
@@ -28,8 +25,8 @@ impl<V: StateView> StateMachine<'_, V> {
             Evaluation::Done { results, changes } => {
                 for (key, change) in changes {
                     match change {
-                        Change::Put { value, expires_at } => self.put(key, value, expires_at),
-                        Change::Delete => self.delete(key),
+                        Change::Put { value, expires_at } => self.put(key, value, expires_at)?,
+                        Change::Delete => self.delete(key)?,
                     }
                 }
                 let version = self.record.applied;
@@ -61,12 +58,7 @@ impl<V: StateView> EditState for State<'_, '_, V> {
     }
 
     fn existed_after(&self, key: &Bytes, index: LogIndex) -> Result<bool, PortError> {
-        let group = self.machine.group;
-        let mark = removal_key(group, shard_for(group, key), key);
-        match self.machine.lookup(&mark)? {
-            Some(stored) => Ok(decode_removal(&mark, &stored)? > index),
-            None => Ok(false),
-        }
+        self.machine.existed_after(key, index)
     }
 
     fn now(&self) -> WallMs {

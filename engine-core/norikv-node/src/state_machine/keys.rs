@@ -11,6 +11,8 @@
 //! | `01 ‖ group u32 ‖ 03 ‖ tenant u64 ‖ slot u32` | a named write of a tenant |
 //! | `01 ‖ group u32 ‖ 04` | the horizon: the newest named write of all tenants that were dropped |
 //! | `01 ‖ group u32 ‖ 05 ‖ shard u16 ‖ bucket u8` | a removal mark: the last entry that removed a key of the bucket |
+//! | `01 ‖ group u32 ‖ 06 ‖ key` | the timer of a client's key |
+//! | `01 ‖ group u32 ‖ 07 ‖ time u64 ‖ key` | the same timer in the queue; empty |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
 //!
 //! Integers are big-endian, so that the order of bytes is the order of numbers.
@@ -20,8 +22,8 @@ use core::ops::Range;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_placement::Tenant;
-use norikv_types::{GroupId, ShardId};
+use norikv_placement::{Tenant, shard_for};
+use norikv_types::{GroupId, ShardId, WallMs};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The group's record.
@@ -55,9 +57,35 @@ pub(crate) fn horizon_key(group: GroupId) -> Bytes {
 }
 
 /// The removal mark of a client's key. Keys share marks, so that their number is bounded.
-pub(crate) fn removal_key(group: GroupId, shard: ShardId, key: &[u8]) -> Bytes {
+pub(crate) fn removal_key(group: GroupId, key: &[u8]) -> Bytes {
+    let shard = shard_for(group, key);
     let bucket = xxh3_64(key).to_le_bytes()[0] % BUCKETS_PER_SHARD;
     metadata(group, REMOVAL, &[&shard.0.to_be_bytes(), &[bucket]])
+}
+
+/// The timer of a client's key.
+pub(crate) fn timer_key(group: GroupId, key: &[u8]) -> Bytes {
+    metadata(group, TIMER, &[key])
+}
+
+/// The place of a timer in the queue.
+pub(crate) fn queue_key(group: GroupId, at: WallMs, key: &[u8]) -> Bytes {
+    metadata(group, QUEUE, &[&at.0.to_be_bytes(), key])
+}
+
+/// The time and the client's key in a [`queue_key`] of `group`; `None` for other keys.
+pub(crate) fn queued(group: GroupId, stored: &Bytes) -> Option<(WallMs, Bytes)> {
+    let rest = stored
+        .strip_prefix(&[METADATA])?
+        .strip_prefix(&group.0.to_be_bytes())?;
+    let (at, key) = rest.strip_prefix(&[QUEUE])?.split_first_chunk()?;
+    Some((WallMs(u64::from_be_bytes(*at)), stored.slice_ref(key)))
+}
+
+/// Both records of every timer.
+#[cfg(any(test, feature = "mutants"))]
+pub(crate) fn timer_range(group: GroupId) -> Range<Bytes> {
+    metadata(group, TIMER, &[])..metadata(group, QUEUE + 1, &[])
 }
 
 /// The record of the group's configuration.
@@ -135,6 +163,8 @@ const CONFIGURATION: u8 = 2;
 const TENANT_SLOT: u8 = 3;
 const HORIZON: u8 = 4;
 const REMOVAL: u8 = 5;
+const TIMER: u8 = 6;
+const QUEUE: u8 = 7;
 
 const BUCKETS_PER_SHARD: u8 = 64;
 

@@ -73,3 +73,8 @@ pub(super) fn new_answer(version: Version) -> Option<Outcome> {
 pub(super) fn cursor_ahead(applied: LogIndex) -> Option<LogIndex> {
     breaks(Mutant::ScanCursorAhead).then(|| applied.next())
 }
+
+/// Leaves the timer of a key that is deleted.
+pub(super) fn keeps_timer_of_deleted_key() -> bool {
+    breaks(Mutant::ExpiryAfterDelete)
+}

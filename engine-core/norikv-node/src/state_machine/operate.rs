@@ -38,14 +38,14 @@ impl<V: StateView> StateMachine<'_, V> {
                 if let Some(refused) = self.check_expectation(&key, expect)? {
                     return Ok(refused);
                 }
-                self.put(key, value, self.expiry(ttl_ms));
+                self.put(key, value, self.expiry(ttl_ms))?;
                 Ok(Outcome::Written { version })
             }
             Operation::Delete { key, expect } => {
                 if let Some(refused) = self.check_expectation(&key, expect)? {
                     return Ok(refused);
                 }
-                self.delete(key);
+                self.delete(key)?;
                 Ok(Outcome::Written { version })
             }
             Operation::Increment { key, by } => self.increment(key, by),
@@ -57,6 +57,7 @@ impl<V: StateView> StateMachine<'_, V> {
                 plan,
             } => self.edit(&plan, lead_ms, value_bytes_max),
             Operation::DeleteRange { up_to, walk } => self.delete_range(&walk, up_to),
+            Operation::Expire { keys } => self.expire(keys),
         }
     }
 
@@ -102,22 +103,32 @@ impl<V: StateView> StateMachine<'_, V> {
         ttl_ms.map(|ttl| WallMs(self.record.stamp.0.saturating_add(ttl)))
     }
 
-    pub(super) fn put(&mut self, key: Bytes, value: Bytes, expires_at: Option<WallMs>) {
+    pub(super) fn put(
+        &mut self,
+        key: Bytes,
+        value: Bytes,
+        expires_at: Option<WallMs>,
+    ) -> Result<(), PortError> {
+        if let Some(at) = expires_at {
+            self.set_timer(&key, at)?;
+        }
         let stored = encode_value(self.record.applied, expires_at, &value);
         self.changes
             .put(keys::data_key(shard_for(self.group, &key), &key), stored);
         self.add_event(key, Change::Put { value, expires_at });
+        Ok(())
     }
 
-    pub(super) fn delete(&mut self, key: Bytes) {
+    pub(super) fn delete(&mut self, key: Bytes) -> Result<(), PortError> {
+        self.cancel_timer(&key)?;
         let shard = shard_for(self.group, &key);
         self.changes.delete(keys::data_key(shard, &key));
         if self.tracked {
             let mark = encode_removal(self.record.applied.index);
-            self.changes
-                .put(keys::removal_key(self.group, shard, &key), mark);
+            self.changes.put(keys::removal_key(self.group, &key), mark);
         }
         self.add_event(key, Change::Delete);
+        Ok(())
     }
 
     /// Adds an event. If one entry has several events for a key, only the last is kept.
@@ -157,7 +168,7 @@ impl<V: StateView> StateMachine<'_, V> {
             return Ok(Outcome::Overflow { actual });
         };
         let expires_at = before.and_then(|stored| stored.expires_at);
-        self.put(key, value.to_string().into(), expires_at);
+        self.put(key, value.to_string().into(), expires_at)?;
         Ok(Outcome::Counted { version, value })
     }
 
@@ -181,11 +192,11 @@ impl<V: StateView> StateMachine<'_, V> {
         for step in steps {
             answers.push(match step {
                 Step::Put { key, value, ttl_ms } => {
-                    self.put(key, value, self.expiry(ttl_ms));
+                    self.put(key, value, self.expiry(ttl_ms))?;
                     StepAnswer::Done
                 }
                 Step::Delete { key } => {
-                    self.delete(key);
+                    self.delete(key)?;
                     StepAnswer::Done
                 }
                 Step::Get { key } => self.get(&key)?,

@@ -2,12 +2,13 @@
 //!
 //! **Invariant: no outcome depends on this file.** A wrong prediction only costs time.
 
+use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_placement::shard_for;
 use norikv_protocol::{Condition, Expect, Step};
 use norikv_types::{GroupId, WallMs};
 
-use super::keys::data_key;
+use super::keys::{data_key, timer_key};
 use super::sessions::Sessions;
 use crate::command::{Command, Operation};
 
@@ -31,7 +32,7 @@ pub(crate) fn reads_only_cached(
         }
     }
     let reads_more = match &command.operation {
-        Operation::DeleteRange { .. } => true,
+        Operation::DeleteRange { .. } | Operation::Expire { .. } => true,
         Operation::Edit { plan, .. } => plan
             .all_guards()
             .any(|guard| matches!(guard.condition, Condition::AbsentSince(_))),
@@ -40,11 +41,14 @@ pub(crate) fn reads_only_cached(
     if reads_more {
         return false;
     }
-    let mut keys = command.operation.keys();
-    is_blind(&command.operation) || keys.all(|key| is_cached(&data_key(shard_for(group, key), key)))
+    let operation = &command.operation;
+    let has_value = |key: &Bytes| is_cached(&data_key(shard_for(group, key), key));
+    let has_timer = |key: &Bytes| is_cached(&timer_key(group, key));
+    (is_blind(operation) || operation.keys().all(has_value))
+        && (!operation.may_remove() || operation.keys().all(has_timer))
 }
 
-/// Whether `operation` writes without reading.
+/// Whether `operation` writes without reading a value.
 fn is_blind(operation: &Operation) -> bool {
     match operation {
         Operation::Put { expect, .. } | Operation::Delete { expect, .. } => *expect == Expect::Any,
@@ -52,9 +56,10 @@ fn is_blind(operation: &Operation) -> bool {
             let reads = |step: &Step| matches!(step, Step::Get { .. });
             transaction.compares.is_empty() && !transaction.steps().any(reads)
         }
-        Operation::Increment { .. } | Operation::Edit { .. } | Operation::DeleteRange { .. } => {
-            false
-        }
+        Operation::Increment { .. }
+        | Operation::Edit { .. }
+        | Operation::DeleteRange { .. }
+        | Operation::Expire { .. } => false,
         Operation::Tick => true,
     }
 }

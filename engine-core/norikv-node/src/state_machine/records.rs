@@ -12,6 +12,7 @@
 //! | the configuration | 05 | voters, outgoing voters, learners, learners to come, witnesses: each count varint ‖ as many node varints; leaves by itself: `00` or `01` |
 //! | the horizon | 06 | stamp varint |
 //! | a removal mark | 07 | index varint |
+//! | a timer | 08 | time varint ‖ index varint |
 //! | a named write | 04 | number varint ‖ hash of the name, varint of 128 bits ‖ fingerprint varint ‖ stamp varint ‖ its outcome |
 //!
 //! Varints are postcard's: seven bits a byte, lowest first. The outcome is in postcard, too: the
@@ -53,6 +54,15 @@ pub(crate) struct Session {
     pub(crate) stamp: WallMs,
     /// Its outcome.
     pub(crate) outcome: Outcome,
+}
+
+/// The timer of a client's key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Timer {
+    /// When it is due, by the replicated time.
+    pub(crate) at: WallMs,
+    /// The entry that set it.
+    pub(crate) index: LogIndex,
 }
 
 /// What is stored under a client's key.
@@ -186,6 +196,19 @@ pub(crate) fn decode_removal(key: &[u8], stored: &Bytes) -> Result<LogIndex, Por
     decode_exact(REMOVAL, key, stored)
 }
 
+/// The record of a timer.
+pub(crate) fn encode_timer(timer: Timer) -> Bytes {
+    encode(TIMER, &timer)
+}
+
+/// The timer that is stored under `key`.
+///
+/// # Errors
+/// `Corrupt` when the bytes are not a valid record of this kind.
+pub(crate) fn decode_timer(key: &[u8], stored: &Bytes) -> Result<Timer, PortError> {
+    decode_exact(TIMER, key, stored)
+}
+
 fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
     let mut bytes = Vec::with_capacity(1 + 6 * VARINT_BYTES_MAX);
     bytes.push(kind);
@@ -248,6 +271,7 @@ const SESSION: u8 = 4;
 const CONFIGURATION: u8 = 5;
 const HORIZON: u8 = 6;
 const REMOVAL: u8 = 7;
+const TIMER: u8 = 8;
 /// Longest varint of 64 bits.
 const VARINT_BYTES_MAX: usize = 10;
 

@@ -56,7 +56,7 @@ impl<V: StateView> StateMachine<'_, V> {
         })?;
         let walked = Walked::new(keys.len() as u64, next);
         for key in keys {
-            self.delete(key);
+            self.delete(key)?;
         }
         let version = self.record.applied;
         Ok(Outcome::RangeDeleted { version, walked })

@@ -4,6 +4,7 @@
 //! answers and failures grow. Postcard writes a variant as its position.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -39,6 +40,11 @@ enum WireAnswer {
     Edited(Version, Vec<EditResult>),
     RangeCounted(Walked, Option<WallMs>),
     RangeDeleted(Version, Walked),
+    WatchedWithExpiries(
+        Vec<WatchEvent>,
+        Vec<(GroupId, LogIndex)>,
+        BTreeSet<(GroupId, LogIndex)>,
+    ),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +96,9 @@ fn encode(answer: Answer) -> Result<WireAnswer, Failure> {
             succeeded,
             answers,
         } => WireAnswer::Transacted(version, succeeded, answers),
+        Answer::Watched(page) if !page.expiries.is_empty() => {
+            WireAnswer::WatchedWithExpiries(page.events, page.cursor, page.expiries)
+        }
         Answer::Watched(page) => WireAnswer::Watched(page.events, page.cursor),
         Answer::Compacted { group, oldest } => WireAnswer::Compacted(group, oldest),
         Answer::Replicas(replicas) => WireAnswer::Replicas {
@@ -126,6 +135,11 @@ fn decode(answer: WireAnswer) -> Answer {
             answers,
         },
         WireAnswer::Watched(events, cursor) => Answer::Watched(WatchPage::new(events, cursor)),
+        WireAnswer::WatchedWithExpiries(events, cursor, expiries) => {
+            let mut page = WatchPage::new(events, cursor);
+            page.expiries = expiries;
+            Answer::Watched(page)
+        }
         WireAnswer::Compacted(group, oldest) => Answer::Compacted { group, oldest },
         WireAnswer::Replicas {
             voters,

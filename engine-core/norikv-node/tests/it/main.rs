@@ -16,6 +16,7 @@ mod calls;
 mod clocks;
 mod damage;
 mod doubt;
+mod expiries;
 mod failures;
 mod follower_reads;
 mod founding;

@@ -6,6 +6,7 @@
 //! Each value is postcard: the number of its variant, then its fields.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Debug;
@@ -20,9 +21,9 @@ use norikv_node::{
 };
 use norikv_placement::{ClusterMap, MapChange};
 use norikv_protocol::{
-    Admin, Answer, Call, Configuration, Consistency, Expect, Expiry, Failure, GroupStatus,
-    MapStatus, Member, NodeStatus, Page, PeerState, PeerStatus, Recovery, ReplicaStatus, Replicas,
-    Role, StepAnswer, Transaction, WatchEvent, WatchPage,
+    Admin, Answer, Call, Configuration, Consistency, EditPlan, EditResult, Expect, Expiry, Failure,
+    GroupStatus, Listing, MapStatus, Member, NodeStatus, Page, PeerState, PeerStatus, Recovery,
+    ReplicaStatus, Replicas, Role, StepAnswer, Transaction, Walk, Walked, WatchEvent, WatchPage,
 };
 use norikv_types::{
     Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
@@ -146,9 +147,11 @@ impl Encode for Call {
             },
             Self::Delete(it) => put!(out; 1_u8, it.key, it.expect, key),
             Self::Get(it) => put!(out; 2_u8, it.key, it.consistency),
+            Self::Scan(it) if !it.listing.is_plain() => put!(out; 16_u8, it.prefix, it.after, it.limit, it.consistency, it.cursor, it.listing),
             Self::Scan(it) => put!(out; 3_u8, it.prefix, it.after, it.limit, it.consistency, it.cursor),
             Self::Increment(it) => put!(out; 4_u8, it.key, it.by, key),
             Self::Transact(it) => put!(out; 5_u8, it.transaction, key),
+            Self::Watch(it) if it.expiries => put!(out; 17_u8, it.prefix, it.cursor, it.limit),
             Self::Watch(it) => put!(out; 6_u8, it.prefix, it.cursor, it.limit),
             Self::Admin(admin) => put!(out; 7_u8, admin),
             Self::Map => put!(out; 9_u8),
@@ -156,6 +159,9 @@ impl Encode for Call {
             Self::ScanShards(it) => {
                 put!(out; 12_u8, it.shard, it.prefix, it.after, it.limit, it.consistency);
             }
+            Self::Edit(it) => put!(out; 13_u8, it.plan, key),
+            Self::DeleteRange(it) => put!(out; 14_u8, it.walk, it.up_to, key),
+            Self::Count(it) => put!(out; 15_u8, it.walk, it.consistency),
             other => unknown(other),
         }
         if let Some(age_ms) = age_ms {
@@ -187,11 +193,16 @@ impl Encode for Answer {
             Self::Page(page) => put!(out; 3_u8, page),
             Self::Counted { version, value } => put!(out; 4_u8, version, value),
             Self::Transacted { version, succeeded, answers } => put!(out; 5_u8, version, succeeded, answers),
+            Self::Watched(page) if !page.expiries.is_empty() => put!(out; 14_u8, page, page.expiries),
             Self::Watched(page) => put!(out; 6_u8, page),
             Self::Compacted { group, oldest } => put!(out; 7_u8, group, oldest),
             Self::Replicas(replicas) => put!(out; 8_u8, replicas),
             Self::Map(map) => put!(out; 9_u8, map),
             Self::Growth { added_bytes, written_bytes } => put!(out; 10_u8, added_bytes, written_bytes),
+            Self::Edited { version, results } => put!(out; 11_u8, version, results),
+            Self::RangeCounted { walked, expires_at } => put!(out; 12_u8, walked, expires_at),
+            Self::RangeDeleted { version, walked } => put!(out; 13_u8, version, walked),
+            Self::Timers { keys, next, resume } => put!(out; 15_u8, keys, next, resume),
             other => unknown(other),
         }
     }
@@ -206,6 +217,10 @@ impl Encode for Query {
             Self::Watch { positions, prefix, limit, bytes_max } => put!(out; 2_u8, positions, prefix, limit, bytes_max),
             Self::ScanShards { group, shard, prefix, after, limit, bytes_max } => put!(out; 3_u8, group, shard, prefix, after, limit, bytes_max),
             Self::Growth { group, command, since } => put!(out; 4_u8, group, command, since),
+            Self::List { group, prefix, listing, after, limit, bytes_max } => put!(out; 5_u8, group, prefix, listing, after, limit, bytes_max),
+            Self::Count { group, walk } => put!(out; 6_u8, group, walk),
+            Self::WatchWithExpiries { positions, prefix, limit, bytes_max } => put!(out; 7_u8, positions, prefix, limit, bytes_max),
+            Self::Timers { group, from, until, limit } => put!(out; 8_u8, group, from, until, limit),
             other => unknown(other),
         }
     }
@@ -256,6 +271,7 @@ by_serde! {
     Box<ClusterMap>, MapChange,
     raft::Configuration, raft::Entries, raft::IndexRange, raft::Persist, raft::Reader, raft::WriteId,
     Consistency, Expect, Member, Page, StepAnswer, Transaction, WatchEvent,
+    EditPlan, EditResult, Listing, Walk, Walked, BTreeSet<(GroupId, LogIndex)>,
     Chunk, Decided, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId,
     SessionId,
 }

@@ -57,7 +57,7 @@ impl LsmExport {
         }
         let metadata = self.metadata.next()?;
         #[cfg(feature = "mutants")]
-        let metadata = mutants::skip_sessions(metadata, &mut self.metadata, self.group)?;
+        let metadata = mutants::skip_metadata(metadata, &mut self.metadata, self.group)?;
         if metadata.is_some() {
             return Ok(metadata);
         }

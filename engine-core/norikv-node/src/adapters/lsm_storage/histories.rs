@@ -9,7 +9,7 @@ use nori_env::sync::{AtomicU64, Mutex, Ordering};
 use norikv_protocol::{Answer, WatchPage};
 use norikv_types::{GroupId, LogIndex};
 
-use super::history::History;
+use super::history::{Filter, History};
 
 /// The latest events of all groups.
 #[derive(Debug)]
@@ -60,7 +60,7 @@ impl Histories {
     pub(super) fn watch(
         &self,
         positions: &[(GroupId, LogIndex)],
-        prefix: &[u8],
+        filter: Filter<'_>,
         limit: u32,
         bytes_max: u32,
     ) -> Answer {
@@ -74,9 +74,12 @@ impl Histories {
             }
             let history = self.by_group[&group].history.lock();
             let left = limit - page.events.len();
-            match history.events_after(after, prefix, left, bytes_left) {
+            match history.events_after(after, filter, left, bytes_left) {
                 Ok(seen) => {
                     bytes_left = bytes_left.saturating_sub(seen.bytes);
+                    let indexes = seen.events.iter().map(|event| event.version.index);
+                    let expiries = indexes.filter(|index| history.is_expiry(*index));
+                    page.expiries.extend(expiries.map(|index| (group, index)));
                     page.events.extend(seen.events);
                     page.cursor.push((group, seen.up_to));
                 }

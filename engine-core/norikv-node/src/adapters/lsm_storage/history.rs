@@ -6,7 +6,7 @@
 
 mod evicted;
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use norikv_protocol::WatchEvent;
@@ -24,8 +24,19 @@ pub(super) struct History {
     bytes: u64,
     /// The bytes of the events with the newest index.
     newest_bytes: u64,
+    /// The indexes whose events are expiries.
+    expiries: BTreeSet<LogIndex>,
     evicted: Evicted,
+    /// Apart from the others, since only a watch that asks for them has lost them.
+    evicted_expiries: Evicted,
     seen: LogIndex,
+}
+
+/// The events that a watch asks for.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Filter<'a> {
+    pub(super) prefix: &'a [u8],
+    pub(super) expiries: bool,
 }
 
 /// One page of the events after a position.
@@ -45,7 +56,9 @@ impl History {
             events: VecDeque::new(),
             bytes: 0,
             newest_bytes: 0,
+            expiries: BTreeSet::new(),
             evicted: Evicted::new(applied),
+            evicted_expiries: Evicted::new(applied),
             seen: applied,
         }
     }
@@ -77,24 +90,38 @@ impl History {
         self.seen = applied;
     }
 
+    /// Notes which of the added events are expiries.
+    pub(super) fn mark_expiries(&mut self, indexes: BTreeSet<LogIndex>) {
+        self.expiries.extend(indexes);
+    }
+
     /// Evicts at least `bytes` of the oldest events, or all that may go.
     pub(super) fn evict(&mut self, bytes: u64) {
         let target = self.evictable_bytes().saturating_sub(bytes);
         while self.evictable_bytes() > target
             && let Some(oldest) = self.events.front().map(|event| event.version.index)
         {
+            let evicted = if self.expiries.remove(&oldest) {
+                &mut self.evicted_expiries
+            } else {
+                &mut self.evicted
+            };
             while let Some(event) = self
                 .events
                 .pop_front_if(|event| event.version.index == oldest)
             {
                 self.bytes -= cost(&event);
-                self.evicted.add(&event.key, oldest);
+                evicted.add(&event.key, oldest);
             }
         }
         // Otherwise every group that was busy once would keep room for the whole budget.
         if self.events.len() < self.events.capacity() / 3 {
             self.events.shrink_to(self.events.len() * 3 / 2);
         }
+    }
+
+    pub(super) fn is_expiry(&self, index: LogIndex) -> bool {
+        self.expiries.contains(&index)
     }
 
     /// The size of all events but those of the newest index.
@@ -110,11 +137,14 @@ impl History {
     pub(super) fn events_after(
         &self,
         after: LogIndex,
-        prefix: &[u8],
+        Filter { prefix, expiries }: Filter<'_>,
         limit: usize,
         bytes_max: u64,
     ) -> Result<EventPage, LogIndex> {
-        let oldest = self.evicted.last_under(prefix);
+        let mut oldest = self.evicted.last_under(prefix);
+        if expiries {
+            oldest = oldest.max(self.evicted_expiries.last_under(prefix));
+        }
         if after < oldest {
             return Err(oldest);
         }
@@ -129,7 +159,7 @@ impl History {
         #[cfg(feature = "mutants")]
         let first = mutants::first_repeated(&self.events, after).unwrap_or(first);
         for event in self.events.range(first..) {
-            if !event.key.starts_with(prefix) {
+            if !event.key.starts_with(prefix) || !expiries && self.is_expiry(event.version.index) {
                 continue;
             }
             let last = page.events.last().map(|event| event.version.index);

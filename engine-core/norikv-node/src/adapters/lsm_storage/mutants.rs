@@ -12,7 +12,7 @@ use norikv_types::{GroupId, LogIndex, Mutant, breaks};
 
 use super::lsm_view::LsmCursor;
 use crate::PortError;
-use crate::state_machine::{Cursor as _, GroupRecord, slot_ranges};
+use crate::state_machine::{Cursor as _, GroupRecord, slot_ranges, timer_range};
 
 /// Lets a watch continue across a snapshot, although the events in between are missing.
 pub(super) fn watches_over_snapshot() -> bool {
@@ -40,18 +40,19 @@ pub(super) fn drop_last_event(events: &mut Vec<WatchEvent>) {
     }
 }
 
-/// Leaves the sessions out of an export: advances `metadata` while `item` is one.
+/// Leaves the sessions or the timers out of an export: advances `metadata` while `item` is one.
 ///
 /// # Errors
 /// Those of the cursor.
-pub(super) fn skip_sessions(
+pub(super) fn skip_metadata(
     mut item: Option<(Bytes, Bytes)>,
     metadata: &mut LsmCursor,
     group: GroupId,
 ) -> Result<Option<(Bytes, Bytes)>, PortError> {
-    while breaks(Mutant::SnapshotWithoutSessions)
-        && let Some((key, _)) = &item
-        && slot_ranges(group).iter().any(|slots| slots.contains(key))
+    while let Some((key, _)) = &item
+        && (breaks(Mutant::SnapshotWithoutSessions)
+            && slot_ranges(group).iter().any(|slots| slots.contains(key))
+            || breaks(Mutant::SnapshotWithoutTimers) && timer_range(group).contains(key))
     {
         item = metadata.next()?;
     }

@@ -412,4 +412,5 @@ mod endings;
 mod in_memory;
 mod snapshots;
 mod space;
+mod timers;
 mod watching;

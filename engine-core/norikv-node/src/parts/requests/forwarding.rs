@@ -98,7 +98,7 @@ impl Requests {
             return;
         };
         let mut remaining = pending.deadline.since(cx.now).as_nanos();
-        if matches!(pending.work, Work::Watch { .. }) {
+        if pending.work.is_watch() {
             // A watch without events answers at its deadline, and that answer must arrive in time.
             remaining -= remaining / 4;
         }

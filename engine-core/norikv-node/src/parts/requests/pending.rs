@@ -112,10 +112,7 @@ impl PendingRequest {
     }
 
     pub(crate) const fn is_watch_of_peer(&self) -> bool {
-        matches!(
-            (&self.work, self.client),
-            (Work::Watch { .. }, Client::Peer { .. })
-        )
+        self.work.is_watch() && matches!(self.client, Client::Peer { .. })
     }
 }
 
@@ -132,6 +129,8 @@ pub(crate) enum Client {
     Tick,
     /// A watch of a group that has no replica here.
     Watch(WatchId),
+    /// The leader's sweep of the group's timers.
+    Sweep,
     /// A task of the cluster's map.
     Map(MapTaskId),
     /// The leader of the map's group, which collects the members of all groups.
@@ -350,7 +349,7 @@ impl PendingRequests {
     /// The tokens of the lookups under way in a group.
     pub(crate) fn reading(&self, group: GroupId) -> BTreeSet<ReadToken> {
         let is_lookup = |pending: &PendingRequest| {
-            let watches = matches!(pending.work, Work::Watch { .. });
+            let watches = pending.work.is_watch();
             pending.group == group && pending.stage == Stage::Reading && !watches
         };
         let lookups = self.by_id.iter().filter(|(_, pending)| is_lookup(pending));
@@ -362,7 +361,7 @@ impl PendingRequests {
     pub(crate) fn forwarded_elsewhere(&self, group: GroupId, leader: NodeId) -> Vec<PendingId> {
         let is_elsewhere = |pending: &PendingRequest| {
             // Any replica can serve a watch.
-            let needs_leader = !matches!(pending.work, Work::Watch { .. });
+            let needs_leader = !pending.work.is_watch();
             let is_elsewhere = matches!(pending.stage, Stage::Forwarded { to, .. } if to != leader);
             is_elsewhere && needs_leader && pending.is_repeatable()
         };

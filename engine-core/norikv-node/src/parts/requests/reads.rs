@@ -104,7 +104,13 @@ impl Requests {
                 limit: (*limit).clamp(1, limits.scan_items_max),
                 bytes_max: limits.scan_bytes_max,
             },
-            Work::Watch { .. } => {
+            Work::Timers { from, until, limit } => Query::Timers {
+                group,
+                from: from.clone(),
+                until: *until,
+                limit: *limit,
+            },
+            Work::Watch { .. } | Work::WatchWithExpiries { .. } => {
                 self.table.set_stage(id, Stage::Reading);
                 return Some(Action::Watch);
             }

@@ -33,9 +33,12 @@ impl Requests {
         }
         let replica = replicas.get(pending.group);
         let leads = replica.is_some_and(LocalReplica::leads);
-        // A tick goes to the leader like any write.
-        let is_write = matches!(pending.work, Work::Write { .. });
-        if matches!(pending.client, Client::Internal | Client::Placing) && !leads && !is_write {
+        let is_leaders_own = match pending.client {
+            // A tick goes to the leader like any write.
+            Client::Internal | Client::Placing => !pending.work.is_write(),
+            client => client == Client::Sweep,
+        };
+        if is_leaders_own && !leads {
             // The next leader starts the same request itself.
             return Some(Action::refuse(ErrorKind::NotLeader, ""));
         }
@@ -145,7 +148,9 @@ impl Requests {
         let consistency = match pending.work {
             Work::Write { .. } => Consistency::Linearizable,
             Work::Change { .. } | Work::Transfer { .. } => return Some(Action::Change),
-            Work::Watch { .. } => return Some(Action::Read),
+            Work::Watch { .. } | Work::WatchWithExpiries { .. } | Work::Timers { .. } => {
+                return Some(Action::Read);
+            }
             Work::Get { consistency, .. }
             | Work::Scan { consistency, .. }
             | Work::List { consistency, .. }

@@ -115,7 +115,9 @@ impl Model {
                     answers,
                 }
             }
-            Operation::Edit { .. } | Operation::DeleteRange { .. } => unreachable!("not drawn"),
+            Operation::Edit { .. } | Operation::DeleteRange { .. } | Operation::Expire { .. } => {
+                unreachable!("not drawn")
+            }
             Operation::Tick => Outcome::Written { version },
         }
     }

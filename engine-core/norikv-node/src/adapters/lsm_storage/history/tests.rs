@@ -18,6 +18,13 @@ fn event(index: u64, key: &str) -> WatchEvent {
     }
 }
 
+fn writes(prefix: &[u8]) -> Filter<'_> {
+    Filter {
+        prefix,
+        expiries: false,
+    }
+}
+
 fn indexes(seen: &EventPage) -> Vec<u64> {
     let events = seen.events.iter();
     events.map(|event| event.version.index.0).collect()
@@ -35,7 +42,9 @@ fn events_come_once_and_in_order_for_any_page_size() {
     for limit in [1, 2, 3, 7, 1_000] {
         let (mut after, mut all) = (LogIndex(4), Vec::new());
         while after < LogIndex(104) {
-            let seen = history.events_after(after, b"", limit, u64::MAX).unwrap();
+            let seen = history
+                .events_after(after, writes(b""), limit, u64::MAX)
+                .unwrap();
             assert!(seen.up_to > after, "a page goes on");
             assert!(seen.events.len() < limit + 3);
             all.extend(indexes(&seen));
@@ -56,15 +65,15 @@ fn prefix_watch_skips_other_keys() {
         LogIndex(9),
     );
     let seen = history
-        .events_after(LogIndex(0), b"a", 10, u64::MAX)
+        .events_after(LogIndex(0), writes(b"a"), 10, u64::MAX)
         .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![1, 3], LogIndex(9)));
     let seen = history
-        .events_after(LogIndex(0), b"a", 1, u64::MAX)
+        .events_after(LogIndex(0), writes(b"a"), 1, u64::MAX)
         .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![1], LogIndex(1)));
     let seen = history
-        .events_after(LogIndex(0), b"c", 10, u64::MAX)
+        .events_after(LogIndex(0), writes(b"c"), 10, u64::MAX)
         .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![], LogIndex(9)));
 }
@@ -77,11 +86,11 @@ fn compacted_cursor_gets_oldest_position() {
     }
     history.evict(90 * (EVENT_BYTES + 1));
     assert_eq!(
-        history.events_after(LogIndex(89), b"", 100, u64::MAX),
+        history.events_after(LogIndex(89), writes(b""), 100, u64::MAX),
         Err(LogIndex(90))
     );
     let seen = history
-        .events_after(LogIndex(90), b"", 100, u64::MAX)
+        .events_after(LogIndex(90), writes(b""), 100, u64::MAX)
         .unwrap();
     assert_eq!(indexes(&seen), (91..=100).collect::<Vec<u64>>());
     let mut large = event(101, "k");
@@ -92,12 +101,12 @@ fn compacted_cursor_gets_oldest_position() {
     history.add(vec![large], LogIndex(101));
     history.evict(u64::MAX);
     let seen = history
-        .events_after(LogIndex(100), b"", 1, u64::MAX)
+        .events_after(LogIndex(100), writes(b""), 1, u64::MAX)
         .unwrap();
     assert_eq!(indexes(&seen), [101], "the newest one is always there");
     history.reset(LogIndex(200));
     assert_eq!(
-        history.events_after(LogIndex(199), b"", 1, u64::MAX),
+        history.events_after(LogIndex(199), writes(b""), 1, u64::MAX),
         Err(LogIndex(200))
     );
 }
@@ -105,7 +114,9 @@ fn compacted_cursor_gets_oldest_position() {
 #[test]
 fn cursor_ahead_of_replica_gets_no_events_and_is_unchanged() {
     let history = History::new(LogIndex(5));
-    let seen = history.events_after(LogIndex(8), b"", 1, u64::MAX).unwrap();
+    let seen = history
+        .events_after(LogIndex(8), writes(b""), 1, u64::MAX)
+        .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![], LogIndex(8)));
 }
 
@@ -115,7 +126,9 @@ fn the_mutant_leaves_the_last_event_of_a_page_out() {
     let mut history = History::new(LogIndex(0));
     history.add(vec![event(1, "a"), event(2, "b")], LogIndex(2));
     let _planted = Mutant::WatchSkipsAVersion.plant();
-    let seen = history.events_after(LogIndex(0), b"", 9, u64::MAX).unwrap();
+    let seen = history
+        .events_after(LogIndex(0), writes(b""), 9, u64::MAX)
+        .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![1], LogIndex(2)));
 }
 
@@ -134,4 +147,25 @@ fn summary_hides_no_evicted_event() {
             assert!(evicted.last_under(&key[..len]) >= *index);
         }
     }
+}
+
+#[test]
+fn evicted_expiries_end_only_the_watches_that_ask_for_them() {
+    let mut history = History::new(LogIndex(0));
+    history.add(vec![event(1, "a"), event(2, "a")], LogIndex(2));
+    history.mark_expiries([LogIndex(1)].into());
+    history.evict(u64::MAX);
+    let watch = |expiries| {
+        history.events_after(
+            LogIndex(0),
+            Filter {
+                prefix: b"",
+                expiries,
+            },
+            9,
+            u64::MAX,
+        )
+    };
+    assert_eq!(indexes(&watch(false).unwrap()), [2]);
+    assert_eq!(watch(true), Err(LogIndex(1)));
 }

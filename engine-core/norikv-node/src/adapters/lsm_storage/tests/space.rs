@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use super::endings::tick;
+use super::timers::{store, tracked};
 use super::*;
 use crate::adapters::WalLog;
 use crate::host::{JobWorker, Reclaimer};
@@ -20,6 +21,8 @@ struct Host {
     now_ms: u64,
     /// How far the groups' time is ahead of the time of day.
     ahead_ms: u64,
+    /// Whether values get timers, which the leader fires.
+    has_timers: bool,
     ticks: u32,
     written: u64,
     peak_bytes: u64,
@@ -72,6 +75,7 @@ impl Host {
             prng: Prng::new(7),
             now_ms: BEGIN_MS,
             ahead_ms: 0,
+            has_timers: false,
             ticks: 0,
             written: 0,
             peak_bytes: 0,
@@ -101,7 +105,11 @@ impl Host {
                 .placement
                 .group_of(shard_of(&key));
             self.apply(group, |index, stamp| {
-                put_until(index, stamp, &key, &value, ttl_ms)
+                if self.has_timers {
+                    tracked(index, stamp, store(&key, &value, ttl_ms))
+                } else {
+                    put_until(index, stamp, &key, &value, ttl_ms)
+                }
             });
             self.work();
         }
@@ -118,6 +126,16 @@ impl Host {
             self.now_ms += 1_000;
             let now = self.replica.clock.now() + Duration::from_secs(1);
             self.replica.clock.set(now);
+            for group in (0..8).map(GroupId).filter(|_| self.has_timers) {
+                let keys =
+                    self.replica
+                        .due(group, &mut Bytes::new(), self.now_ms + self.ahead_ms, 256);
+                if !keys.is_empty() {
+                    self.apply(group, |index, stamp| {
+                        tracked(index, stamp, Operation::Expire { keys })
+                    });
+                }
+            }
             for input in self.reclaimer.poll(now, WallMs(self.now_ms)) {
                 if let Input::Expiring { group, .. } = input {
                     self.ticks += 1;
@@ -135,9 +153,10 @@ impl Host {
 
 #[test]
 fn expired_values_go_within_a_minute_without_a_write() {
-    for ahead_ms in [0, 3_600_000] {
+    for (ahead_ms, has_timers) in [(0, false), (3_600_000, false), (0, true)] {
         let mut host = Host {
             ahead_ms,
+            has_timers,
             ..Host::new()
         };
         host.write(1_000, Some(100_000));
@@ -162,16 +181,21 @@ fn expired_values_go_within_a_minute_without_a_write() {
 
 #[test]
 fn cache_levels_off_within_twice_its_live_data() {
-    let mut host = Host::new();
-    for _ in 0..400 {
-        host.write(10, Some(100_000));
-        host.wait(1);
+    for has_timers in [false, true] {
+        let mut host = Host {
+            has_timers,
+            ..Host::new()
+        };
+        for _ in 0..400 {
+            host.write(10, Some(100_000));
+            host.wait(1);
+        }
+        assert!(
+            host.peak_bytes < 2 * 1_000 * VALUE_BYTES,
+            "{}",
+            host.peak_bytes
+        );
     }
-    assert!(
-        host.peak_bytes < 2 * 1_000 * VALUE_BYTES,
-        "{}",
-        host.peak_bytes
-    );
 }
 
 #[test]

@@ -137,7 +137,7 @@ fn add_events(histories: &Histories, group: u32, prefix: &str, first: u64, count
             },
         };
         histories.update(event.group, |history| {
-            history.add(vec![event], LogIndex(index))
+            history.add(vec![event], LogIndex(index));
         });
     }
 }
@@ -147,7 +147,11 @@ fn groups_share_the_history_by_need() {
     let histories = Histories::new((0..64).map(|group| (GroupId(group), LogIndex(0))), 1 << 20);
     let count = |group, after, prefix: &[u8]| {
         let positions = [(GroupId(group), LogIndex(after))];
-        match histories.watch(&positions, prefix, u32::MAX, u32::MAX) {
+        let filter = Filter {
+            prefix,
+            expiries: false,
+        };
+        match histories.watch(&positions, filter, u32::MAX, u32::MAX) {
             Answer::Watched(page) => Some(page.events.len()),
             _ => None,
         }
