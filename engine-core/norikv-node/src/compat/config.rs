@@ -118,10 +118,14 @@ same_default!(
 );
 
 impl NodeConfig {
-    /// The defaults of a native cluster for node `id` among `nodes`.
+    /// The defaults of a native cluster for node `id` among `nodes`. The cluster stays at version 2.
     #[must_use]
     pub fn new(id: NodeId, nodes: Vec<NodeId>, cluster: u64) -> Self {
-        freeze(config::NodeConfig::new(id, nodes, cluster))
+        Self {
+            // The released inputs and outputs cannot carry the operations of version 3.
+            version_max: 2,
+            ..freeze(config::NodeConfig::new(id, nodes, cluster))
+        }
     }
 
     /// Sets the number of groups, and their shares of the log.

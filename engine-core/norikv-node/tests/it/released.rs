@@ -118,6 +118,13 @@ fn released_node_and_workers_store_and_read_a_value() {
 }
 
 #[test]
+fn released_node_keeps_its_cluster_at_the_released_version() {
+    let mut host = Host::new();
+    assert!((0..10_000).any(|_| host.step().is_none() && host.node.map().is_some()));
+    assert_eq!(host.node.map().unwrap().version, 2);
+}
+
+#[test]
 fn former_names_work_in_literals_and_patterns() {
     let (number, term) = (1, Term(1));
     let persist = Persist {
