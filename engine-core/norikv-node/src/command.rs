@@ -303,6 +303,11 @@ impl Command {
         Some(prefix)
     }
 
+    /// Whether an encoded command may store much more than its own size.
+    pub(crate) fn may_expand(encoded: &[u8]) -> bool {
+        matches!(body_of(encoded).first(), Some(&(EDIT | DELETE_RANGE)))
+    }
+
     /// An upper bound on the timers that an encoded command adds. It does not decode the command.
     pub(crate) fn timers_max(encoded: &[u8]) -> u32 {
         match body_of(encoded).split_first() {

@@ -129,7 +129,7 @@ pub(crate) fn admit(
     let Some((node, volume)) = fullest else {
         return Admission::Propose;
     };
-    let is_small = command.len() as u64 <= SMALL_BYTES;
+    let is_small = cost(command) <= SMALL_BYTES;
     match growth {
         None if leader.id == GroupId::MAP => Admission::Propose,
         // Deletes take space too, until a compaction has caught up with them.
@@ -150,13 +150,38 @@ pub(crate) fn admit(
     }
 }
 
-/// Charges a proposed `command` to the credit of each voter.
-pub(crate) fn charge(cx: &mut Context, leader: &LocalReplica, command: &[u8]) {
+/// Charges a proposed `command` to the credit of each voter. `written_bytes` is its measured size,
+/// or 0.
+pub(crate) fn charge(cx: &mut Context, leader: &LocalReplica, command: &[u8], written_bytes: u64) {
+    let bytes = cost(command).max(written_bytes);
     for node in voters(leader) {
         if let Some(volume) = cx.volumes.by_node.get_mut(node) {
-            volume.spent_bytes = volume.spent_bytes.saturating_add(command.len() as u64);
+            volume.spent_bytes = volume.spent_bytes.saturating_add(bytes);
         }
     }
+}
+
+/// About how many bytes a command stores, as far as the command alone tells.
+fn cost(command: &[u8]) -> u64 {
+    let decoded = Command::may_expand(command).then(|| Command::decode(command).ok());
+    let implied = match decoded.flatten().map(|command| command.operation) {
+        Some(Operation::DeleteRange { walk, .. }) => {
+            u64::from(walk.limit) * (walk.prefix.len() as u64 + TOMBSTONE_BYTES)
+        }
+        Some(Operation::Edit {
+            plan,
+            value_bytes_max,
+            ..
+        }) => {
+            let padding = plan.steps.iter().map(|step| match step.action {
+                Action::Overwrite { offset, .. } => offset.min(value_bytes_max.into()),
+                _ => 0,
+            });
+            padding.sum()
+        }
+        _ => 0,
+    };
+    command.len() as u64 + implied
 }
 
 fn voters(leader: &LocalReplica) -> &[NodeId] {
@@ -197,4 +222,6 @@ fn refuse(group: GroupId, node: NodeId, volume: Volume) -> Admission {
 const SMALL_BYTES: u64 = 4 << 10;
 /// Values up to this size, such as counters and heartbeats, may always be replaced.
 const NEGLIGIBLE_BYTES: u64 = 64;
+/// An estimate for the deletion of a key, without its prefix.
+const TOMBSTONE_BYTES: u64 = 32;
 const IDLE_REPORT_INTERVAL: Duration = Duration::from_secs(1);

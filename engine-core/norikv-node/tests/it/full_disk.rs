@@ -5,9 +5,10 @@ use std::time::Duration;
 use norikv_node::io::Input;
 use norikv_placement::MapChange;
 use norikv_protocol::{
-    Answer, Call, Consistency, Delete, Expect, Expiry, Increment, Put, Step, Transact, Transaction,
+    Action, Answer, Bounds, Call, Consistency, Delete, DeleteRange, Edit, EditStep, Expect, Expiry,
+    Increment, Put, Step, Transact, Transaction, Walk,
 };
-use norikv_types::{Applied, ErrorKind, NodeId};
+use norikv_types::{Applied, ErrorKind, LogIndex, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put, put_if, written};
 
@@ -221,4 +222,28 @@ fn writes_wait_for_a_flush_before_it_outgrows_the_reserve() {
     cluster.run_for(Duration::from_millis(100));
     report(&mut cluster, follower, RESERVE);
     cluster.put(leader, "hello", &value);
+}
+
+#[test]
+fn short_commands_that_store_much_use_up_the_credit() {
+    let edit = |action| Call::Edit(Edit::new(vec![EditStep::new("hello".into(), action)]));
+    let pad = Action::Overwrite {
+        offset: 100_000,
+        bytes: "v".into(),
+    };
+    let walk = Walk::new("k/".into(), Bounds::default());
+    let (mut cluster, leader, follower) = cluster(9);
+    for (call, free_bytes, passing) in [
+        (edit(pad), RESERVE, 3),
+        (edit(Action::SetExpiry(Expiry::Never)), RESERVE - 1, 3),
+        (
+            Call::DeleteRange(DeleteRange::new(walk, LogIndex(1))),
+            0,
+            30,
+        ),
+    ] {
+        report(&mut cluster, follower, free_bytes);
+        let passed = (0..40).take_while(|_| cluster.call(leader, call.clone()).is_ok());
+        assert_eq!(passed.count(), passing, "{call:?}");
+    }
 }

@@ -41,6 +41,8 @@ pub(crate) struct PendingRequest {
     pub(crate) ticked: bool,
     /// It is a write that was just measured. The next dispatch takes the result.
     pub(super) growth: Option<Growth>,
+    /// What the write stores by its last measurement; 0 without one.
+    pub(super) written_bytes: u64,
     pub(crate) stage: Stage,
 }
 
@@ -71,6 +73,7 @@ impl PendingRequest {
             uncertain: false,
             ticked: false,
             growth: None,
+            written_bytes: 0,
             stage: Stage::New,
         }
     }

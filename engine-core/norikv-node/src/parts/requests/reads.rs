@@ -143,6 +143,7 @@ impl Requests {
         }) = result
         {
             pending.growth = Some(Growth::new(added_bytes, written_bytes));
+            pending.written_bytes = written_bytes;
         } else {
             // The storage could not tell whether an earlier attempt was applied.
             pending.uncertain |= pending.is_repeatable();
