@@ -31,6 +31,7 @@ fn every_kind_of_forwarded_work_is_documented_with_its_number() {
 #[test]
 fn every_operation_is_documented_with_its_first_byte() {
     let documented: Vec<_> = rows(STATE, "operation")
+        .map(|(name, layout)| (name.replace(' ', ""), layout))
         .map(|(name, layout)| format!("{name} {}", layout.split(' ').next().unwrap()))
         .collect();
     let encoded: Vec<_> = (variants::<Operation>().iter().enumerate())

@@ -266,3 +266,16 @@ fn format_4_adds_the_tenant_and_keeps_the_fingerprint() {
         assert!((0..encoded.len()).all(|len| Command::decode(&encoded[..len]).is_err()));
     }
 }
+
+#[test]
+fn format_5_has_the_documented_bytes() {
+    let keys = std::vec!["k".into()];
+    let command = Command {
+        stamp: WallMs(258),
+        tracked: true,
+        ..Command::new(Operation::Expire { keys }, None)
+    };
+    let bytes = [&[5, 2, 1][..], &[0; 23], &[7, 1, 1, b'k', 0]].concat();
+    assert_eq!(command.encode(), bytes);
+    assert_eq!(Command::decode(&bytes), Ok(command));
+}
