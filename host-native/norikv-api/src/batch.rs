@@ -23,7 +23,7 @@ use norikv_types::{Applied, ErrorKind, ShardId, Version};
 use ring::digest::{SHA256, digest};
 
 pub use self::body::{BatchBody, BatchedBody, WriteResultBody};
-use crate::ErrorBody;
+use crate::{ErrorBody, idempotency};
 
 /// One write of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -268,21 +268,10 @@ fn unsent(refusal: Option<&ErrorBody>) -> ErrorBody {
 /// Derives the common prefix of the idempotency keys of a batch's entries. The prefix is a hash of
 /// `idempotency_key`, so even the longest key leaves room to append the entry numbers.
 fn entry_key_prefix(idempotency_key: &[u8]) -> Result<String, Box<ErrorBody>> {
-    let refused = |code, why: String| Err(Box::new(ErrorBody::refused(code, why)));
-    match idempotency_key.len() {
-        0 => refused(ErrorKind::Invalid, "the idempotency key is empty".into()),
-        1..=IDEMPOTENCY_KEY_BYTES_MAX => {
-            let hash = digest(&SHA256, idempotency_key);
-            let half = hash.as_ref().first_chunk().copied().unwrap_or_default();
-            Ok(format!("batch.{:032x}", u128::from_be_bytes(half)))
-        }
-        len => refused(
-            ErrorKind::TooLarge,
-            format!(
-                "an idempotency key of {len} bytes is over the limit of {IDEMPOTENCY_KEY_BYTES_MAX} bytes"
-            ),
-        ),
-    }
+    idempotency::check(idempotency_key).map_err(|failure| ErrorBody::from(&failure))?;
+    let hash = digest(&SHA256, idempotency_key);
+    let half = hash.as_ref().first_chunk().copied().unwrap_or_default();
+    Ok(format!("batch.{:032x}", u128::from_be_bytes(half)))
 }
 
 /// Maximum number of writes in an entry. This is the limit for a transaction.
@@ -290,8 +279,6 @@ const ENTRY_WRITES_MAX: usize = 128;
 /// Maximum total size of the keys and values in an entry. JSON escaping can expand one byte to six,
 /// and a request is limited to 2 MiB.
 const ENTRY_BYTES_MAX: usize = 256 << 10;
-/// Maximum length of a batch's idempotency key, in bytes.
-const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
 /// Maximum number of entries of one batch that are in flight at once.
 const GROUPS_IN_FLIGHT_MAX: usize = 32;
 

@@ -47,6 +47,40 @@ pub struct ItemBody {
     pub expires_at_ms: Option<u64>,
 }
 
+/// One line of a listing without values.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct KeyBody {
+    /// The key, its version and its expiry. A folder has those of one of its keys.
+    #[serde(flatten)]
+    pub item: ItemBody,
+    /// Whether the line stands for all keys that begin with its key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub folder: bool,
+}
+
+impl KeyBody {
+    /// Encodes `item` without its value.
+    #[must_use]
+    pub fn of(item: &Item, folder: bool) -> Self {
+        let item = ItemBody {
+            value: None,
+            value_b64: None,
+            ..ItemBody::of(item)
+        };
+        Self { item, folder }
+    }
+
+    /// Decodes the line into an item with an empty value.
+    ///
+    /// # Errors
+    /// Returns an error message if the key is missing or malformed.
+    pub fn into_item(mut self) -> Result<Item, String> {
+        self.item.value = Some(String::new());
+        self.item.into_item()
+    }
+}
+
 impl ItemBody {
     /// Encodes `item` as a line.
     #[must_use]

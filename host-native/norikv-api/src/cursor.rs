@@ -58,7 +58,8 @@ fn read(bytes: &[u8]) -> Option<Vec<(GroupId, LogIndex)>> {
     rest.is_empty().then_some(positions)
 }
 
-fn take(rest: &mut &[u8]) -> Option<u64> {
+/// Reads a varint from the front of `rest`.
+pub(crate) fn take(rest: &mut &[u8]) -> Option<u64> {
     let (number, next) = varint::read_u64(rest, 0)?;
     *rest = &rest[next..];
     Some(number)

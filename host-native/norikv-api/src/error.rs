@@ -44,15 +44,26 @@ impl ErrorBody {
     pub fn refused(code: ErrorKind, message: impl Into<String>) -> Self {
         Self::from(&Failure::refused(code, message))
     }
+
+    /// Whether the request was refused because a node or the cluster is too old for it.
+    #[must_use]
+    pub fn needs_upgrade(&self) -> bool {
+        self.next == AFTER_UPGRADE
+    }
 }
 
 impl From<&Failure> for ErrorBody {
     fn from(failure: &Failure) -> Self {
+        let next = if failure.needs_upgrade {
+            AFTER_UPGRADE
+        } else {
+            next_step(failure.kind, failure.applied)
+        };
         Self {
             code: failure.kind,
             message: failure.message.clone(),
             applied: failure.applied,
-            next: next_step(failure.kind, failure.applied).to_owned(),
+            next: next.to_owned(),
             leader: failure.leader.map(|node| node.0),
             actual: failure.actual.map(VersionBody::from),
             oldest: failure.oldest.map(|(group, index)| PositionBody {
@@ -137,3 +148,6 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
         _ => "read the node's log",
     }
 }
+
+/// The next step if the cluster is too old. Clients compare this text, so it must not change.
+const AFTER_UPGRADE: &str = "ask again after the upgrade";

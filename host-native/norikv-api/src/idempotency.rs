@@ -1,6 +1,8 @@
 //! Parses the `Idempotency-Key` header.
 
 use bytes::Bytes;
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
 
 /// Extracts the idempotency key from the header's `value`.
 ///
@@ -11,6 +13,24 @@ use bytes::Bytes;
 pub fn name(value: &[u8]) -> Bytes {
     let unquoted = unquote(value).filter(|name| !name.is_empty());
     unquoted.map_or_else(|| Bytes::copy_from_slice(value), Bytes::from)
+}
+
+/// Checks the length of a key from which others are derived. The node sees only those.
+///
+/// # Errors
+/// `invalid` if `key` is empty, and `too_large` if it has more than 256 bytes.
+pub fn check(key: &[u8]) -> Result<(), Failure> {
+    match key.len() {
+        0 => Err(Failure::refused(
+            ErrorKind::Invalid,
+            "the idempotency key is empty",
+        )),
+        1..=KEY_BYTES_MAX => Ok(()),
+        len => Err(Failure::refused(
+            ErrorKind::TooLarge,
+            format!("an idempotency key of {len} bytes is over the limit of {KEY_BYTES_MAX} bytes"),
+        )),
+    }
 }
 
 fn unquote(value: &[u8]) -> Option<Vec<u8>> {
@@ -26,6 +46,8 @@ fn unquote(value: &[u8]) -> Option<Vec<u8>> {
     }
     Some(key)
 }
+
+const KEY_BYTES_MAX: usize = 256;
 
 #[cfg(test)]
 mod tests;

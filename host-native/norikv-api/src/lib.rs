@@ -13,6 +13,7 @@ mod body;
 mod compaction;
 #[cfg(feature = "compat")]
 mod compat;
+mod continuation;
 pub mod cursor;
 mod error;
 pub mod etag;
@@ -22,6 +23,8 @@ mod host_port;
 pub mod idempotency;
 mod map;
 pub mod path;
+mod range;
+pub mod removal;
 mod status;
 mod text;
 pub mod token_recovery;
@@ -36,13 +39,15 @@ pub use access::{
 pub use address::{AddressError, NodeAddress};
 pub use admin::{ChangeReplicasBody, RecoverBody, ReplicasBody, TransferBody};
 pub use bearer::BearerToken;
-pub use body::{ItemBody, VersionBody, WrittenBody};
+pub use body::{ItemBody, KeyBody, VersionBody, WrittenBody};
 pub use compaction::{CompactionBody, CompactionState};
+pub use continuation::Continuation;
 pub use error::{ErrorBody, PositionBody, http_status, next_step};
 pub use hashed_token::HashedTokenBody;
 pub use health::{HealthBody, MayStopBody};
 pub use host_port::{HostPort, HostPortError};
 pub use map::{GroupPlanBody, InviteBody, MapBody, MapChangeBody, MapMemberBody, MapStatusBody};
+pub use range::{KeyCountBody, KeyRange, RangeDeletedBody};
 pub use status::{
     ClusterBody, DiskBody, GroupBody, MemberBody, PeerBody, ProcessBody, ReplicaBody, ReportBody,
 };
@@ -50,7 +55,7 @@ pub use text::Text;
 pub use transaction::{
     CompareBody, CountedBody, ResultBody, StepBody, StepOp, TransactedBody, TransactionBody,
 };
-pub use watch::{EventBody, WatchLine};
+pub use watch::{EventBody, MarkedLine, WatchLine};
 
 /// A name that every node's certificate contains. Clients that trust the cluster's certificate
 /// authority accept this name at any address.

@@ -27,6 +27,18 @@ pub enum WatchLine {
     Error(ErrorBody),
 }
 
+/// A line with the mark that only a watch with `expiries=true` gets.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MarkedLine {
+    /// The line.
+    #[serde(flatten)]
+    pub line: WatchLine,
+    /// Whether the line is a deletion because the value expired.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expired: bool,
+}
+
 /// A change to a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventBody {
@@ -73,6 +85,14 @@ impl WatchLine {
             }
             Change::Delete => Self::Delete(body),
         }
+    }
+}
+
+impl MarkedLine {
+    /// Marks `line` if it reports an expiry.
+    #[must_use]
+    pub const fn new(line: WatchLine, expired: bool) -> Self {
+        Self { line, expired }
     }
 }
 

@@ -1,12 +1,12 @@
-//! The audit log records changes of the cluster and refused requests.
+//! The audit log records changes of the cluster, range deletions and refused requests.
 //!
-//! **Invariant: the rate of lines is bounded, and refusals never displace a change.** No line holds
+//! **Invariant: the rate of lines is bounded, and no other line displaces a change.** No line holds
 //! a secret or its hash.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use norikv_api::prefix_text;
+use norikv_api::{KeyRange, prefix_text};
 use norikv_placement::{MapChange, Token};
 use norikv_protocol::{Admin, Call, Failure, KnownAccess};
 use norikv_types::{ErrorKind, NodeId};
@@ -18,6 +18,8 @@ use crate::{Caller, Visitor};
 static REFUSALS: Limit = Limit::new("refusals", 20);
 /// `cluster recover` changes every group at once.
 static CHANGES: Limit = Limit::new("changes", 2_048);
+/// Any writer can cause these. A million keys take about 250.
+static DELETIONS: Limit = Limit::new("range deletions", 512);
 
 /// Logs `refusal` if it concerns the client's rights.
 pub(crate) fn refused(caller: &Caller, visitor: Option<&Visitor>, refusal: &Failure) {
@@ -35,6 +37,7 @@ pub(crate) fn refused(caller: &Caller, visitor: Option<&Visitor>, refusal: &Fail
 /// A change of the cluster in progress. It is logged when it is dropped, so a client cannot hide
 /// it by disconnecting.
 pub(crate) struct Change {
+    limit: &'static Limit,
     what: String,
     token: String,
     name: Option<String>,
@@ -58,6 +61,25 @@ impl Change {
         Some(Box::new(Self::new(what, caller, access, visitor)))
     }
 
+    /// One request of a range deletion.
+    pub(crate) fn deletion(
+        range: &KeyRange,
+        caller: &Caller,
+        access: &KnownAccess,
+        visitor: Option<&Visitor>,
+    ) -> Self {
+        let mut what = format!("delete prefix {:?}", prefix_text(&range.prefix));
+        for (word, end) in [("from", &range.bounds.from), ("to", &range.bounds.to)] {
+            what.extend(
+                end.iter()
+                    .map(|key| format!(" {word} {:?}", prefix_text(key))),
+            );
+        }
+        let mut change = Self::new(what, caller, access, visitor);
+        change.limit = &DELETIONS;
+        change
+    }
+
     pub(crate) fn new(
         what: String,
         caller: &Caller,
@@ -67,6 +89,7 @@ impl Change {
         let is_proven =
             |token: &&Token| matches!(caller, Caller::Bearer(bearer) if bearer.is(token));
         Self {
+            limit: &CHANGES,
             what,
             token: token_id(caller),
             name: caller
@@ -87,13 +110,14 @@ impl Change {
 
 impl Drop for Change {
     fn drop(&mut self) {
-        if CHANGES.allows() {
+        if self.limit.allows() {
             let Self {
                 what,
                 token,
                 name,
                 from,
                 outcome,
+                ..
             } = &*self;
             tracing::info!(target: "audit", %token, name, from = from.map(display), outcome, "{what:.CHANGE_CHARS_MAX$}");
         }

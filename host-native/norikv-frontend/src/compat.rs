@@ -79,9 +79,13 @@ impl<S: Service> crate::Service for S {
         call: protocol::Call,
         timeout: Duration,
     ) -> Result<protocol::Answer, protocol::Failure> {
-        let Some(call) = Call::downgrade(call) else {
+        // A released scan or watch would drop the options that it lacks.
+        let is_released = call.requirement().is_none();
+        let Some(call) = Call::downgrade(call).filter(|_| is_released) else {
             let why = "this server was written for an earlier release, which lacks the call";
-            return Err(protocol::Failure::refused(ErrorKind::Invalid, why));
+            let mut failure = protocol::Failure::refused(ErrorKind::Invalid, why);
+            failure.needs_upgrade = true;
+            return Err(failure);
         };
         Service::call(self, call, timeout).await.upgrade()
     }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use axum::extract::FromRequestParts;
 use axum::http::Extensions;
 use axum::http::request::Parts;
-use norikv_api::HealthBody;
+use norikv_api::{HealthBody, KeyRange};
 use norikv_placement::{NarrowScope, Token};
 use norikv_protocol::{Admin, Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Watch};
 use norikv_types::{GroupId, NodeId, WallMs};
@@ -112,7 +112,16 @@ impl<S: Service> Guarded<S> {
         self.audited(self.caller.admit(&access, self.cluster_time()).map(drop))
     }
 
-    fn authorize(&self, call: &Call) -> Result<(), Failure> {
+    /// Starts the audit log's line for a request that deletes keys of `range`.
+    pub(crate) fn audit_deletion(&self, range: &KeyRange) -> audit::Change {
+        audit::Change::deletion(range, &self.caller, &self.access(), self.visitor.as_deref())
+    }
+
+    /// Checks that the client may make `call`, and logs a refusal.
+    ///
+    /// # Errors
+    /// As [`Caller::authorize`].
+    pub fn authorize(&self, call: &Call) -> Result<(), Failure> {
         self.audited(
             self.caller
                 .authorize(&self.access(), call, self.cluster_time()),

@@ -12,10 +12,12 @@ pub mod compat;
 mod connections;
 pub mod defaults;
 mod guarded;
+pub mod keys;
 mod origin;
 mod port;
 pub mod reply;
 mod service;
+mod walk;
 mod watch;
 
 pub use access::{Caller, accepts_plaintext};
@@ -28,4 +30,5 @@ pub use connections::{
 pub use guarded::Guarded;
 pub use port::{Api, ErrorFormat, Port, refuse_operators};
 pub use service::Service;
+pub use walk::{Deletion, Progress, RangeWalk};
 pub use watch::{Pages, Stopping};

@@ -95,3 +95,8 @@ pub trait Service: Send + Sync + 'static {
     /// The node's metrics in the OpenMetrics text format.
     fn metrics(&self) -> String;
 }
+
+/// The failure for an answer that belongs to another kind of call.
+pub(crate) fn unexpected_answer() -> Failure {
+    Failure::refused(ErrorKind::Internal, "unexpected answer type")
+}

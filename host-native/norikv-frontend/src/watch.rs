@@ -12,6 +12,7 @@ use norikv_protocol::{Answer, Call, Failure, Watch, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 use tokio::sync::watch;
 
+use crate::service::unexpected_answer;
 use crate::{Budget, Guarded, Service, StreamSlot};
 
 /// An extension of every request that [`Connections`](crate::Connections) serves.
@@ -34,6 +35,7 @@ pub struct Pages<S> {
     prefix: Bytes,
     limit: u32,
     cursor: Vec<(GroupId, LogIndex)>,
+    expiries: bool,
     ended: bool,
     slot: Option<StreamSlot>,
 }
@@ -56,9 +58,17 @@ impl<S: Service> Pages<S> {
             prefix,
             limit,
             cursor,
+            expiries: false,
             ended: false,
             slot: None,
         }
+    }
+
+    /// Sets whether the watch also reports values that expire.
+    #[must_use]
+    pub const fn with_expiries(mut self, expiries: bool) -> Self {
+        self.expiries = expiries;
+        self
     }
 
     /// Starts the watch and returns its pages as a stream. The stream ends after its first error.
@@ -98,20 +108,15 @@ impl<S: Service> Pages<S> {
 
     /// Fetches the next page. Returns `None` if the server is shutting down.
     async fn next(&mut self, timeout: Duration) -> Option<Result<WatchPage, Failure>> {
-        let call = Call::Watch(Watch::new(
-            self.prefix.clone(),
-            self.cursor.clone(),
-            self.limit,
-        ));
+        let mut watch = Watch::new(self.prefix.clone(), self.cursor.clone(), self.limit);
+        watch.expiries = self.expiries;
+        let call = Call::Watch(watch);
         let answer = async {
             // A zero timeout asks only for existing events, but the node still needs some time to
             // answer.
             match self.service.call(call, timeout.max(POLL_TIMEOUT_MIN)).await {
                 Ok(Answer::Watched(page)) => Ok(page),
-                Ok(_) => Err(Failure::refused(
-                    ErrorKind::Internal,
-                    "unexpected answer type",
-                )),
+                Ok(_) => Err(unexpected_answer()),
                 Err(failure) => Err(failure),
             }
         };

@@ -1,0 +1,162 @@
+//! Counts and deletes ranges of keys, for every protocol.
+//!
+//! A request runs steps until the range ends or it has used its share of keys, steps or time. Then
+//! it returns a continuation, with which any node goes on. The node keeps no state in between.
+//!
+//! **Invariant: a request has one step in flight**, so other clients wait for one step at most.
+
+mod deletion;
+
+use std::time::Duration;
+
+use norikv_api::{Continuation, KeyRange};
+use norikv_protocol::{Answer, Call, Consistency, Count, Failure, Page, Scan, Walk};
+use norikv_types::ErrorKind;
+use tokio::time::Instant;
+
+pub use self::deletion::Deletion;
+use crate::service::unexpected_answer;
+use crate::{Guarded, Service};
+
+/// One request of a count or a range deletion.
+#[derive(Debug)]
+pub struct RangeWalk {
+    range: KeyRange,
+    continuation: Option<String>,
+    started: Instant,
+    timeout: Duration,
+}
+
+/// What one request of a walk did.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Progress {
+    /// The keys that it counted or removed.
+    pub keys: u64,
+    /// False if an earlier attempt may have removed keys that `keys` leaves out.
+    pub exact: bool,
+    /// Where the next request goes on; `None` at the end of the range.
+    pub continuation: Option<String>,
+}
+
+impl RangeWalk {
+    /// The first request of a walk through `range`. It may take `timeout` from now.
+    #[must_use]
+    pub fn new(range: KeyRange, timeout: Duration) -> Self {
+        Self {
+            range,
+            continuation: None,
+            started: Instant::now(),
+            timeout,
+        }
+    }
+
+    /// Goes on after an earlier request for the same range. An empty text counts as none.
+    #[must_use]
+    pub fn with_continuation(mut self, continuation: Option<String>) -> Self {
+        self.continuation = continuation.filter(|text| !text.is_empty());
+        self
+    }
+
+    /// Counts keys. Each step is consistent by itself.
+    ///
+    /// # Errors
+    /// The node's [`Failure`], or `invalid` if the continuation belongs to another walk.
+    pub async fn count<S: Service>(
+        self,
+        node: &Guarded<S>,
+        consistency: Consistency,
+    ) -> Result<Progress, Failure> {
+        let mut at = match self.resume(|at| at.up_to.is_empty())? {
+            Some(at) => at,
+            None => match self.probe(node, consistency).await? {
+                page if page.more => Continuation::default(),
+                page => return Ok(Progress::new(page.items.len() as u64)),
+            },
+        };
+        let mut progress = Progress::new(0);
+        for _ in 0..STEPS_MAX {
+            let call = Call::Count(Count::new(self.step(&at), consistency));
+            let Answer::RangeCounted { walked, .. } = node.call(call, self.remaining()).await?
+            else {
+                return Err(unexpected_answer());
+            };
+            progress.keys += walked.keys;
+            let Some(next) = walked.next else {
+                return Ok(progress);
+            };
+            at.position = next;
+            if progress.keys >= COUNTED_KEYS_MAX || self.is_late() {
+                break;
+            }
+        }
+        progress.continuation = Some(at.format(&self.range));
+        Ok(progress)
+    }
+
+    /// Parses the request's continuation, which must be of the kind that `fits` accepts.
+    fn resume(&self, fits: fn(&Continuation) -> bool) -> Result<Option<Continuation>, Failure> {
+        let Some(text) = &self.continuation else {
+            return Ok(None);
+        };
+        let at = Continuation::parse(text, &self.range).filter(fits);
+        let why = "the continuation does not belong to this request; \
+                   send it unchanged, with the range and the options of the first request";
+        at.map(Some)
+            .ok_or_else(|| Failure::refused(ErrorKind::Invalid, why))
+    }
+
+    /// Lists the first keys of the range. A scan asks all groups at once, so a small range does not
+    /// cost a round trip for each.
+    async fn probe<S: Service>(
+        &self,
+        node: &Guarded<S>,
+        consistency: Consistency,
+    ) -> Result<Page, Failure> {
+        let mut scan = Scan::new(self.range.prefix.clone(), PROBED_KEYS_MAX, consistency);
+        scan.listing.bounds = self.range.bounds.clone();
+        scan.listing.keys_only = true;
+        match node.call(Call::Scan(scan), self.remaining()).await {
+            Ok(Answer::Page(page)) => Ok(page),
+            Ok(_) => Err(unexpected_answer()),
+            // The node's message names a listing, which the client did not ask for.
+            Err(failure) if failure.needs_upgrade => Err(Failure::upgrade_needed(
+                "counting or deleting a range of keys",
+                CLUSTER_VERSION_MIN,
+            )),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    fn step(&self, at: &Continuation) -> Walk {
+        let mut walk = Walk::new(self.range.prefix.clone(), self.range.bounds.clone());
+        walk.start = at.position.clone();
+        walk
+    }
+
+    fn remaining(&self) -> Duration {
+        self.timeout.saturating_sub(self.started.elapsed())
+    }
+
+    /// Whether a further step would risk the timeout.
+    fn is_late(&self) -> bool {
+        self.remaining() <= self.timeout / 4
+    }
+}
+
+impl Progress {
+    const fn new(keys: u64) -> Self {
+        Self {
+            keys,
+            exact: true,
+            continuation: None,
+        }
+    }
+}
+
+/// Twice the steps that a small range takes in 1,024 groups.
+const STEPS_MAX: u32 = 2_048;
+/// A request starts no step after it has counted this many keys.
+const COUNTED_KEYS_MAX: u64 = 1 << 18;
+const PROBED_KEYS_MAX: u32 = 1_000;
+const CLUSTER_VERSION_MIN: u16 = 3;
