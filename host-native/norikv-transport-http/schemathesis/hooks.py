@@ -13,6 +13,11 @@ REFUSALS = [
     # Rules about several parameters at once.
     (400, r"^ttl and expires_at_ms both set the expiry"),
     (400, r"^with an Idempotency-Key, a write takes one entity tag"),
+    (400, r"^with `existed`, a delete takes one entity tag"),
+    (400, r"^a change of the expiry takes one version"),
+    (400, r"^the expiry is missing"),
+    (400, r"^`from` is above `to`"),
+    (400, r"^this would delete every key"),
     (413, r"^a transaction of \d+ parts is over the limit"),
     (400, r"^node \d+ is (both added and removed|named twice)"),
     (400, r"^an admin token cannot be limited to prefixes"),
@@ -21,6 +26,7 @@ REFUSALS = [
     (400, r"^a token has at most \d+ prefixes with \d+ bytes"),
     # A cursor is opaque: only a node can make one.
     (400, r" is not a cursor of a watch or a scan$"),
+    (400, r"^the continuation does not belong to this request"),
     # Rules about the state of the cluster.
     (400, r"^the keys are in several groups"),
     (400, r"^there is no group \d+"),

@@ -5,7 +5,7 @@
 
 use axum::http::HeaderMap;
 use axum::http::header::ACCEPT;
-use norikv_api::{NDJSON, WatchLine};
+use norikv_api::{MarkedLine, NDJSON, WatchLine};
 
 /// The format that a client asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,12 +41,12 @@ impl Format {
     }
 
     /// Appends `line` to `bytes`.
-    pub(crate) fn push(self, bytes: &mut Vec<u8>, line: &WatchLine) {
+    pub(crate) fn push(self, bytes: &mut Vec<u8>, line: &MarkedLine) {
         // JSON escapes line breaks, so this is one line.
         let Ok(json) = serde_json::to_string(line) else {
             return;
         };
-        let text = match (self, line) {
+        let text = match (self, &line.line) {
             (Self::Lines, _) => format!("{json}\n"),
             (Self::Events, WatchLine::Cursor { cursor }) => {
                 format!("id: {cursor}\ndata: {json}\n\n")

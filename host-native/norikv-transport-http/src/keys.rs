@@ -1,14 +1,15 @@
-//! Puts, deletes, gets and scans.
+//! Puts, deletes and gets.
 
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CONTENT_RANGE;
-use axum::http::{HeaderMap, Method, Response, Uri};
+use axum::http::{HeaderMap, Method, Response, StatusCode, Uri};
 use norikv_api::IDEMPOTENCY_KEY;
-use norikv_frontend::{Guarded, Service};
-use norikv_protocol::{Call, Delete, Expect, Get, Put, Scan};
+use norikv_api::removal::RemovedBody;
+use norikv_frontend::{Guarded, Service, keys};
+use norikv_protocol::{Call, Delete, Expect, Get, Put};
 
 use crate::preconditions::{self, Conditions};
 use crate::query::Query;
@@ -20,29 +21,42 @@ pub(crate) async fn write<S: Service>(service: Guarded<S>, request: Request) -> 
         Ok(conditions) => conditions,
         Err(refused) => return *refused,
     };
-    let (call, timeout) = match write_call(request, &conditions).await {
+    let (call, query) = match write_call(request, &conditions).await {
         Ok(parsed) => parsed,
         Err(refused) => return *refused,
     };
-    reply::of_result(preconditions::write(&service, call, &conditions, timeout).await)
+    let timeout = query.timeout();
+    match call {
+        Call::Delete(delete) if query.flag("existed") => {
+            match keys::remove(&service, delete, timeout).await {
+                Ok((version, existed)) => {
+                    reply::json(StatusCode::OK, &RemovedBody::new(version, existed))
+                }
+                Err(failure) => reply::of_result(Err(failure)),
+            }
+        }
+        call => reply::of_result(preconditions::write(&service, call, &conditions, timeout).await),
+    }
 }
 
-async fn write_call(
-    request: Request,
-    conditions: &Conditions,
-) -> Result<(Call, Duration), Refused> {
+async fn write_call(request: Request, conditions: &Conditions) -> Result<(Call, Query), Refused> {
     let (head, body) = request.into_parts();
     let known: &[&str] = match head.method {
-        Method::DELETE => &["key", "timeout_ms"],
+        Method::DELETE => &["key", "timeout_ms", "existed"],
         _ => &["key", "ttl", "expires_at_ms", "timeout_ms"],
     };
     let query = Query::parse(head.uri.query(), known).map_err(invalid)?;
     let key = key(&head.uri, "/kv/", &query)?;
     let expect = conditions.expect().unwrap_or(Expect::Any);
     if head.method == Method::DELETE {
+        if query.flag("existed") && conditions.expect().is_none() {
+            let why =
+                "with `existed`, a delete takes one entity tag in If-Match, or * in If-None-Match";
+            return Err(invalid(why.to_owned()));
+        }
         let delete = Delete::new(key).with_expect(expect);
         let delete = delete.with_idempotency(idempotency(&head.headers)?);
-        return Ok((Call::Delete(delete), query.timeout()));
+        return Ok((Call::Delete(delete), query));
     }
     // RFC 9110 §14.5: a part of a value must not be stored as the whole value.
     if head.headers.contains_key(CONTENT_RANGE) {
@@ -54,7 +68,7 @@ async fn write_call(
         .with_expect(expect)
         .with_expiry(expiry)
         .with_idempotency(idempotency(&head.headers)?);
-    Ok((Call::Put(put), query.timeout()))
+    Ok((Call::Put(put), query))
 }
 
 pub(crate) async fn read<S: Service>(
@@ -76,36 +90,6 @@ fn read_call(uri: &Uri) -> Result<(Call, Duration), Refused> {
     let consistency = query.consistency().map_err(invalid)?;
     Ok((
         Call::Get(Get::new(key(uri, "/kv/", &query)?, consistency)),
-        query.timeout(),
-    ))
-}
-
-pub(crate) async fn scan<S: Service>(service: Guarded<S>, uri: Uri) -> Response<Body> {
-    match scan_call(&uri) {
-        Ok((call, timeout)) => reply::of_result(service.call(call, timeout).await),
-        Err(refused) => *refused,
-    }
-}
-
-fn scan_call(uri: &Uri) -> Result<(Call, Duration), Refused> {
-    let allowed = [
-        "prefix",
-        "limit",
-        "cursor",
-        "watch_cursor",
-        "consistency",
-        "timeout_ms",
-    ];
-    let query = Query::parse(uri.query(), &allowed).map_err(invalid)?;
-    let consistency = query.consistency().map_err(invalid)?;
-    let (prefix, after, limit) = (query.prefix(), query.cursor(), query.limit());
-    let cursor = query.scan_cursor().map_err(invalid)?;
-    Ok((
-        Call::Scan(
-            Scan::new(prefix, limit, consistency)
-                .with_after(after)
-                .with_cursor(cursor),
-        ),
         query.timeout(),
     ))
 }

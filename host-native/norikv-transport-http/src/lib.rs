@@ -11,12 +11,14 @@ mod keys;
 mod openapi;
 mod preconditions;
 mod query;
+mod ranges;
 mod reply;
 mod request;
 mod routes;
 mod status;
 mod tokens;
 mod transactions;
+mod ttl;
 mod watch;
 
 pub use routes::Http;

@@ -3,12 +3,13 @@
 //! **Invariant: an unknown, repeated or malformed parameter is rejected with an error that names
 //! it.** A typo therefore never changes what a request reads.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_api::{cursor, path, ttl};
+use norikv_api::{KeyRange, cursor, path, ttl};
 use norikv_frontend::defaults::{self, LIMIT, TIMEOUT, TIMEOUT_MS_MAX};
-use norikv_protocol::{Consistency, Expiry};
+use norikv_protocol::{Consistency, Expiry, Listing};
 use norikv_types::{GroupId, LogIndex, WallMs};
 
 /// The query parameters of all request types. Each may occur at most once.
@@ -24,6 +25,11 @@ pub(crate) struct Query {
     ttl_ms: Option<u64>,
     expires_at_ms: Option<u64>,
     by: Option<i64>,
+    from: Option<Bytes>,
+    to: Option<Bytes>,
+    delimiter: Option<Bytes>,
+    continuation: Option<String>,
+    flags: BTreeMap<String, bool>,
 }
 
 impl Query {
@@ -58,6 +64,16 @@ impl Query {
                 "prefix" => query.prefix.replace(bytes.clone()).is_none(),
                 "cursor" => query.cursor.replace(bytes.clone()).is_none(),
                 "watch_cursor" => query.watch_cursor.replace(bytes.clone()).is_none(),
+                "from" => query.from.replace(bytes.clone()).is_none(),
+                "to" => query.to.replace(bytes.clone()).is_none(),
+                "delimiter" => query.delimiter.replace(bytes.clone()).is_none(),
+                "continuation" => query.continuation.replace(text()).is_none(),
+                _ if FLAGS.contains(&name) => {
+                    let is_set = text()
+                        .parse()
+                        .map_err(|_bad| format!("write {name}=true or {name}=false"))?;
+                    query.flags.insert(name.to_owned(), is_set).is_none()
+                }
                 "limit" => {
                     let limit = number()?;
                     let limit = u32::try_from(limit).unwrap_or(u32::MAX);
@@ -109,6 +125,33 @@ impl Query {
         self.prefix.clone().unwrap_or_default()
     }
 
+    /// The prefix and the bounds within it.
+    pub(crate) fn range(&self) -> Result<KeyRange, String> {
+        let bounds = KeyRange::parse_bounds(self.from.clone(), self.to.clone())?;
+        Ok(KeyRange::prefix(self.prefix()).with_bounds(bounds))
+    }
+
+    /// Bounds, order and form of a scan's items; an empty delimiter counts as absent.
+    pub(crate) fn listing(&self) -> Result<Listing, String> {
+        let mut listing = Listing::default();
+        listing.bounds = self.range()?.bounds;
+        listing.reverse = self.flag("reverse");
+        listing.keys_only = self.flag("keys_only");
+        listing.delimiter = self.delimiter.clone().filter(|bytes| !bytes.is_empty());
+        Ok(listing)
+    }
+
+    /// Where a count or a range deletion goes on.
+    pub(crate) fn continuation(&self) -> Option<String> {
+        self.continuation.clone()
+    }
+
+    /// Whether the parameter `name` is `true`.
+    pub(crate) fn flag(&self, name: &str) -> bool {
+        debug_assert!(FLAGS.contains(&name), "{name} is a flag");
+        self.flags.get(name) == Some(&true)
+    }
+
     /// The last key of the previous page; an empty cursor counts as absent.
     pub(crate) fn cursor(&self) -> Option<Bytes> {
         self.cursor.clone().filter(|cursor| !cursor.is_empty())
@@ -150,6 +193,17 @@ impl Query {
         self.limit.unwrap_or(LIMIT)
     }
 }
+
+/// The parameters that are `true` or `false`.
+const FLAGS: [&str; 7] = [
+    "all",
+    "dry_run",
+    "existed",
+    "expiries",
+    "keys_only",
+    "prepare",
+    "reverse",
+];
 
 #[cfg(test)]
 mod tests;

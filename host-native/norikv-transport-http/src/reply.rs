@@ -4,12 +4,12 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_TYPE, ETAG};
 use axum::http::{HeaderValue, Response, StatusCode};
 use norikv_api::{
-    CURSOR, CountedBody, ErrorBody, ItemBody, NDJSON, ReplicasBody, ResultBody, TransactedBody,
-    WATCH_CURSOR, WrittenBody, cursor, etag, path,
+    CURSOR, CountedBody, ErrorBody, NDJSON, ReplicasBody, ResultBody, TransactedBody, WATCH_CURSOR,
+    WrittenBody, cursor, etag, path,
 };
 use norikv_frontend::Charged;
 pub(crate) use norikv_frontend::reply::{json, now, of_error, refused, with_status};
-use norikv_protocol::{Answer, Failure, Page};
+use norikv_protocol::{Answer, Failure, Item, Page};
 use norikv_types::ErrorKind;
 
 /// The response to a call.
@@ -35,7 +35,6 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
             response
         }
         Ok(Answer::Absent) => refused(ErrorKind::NotFound, "no such key"),
-        Ok(Answer::Page(page)) => of_page(&page),
         Ok(Answer::Replicas(replicas)) => json(StatusCode::OK, &ReplicasBody::from(&replicas)),
         Ok(Answer::Counted { version, value }) => json(
             StatusCode::OK,
@@ -61,11 +60,14 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
     }
 }
 
-fn of_page(page: &Page) -> Response<Body> {
+/// The response with a page of a scan. `encode` makes the line of an item.
+pub(crate) fn of_page<L: serde::Serialize>(
+    page: &Page,
+    encode: impl Fn(&Item) -> L,
+) -> Response<Body> {
     let mut lines = Vec::new();
     for item in &page.items {
-        let line = ItemBody::of(item);
-        if serde_json::to_writer(&mut lines, &line).is_ok() {
+        if serde_json::to_writer(&mut lines, &encode(item)).is_ok() {
             lines.push(b'\n');
         }
     }

@@ -6,13 +6,13 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{Response, StatusCode, Uri};
-use axum::routing::{get, post};
+use axum::routing::{get, post, put};
 use norikv_frontend::{Api, Service};
 use norikv_types::ErrorKind;
 
 use crate::transactions::{increment, transact};
 use crate::watch::watch;
-use crate::{admin, batch, health, keys, openapi, reply, status, tokens};
+use crate::{admin, batch, health, keys, openapi, ranges, reply, status, tokens, ttl};
 
 /// The HTTP API, for a [`Port`](norikv_frontend::Port).
 #[derive(Debug, Clone, Copy, Default)]
@@ -23,10 +23,14 @@ impl Api for Http {
         let one_key = get(keys::read::<S>)
             .put(keys::write::<S>)
             .delete(keys::write::<S>);
+        let expiry = put(ttl::set::<S>).delete(ttl::set::<S>);
         Router::new()
-            .route("/kv", get(keys::scan::<S>))
+            .route("/kv", get(ranges::scan::<S>).delete(ranges::delete::<S>))
             .route("/kv/", one_key.clone())
             .route("/kv/{*key}", one_key)
+            .route("/count", get(ranges::count::<S>))
+            .route("/ttl/", expiry.clone())
+            .route("/ttl/{*key}", expiry)
             .route("/incr/", post(increment::<S>))
             .route("/incr/{*key}", post(increment::<S>))
             .route("/txn", post(transact::<S>))
@@ -73,7 +77,7 @@ impl Api for Http {
 async fn unknown_path(uri: Uri) -> Response<Body> {
     let path = uri.path();
     let message = format!(
-        "{path} is not a known path; see /kv, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+        "{path} is not a known path; see /kv, /count, /ttl, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
     );
     reply::with_status(
         reply::refused(ErrorKind::Invalid, message),

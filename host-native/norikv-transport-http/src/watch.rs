@@ -8,7 +8,7 @@ use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderValue, Response, Uri};
 use bytes::Bytes;
 use futures::StreamExt;
-use norikv_api::{ErrorBody, WatchLine, cursor};
+use norikv_api::{ErrorBody, MarkedLine, WatchLine, cursor};
 use norikv_frontend::{Guarded, Pages, Service, Stopping};
 use norikv_protocol::{Failure, WatchPage};
 
@@ -24,7 +24,7 @@ pub(crate) async fn watch<S: Service>(
     uri: Uri,
 ) -> Response<Body> {
     let format = Format::of(&headers);
-    let query = match Query::parse(uri.query(), &["prefix", "cursor", "limit"]) {
+    let query = match Query::parse(uri.query(), &["prefix", "cursor", "limit", "expiries"]) {
         Ok(query) => query,
         Err(why) => return *invalid(why),
     };
@@ -39,7 +39,8 @@ pub(crate) async fn watch<S: Service>(
         Err(why) => return *invalid(why),
     };
     let stopping = stopping.map(|stopping| stopping.receiver());
-    let pages = Pages::new(service, stopping, &query.prefix(), query.limit(), cursor);
+    let pages = Pages::new(service, stopping, &query.prefix(), query.limit(), cursor)
+        .with_expiries(query.flag("expiries"));
     // A watch that cannot begin is refused like any other call.
     let pages = match pages.begin().await {
         Ok(pages) => pages,
@@ -59,15 +60,16 @@ pub(crate) async fn watch<S: Service>(
 /// Encodes a page or an error in `format`.
 fn lines(format: Format, page: Result<WatchPage, Failure>) -> Bytes {
     let mut lines = Vec::new();
+    let mut push = |line, expired| format.push(&mut lines, &MarkedLine::new(line, expired));
     match page {
         Ok(page) => {
             for event in &page.events {
-                format.push(&mut lines, &WatchLine::of(event));
+                push(WatchLine::of(event), page.is_expiry(event));
             }
             let cursor = cursor::format(&page.cursor);
-            format.push(&mut lines, &WatchLine::Cursor { cursor });
+            push(WatchLine::Cursor { cursor }, false);
         }
-        Err(failure) => format.push(&mut lines, &WatchLine::Error(ErrorBody::from(&failure))),
+        Err(failure) => push(WatchLine::Error(ErrorBody::from(&failure)), false),
     }
     Bytes::from(lines)
 }

@@ -1,0 +1,50 @@
+//! Renews or removes a time to live without the value.
+
+use axum::body::Body;
+use axum::http::request::Parts;
+use axum::http::{Method, Response};
+use norikv_frontend::{Guarded, Service, keys};
+use norikv_protocol::{Answer, Expect, Expiry};
+
+use crate::preconditions::Conditions;
+use crate::query::Query;
+use crate::reply;
+use crate::request::{Refused, idempotency, invalid, key};
+
+/// `PUT` and `DELETE /ttl/{key}`.
+pub(crate) async fn set<S: Service>(service: Guarded<S>, head: Parts) -> Response<Body> {
+    try_set(&service, &head)
+        .await
+        .unwrap_or_else(|refused| *refused)
+}
+
+async fn try_set<S: Service>(
+    service: &Guarded<S>,
+    head: &Parts,
+) -> Result<Response<Body>, Refused> {
+    let known: &[&str] = match head.method {
+        Method::DELETE => &["key", "timeout_ms"],
+        _ => &["key", "ttl", "expires_at_ms", "timeout_ms"],
+    };
+    let query = Query::parse(head.uri.query(), known).map_err(invalid)?;
+    let key = key(&head.uri, "/ttl/", &query)?;
+    let expiry = query.expiry().map_err(invalid)?;
+    if head.method == Method::PUT && expiry == Expiry::Never {
+        let why = "the expiry is missing; give ttl or expires_at_ms, or DELETE the time to live";
+        return Err(invalid(why.to_owned()));
+    }
+    let if_match = match Conditions::of(&head.headers).map_err(invalid)?.expect() {
+        Some(Expect::Any) => None,
+        Some(Expect::Version(version)) => Some(version),
+        Some(Expect::Absent) | None => {
+            let why =
+                "a change of the expiry takes one version in If-Match, and no other condition";
+            return Err(invalid(why.to_owned()));
+        }
+    };
+    let idempotency = idempotency(&head.headers)?;
+    let set = keys::set_expiry(service, key, expiry, if_match, idempotency, query.timeout());
+    Ok(reply::of_result(set.await.map(|version| {
+        version.map_or(Answer::Absent, |version| Answer::Written { version })
+    })))
+}
