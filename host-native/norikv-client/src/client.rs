@@ -2,15 +2,19 @@
 
 mod attempts;
 mod batch;
+mod expiry;
 #[cfg(test)]
 mod fake;
 mod idempotency;
 mod keyed;
 mod lock;
 mod options;
+mod query;
+mod ranges;
 mod routing;
 mod scan;
 mod transactions;
+mod upgrade;
 mod watch;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -23,21 +27,22 @@ use hyper::{Method, Request, StatusCode};
 use hyper_rustls::HttpsConnectorBuilder;
 use hyper_util::client::legacy::Client as Pool;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
-use norikv_api::{
-    CURSOR, ClusterBody, ErrorBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ItemBody, ReportBody,
-    WATCH_CURSOR, cursor, path,
-};
-use norikv_protocol::{Consistency, Expect, Page};
+use norikv_api::{ClusterBody, ErrorBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ReportBody};
+use norikv_protocol::{Consistency, Expect, Listing, Page};
 use norikv_types::{ErrorKind, Version};
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
 
 use self::attempts::Rpc;
 use self::idempotency::IdempotencyKey;
 use self::keyed::{Get, Put};
 pub use self::lock::Lock;
-pub use self::options::{DeleteOptions, Expiry, PutOptions, WriteOptions};
+pub use self::options::{
+    DeleteOptions, DeleteRangeOptions, Expiry, ExpiryOptions, PutOptions, WriteOptions,
+};
+pub use self::ranges::{Deleted, RangeDeletion};
 pub use self::scan::Scan;
-pub use self::transactions::{StoredValue, Transacted};
+pub use self::transactions::{Removed, StoredValue, Transacted};
 pub use self::watch::{Watch, Watched};
 use crate::config::{Scheme, split};
 use crate::exchange::{Answer, Connections, Failed, exchange};
@@ -245,38 +250,8 @@ impl Client {
         limit: u32,
         consistency: Consistency,
     ) -> Result<Page, Error> {
-        let mut query = format!(
-            "/kv?prefix={}&limit={limit}&consistency={}",
-            path::encode(prefix),
-            consistency.word()
-        );
-        if let Some(after) = after {
-            query.push_str("&cursor=");
-            query.push_str(&path::encode(after));
-        }
-        let (endpoint, answer) = self.call(&Call::get(query)).await?;
-        let lines = answer
-            .body
-            .split(|byte| *byte == b'\n')
-            .filter(|line| !line.is_empty());
-        let items = lines
-            .map(|line| {
-                serde_json::from_slice::<ItemBody>(line)
-                    .map_err(|why| why.to_string())
-                    .and_then(ItemBody::into_item)
-            })
-            .collect::<Result<_, _>>()
-            .map_err(|why| foreign(&endpoint, why))?;
-        let cursor = answer.headers.get(WATCH_CURSOR);
-        let cursor = cursor.and_then(|text| text.to_str().ok());
-        let cursor = cursor.ok_or_else(|| "a scan page without a watch cursor".to_owned());
-        Ok(Page {
-            items,
-            more: answer.headers.contains_key(CURSOR),
-            cursor: cursor
-                .and_then(cursor::parse)
-                .map_err(|why| foreign(&endpoint, why))?,
-        })
+        self.scan_page(prefix, &Listing::default(), after, limit, consistency)
+            .await
     }
 
     /// Fetches the status of the first node that answers, including its view of the cluster.
@@ -292,8 +267,7 @@ impl Client {
     /// # Errors
     /// See [`Error`].
     pub async fn report(&self) -> Result<ReportBody, Error> {
-        let (endpoint, answer) = self.call(&Call::get("/meta/cluster")).await?;
-        serde_json::from_slice(&answer.body).map_err(|why| foreign(&endpoint, why.to_string()))
+        self.call_json(&Call::get("/meta/cluster")).await
     }
 
     /// Fetches the status of the node at `endpoint`, including its view of the cluster. Does not
@@ -340,6 +314,12 @@ impl Client {
         let call = Call::get("/readyz");
         let answer = self.attempt(endpoint, &call, false, timeout).await;
         answer.is_ok_and(|answer| answer.status.is_success())
+    }
+
+    /// Makes `call`, and parses the JSON of its response.
+    async fn call_json<T: DeserializeOwned>(&self, call: &Call) -> Result<T, Error> {
+        let (endpoint, answer) = self.call(call).await?;
+        serde_json::from_slice(&answer.body).map_err(|why| foreign(&endpoint, why.to_string()))
     }
 
     async fn send_put(
@@ -453,7 +433,11 @@ fn error_body(endpoint: &str, answer: &Answer) -> Result<ErrorBody, Error> {
     if answer.status == StatusCode::NOT_FOUND && answer.body.is_empty() {
         return Ok(ErrorBody::refused(ErrorKind::NotFound, "no such key"));
     }
+    if upgrade::is_unknown_method(answer) {
+        return Ok(upgrade::too_old(endpoint, "it lacks the method"));
+    }
     serde_json::from_slice(&answer.body)
+        .map(|body| upgrade::explain(endpoint, body))
         .map_err(|_not_json| foreign(endpoint, format!("{} without a reason", answer.status)))
 }
 

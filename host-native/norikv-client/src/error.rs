@@ -61,6 +61,12 @@ pub enum Error {
 }
 
 impl Error {
+    /// Whether the call was refused because a node or the cluster is too old for it.
+    #[must_use]
+    pub fn needs_upgrade(&self) -> bool {
+        matches!(self, Self::Refused(body) if body.needs_upgrade())
+    }
+
     /// Whether the write took effect, as far as can be known.
     #[must_use]
     pub fn applied(&self) -> Applied {

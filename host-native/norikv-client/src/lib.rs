@@ -17,17 +17,17 @@ mod security;
 mod tokens;
 
 pub use client::{
-    Client, DeleteOptions, Expiry, Lock, PutOptions, Scan, StoredValue, Transacted, Watch, Watched,
-    WriteOptions,
+    Client, DeleteOptions, DeleteRangeOptions, Deleted, Expiry, ExpiryOptions, Lock, PutOptions,
+    RangeDeletion, Removed, Scan, StoredValue, Transacted, Watch, Watched, WriteOptions,
 };
 #[expect(deprecated, reason = "the former name stays available")]
 pub use compat::Held;
 pub use config::Config;
 pub use error::Error;
-pub use norikv_api::BearerToken;
 pub use norikv_api::batch::Write;
+pub use norikv_api::{BearerToken, KeyRange};
 pub use norikv_protocol::{
-    Change, Check, Compare, Consistency, Expect, Item, Page, Step, StepAnswer, Transaction,
-    WatchEvent,
+    Bounds, Change, Check, Compare, Consistency, Expect, Item, Listing, Page, Step, StepAnswer,
+    Transaction, WatchEvent,
 };
 pub use security::Security;

@@ -2,6 +2,8 @@
 
 use std::sync::{Arc, Mutex};
 
+use norikv_api::{ErrorBody, http_status};
+use norikv_protocol::Failure;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
@@ -31,6 +33,12 @@ impl Reply {
             chunks: chunks.iter().map(|chunk| (*chunk).to_owned()).collect(),
             keep_open: false,
         }
+    }
+
+    /// The response of a node to a call that failed.
+    pub(super) fn failure(failure: &Failure) -> Self {
+        let body = serde_json::to_string(&ErrorBody::from(failure)).unwrap();
+        Self::text(&[&body]).with_status(http_status(failure.kind))
     }
 
     pub(super) fn and_keep_open(mut self) -> Self {

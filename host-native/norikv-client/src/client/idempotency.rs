@@ -14,6 +14,8 @@ pub(crate) struct IdempotencyKey {
     pub(crate) text: String,
     /// When the key was generated. `None` if the caller supplied the key.
     created_at: Option<(Instant, SystemTime)>,
+    /// Whether an earlier call with this key may have been applied.
+    pub(crate) was_sent: bool,
 }
 
 impl IdempotencyKey {
@@ -25,6 +27,7 @@ impl IdempotencyKey {
         Self {
             text: format!("{:032x}", u128::from_le_bytes(bits)),
             created_at: Some((Instant::now(), SystemTime::now())),
+            was_sent: false,
         }
     }
 
@@ -40,8 +43,16 @@ impl IdempotencyKey {
             let why = "the idempotency key has a control character; leave it out";
             return Err(ErrorBody::refused(ErrorKind::Invalid, why).into());
         }
-        let created_at = None;
-        Ok(Self { text, created_at })
+        Ok(Self {
+            text,
+            created_at: None,
+            was_sent: false,
+        })
+    }
+
+    /// Starts the age anew, for the next request of a range deletion.
+    pub(crate) fn reset_age(&mut self) {
+        self.created_at = Some((Instant::now(), SystemTime::now()));
     }
 
     /// Returns an upper bound on the key's age when a node receives it, in milliseconds. The bound
@@ -50,7 +61,7 @@ impl IdempotencyKey {
     /// supplied the key.
     pub(crate) fn age_ms(&self, maybe_applied: bool, timeout: Duration) -> Option<u128> {
         let (at, wall) = self.created_at?;
-        if !maybe_applied {
+        if !maybe_applied && !self.was_sent {
             return Some(0);
         }
         // The monotonic clock may stop while the machine sleeps, and the wall clock may be set

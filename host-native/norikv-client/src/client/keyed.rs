@@ -16,6 +16,7 @@ use norikv_types::Version;
 
 use super::attempts::Rpc;
 use super::idempotency::IdempotencyKey;
+use super::query::expiry_query;
 use super::{Call, Expiry};
 use crate::exchange::Answer;
 use crate::link::wire;
@@ -56,17 +57,9 @@ impl Rpc for Put<'_> {
             Expect::Absent => Some(("if-none-match", "*".to_owned())),
             Expect::Version(version) => Some(("if-match", etag::format(version))),
         };
-        let query = match self.expiry {
-            Expiry::Never => String::new(),
-            Expiry::After(ttl) => format!("?ttl={}ms", ttl.as_millis()),
-            Expiry::At(at) => {
-                let since = at.duration_since(UNIX_EPOCH).unwrap_or_default();
-                format!("?expires_at_ms={}", since.as_millis())
-            }
-        };
         Call {
             method: (self.value.as_ref()).map_or(Method::DELETE, |_| Method::PUT),
-            path_and_query: path::of_key(self.key) + &query,
+            path_and_query: path::of_key(self.key) + &expiry_query(self.expiry),
             idempotency_key: Some(self.idempotency_key.clone()),
             headers: condition.into_iter().collect(),
             body: self.value.clone().unwrap_or_default(),

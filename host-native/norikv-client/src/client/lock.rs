@@ -11,7 +11,7 @@ use norikv_protocol::{Change, Consistency, Expect, WatchEvent};
 use norikv_types::{ErrorKind, Version};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, sleep_until, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::idempotency::IdempotencyKey;
 use super::{Client, Expiry, Watch};
@@ -62,6 +62,36 @@ impl Client {
         }
     }
 
+    /// Like [`lock`](Self::lock), but gives up after `wait` and returns `None`. It tries at least
+    /// once.
+    ///
+    /// It never abandons an attempt to acquire, since that could leave the lock taken. So it may
+    /// exceed `wait` by the time of one call.
+    ///
+    /// # Errors
+    /// See [`put`](Self::put).
+    pub async fn lock_within(
+        &self,
+        key: &[u8],
+        owner: impl Into<Bytes>,
+        ttl: Duration,
+        wait: Duration,
+    ) -> Result<Option<Lock>, Error> {
+        let (owner, started) = (owner.into(), Instant::now());
+        loop {
+            if let Some(lock) = self.try_lock(key, owner.clone(), ttl).await? {
+                return Ok(Some(lock));
+            }
+            let Some(remaining) = wait.checked_sub(started.elapsed()) else {
+                return Ok(None);
+            };
+            match timeout(remaining, self.wait_until_free(key)).await {
+                Ok(free) => free?,
+                Err(_elapsed) => return Ok(None),
+            }
+        }
+    }
+
     /// Like [`lock`](Self::lock), without waiting: `None` when the lock is held.
     ///
     /// # Errors
@@ -103,7 +133,18 @@ impl Client {
 
     /// Waits until the key was removed or has expired.
     async fn wait_until_free(&self, key: &[u8]) -> Result<(), Error> {
-        let mut watch = self.watch(key, "");
+        match self
+            .wait_with(self.watch(key, "").with_expiries(), key)
+            .await
+        {
+            Err(error) if error.needs_upgrade() => self.wait_with(self.watch(key, ""), key).await,
+            waited => waited,
+        }
+    }
+
+    /// Waits for an event of `watch` or for the key's time to live, since an expiry's event may be
+    /// late or missing.
+    async fn wait_with(&self, mut watch: Watch, key: &[u8]) -> Result<(), Error> {
         // The watch has begun, so later removals are not missed.
         watch.next().await?;
         while let Some(held) = self.read(key, Consistency::Linearizable).await? {

@@ -3,6 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use norikv_protocol::Expect;
+use norikv_types::Version;
 
 /// The options of a put.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,6 +36,27 @@ pub struct WriteOptions {
     /// The caller's idempotency key: 1 to 256 bytes, valid in an HTTP header.
     /// By default the client generates one.
     pub idempotency_key: Option<String>,
+}
+
+/// The options of a change of a value's expiry.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ExpiryOptions {
+    /// The version that the key must have; any by default.
+    pub version: Option<Version>,
+    /// The caller's idempotency key: 1 to 256 bytes, valid in an HTTP header.
+    /// By default the client generates one.
+    pub idempotency_key: Option<String>,
+}
+
+/// The options of a range deletion.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DeleteRangeOptions {
+    /// Confirms a range that has every key.
+    pub all: bool,
+    /// Only counts the keys. It needs the rights of a deletion, but no confirmation.
+    pub dry_run: bool,
 }
 
 /// When a value expires.
@@ -126,6 +148,38 @@ impl WriteOptions {
     #[must_use]
     pub fn with_idempotency_key(mut self, key: impl Into<String>) -> Self {
         self.idempotency_key = Some(key.into());
+        self
+    }
+}
+
+impl ExpiryOptions {
+    /// Sets the version that the key must have.
+    #[must_use]
+    pub const fn with_version(mut self, version: Version) -> Self {
+        self.version = Some(version);
+        self
+    }
+
+    /// Sets the idempotency key. The write is applied once, even if another process repeats it.
+    #[must_use]
+    pub fn with_idempotency_key(mut self, key: impl Into<String>) -> Self {
+        self.idempotency_key = Some(key.into());
+        self
+    }
+}
+
+impl DeleteRangeOptions {
+    /// Sets whether the range may have every key.
+    #[must_use]
+    pub const fn with_all(mut self, all: bool) -> Self {
+        self.all = all;
+        self
+    }
+
+    /// Sets whether to count the keys instead of deleting them.
+    #[must_use]
+    pub const fn with_dry_run(mut self, dry_run: bool) -> Self {
+        self.dry_run = dry_run;
         self
     }
 }

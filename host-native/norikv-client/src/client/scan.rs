@@ -6,11 +6,12 @@
 //! until it has advanced past them.
 
 use bytes::Bytes;
-use norikv_api::cursor;
-use norikv_protocol::{Consistency, Item, WatchEvent};
+use norikv_api::{CURSOR, ItemBody, KeyBody, WATCH_CURSOR, cursor};
+use norikv_protocol::{Consistency, Item, Listing, Page, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
 
-use super::{Client, Watch};
+use super::query::{flag, parameter, range_query};
+use super::{Call, Client, Watch, foreign};
 use crate::Error;
 
 /// A paginated scan of the keys that begin with a prefix.
@@ -19,6 +20,7 @@ pub struct Scan {
     client: Client,
     prefix: Vec<u8>,
     consistency: Consistency,
+    listing: Listing,
     after: Option<Bytes>,
     more: bool,
     scanned: ScannedRanges,
@@ -51,15 +53,71 @@ impl Client {
             client: self.clone(),
             prefix: prefix.to_vec(),
             consistency,
+            listing: Listing::default(),
             after: None,
             more: true,
             scanned: ScannedRanges::default(),
         }
     }
+
+    pub(super) async fn scan_page(
+        &self,
+        prefix: &[u8],
+        listing: &Listing,
+        after: Option<&[u8]>,
+        limit: u32,
+        consistency: Consistency,
+    ) -> Result<Page, Error> {
+        let mut query = format!(
+            "/kv?{}&limit={limit}&consistency={}",
+            range_query(prefix, &listing.bounds),
+            consistency.word()
+        );
+        query += &parameter("cursor", after);
+        query += &parameter("delimiter", listing.delimiter.as_deref());
+        query += &flag("keys_only", listing.keys_only);
+        query += &flag("reverse", listing.reverse);
+        let (endpoint, answer) = self.call(&Call::get(query)).await?;
+        let lines = answer
+            .body
+            .split(|byte| *byte == b'\n')
+            .filter(|line| !line.is_empty());
+        let items = lines
+            .map(|line| parse_item(line, listing))
+            .collect::<Result<_, _>>()
+            .map_err(|why| foreign(&endpoint, why))?;
+        let cursor = answer.headers.get(WATCH_CURSOR);
+        let cursor = cursor.and_then(|text| text.to_str().ok());
+        let cursor = cursor.ok_or_else(|| "a scan page without a watch cursor".to_owned());
+        Ok(Page {
+            items,
+            more: answer.headers.contains_key(CURSOR),
+            cursor: cursor
+                .and_then(cursor::parse)
+                .map_err(|why| foreign(&endpoint, why))?,
+        })
+    }
+}
+
+fn parse_item(line: &[u8], listing: &Listing) -> Result<Item, String> {
+    let item = if listing.has_values() {
+        serde_json::from_slice(line).map(ItemBody::into_item)
+    } else {
+        serde_json::from_slice(line).map(KeyBody::into_item)
+    };
+    item.map_err(|why| why.to_string())?
 }
 
 impl Scan {
-    /// Limits the scan to keys above `key`, to continue an earlier scan.
+    /// Sets bounds, order and form of the items, before the first page. Without values, each item's
+    /// value is empty. [`Listing::folder`] tells a folder from a key.
+    #[must_use]
+    pub fn with_listing(mut self, listing: Listing) -> Self {
+        self.listing = listing;
+        self
+    }
+
+    /// Limits the scan to keys above `key`, or below it in reverse, to continue an earlier scan.
     #[must_use]
     pub fn after(mut self, key: impl Into<Bytes>) -> Self {
         let key = key.into();
@@ -85,7 +143,13 @@ impl Scan {
         }
         let page = self
             .client
-            .scan(&self.prefix, self.after.as_deref(), limit, self.consistency)
+            .scan_page(
+                &self.prefix,
+                &self.listing,
+                self.after.as_deref(),
+                limit,
+                self.consistency,
+            )
             .await?;
         self.more = page.more;
         // A page that is followed by more is never empty.
@@ -111,6 +175,9 @@ impl Scan {
     /// Watches for changes that the scan did not include. For keys after the last page, these are
     /// all changes since the first page was read.
     ///
+    /// After a scan with bounds, with a delimiter or in reverse, the watch reports all changes of
+    /// the prefix since the first page was read.
+    ///
     /// # Panics
     /// Panics if no page has been read yet, because the watch has no start position.
     #[must_use]
@@ -118,7 +185,12 @@ impl Scan {
         let cursor = self.cursor();
         assert!(!cursor.is_empty(), "a page was read");
         let mut watch = self.client.watch(&self.prefix, &cursor);
-        watch.scanned = self.scanned;
+        let mut listing = self.listing;
+        listing.keys_only = false;
+        // Other listings leave out keys between the ends of their pages, or descend.
+        if listing.is_plain() {
+            watch.scanned = self.scanned;
+        }
         watch
     }
 }

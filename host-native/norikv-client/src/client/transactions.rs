@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::Method;
-use norikv_api::{CountedBody, TTL_MS, TransactedBody, TransactionBody, path};
+use norikv_api::{CountedBody, TTL_MS, TransactedBody, TransactionBody, path, removal};
 use norikv_placement::shard_of;
-use norikv_protocol::{Consistency, StepAnswer, Transaction};
+use norikv_protocol::{Consistency, Expect, StepAnswer, Transaction};
 use norikv_types::{ErrorKind, Version};
 
 use super::attempts::Rpc;
 use super::idempotency::IdempotencyKey;
 use super::keyed::{Get, version_of};
-use super::{Call, Client, WriteOptions, foreign};
+use super::{Call, Client, DeleteOptions, WriteOptions, foreign};
 use crate::Error;
 use crate::routes::Target;
 
@@ -36,6 +36,16 @@ pub struct Transacted {
     pub version: Version,
     /// One result for each step of the executed branch.
     pub answers: Vec<StepAnswer>,
+}
+
+/// The result of [`Client::remove`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Removed {
+    /// The version of the write.
+    pub version: Version,
+    /// Whether the key existed before.
+    pub existed: bool,
 }
 
 impl Client {
@@ -63,6 +73,27 @@ impl Client {
             version,
             ttl: ttl_ms.map(Duration::from_millis),
         }))
+    }
+
+    /// Like [`delete_with`](Self::delete_with), and tells whether the key existed. The two calls
+    /// cannot share an idempotency key.
+    ///
+    /// # Errors
+    /// See [`put_with`](Self::put_with).
+    pub async fn remove(&self, key: &[u8], options: DeleteOptions) -> Result<Removed, Error> {
+        if options.expect != Expect::Any {
+            // If the condition holds, it says whether the key existed.
+            let existed = options.expect != Expect::Absent;
+            let version = self.delete_with(key, options).await?;
+            return Ok(Removed { version, existed });
+        }
+        let transaction = removal::transaction(Bytes::copy_from_slice(key));
+        let idempotency_key = IdempotencyKey::new(options.idempotency_key)?;
+        let done = self.send_transaction(&transaction, idempotency_key).await?;
+        Ok(Removed {
+            version: done.version,
+            existed: done.succeeded,
+        })
     }
 
     /// Adds `by` to the decimal number under `key`; an absent key counts as 0. Returns the new

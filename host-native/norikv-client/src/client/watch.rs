@@ -3,7 +3,7 @@
 //! **Invariant: events are returned only together with the cursor that covers them**, so no event
 //! is returned twice, even after a switch to another node.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -11,12 +11,13 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
-use norikv_api::{ErrorBody, WatchLine, path};
-use norikv_protocol::WatchEvent;
-use norikv_types::{ErrorKind, Remedy};
+use norikv_api::{ErrorBody, MarkedLine, WatchLine, path};
+use norikv_protocol::{Change, WatchEvent};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Remedy};
 
+use super::query::flag;
 use super::scan::ScannedRanges;
-use super::{Client, foreign};
+use super::{Client, foreign, upgrade};
 use crate::Error;
 
 /// A watch of the keys that begin with a prefix. If its node fails, it resumes on another node.
@@ -25,12 +26,15 @@ pub struct Watch {
     client: Client,
     prefix: Vec<u8>,
     cursor: String,
+    wants_expiries: bool,
+    /// The log entries whose deletions are expiries, among the events returned last.
+    expiries: BTreeSet<(GroupId, LogIndex)>,
     body: Option<Incoming>,
     /// Bytes of a line that is not complete yet.
     partial: Vec<u8>,
-    lines: VecDeque<WatchLine>,
-    /// Events that no cursor covers yet.
-    pending: Vec<WatchEvent>,
+    lines: VecDeque<MarkedLine>,
+    /// Events that no cursor covers yet, and whether each is an expiry.
+    pending: Vec<(WatchEvent, bool)>,
     /// The key ranges and positions that the preceding scan has read.
     pub(super) scanned: ScannedRanges,
     /// Number of failed attempts; selects the endpoint.
@@ -56,6 +60,8 @@ impl Client {
             client: self.clone(),
             prefix: prefix.to_vec(),
             cursor: cursor.to_owned(),
+            wants_expiries: false,
+            expiries: BTreeSet::new(),
             body: None,
             partial: Vec::new(),
             lines: VecDeque::new(),
@@ -67,6 +73,22 @@ impl Client {
 }
 
 impl Watch {
+    /// Also reports each value that expires, as a deletion. It needs cluster version 3; see
+    /// [`Error::needs_upgrade`].
+    #[must_use]
+    pub fn with_expiries(mut self) -> Self {
+        self.wants_expiries = true;
+        self.disconnect();
+        self
+    }
+
+    /// Whether an event of the last [`next`](Self::next) says that a value has expired.
+    #[must_use]
+    pub fn is_expiry(&self, event: &WatchEvent) -> bool {
+        event.change == Change::Delete
+            && self.expiries.contains(&(event.group, event.version.index))
+    }
+
     /// Waits for the next events. This is cancel safe: dropping the future loses no events.
     ///
     /// # Errors
@@ -122,21 +144,25 @@ impl Watch {
 
     /// Returns received events that a cursor covers.
     fn take(&mut self) -> Result<Option<Watched>, ReadError> {
-        while let Some(line) = self.lines.pop_front() {
+        while let Some(MarkedLine { line, expired, .. }) = self.lines.pop_front() {
             let event = match line {
                 WatchLine::Put(body) => body.into_event(true),
                 WatchLine::Delete(body) => body.into_event(false),
                 WatchLine::Cursor { cursor } => {
                     self.cursor.clone_from(&cursor);
                     self.scanned.passed(&cursor);
-                    let events = core::mem::take(&mut self.pending);
+                    let expiries = self.pending.iter().filter(|(_, expired)| *expired);
+                    self.expiries = expiries
+                        .map(|(event, _)| (event.group, event.version.index))
+                        .collect();
+                    let events = self.pending.drain(..).map(|(event, _)| event).collect();
                     return Ok(Some(Watched { events, cursor }));
                 }
                 WatchLine::Error(body) => return Err(ReadError::of("a node", body)),
             };
             let event = event.map_err(|why| ReadError::Fatal(foreign("a node", why)))?;
             if !self.scanned.includes(&event) {
-                self.pending.push(event);
+                self.pending.push((event, expired));
             }
         }
         Ok(None)
@@ -172,9 +198,10 @@ impl Watch {
         let endpoint = &endpoints[(first + self.attempt) % endpoints.len()];
         let lost = |why: String| ReadError::Node(format!("{endpoint}: {why}"));
         let query = format!(
-            "/watch?prefix={}&cursor={}",
+            "/watch?prefix={}&cursor={}{}",
             path::encode(&self.prefix),
-            self.cursor
+            self.cursor,
+            flag("expiries", self.wants_expiries)
         );
         let uri = self.client.uri(endpoint, &query);
         let uri = uri.map_err(|why| lost(why.to_string()))?;
@@ -192,7 +219,7 @@ impl Watch {
         let collected = answer.into_body().collect().await;
         let body = collected.map_err(|why| lost(why.to_string()))?.to_bytes();
         match serde_json::from_slice::<ErrorBody>(&body) {
-            Ok(body) => Err(ReadError::of(endpoint, body)),
+            Ok(body) => Err(ReadError::of(endpoint, upgrade::explain(endpoint, body))),
             Err(why) => Err(ReadError::Fatal(foreign(endpoint, why.to_string()))),
         }
     }

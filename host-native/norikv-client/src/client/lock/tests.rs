@@ -1,3 +1,5 @@
+use norikv_protocol::Failure;
+
 use super::super::fake::{FakeNode, Reply};
 use super::*;
 use crate::Config;
@@ -15,4 +17,69 @@ async fn unrenewed_lock_is_lost_when_its_ttl_expires() {
     assert!(begun.elapsed() >= ttl);
     lock.release().await.unwrap();
     assert_eq!(node.requests(), ["/kv/job?ttl=90ms"]);
+}
+
+const TAKEN: &str = r#"{"version":{"term":3,"index":41}}"#;
+const CURSOR: &str = "{\"event\":\"cursor\",\"cursor\":\"A\"}\n";
+const HOUR: Duration = Duration::from_secs(3_600);
+
+fn held() -> Reply {
+    Reply::failure(&Failure::refused(ErrorKind::PreconditionFailed, "held"))
+}
+
+fn holder(ttl_ms: &str) -> Reply {
+    Reply::text(&[])
+        .with("etag", "\"3-1\"")
+        .with("norikv-ttl-ms", ttl_ms)
+}
+
+/// Whether a waiter gets the lock from a node with these replies, and its requests.
+async fn acquire(replies: Vec<Reply>, wait: Duration) -> (bool, Vec<String>) {
+    let node = FakeNode::start(replies).await;
+    let client = Client::new(Config::new([node.address.clone()]));
+    let lock = client.lock_within(b"job", "", HOUR, wait).await.unwrap();
+    (lock.is_some(), node.requests())
+}
+
+#[tokio::test]
+async fn waiter_wakes_on_the_expiry_event() {
+    let expiry =
+        r#"{"event":"delete","group":0,"key":"job","version":{"term":3,"index":2},"expired":true}"#;
+    let watch = Reply::text(&[CURSOR, expiry, "\n", CURSOR]);
+    let replies = vec![held(), watch, holder("3600000"), Reply::text(&[TAKEN])];
+    let (is_acquired, requests) = acquire(replies, Duration::MAX).await;
+    assert!(is_acquired);
+    assert_eq!(requests[1], "/watch?prefix=job&cursor=&expiries=true");
+}
+
+#[tokio::test]
+async fn waiter_uses_its_timer_on_an_old_node_or_cluster() {
+    let unknown = "unknown parameter expiries; known: prefix, cursor, limit";
+    for refusal in [
+        Failure::refused(ErrorKind::Invalid, unknown),
+        Failure::upgrade_needed("watching for expiries", 3),
+    ] {
+        let replies = vec![
+            held(),
+            Reply::failure(&refusal),
+            Reply::text(&[CURSOR]).and_keep_open(),
+            holder("1"),
+            Reply::text(&[]).with_status(404),
+            Reply::text(&[TAKEN]),
+        ];
+        let (is_acquired, requests) = acquire(replies, HOUR).await;
+        assert!(is_acquired);
+        assert_eq!(requests[2], "/watch?prefix=job&cursor=");
+    }
+}
+
+#[tokio::test]
+async fn waiter_gives_up_only_between_attempts() {
+    assert!(acquire(vec![Reply::text(&[TAKEN])], Duration::ZERO).await.0);
+    let replies = vec![
+        held(),
+        Reply::text(&[CURSOR]).and_keep_open(),
+        holder("3600000"),
+    ];
+    assert!(!acquire(replies, Duration::from_millis(20)).await.0);
 }

@@ -160,3 +160,14 @@ async fn next_is_cancel_safe() {
     assert_eq!(watched.events.len(), 2);
     assert_eq!(watched.cursor, "AAA");
 }
+
+#[tokio::test]
+async fn expiry_is_told_from_a_deletion() {
+    let delete = |index| put("a", index).replace("put", "delete");
+    let expiry = delete(4).replace(r#""value":"v""#, r#""expired":true"#);
+    let node = FakeNode::start(vec![Reply::text(&[&expiry, &delete(5), &cursor("A")])]).await;
+    let mut watch = client(&[&node]).watch(b"", "").with_expiries();
+    let events = watch.next().await.unwrap().events;
+    assert!(watch.is_expiry(&events[0]) && !watch.is_expiry(&events[1]));
+    assert_eq!(node.requests(), ["/watch?prefix=&cursor=&expiries=true"]);
+}

@@ -1,0 +1,39 @@
+//! Builds query strings. A default is left out, since an older node may not know its parameter.
+
+use std::time::UNIX_EPOCH;
+
+use norikv_api::path;
+use norikv_protocol::Bounds;
+
+use super::Expiry;
+
+/// The first parameters of a request for a range.
+pub(super) fn range_query(prefix: &[u8], bounds: &Bounds) -> String {
+    let from = parameter("from", bounds.from.as_deref());
+    let to = parameter("to", bounds.to.as_deref());
+    format!("prefix={}{from}{to}", path::encode(prefix))
+}
+
+/// The whole query of a write with `expiry`.
+pub(super) fn expiry_query(expiry: Expiry) -> String {
+    match expiry {
+        Expiry::Never => String::new(),
+        Expiry::After(ttl) => format!("?ttl={}ms", ttl.as_millis()),
+        Expiry::At(at) => {
+            let since = at.duration_since(UNIX_EPOCH).unwrap_or_default();
+            format!("?expires_at_ms={}", since.as_millis())
+        }
+    }
+}
+
+/// `&name=value`, or nothing.
+pub(super) fn parameter(name: &str, value: Option<&[u8]>) -> String {
+    value.map_or_else(String::new, |value| {
+        format!("&{name}={}", path::encode(value))
+    })
+}
+
+/// `&name=true`, or nothing.
+pub(super) fn flag(name: &str, is_set: bool) -> String {
+    parameter(name, is_set.then_some(b"true"))
+}

@@ -1,0 +1,106 @@
+use std::time::Duration;
+
+use norikv_protocol::{Failure, Listing};
+use norikv_types::ErrorKind;
+
+use super::super::fake::{FakeNode, Reply};
+use super::*;
+use crate::{Config, Expiry};
+
+fn deleted(keys: u64, exact: bool, continuation: Option<&str>) -> Reply {
+    let body = RangeDeletedBody::new(keys, exact, continuation.map(str::to_owned));
+    Reply::text(&[&serde_json::to_string(&body).unwrap()])
+}
+
+async fn start(replies: Vec<Reply>) -> (FakeNode, Client) {
+    let node = FakeNode::start(replies).await;
+    let client = Client::new(Config::new([node.address.clone()]));
+    (node, client)
+}
+
+#[tokio::test]
+async fn deletion_gets_a_continuation_before_it_removes_anything() {
+    let (node, client) = start(vec![
+        deleted(0, true, Some("A")),
+        deleted(5, false, Some("B")),
+        deleted(2, true, None),
+    ])
+    .await;
+    let done = client
+        .delete_range(&KeyRange::prefix("a"), DeleteRangeOptions::default())
+        .await
+        .unwrap();
+    assert_eq!((done.keys, done.exact), (7, false));
+    let ends = ["prepare=true", "continuation=A", "continuation=B"];
+    assert_eq!(
+        node.requests(),
+        ends.map(|end| format!("/kv?prefix=a&timeout_ms=3000&{end}"))
+    );
+}
+
+#[tokio::test]
+async fn interrupted_deletion_names_its_keys_and_goes_on_as_a_retry() {
+    let revoked = Reply::failure(&Failure::refused(ErrorKind::Unauthenticated, "revoked"));
+    let (_node, client) = start(vec![
+        deleted(0, true, Some("A")),
+        deleted(5, true, Some("B")),
+        revoked,
+        deleted(2, true, None),
+    ])
+    .await;
+    let mut deletion = client.range_deletion(&KeyRange::prefix("a"), DeleteRangeOptions::default());
+    assert!(deletion.advance().await.unwrap() && deletion.advance().await.unwrap());
+    let error = deletion.advance().await.unwrap_err();
+    assert_eq!(error.applied(), Applied::Unknown);
+    assert!(error.to_string().contains("removed 5 keys"), "{error}");
+    assert!(!deletion.deleted().exact);
+    let key = deletion.next_request().0.idempotency_key.unwrap();
+    assert!(key.age_ms(false, Duration::from_secs(1)) > Some(0));
+    assert!(!deletion.advance().await.unwrap());
+    assert_eq!(
+        deletion.deleted(),
+        Deleted {
+            keys: 7,
+            exact: true
+        }
+    );
+}
+
+#[tokio::test]
+async fn count_adds_up_its_requests() {
+    let bodies = [r#"{"count":5,"continuation":"A"}"#, r#"{"count":2}"#];
+    let (node, client) = start(bodies.map(|body| Reply::text(&[body])).into()).await;
+    let count = client.count(&KeyRange::default(), Consistency::Lease).await;
+    assert_eq!(count.unwrap(), 7);
+    assert!(node.requests()[1].contains("&continuation=A"));
+}
+
+#[tokio::test]
+async fn released_node_is_named_as_too_old() {
+    let invalid = |why| Reply::failure(&Failure::refused(ErrorKind::Invalid, why));
+    let (_node, client) = start(vec![
+        Reply::text(&[]).with_status(405).with("allow", "GET,HEAD"),
+        invalid("/count is nothing here; see /kv").with_status(404),
+        invalid("/ttl/k is not a known path; see /kv").with_status(404),
+        invalid("unknown parameter reverse; known: prefix"),
+    ])
+    .await;
+    let (range, mut listing) = (KeyRange::prefix("a"), Listing::default());
+    listing.reverse = true;
+    let scan = client.scan_all(b"a", Consistency::Lease);
+    for error in [
+        client
+            .delete_range(&range, DeleteRangeOptions::default())
+            .await
+            .unwrap_err(),
+        client.count(&range, Consistency::Lease).await.unwrap_err(),
+        client.set_expiry(b"k", Expiry::Never).await.unwrap_err(),
+        scan.with_listing(listing).next(1).await.unwrap_err(),
+    ] {
+        assert!(
+            error.needs_upgrade() && error.to_string().contains("too old"),
+            "{error}"
+        );
+        assert_eq!(error.applied(), Applied::No);
+    }
+}
