@@ -4,7 +4,9 @@ use std::error::Error;
 use std::path::PathBuf;
 use std::{env, fs};
 
-const FILES: [&str; 2] = ["norikv/v1/kv.proto", "norikv/v1/cluster.proto"];
+const FILES: [&str; 3] = [CLOSED[0], CLOSED[1], "norikv/v1/keys.proto"];
+/// The files whose messages were released as structs that cannot get another field.
+const CLOSED: [&str; 2] = ["norikv/v1/kv.proto", "norikv/v1/cluster.proto"];
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=proto");
@@ -17,12 +19,23 @@ fn main() -> Result<(), Box<dyn Error>> {
     fs::write(descriptors, schema.encode_file_descriptor_set())?;
     let mut messages = prost_build::Config::new();
     messages.bytes(["."]);
+    let files = schema.file_descriptor_set();
+    for file in files
+        .file
+        .iter()
+        .filter(|file| !CLOSED.contains(&file.name()))
+    {
+        for message in &file.message_type {
+            let path = format!(".{}.{}", file.package(), message.name());
+            messages.message_attribute(path, "#[non_exhaustive]");
+        }
+    }
     #[cfg(feature = "services")]
     messages.service_generator(
         tonic_prost_build::configure()
             .build_transport(false)
             .service_generator(),
     );
-    messages.compile_fds(schema.file_descriptor_set())?;
+    messages.compile_fds(files)?;
     Ok(())
 }

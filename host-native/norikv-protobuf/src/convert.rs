@@ -59,6 +59,20 @@ impl From<WatchPage> for WatchResponse {
     }
 }
 
+impl From<WatchPage> for v1::WatchKeysResponse {
+    fn from(mut page: WatchPage) -> Self {
+        let events = std::mem::take(&mut page.events).into_iter();
+        let events = events.map(|event| v1::KeyEvent {
+            expired: page.is_expiry(&event),
+            event: Some(event.into()),
+        });
+        Self {
+            events: events.collect(),
+            cursor: cursor::format(&page.cursor),
+        }
+    }
+}
+
 impl From<WatchEvent> for v1::Event {
     fn from(event: WatchEvent) -> Self {
         let mut own = Self {

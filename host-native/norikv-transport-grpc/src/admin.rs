@@ -2,10 +2,11 @@
 
 use norikv_frontend::Service;
 use norikv_placement::SHARD_COUNT;
-use norikv_protocol::{Answer, Call, Failure};
-use norikv_types::{ErrorKind, GroupId, NodeId, ShardId};
+use norikv_protocol::{Answer, Call};
+use norikv_types::{GroupId, NodeId, ShardId};
 use tonic::{Request, Response, Status};
 
+use crate::errors::invalid;
 use crate::routes::GrpcService;
 use crate::v1::ShardInfo;
 use crate::v1::admin_server::Admin;
@@ -71,8 +72,4 @@ fn leader(request: &ShardInfo) -> Result<NodeId, String> {
     let node = leader.node_id.parse();
     let node = node.map_err(|_bad| format!("{:?} is not a node id", leader.node_id))?;
     Ok(NodeId(node))
-}
-
-fn invalid(why: String) -> Status {
-    errors::status(&Failure::refused(ErrorKind::Invalid, why))
 }

@@ -59,7 +59,7 @@ impl UnaryRequest for DeleteRequest {
     type Response = DeleteResponse;
 
     fn into_call(self) -> Result<Call, String> {
-        Ok(requests::delete(self))
+        Ok(Call::Delete(requests::delete(self)))
     }
 
     fn response(answer: Answer) -> Option<DeleteResponse> {
@@ -119,7 +119,7 @@ impl UnaryRequest for ScanRequest {
     type Response = ScanResponse;
 
     fn into_call(self) -> Result<Call, String> {
-        requests::scan(self)
+        requests::scan(self).map(Call::Scan)
     }
 
     fn response(answer: Answer) -> Option<ScanResponse> {
@@ -136,5 +136,17 @@ impl UnaryRequest for ScanRequest {
             more,
             cursor: cursor::format(&cursor),
         }))
+    }
+}
+
+impl UnaryRequest for v1::ListRequest {
+    type Response = ScanResponse;
+
+    fn into_call(self) -> Result<Call, String> {
+        requests::list(self).map(Call::Scan)
+    }
+
+    fn response(answer: Answer) -> Option<ScanResponse> {
+        ScanRequest::response(answer)
     }
 }

@@ -15,6 +15,11 @@ pub(crate) fn status(failure: &Failure) -> Status {
     with_details(code(failure.kind), ErrorBody::from(failure))
 }
 
+/// The status of a malformed request.
+pub(crate) fn invalid(why: String) -> Status {
+    status(&Failure::refused(ErrorKind::Invalid, why))
+}
+
 /// The error of one request on a stream.
 pub(crate) fn message(failure: &Failure) -> v1::Error {
     sizes::fit_error(failure.into()).into()

@@ -14,6 +14,7 @@ use crate::changes::{changes, stopping};
 use crate::routes::GrpcService;
 use crate::sizes;
 use crate::v1::admin_server::AdminServer;
+use crate::v1::keys_server::KeysServer;
 use crate::v1::kv_server::KvServer;
 use crate::v1::meta_server::MetaServer;
 
@@ -23,6 +24,7 @@ impl<S: Service> GrpcService<S> {
         let names = [
             "",
             KvServer::<Self>::NAME,
+            KeysServer::<Self>::NAME,
             MetaServer::<Self>::NAME,
             AdminServer::<Self>::NAME,
         ];

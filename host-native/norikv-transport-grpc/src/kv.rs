@@ -6,9 +6,8 @@ use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use norikv_api::cursor;
 use norikv_frontend::{Charge, Pages, Service, defaults};
-use norikv_protocol::Failure;
-use norikv_types::ErrorKind;
-use tonic::{Request, Response, Status, Streaming};
+use norikv_protocol::WatchPage;
+use tonic::{Extensions, Request, Response, Status, Streaming};
 
 use crate::requests::{self, UnaryRequest};
 use crate::routes::GrpcService;
@@ -22,7 +21,7 @@ use crate::{changes, deadline, errors, operations, sizes};
 
 impl<S: Service> GrpcService<S> {
     /// Executes a request that maps to a single call to the node.
-    async fn unary<A: UnaryRequest>(
+    pub(crate) async fn unary<A: UnaryRequest>(
         &self,
         request: Request<A>,
     ) -> Result<Response<A::Response>, Status> {
@@ -32,6 +31,33 @@ impl<S: Service> GrpcService<S> {
         response
             .map(Response::new)
             .map_err(|failure| errors::status(&failure))
+    }
+
+    /// Starts a watch whose pages become messages of type `R`.
+    pub(crate) async fn begin_watch<R: From<WatchPage> + Send + 'static>(
+        &self,
+        extensions: &Extensions,
+        prefix: &[u8],
+        cursor: &str,
+        expiries: bool,
+    ) -> Result<Response<BoxStream<'static, Result<R, Status>>>, Status> {
+        let cursor = cursor::parse(cursor).map_err(errors::invalid)?;
+        let pages = Pages::new(
+            self.node(extensions),
+            changes::stopping(extensions),
+            prefix,
+            defaults::LIMIT,
+            cursor,
+        );
+        let pages = pages.with_expiries(expiries).begin().await;
+        let pages = pages.map_err(|failure| errors::status(&failure))?;
+        let responses = pages.map(|page| {
+            page.map(R::from)
+                .map_err(|failure| errors::status(&failure))
+        });
+        // Unless a page failed, a watch ends only because the server stops.
+        let end = stream::once(async { Err(errors::status(&errors::stopping())) });
+        Ok(Response::new(responses.chain(end).boxed()))
     }
 }
 
@@ -74,8 +100,7 @@ impl<S: Service> Kv for GrpcService<S> {
         request: Request<BatchRequest>,
     ) -> Result<Response<BatchResponse>, Status> {
         let (metadata, extensions, request) = request.into_parts();
-        let batch = requests::batch(request, deadline::of(&metadata))
-            .map_err(|why| errors::status(&Failure::refused(ErrorKind::Invalid, why)))?;
+        let batch = requests::batch(request, deadline::of(&metadata)).map_err(errors::invalid)?;
         let answers = batch.execute(&self.node(&extensions)).await;
         let answers = answers.map_err(|why| errors::with_details(errors::code(why.code), *why))?;
         let results = answers
@@ -94,24 +119,8 @@ impl<S: Service> Kv for GrpcService<S> {
         request: Request<WatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         let (_metadata, extensions, request) = request.into_parts();
-        let cursor = cursor::parse(&request.cursor)
-            .map_err(|why| errors::status(&Failure::refused(ErrorKind::Invalid, why)))?;
-        let pages = Pages::new(
-            self.node(&extensions),
-            changes::stopping(&extensions),
-            &request.prefix,
-            defaults::LIMIT,
-            cursor,
-        );
-        let pages = pages.begin().await;
-        let pages = pages.map_err(|failure| errors::status(&failure))?;
-        let responses = pages.map(|page| {
-            page.map(WatchResponse::from)
-                .map_err(|failure| errors::status(&failure))
-        });
-        // Unless a page failed, a watch ends only because the server stops.
-        let end = stream::once(async { Err(errors::status(&errors::stopping())) });
-        Ok(Response::new(responses.chain(end).boxed()))
+        self.begin_watch(&extensions, &request.prefix, &request.cursor, false)
+            .await
     }
 
     async fn stream(

@@ -11,6 +11,7 @@ mod compat;
 mod deadline;
 mod errors;
 mod health;
+mod keys;
 mod kv;
 mod meta;
 mod operations;

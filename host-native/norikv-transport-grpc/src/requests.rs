@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use norikv_api::batch::Write;
-use norikv_api::cursor;
+use norikv_api::{KeyRange, cursor};
 use norikv_frontend::{Batch, Guarded, Service, defaults};
 use norikv_protocol::{
     Answer, Call, Check, Compare, Consistency, Delete, Expect, Expiry, Failure, Get, Idempotency,
@@ -79,10 +79,10 @@ pub(crate) fn get(request: GetRequest) -> Result<Call, String> {
     )))
 }
 
-pub(crate) fn delete(request: DeleteRequest) -> Call {
+pub(crate) fn delete(request: DeleteRequest) -> Delete {
     let idempotency = idempotency(&request.idempotency_key, request.idempotency_key_age_ms);
     let delete = Delete::new(request.key).with_expect(expect(request.if_match));
-    Call::Delete(delete.with_idempotency(idempotency))
+    delete.with_idempotency(idempotency)
 }
 
 pub(crate) fn increment(request: IncrementRequest) -> Call {
@@ -134,15 +134,49 @@ pub(crate) fn batch(request: v1::BatchRequest, timeout: Duration) -> Result<Batc
     Ok(Batch::new(writes, idempotency, timeout))
 }
 
-pub(crate) fn scan(request: ScanRequest) -> Result<Call, String> {
+pub(crate) fn scan(request: ScanRequest) -> Result<Scan, String> {
     let limit = match request.limit {
         0 => defaults::LIMIT,
         limit => limit,
     };
-    let scan = Scan::new(request.prefix, limit, consistency(&request.consistency)?)
-        .with_after(Some(request.after).filter(|key| !key.is_empty()))
-        .with_cursor(cursor::parse(&request.cursor)?);
-    Ok(Call::Scan(scan))
+    Ok(
+        Scan::new(request.prefix, limit, consistency(&request.consistency)?)
+            .with_after(Some(request.after).filter(|key| !key.is_empty()))
+            .with_cursor(cursor::parse(&request.cursor)?),
+    )
+}
+
+pub(crate) fn list(request: v1::ListRequest) -> Result<Scan, String> {
+    let range = range(request.range)?;
+    let mut scan = scan(ScanRequest {
+        prefix: range.prefix,
+        after: request.after,
+        limit: request.limit,
+        consistency: request.consistency,
+        cursor: request.cursor,
+    })?;
+    scan.listing.bounds = range.bounds;
+    scan.listing.reverse = request.reverse;
+    scan.listing.keys_only = request.keys_only;
+    scan.listing.delimiter = Some(request.delimiter).filter(|bytes| !bytes.is_empty());
+    Ok(scan)
+}
+
+pub(crate) fn range(range: Option<v1::KeyRange>) -> Result<KeyRange, String> {
+    let range = range.unwrap_or_default();
+    let to = Some(range.to_key).filter(|key| !key.is_empty());
+    let bounds = KeyRange::parse_bounds(Some(range.from_key), to)?;
+    Ok(KeyRange::prefix(range.prefix).with_bounds(bounds))
+}
+
+/// A time to live that was computed as 0 must not make a value permanent, so that takes a flag.
+pub(crate) fn new_expiry(request: &v1::SetExpiryRequest) -> Result<Expiry, String> {
+    match (request.ttl_ms, request.expires_at_ms, request.persist) {
+        (ttl_ms @ 1.., 0, false) => Ok(Expiry::AfterMs(ttl_ms)),
+        (0, at @ 1.., false) => Ok(Expiry::At(WallMs(at))),
+        (0, 0, true) => Ok(Expiry::Never),
+        _ => Err("give exactly one of ttl_ms, expires_at_ms and persist".to_owned()),
+    }
 }
 
 fn step(step: v1::step::Step) -> Step {
@@ -166,7 +200,7 @@ fn check(check: v1::compare::Check) -> Check {
     }
 }
 
-fn consistency(word: &str) -> Result<Consistency, String> {
+pub(crate) fn consistency(word: &str) -> Result<Consistency, String> {
     defaults::consistency(Some(word).filter(|word| !word.is_empty()))
 }
 
@@ -175,7 +209,7 @@ fn expect(version: Option<v1::Version>) -> Expect {
 }
 
 /// Parses an idempotency key in the same way as the HTTP header `Idempotency-Key`.
-fn idempotency(key: &str, age_ms: Option<u64>) -> Idempotency {
+pub(crate) fn idempotency(key: &str, age_ms: Option<u64>) -> Idempotency {
     let key = (!key.is_empty()).then(|| norikv_api::idempotency::name(key.as_bytes()));
     Idempotency::new(key, age_ms)
 }

@@ -19,6 +19,7 @@ use tower::Service as Tower;
 
 use crate::sizes::MESSAGE_BYTES_MAX;
 use crate::v1::admin_server::AdminServer;
+use crate::v1::keys_server::KeysServer;
 use crate::v1::kv_server::KvServer;
 use crate::v1::meta_server::MetaServer;
 use crate::{errors, uploads};
@@ -70,6 +71,10 @@ fn routes<S: Service>(service: &Arc<S>) -> Router<Arc<S>> {
     let front = || GrpcService(Arc::clone(service));
     let router = Router::new();
     let router = add(router, limited!(KvServer::new(front()), MESSAGE_BYTES_MAX));
+    let router = add(
+        router,
+        limited!(KeysServer::new(front()), MESSAGE_BYTES_MAX),
+    );
     let router = add(
         router,
         limited!(MetaServer::new(front()), MESSAGE_BYTES_MAX),

@@ -204,6 +204,7 @@ async fn reflection_lists_every_service() {
             "grpc.health.v1.Health",
             "grpc.reflection.v1.ServerReflection",
             "norikv.v1.Admin",
+            "norikv.v1.Keys",
             "norikv.v1.Kv",
             "norikv.v1.Meta",
         ]
