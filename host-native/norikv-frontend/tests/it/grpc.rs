@@ -1,6 +1,7 @@
 //! gRPC against the service that records what it was asked.
 
 mod cluster;
+mod keys;
 mod refusals;
 mod sizes;
 mod stream;

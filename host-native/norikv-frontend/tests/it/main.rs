@@ -11,12 +11,14 @@ mod events;
 mod framing;
 mod grpc;
 mod http2;
+mod keys;
 mod openapi;
 mod operations;
 mod origin;
 mod preconditions;
 mod released;
 mod uploads;
+mod walks;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

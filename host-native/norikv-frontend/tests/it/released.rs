@@ -77,3 +77,14 @@ async fn released_guard_passes_a_malformed_call_on_unchanged() {
     guarded.call(call.clone(), Duration::ZERO).await.unwrap();
     assert_eq!(*service.0.lock().unwrap(), [call]);
 }
+
+#[tokio::test]
+async fn released_service_never_gets_a_call_without_its_options() {
+    let service = Arc::new(Released::default());
+    for uri in ["/kv?reverse=true", "/watch?expiries=true", "/count"] {
+        let request = Request::get(uri).body(Body::empty()).unwrap();
+        let response = router(Arc::clone(&service)).oneshot(request).await.unwrap();
+        assert!(crate::error_of(response).await.needs_upgrade(), "{uri}");
+    }
+    assert_eq!(*service.0.lock().unwrap(), []);
+}

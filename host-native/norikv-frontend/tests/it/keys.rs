@@ -1,0 +1,117 @@
+//! Listings, expiries and deletes over HTTP.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::http::Request;
+use http_body_util::BodyExt;
+use norikv_protocol::{Answer, Call, Change, Item, Page, WatchEvent, WatchPage};
+use norikv_types::GroupId;
+
+use crate::{Recorder, VERSION, ask, error_of, recorder, written};
+
+/// The lines in the first frame of the response.
+async fn lines(service: &Arc<Recorder>, method: &str, uri: &str) -> Vec<String> {
+    let request = Request::builder().method(method).uri(uri);
+    let mut response = ask(service, request.body(Body::empty()).unwrap()).await;
+    let frame = response.frame().await.unwrap().unwrap();
+    let text = str::from_utf8(frame.data_ref().unwrap()).unwrap();
+    text.replace(r#"{"term":3,"index":41}"#, "V")
+        .lines()
+        .map(str::to_owned)
+        .collect()
+}
+
+/// A page with one expiry, and one deletion at the same index of another group.
+pub(crate) fn expiry_and_deletion() -> Answer {
+    let event = |group| WatchEvent {
+        group: GroupId(group),
+        key: "k".into(),
+        version: VERSION,
+        change: Change::Delete,
+    };
+    let mut page = WatchPage::new(vec![event(0), event(1)], Vec::new());
+    page.expiries.insert((GroupId(0), VERSION.index));
+    Answer::Watched(page)
+}
+
+#[tokio::test]
+async fn listing_has_no_values_and_marks_folders() {
+    let item = |key: &'static str| Item {
+        key: key.into(),
+        value: "".into(),
+        version: VERSION,
+        expires_at: None,
+    };
+    let service = recorder(Ok(Answer::Page(Page {
+        items: vec![item("a/"), item("a/b/")],
+        ..Page::default()
+    })));
+    assert_eq!(
+        lines(&service, "GET", "/kv?prefix=a/&delimiter=/").await,
+        [
+            r#"{"key":"a/","version":V}"#,
+            r#"{"key":"a/b/","version":V,"folder":true}"#
+        ]
+    );
+}
+
+#[tokio::test]
+async fn watch_asks_for_expiries_on_request_and_marks_only_them() {
+    let service = recorder(Ok(expiry_and_deletion()));
+    assert_eq!(
+        lines(&service, "GET", "/watch?expiries=true").await[..2],
+        [
+            r#"{"event":"delete","group":0,"key":"k","version":V,"expired":true}"#,
+            r#"{"event":"delete","group":1,"key":"k","version":V}"#
+        ]
+    );
+    lines(&service, "GET", "/watch").await;
+    let asked = service.asked.lock().unwrap();
+    assert!(
+        matches!(&asked[..], [Call::Watch(new), Call::Watch(old)] if new.expiries && !old.expiries)
+    );
+}
+
+#[tokio::test]
+async fn delete_tells_on_request_whether_the_key_existed() {
+    for succeeded in [true, false] {
+        let service = recorder(Ok(Answer::Transacted {
+            version: VERSION,
+            succeeded,
+            answers: Vec::new(),
+        }));
+        assert_eq!(
+            lines(&service, "DELETE", "/kv/k?existed=true").await,
+            [format!(r#"{{"version":V,"existed":{succeeded}}}"#)]
+        );
+    }
+    assert_eq!(
+        lines(&recorder(written()), "DELETE", "/kv/k").await,
+        [r#"{"version":V}"#]
+    );
+}
+
+#[tokio::test]
+async fn doubtful_request_is_refused_in_words_before_it_reaches_the_node() {
+    let service = recorder(written());
+    let any = || Request::delete("/").header("if-match", "*");
+    for (request, words) in [
+        (Request::delete("/kv"), "every key"),
+        (Request::delete("/kv?prefix=&from=&all=false"), "every key"),
+        (Request::delete("/kv?from=%00"), "every key"),
+        (Request::delete("/kv?key=a"), "unknown parameter"),
+        (Request::delete("/kv?from=a&to="), "`to` is empty"),
+        (Request::delete("/kv?prefix=a&dry_run"), "dry_run=true"),
+        (Request::delete("/kv?to=a&continuation=AQ"), "continuation"),
+        (Request::get("/kv?from=b&to=a&reverse=true"), "lower end"),
+        (Request::put("/ttl/k"), "expiry is missing"),
+        (any().uri("/kv?prefix=a"), "no version"),
+        (any().uri("/kv/k?existed=true"), "one entity tag"),
+        (any().uri("/ttl/k"), "one version"),
+    ] {
+        let error = error_of(ask(&service, request.body(Body::empty()).unwrap()).await).await;
+        assert!(error.message.contains(words), "{words}: {error}");
+    }
+    assert_eq!(*service.asked.lock().unwrap(), []);
+}

@@ -1,0 +1,181 @@
+//! Counts and range deletions in 1,024 groups.
+
+pub(crate) mod model;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use norikv_api::KeyRange;
+use norikv_frontend::{Caller, Deletion, Guarded, Progress, RangeWalk};
+use norikv_protocol::{Failure, Idempotency};
+use norikv_types::{Applied, ErrorKind};
+
+use self::model::Model;
+
+/// The next request of a deletion.
+#[derive(Clone)]
+struct Request {
+    model: Arc<Model>,
+    prefix: &'static str,
+    timeout: Duration,
+    deletion: Deletion,
+    continuation: Option<String>,
+}
+
+impl Request {
+    fn new(prefix: &'static str, keys: usize) -> Self {
+        Self {
+            model: Model::with_keys(prefix, keys),
+            prefix,
+            timeout: Duration::MAX,
+            deletion: Deletion::default(),
+            continuation: None,
+        }
+    }
+
+    fn aged(mut self, age_ms: u64) -> Self {
+        self.deletion.idempotency = Idempotency::new(Some("once".into()), Some(age_ms));
+        self
+    }
+
+    /// Leaves it time for only one step.
+    fn hurried(mut self) -> Self {
+        self.timeout = Duration::ZERO;
+        self
+    }
+
+    async fn prepared(mut self) -> Self {
+        self.deletion.prepare = true;
+        assert_eq!(self.send().await.unwrap().keys, 0);
+        self.deletion.prepare = false;
+        self
+    }
+
+    async fn send(&mut self) -> Result<Progress, Failure> {
+        let node = Guarded::new(Arc::clone(&self.model), Caller::Anybody);
+        let walk = RangeWalk::new(KeyRange::prefix(self.prefix), self.timeout);
+        let walk = walk.with_continuation(self.continuation.clone());
+        let progress = walk.delete(&node, self.deletion.clone()).await?;
+        self.continuation.clone_from(&progress.continuation);
+        self.deletion.idempotency.age_ms = Some(0);
+        Ok(progress)
+    }
+
+    /// The keys of each request up to the end.
+    async fn finish(&mut self) -> Vec<u64> {
+        let mut keys = Vec::new();
+        while keys.is_empty() || self.continuation.is_some() {
+            keys.push(self.send().await.unwrap().keys);
+        }
+        keys
+    }
+
+    fn left(&self) -> usize {
+        self.model.state().keys.len()
+    }
+}
+
+#[tokio::test]
+async fn small_range_takes_one_request_and_writes_only_to_its_groups() {
+    for (prefix, keys, steps) in [
+        ("a", 0, 0),
+        ("a", 3, 3),
+        ("{a}", 2_000, 8),
+        ("{}a}", 2_000, 1_024),
+        ("{a", 2_000, 1_024),
+    ] {
+        let mut request = Request::new(prefix, keys);
+        assert_eq!(request.finish().await, [keys as u64], "{prefix}");
+        assert_eq!(request.model.state().steps, steps, "{prefix}");
+    }
+}
+
+#[tokio::test]
+async fn request_removes_about_as_many_keys_as_a_batch() {
+    assert_eq!(Request::new("{a}", 5_000).finish().await, [4_096, 904]);
+}
+
+#[tokio::test]
+async fn dry_run_counts_and_removes_nothing() {
+    for (keys, requests) in [(3, 1), (2_000, 1_024)] {
+        let mut request = Request::new("", keys).hurried();
+        request.deletion.dry_run = true;
+        let counts = request.finish().await;
+        assert_eq!(counts.iter().sum::<u64>(), keys as u64);
+        assert_eq!((counts.len(), request.left()), (requests, keys));
+    }
+}
+
+#[tokio::test]
+async fn keys_written_since_the_start_survive_even_a_late_duplicate() {
+    let mut request = Request::new("a", 100).prepared().await;
+    let mut duplicate = request.clone();
+    request.model.put("a", 10);
+    assert_eq!(request.finish().await, [90]);
+    request.model.put("a", 100);
+    assert_eq!(duplicate.finish().await, [0]);
+    assert_eq!(request.left(), 100);
+}
+
+#[tokio::test]
+async fn repeated_first_request_counts_the_groups_that_it_has_emptied() {
+    let request = Request::new("a", 3).aged(0);
+    assert_eq!(request.clone().finish().await, [3]);
+    request.model.put("a", 50);
+    assert_eq!(request.clone().aged(9).finish().await, [3]);
+    assert_eq!(request.left(), 50);
+}
+
+#[tokio::test]
+async fn retry_that_stops_before_the_lost_attempt_counts_exactly() {
+    let request = Request::new("{a}", 600).aged(0).prepared().await;
+    assert_eq!(request.clone().finish().await, [600]);
+    assert_eq!(request.aged(9).hurried().finish().await, [256, 256, 88]);
+}
+
+#[tokio::test]
+async fn forgotten_attempt_makes_the_count_inexact_also_in_a_later_request() {
+    let request = Request::new("{a}", 600).aged(0).prepared().await;
+    request.clone().finish().await;
+    let mut retry = request.aged(9).hurried();
+    assert!(retry.send().await.unwrap().exact);
+    retry.model.state().has_forgotten = true;
+    assert!(!retry.send().await.unwrap().exact);
+}
+
+#[tokio::test]
+async fn failure_says_whether_earlier_steps_removed_keys() {
+    for (step, applied, words) in [
+        (1, Applied::No, "no leader"),
+        (3, Applied::Unknown, "512 keys"),
+    ] {
+        let mut request = Request::new("{a}", 600).aged(0);
+        request.model.state().failing_step = Some(step);
+        let failure = request.send().await.unwrap_err();
+        assert_eq!(failure.applied, applied);
+        assert!(failure.message.contains(words), "{failure}");
+        assert_eq!(request.aged(9).finish().await, [600]);
+    }
+}
+
+#[tokio::test]
+async fn foreign_or_truncated_continuation_is_refused() {
+    let request = Request::new("a", 2_000).prepared().await;
+    let mut of_dry_run = Request::new("a", 2_000).hurried();
+    of_dry_run.deletion.dry_run = true;
+    let text = request.continuation.clone().unwrap();
+    let mut wrong = vec![
+        ("b", Some(text.clone())),
+        ("a", of_dry_run.send().await.unwrap().continuation),
+    ];
+    wrong.extend((1..text.len()).map(|len| ("a", Some(text[..len].to_owned()))));
+    for (prefix, continuation) in wrong {
+        let mut request = Request {
+            prefix,
+            continuation,
+            ..request.clone()
+        };
+        assert_eq!(request.send().await.unwrap_err().kind, ErrorKind::Invalid);
+    }
+    assert_eq!(request.left(), 2_000);
+}

@@ -1,0 +1,142 @@
+//! A cluster in memory that serves the calls of walks.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use bytes::Bytes;
+use norikv_frontend::Service;
+use norikv_placement::{SHARD_COUNT, shard_of};
+use norikv_protocol::{
+    Answer, Call, DeleteRange, Failure, Item, KnownAccess, NodeStatus, Page, Position, Scan, Walk,
+    Walked,
+};
+use norikv_types::{ErrorKind, GroupId, LogIndex, ShardId};
+
+use crate::VERSION;
+
+/// It has a group for each shard, and ignores prefixes and bounds.
+#[derive(Default)]
+pub(crate) struct Model(Mutex<State>);
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub(crate) keys: BTreeMap<(ShardId, Bytes), LogIndex>,
+    pub(crate) steps: usize,
+    /// The number of the step that fails.
+    pub(crate) failing_step: Option<usize>,
+    /// Whether steps with an age are refused as forgotten.
+    pub(crate) has_forgotten: bool,
+    index: u64,
+    sessions: BTreeMap<Bytes, Walked>,
+}
+
+impl Model {
+    pub(crate) fn with_keys(prefix: &str, count: usize) -> Arc<Self> {
+        let model = Arc::new(Self::default());
+        model.put(prefix, count);
+        model
+    }
+
+    pub(crate) fn put(&self, prefix: &str, count: usize) {
+        let mut state = self.state();
+        state.index += 1;
+        let index = LogIndex(state.index);
+        let keys = (0..count).map(|nth| Bytes::from(format!("{prefix}{nth}")));
+        state
+            .keys
+            .extend(keys.map(|key| ((shard_of(&key), key), index)));
+    }
+
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap()
+    }
+}
+
+impl State {
+    fn scan(&self, scan: &Scan) -> Page {
+        let keys = self.keys.keys().take(scan.limit as usize);
+        let items = keys.map(|(_, key)| Item {
+            key: key.clone(),
+            value: Bytes::new(),
+            version: VERSION,
+            expires_at: None,
+        });
+        let cursor = (0..SHARD_COUNT).map(|group| (GroupId(group.into()), LogIndex(self.index)));
+        Page {
+            items: items.collect(),
+            more: self.keys.len() > scan.limit as usize,
+            cursor: cursor.collect(),
+        }
+    }
+
+    fn visit(&self, walk: &Walk) -> (Vec<(ShardId, Bytes)>, Option<Position>) {
+        let (shard, next) = (walk.start.shard, ShardId(walk.start.shard.0 + 1));
+        let own = self.keys.range((shard, Bytes::new())..(next, Bytes::new()));
+        let left = own
+            .map(|(key, _)| key)
+            .filter(|(_, key)| Some(key) > walk.start.after.as_ref());
+        let keys: Vec<_> = left.take(256).cloned().collect();
+        let next = match keys.get(255) {
+            Some((_, last)) => Some(Position::new(shard, Some(last.clone()))),
+            None => (next.0 < SHARD_COUNT).then(|| Position::new(next, None)),
+        };
+        (keys, next)
+    }
+
+    fn delete(&mut self, step: DeleteRange) -> Result<Walked, Failure> {
+        self.steps += 1;
+        if self.failing_step == Some(self.steps) {
+            return Err(Failure::refused(ErrorKind::NoLeader, "no leader"));
+        }
+        if self.has_forgotten && step.idempotency.age_ms > Some(0) {
+            return Err(Failure::refused(ErrorKind::IdempotencyExpired, "forgotten"));
+        }
+        let name = step.idempotency.key;
+        if let Some(first) = name.as_ref().and_then(|name| self.sessions.get(name)) {
+            return Ok(first.clone());
+        }
+        let (mut keys, next) = self.visit(&step.walk);
+        keys.retain(|key| self.keys[key] <= step.up_to);
+        for key in &keys {
+            self.keys.remove(key);
+        }
+        let walked = Walked::new(keys.len() as u64, next);
+        self.sessions
+            .extend(name.map(|name| (name, walked.clone())));
+        Ok(walked)
+    }
+}
+
+impl Service for Model {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
+        let mut state = self.state();
+        Ok(match call {
+            Call::Scan(scan) => Answer::Page(state.scan(&scan)),
+            Call::Count(count) => {
+                let (keys, next) = state.visit(&count.walk);
+                Answer::RangeCounted {
+                    walked: Walked::new(keys.len() as u64, next),
+                    expires_at: None,
+                }
+            }
+            Call::DeleteRange(step) => Answer::RangeDeleted {
+                version: VERSION,
+                walked: state.delete(step)?,
+            },
+            other => panic!("{other:?} is not part of a walk"),
+        })
+    }
+
+    async fn status(&self) -> Option<NodeStatus> {
+        None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
+    }
+
+    fn metrics(&self) -> String {
+        String::new()
+    }
+}
