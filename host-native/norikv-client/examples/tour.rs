@@ -5,7 +5,8 @@ use std::time::Duration;
 use std::{env, fs};
 
 use norikv_client::{
-    BearerToken, Client, Config, Consistency, Expect, Expiry, PutOptions, Security, Write,
+    BearerToken, Client, Config, Consistency, DeleteOptions, DeleteRangeOptions, Expect, Expiry,
+    KeyRange, Listing, PutOptions, Security, Write,
 };
 
 #[tokio::main]
@@ -45,7 +46,29 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let watched = watch.next().await?;
     println!("{} events, then {}", watched.events.len(), watched.cursor);
 
+    // Ranges: list one level of a tree, count, and delete.
+    let mut listing = Listing::default();
+    listing.delimiter = Some(":".into());
+    let scan = client.scan_all(b"user", Consistency::Lease);
+    println!("{:?}", scan.with_listing(listing).next(100).await?);
+    client.put(b"tour/cache/1", "", Expect::Any).await?;
+    let (cache, options) = (KeyRange::prefix("tour/"), DeleteRangeOptions::default());
+    let count = client.count(&cache, Consistency::Lease).await?;
+    assert_eq!(client.delete_range(&cache, options).await?.keys, count);
+
+    // A new time to live, and the event when it ends.
+    let mut watch = client.watch(b"session:7", "").with_expiries();
+    let mut events = watch.next().await?.events;
+    let soon = Expiry::After(Duration::from_millis(10));
+    client.set_expiry(b"session:7", soon).await?;
+    while !events.iter().any(|event| watch.is_expiry(event)) {
+        events = watch.next().await?.events;
+    }
+    let removed = client.remove(b"session:7", DeleteOptions::default());
+    assert!(!removed.await?.existed);
+
     // A lock has one holder at a time. Its value names the holder, so it also elects a leader.
+    // `lock_within` gives up after a time.
     let lease = Duration::from_secs(10);
     let lock = client.lock(b"leader", "worker-1", lease).await?;
     println!("elected; fencing token {:?}", lock.version());
