@@ -7,7 +7,7 @@
 //! | part of the node's budget | holds | when it is used up |
 //! |---|---|---|
 //! | a half | requests and unsent answers | the connection that holds most is closed |
-//! | three eighths | room for the answers of gets and transactions | further ones wait in turn |
+//! | three eighths | room for the answers of gets, edits and transactions | further ones wait in turn |
 //! | an eighth | room for the pages of scans | further scans wait in turn; gets do not |
 
 mod answers;

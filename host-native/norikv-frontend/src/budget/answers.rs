@@ -13,12 +13,16 @@ pub(super) enum Pool {
     Pages,
 }
 
-/// The room that `call` needs before it starts. A write has a small answer.
+/// The room that `call` needs before it starts. A plain write and a step of a walk have small
+/// answers.
 pub(super) fn reservation_for(call: &Call) -> (Pool, usize) {
     let reads = |step: &Step| matches!(step, Step::Get { .. });
     match call {
         Call::Get(_) => (Pool::Values, VALUE_BYTES_MAX),
         Call::Transact(call) if call.transaction.steps().any(reads) => {
+            (Pool::Values, VALUE_BYTES_MAX)
+        }
+        Call::Edit(call) if call.plan.steps.iter().any(|step| step.reads) => {
             (Pool::Values, VALUE_BYTES_MAX)
         }
         Call::Scan(_) => (Pool::Pages, 8 * VALUE_BYTES_MAX),
@@ -54,6 +58,12 @@ fn measure(answer: &mut Answer) -> Option<(usize, &mut Bytes)> {
                 StepAnswer::Done | StepAnswer::Absent => None,
             }))
         }
+        Answer::Edited { results, .. } => {
+            let values = results
+                .iter_mut()
+                .filter_map(|result| result.value.as_mut());
+            sum(values.map(|value| (0, value)))
+        }
         Answer::Watched(page) => sum(page.events.iter_mut().map(|event| match &mut event.change {
             Change::Put { value, .. } => (event.key.len() + ITEM_BYTES, value),
             Change::Delete => (ITEM_BYTES, &mut event.key),
@@ -71,7 +81,7 @@ fn sum<'a>(
     Some((overhead + first.len() + rest, first))
 }
 
-/// The node's limit for a value, and for all values that one transaction reads.
+/// The node's limit for a value, and for all values that one transaction or edit reads.
 const VALUE_BYTES_MAX: usize = 1 << 20;
 /// The memory of an item or an event, besides its key and value.
 const ITEM_BYTES: usize = 128;

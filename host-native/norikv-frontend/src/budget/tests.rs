@@ -2,7 +2,8 @@ use bytes::Bytes;
 use futures::FutureExt;
 use nori_observe::{Counter, Gauge};
 use norikv_protocol::{
-    Change, Consistency, Get, KnownAccess, NodeStatus, Scan, Watch, WatchEvent, WatchPage,
+    Action, Change, Consistency, Edit, EditStep, Get, KnownAccess, NodeStatus, Scan, Watch,
+    WatchEvent, WatchPage,
 };
 use norikv_types::{GroupId, Version};
 
@@ -144,4 +145,16 @@ async fn unread_watches_leave_room_for_gets() {
     let mut unread = pin!(futures::future::join_all(watches));
     assert!(unread.as_mut().now_or_never().is_none());
     assert!(get(&budget).now_or_never().is_some_and(|got| got.is_ok()));
+}
+
+#[tokio::test]
+async fn edit_waits_for_room_only_if_it_returns_values() {
+    let ([budget, ..], _) = connections();
+    let _unread = budget.charge_answer(4 * MIB);
+    for reads in [false, true] {
+        let mut step = EditStep::new("k".into(), Action::Delete);
+        step.reads = reads;
+        let call = budget.call(&Node, Call::Edit(Edit::new(vec![step])), SOON);
+        assert_eq!(call.now_or_never().is_none(), reads);
+    }
 }
