@@ -37,6 +37,7 @@ use axum::middleware::from_fn;
 use axum::{Extension, Router};
 use hyper_util::service::TowerToHyperService;
 use nori_observe::{Counter, Gauge, Meter};
+use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
@@ -233,6 +234,8 @@ async fn accept(listener: &TcpListener, failures: &mut LogThrottle) -> (TcpStrea
                 // A TLS handshake and the responses on a stream take several writes. Nagle's
                 // algorithm would hold each write back until the client's delayed ACK arrives.
                 let _slower = stream.set_nodelay(true);
+                // A Redis connection may be idle for ever, so only probes find a client that is gone.
+                let _unprobed = SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE);
                 return (stream, address);
             }
             Err(error) => error,
@@ -268,6 +271,10 @@ impl Drop for ConnectionGuard {
     }
 }
 
+/// The system decides the number of probes: nine on Linux.
+const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
+    .with_time(Duration::from_secs(120))
+    .with_interval(Duration::from_secs(20));
 /// Pause after a failed accept.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 

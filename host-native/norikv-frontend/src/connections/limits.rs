@@ -14,7 +14,7 @@ pub struct ConnectionLimits {
     pub first_request: Duration,
     /// How long a connection may be idle between two requests. Common clients close an idle
     /// connection after 90 s. The server's limit is longer, so the server does not close a
-    /// connection just as the client reuses it.
+    /// connection just as the client reuses it. An admitted Redis client has no such limit.
     pub idle: Duration,
     /// How long a client may send nothing in the middle of a request's body.
     pub stalled_upload: Duration,
