@@ -1,10 +1,22 @@
-//! Introspection commands that clients send on connect: `HELLO`, `INFO`, `CONFIG` and `COMMAND`.
+//! The commands that need no keys, such as `HELLO`, `PING`, `INFO`, `CONFIG` and `COMMAND`.
 
 use bytes::Bytes;
 
-use crate::command::{COMMANDS, Spec};
+use crate::command::{COMMANDS, Constant, Spec};
 use crate::glob::Pattern;
 use crate::reply::{Protocol, Reply};
+
+pub(crate) fn answer(command: Constant) -> Reply {
+    match command {
+        Constant::Ping => Reply::Simple("PONG"),
+        Constant::Echo(text) => Reply::Bulk(text),
+        Constant::Select(index) if index == "0" => Reply::OK,
+        Constant::Select(_) => Reply::error("DB index is out of range; there is only 0"),
+        Constant::Info => Reply::text(info()),
+        Constant::Config(words) => config(&words).unwrap_or_else(|error| error),
+        Constant::Commands(words) => commands(&words).unwrap_or_else(|error| error),
+    }
+}
 
 /// The answer to `HELLO`.
 pub(crate) fn hello(id: i64, protocol: Protocol) -> Reply {
@@ -24,7 +36,7 @@ pub(crate) fn hello(id: i64, protocol: Protocol) -> Reply {
 }
 
 /// The reply to `INFO`. It is the same for every section.
-pub(crate) fn info() -> String {
+fn info() -> String {
     let own = env!("CARGO_PKG_VERSION");
     format!(
         "# Server\r\nredis_version:{REDIS_VERSION}\r\nnorikv_version:{own}\r\nredis_mode:standalone\r\n\r\n\
@@ -33,7 +45,7 @@ pub(crate) fn info() -> String {
 }
 
 /// The reply to `CONFIG GET`. Other subcommands, such as `CONFIG SET`, are rejected.
-pub(crate) fn config(words: &[Bytes]) -> Result<Reply, Reply> {
+fn config(words: &[Bytes]) -> Result<Reply, Reply> {
     let (what, patterns) = words.split_first().ok_or(Reply::Null)?;
     if !what.eq_ignore_ascii_case(b"get") {
         return Err(Reply::error(
@@ -57,7 +69,7 @@ pub(crate) fn config(words: &[Bytes]) -> Result<Reply, Reply> {
 }
 
 /// The answer to `COMMAND` and its subcommands.
-pub(crate) fn commands(words: &[Bytes]) -> Result<Reply, Reply> {
+fn commands(words: &[Bytes]) -> Result<Reply, Reply> {
     let Some((what, names)) = words.split_first() else {
         return Ok(Reply::Array(COMMANDS.iter().map(Spec::describe).collect()));
     };

@@ -2,18 +2,21 @@
 //!
 //! **Invariant: a command starts only when its largest possible answer fits into the connection's
 //! budget.** Until then, commands run while earlier answers wait: many clients send a whole
-//! pipeline before they read anything.
+//! pipeline before they read anything. For their sake, requests are still read while commands wait.
+
+mod inbox;
 
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_frontend::{Budget, Client, ConnectionLimits, Service};
-use tokio::io::{self, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use norikv_frontend::{Budget, ConnectionLimits, Duplex, Service};
+use tokio::io::{self, AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use self::inbox::Inbox;
+use crate::calls::REPLY_BYTES_MAX;
 use crate::command::Command;
-use crate::execution::REPLY_BYTES_MAX;
 use crate::reply::Reply;
 use crate::request::{Decoder, Malformed, size_of_request};
 use crate::session::Session;
@@ -24,15 +27,21 @@ struct Outbox<'a> {
     budget: &'a Budget,
 }
 
-/// Serves a client until it disconnects, is idle for too long, or the node stops. Complete requests
-/// that have arrived are answered first.
-pub(crate) async fn serve<S: Service>(session: Session<S>, client: Client) {
-    let (reader, writer) = io::split(client.stream);
+/// Serves a client until it disconnects or the node stops. Complete requests that were decoded are
+/// answered first. Only an admitted client may be idle without limit, and only between requests.
+pub(crate) async fn serve<S: Service>(
+    session: Session<S>,
+    stream: impl Duplex,
+    budget: &Budget,
+    limits: ConnectionLimits,
+    stopped: watch::Receiver<bool>,
+) {
+    let (reader, writer) = io::split(stream);
     let (sender, answers) = mpsc::unbounded_channel();
-    let budget = client.visitor.budget();
+    let inbox = Inbox::new(reader, budget, limits.connection_bytes / 2);
     let outbox = Outbox { sender, budget };
-    let executed = execute(session, reader, outbox, client.limits, client.stopped);
-    let written = write(writer, answers, client.limits.idle);
+    let executed = execute(session, inbox, outbox, limits, stopped);
+    let written = write(writer, answers, limits.idle);
     // In this order, an answer is written in the turn that produced it.
     let _gone = futures::try_join!(executed, written);
 }
@@ -40,7 +49,7 @@ pub(crate) async fn serve<S: Service>(session: Session<S>, client: Client) {
 /// Reads and runs the client's commands.
 async fn execute<S: Service>(
     mut session: Session<S>,
-    mut reader: impl AsyncRead + Unpin,
+    mut inbox: Inbox<impl AsyncRead + Unpin>,
     outbox: Outbox<'_>,
     limits: ConnectionLimits,
     mut stopped: watch::Receiver<bool>,
@@ -48,16 +57,26 @@ async fn execute<S: Service>(
     let mut decoder = Decoder::default();
     let request_charge = outbox.budget.charge_request(0);
     let mut deadline = Instant::now() + limits.first_request;
+    let mut has_requested = false;
     loop {
         let (requests, malformed) = decode_buffered(&mut decoder);
         let complete: usize = requests.iter().map(|words| size_of_request(words)).sum();
         request_charge.set(complete + decoder.size() + session.size());
         if requests.is_empty() && malformed.is_none() {
+            let is_idle = has_requested && !decoder.is_within_request();
             let read = tokio::select! {
-                read = timeout_at(deadline, reader.read_buf(decoder.buffer())) => read,
+                read = timeout_at(deadline, inbox.read(decoder.buffer())) => read,
                 _ = stopped.wait_for(|stop| *stop) => return Ok(()),
             };
-            if read.unwrap_or(Ok(0))? > 0 {
+            let stays_open = match read {
+                Ok(len) => len? > 0,
+                // Checked after every idle period, since a token may be revoked.
+                Err(_elapsed) => is_idle && session.is_admitted(),
+            };
+            if stays_open {
+                if is_idle {
+                    deadline = Instant::now() + limits.idle;
+                }
                 continue;
             }
             if decoder.is_within_request() {
@@ -69,8 +88,12 @@ async fn execute<S: Service>(
         let commands = requests.into_iter().map(|words| Command::parse(&words));
         let mut commands = commands.peekable();
         while commands.peek().is_some() {
-            // A reply exists twice while it is encoded.
-            outbox.budget.room_for(2 * REPLY_BYTES_MAX).await;
+            tokio::select! {
+                biased;
+                // A reply exists twice while it is encoded.
+                () = outbox.budget.room_for(2 * REPLY_BYTES_MAX) => {}
+                error = inbox.read_ahead() => return Err(error),
+            }
             let mut out = Vec::new();
             let has_quit = session.answer(&mut commands, &mut out).await;
             outbox.send(out);
@@ -85,6 +108,7 @@ async fn execute<S: Service>(
             });
             return Ok(());
         }
+        has_requested = true;
         deadline = Instant::now() + limits.idle;
     }
 }
@@ -134,3 +158,6 @@ const QUEUED_BYTES: usize = 128;
 /// The response to HTTP clients, such as browsers and `curl`, that connect to this port.
 const NO_HTTP: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
     this port speaks the Redis protocol; HTTP is served at the address of `http` in the node's norikv.toml";
+
+#[cfg(test)]
+mod tests;

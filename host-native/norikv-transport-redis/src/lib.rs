@@ -5,11 +5,14 @@
 #![forbid(unsafe_code)]
 
 mod about;
+mod calls;
 mod command;
 mod connection;
+mod data;
+mod database;
 mod execution;
 mod glob;
-mod operation;
+mod optimistic;
 mod reply;
 mod request;
 mod scan;

@@ -39,13 +39,25 @@ impl Reply {
         Self::Error(format!("ERR {why}"))
     }
 
+    /// The error of a command that had changed some keys when it met `failure`.
+    pub(crate) fn partly_done(failure: Failure) -> Self {
+        if failure.applied != Applied::No {
+            return failure.into();
+        }
+        let is_full = failure.kind == ErrorKind::NoSpace;
+        let (word, why) = (if is_full { "OOM" } else { "ERR" }, failure.message);
+        Self::Error(format!(
+            "{word} this was done for only some keys: {why}; repeat it for the others"
+        ))
+    }
+
     pub(crate) fn text(text: impl Into<String>) -> Self {
         Self::Bulk(Bytes::from(text.into()))
     }
 
     /// An integer reply for a length or count.
-    pub(crate) fn count(count: usize) -> Self {
-        Self::Integer(i64::try_from(count).unwrap_or(i64::MAX))
+    pub(crate) fn count(count: impl TryInto<i64>) -> Self {
+        Self::Integer(count.try_into().unwrap_or(i64::MAX))
     }
 
     /// The approximate size in bytes.
@@ -115,19 +127,19 @@ impl From<Failure> for Reply {
             ));
         }
         let word = match kind {
-            ErrorKind::NotANumber => {
-                return Self::error("value is not an integer or out of range");
-            }
-            ErrorKind::Overflow => {
-                return Self::error("increment or decrement would overflow");
-            }
+            ErrorKind::NotANumber => return Self::error(NOT_AN_INTEGER),
+            ErrorKind::Overflow => return Self::error(OVERFLOW),
             // Redis answers so at `maxmemory`, where reads and deletes pass too.
             ErrorKind::NoSpace => {
                 return Self::Error(format!("OOM {message}; delete keys, or enlarge the disk"));
             }
             ErrorKind::Unauthenticated => "NOAUTH Authentication required; send a token with AUTH:",
             ErrorKind::Forbidden => "NOPERM",
-            ErrorKind::SeveralGroups => "CROSSSLOT",
+            ErrorKind::SeveralGroups => {
+                return Self::Error(format!(
+                    "CROSSSLOT {message}; so are all keys of a cluster made with `--groups 1`"
+                ));
+            }
             ErrorKind::NotLeader
             | ErrorKind::NoLeader
             | ErrorKind::Overloaded
@@ -137,6 +149,9 @@ impl From<Failure> for Reply {
         Self::Error(format!("{word} {message}"))
     }
 }
+
+pub(crate) const NOT_AN_INTEGER: &str = "value is not an integer or out of range";
+pub(crate) const OVERFLOW: &str = "increment or decrement would overflow";
 
 #[cfg(test)]
 mod tests;

@@ -10,6 +10,8 @@
 //! Only the tests use the `redis-protocol` 6.0 crate. It decodes nested arrays recursively, so 2
 //! MiB of nested arrays would overflow the stack and abort the process.
 
+pub(crate) mod inline;
+
 use std::fmt;
 
 use bytes::{Buf, Bytes, BytesMut};
@@ -164,13 +166,20 @@ pub(crate) fn size_of_request(words: &[Bytes]) -> usize {
 
 /// Splits an inline command, as typed into a terminal, into words.
 fn words(line: &[u8]) -> Result<Vec<Bytes>, Malformed> {
-    let last = line.rsplit(|byte| *byte == b' ').next();
-    if last.is_some_and(|last| last.starts_with(b"HTTP/")) {
+    if is_http(line) {
         return Err(Malformed::Http);
     }
-    let words = shlex::bytes::split(line);
-    let words = words.ok_or_else(|| protocol("unbalanced quotes in request"))?;
-    Ok(words.into_iter().map(Bytes::from).collect())
+    inline::split(line).ok_or_else(|| protocol("unbalanced quotes in request"))
+}
+
+/// Whether `line` is an HTTP request line or a `Host` header. A web page can post to this port, and
+/// the lines of its body must not run as commands.
+fn is_http(line: &[u8]) -> bool {
+    let mut words = line.split(|byte| *byte == b' ');
+    match (words.next(), words.next(), words.next_back()) {
+        (_, Some([b'/', ..] | b"*"), Some(version)) => version.starts_with(b"HTTP/"),
+        (first, ..) => first.is_some_and(|name| name.eq_ignore_ascii_case(b"host:")),
+    }
 }
 
 /// A count or a length.

@@ -1,4 +1,4 @@
-//! `SCAN`, `KEYS` and `DBSIZE`.
+//! `SCAN` and `KEYS`.
 //!
 //! **Invariant: a cursor is a shard number, and all keys of lower shards have already been
 //! returned.** Any node can therefore resume from a cursor. A key that exists throughout the scan
@@ -10,8 +10,8 @@ use norikv_placement::{SHARD_COUNT, shard_of};
 use norikv_protocol::{Answer, Call, Consistency, Failure, ScanShards};
 use norikv_types::ShardId;
 
+use crate::calls::{COMMAND_TIMEOUT, REPLY_BYTES_MAX, shards_per_group, unexpected_answer};
 use crate::command::Page;
-use crate::execution::{COMMAND_TIMEOUT, REPLY_BYTES_MAX, unexpected_answer};
 use crate::glob::{self, Pattern};
 use crate::reply::Reply;
 
@@ -55,10 +55,9 @@ impl<S: Service> Walk<'_, S> {
 }
 
 fn walk<'a, S>(node: &'a S, groups: u32, pattern: &Bytes, shard: u16, limit: u32) -> Walk<'a, S> {
-    let groups = u16::try_from(groups).unwrap_or(SHARD_COUNT);
     Walk {
         node,
-        shards_per_group: SHARD_COUNT / groups.clamp(1, SHARD_COUNT),
+        shards_per_group: shards_per_group(groups),
         prefix: pattern.slice_ref(glob::prefix(pattern)),
         limit,
         shard,
@@ -141,7 +140,7 @@ pub(crate) async fn keys<S: Service>(
     Ok(Reply::Array(keys))
 }
 
-/// The answer to `DBSIZE`. The cluster keeps no count, so this reads all keys.
+/// Counts the keys by fetching them, for a cluster that cannot count.
 pub(crate) async fn count<S: Service>(node: &S, groups: u32) -> Result<Reply, Reply> {
     let mut walk = walk(node, groups, &Bytes::new(), 0, PAGE_MAX);
     let mut count = 0;

@@ -14,6 +14,7 @@ use crate::session::Session;
 pub struct Redis<S> {
     service: Arc<S>,
     groups: u32,
+    offers_flush: bool,
     clients: AtomicI64,
 }
 
@@ -24,8 +25,17 @@ impl<S: Service> Redis<S> {
         Self {
             service,
             groups,
+            offers_flush: false,
             clients: AtomicI64::new(0),
         }
+    }
+
+    /// Turns `FLUSHDB` and `FLUSHALL` on or off. They erase every key, and are off by default. Where
+    /// tokens are checked, they need an admin token.
+    #[must_use]
+    pub const fn with_flush(mut self, is_on: bool) -> Self {
+        self.offers_flush = is_on;
+        self
     }
 }
 
@@ -35,8 +45,10 @@ impl<S: Service> Protocol for Redis<S> {
     async fn serve(&self, client: Client) {
         let id = self.clients.fetch_add(1, Ordering::Relaxed) + 1;
         let service = Arc::clone(&self.service);
-        let session = Session::new(service, self.groups, client.is_readable, id);
+        let session = Session::new(service, self.groups, client.is_readable, id)
+            .with_flush(self.offers_flush);
         let session = session.visited_by(Arc::clone(&client.visitor));
-        connection::serve(session, client).await;
+        let (stream, budget) = (client.stream, client.visitor.budget());
+        connection::serve(session, stream, budget, client.limits, client.stopped).await;
     }
 }

@@ -8,16 +8,15 @@ use bytes::Bytes;
 use futures::future::join_all;
 use norikv_api::BearerToken;
 use norikv_frontend::{Budget, Caller, Guarded, Service, Visitor, accepts_plaintext};
-use norikv_protocol::Failure;
-use norikv_types::ErrorKind;
-use tokio::time::Instant;
+use norikv_protocol::{Admin, Call, Failure};
+use norikv_types::{ErrorKind, GroupId};
 
-use crate::command::{Command, Data};
-use crate::execution::{COMMAND_TIMEOUT, CONCURRENCY_MAX, left, read, run};
+use crate::command::Command;
+use crate::data::Data;
+use crate::execution::{CONCURRENCY_MAX, run};
 use crate::reply::{Protocol, Reply};
-use crate::request::REQUEST_BYTES_MAX;
-use crate::transaction::{Watched, execute};
-use crate::{about, scan};
+use crate::transaction::{self, Queue, Queued, Watched};
+use crate::{about, calls, database, scan};
 
 /// One client's connection.
 pub(crate) struct Session<S> {
@@ -25,6 +24,8 @@ pub(crate) struct Session<S> {
     /// The node, restricted to what this client is authorised to do.
     node: Guarded<S>,
     groups: u32,
+    /// Whether `FLUSHDB` and `FLUSHALL` are turned on.
+    offers_flush: bool,
     /// Limits the connections of clients that are not authorised.
     visitor: Option<Arc<Visitor>>,
     /// Whether the client connected without TLS although the node offers TLS.
@@ -37,21 +38,13 @@ pub(crate) struct Session<S> {
     queue: Option<Queue>,
 }
 
-#[derive(Debug, Default)]
-struct Queue {
-    commands: Vec<Data>,
-    parts: usize,
-    bytes: usize,
-    /// Whether a command was refused; `EXEC` then runs none of them.
-    is_refused: bool,
-}
-
 impl<S: Service> Session<S> {
     pub(crate) fn new(service: Arc<S>, groups: u32, is_plaintext: bool, id: i64) -> Self {
         Self {
             node: Guarded::new(Arc::clone(&service), Caller::Anybody),
             service,
             groups,
+            offers_flush: false,
             visitor: None,
             is_plaintext,
             id,
@@ -71,11 +64,23 @@ impl<S: Service> Session<S> {
         }
     }
 
+    pub(crate) fn with_flush(self, offers_flush: bool) -> Self {
+        Self {
+            offers_flush,
+            ..self
+        }
+    }
+
+    /// Whether the client may send commands now.
+    pub(crate) fn is_admitted(&self) -> bool {
+        !self.lacks_tls() && self.node.check().is_ok()
+    }
+
     /// The memory of the requests that the session keeps.
     pub(crate) fn size(&self) -> usize {
-        let queued = self.queue.as_ref().map_or(0, |queue| queue.bytes);
+        let queued = self.queue.as_ref().map_or(0, Queue::size);
         let watched: usize = self.watched.keys().map(Bytes::len).sum();
-        queued.min(REQUEST_BYTES_MAX) + watched + self.name.len()
+        queued + watched + self.name.len()
     }
 
     pub(crate) fn encoded(&self, reply: &Reply) -> Vec<u8> {
@@ -112,7 +117,7 @@ impl<S: Service> Session<S> {
                     let batch = gather(first, commands);
                     let runs = batch.iter().map(|data| self.run_counted(data));
                     for reply in join_all(runs).await {
-                        self.encode(&reply, out);
+                        self.encode(&reply.unwrap_or_else(|error| error), out);
                     }
                     continue;
                 }
@@ -127,16 +132,22 @@ impl<S: Service> Session<S> {
     }
 
     /// Runs a command on keys, unless the client is over the rate limit.
-    async fn run_counted(&self, data: &Data) -> Reply {
-        match self.node.count_request() {
-            Ok(()) => run(&self.node, data).await,
-            Err(failure) => failure.into(),
+    async fn run_counted(&self, data: &Data) -> Result<Reply, Reply> {
+        self.node.count_request()?;
+        if data.plan.steps.len() > 1 && data.plan.writes() {
+            // The command may take several calls. None may run if a later one is forbidden.
+            self.node.authorize(&calls::edit_call(&data.plan))?;
         }
+        run(&self.node, self.groups, data).await
+    }
+
+    fn lacks_tls(&self) -> bool {
+        self.is_plaintext && !accepts_plaintext(&self.service.access())
     }
 
     /// Returns `command`, unless the client must first use TLS or authenticate.
     async fn admit(&self, command: Command) -> Result<Command, Reply> {
-        if self.is_plaintext && !accepts_plaintext(&self.service.access()) {
+        if self.lacks_tls() {
             let why = "DENIED this cluster accepts requests only over TLS; connect with rediss:// or \
                        `redis-cli --tls --cacert FILE`, and trust the cluster's authority";
             self.node
@@ -175,23 +186,12 @@ impl<S: Service> Session<S> {
 
     /// Handles a command between `MULTI` and `EXEC`.
     async fn enqueue(&mut self, command: Command) -> Reply {
+        let queue = self.queue.get_or_insert_default();
         match command {
-            Command::Data(data) => {
-                let Some(queue) = &mut self.queue else {
-                    return Reply::Null;
-                };
-                queue.parts += data.parts.len();
-                queue.bytes += data.size();
-                if queue.parts > QUEUE_MAX || queue.bytes > REQUEST_BYTES_MAX {
-                    queue.commands.clear();
-                    let why = format!(
-                        "a transaction has at most {QUEUE_MAX} operations and {REQUEST_BYTES_MAX} bytes"
-                    );
-                    return self.refuse(Reply::error(why));
-                }
-                queue.commands.push(data);
-                Reply::Simple("QUEUED")
-            }
+            Command::Data(data) => queue.push(Queued::Data(data)),
+            Command::Constant(command) => queue.push(Queued::Constant(about::answer(command))),
+            // It would run after `EXEC` has checked the watched keys, so it has no effect.
+            Command::Unwatch => queue.push(Queued::Constant(Reply::OK)),
             Command::Exec => {
                 let queue = self.queue.take().unwrap_or_default();
                 let watched = core::mem::take(&mut self.watched);
@@ -203,7 +203,7 @@ impl<S: Service> Session<S> {
                 // rejected instead, the commands pipelined after it would run outside a
                 // transaction.
                 match self.node.count_request() {
-                    Ok(()) => execute(&self.node, &watched, &queue.commands).await,
+                    Ok(()) => queue.execute(&self.node, watched).await,
                     Err(failure) => failure.into(),
                 }
             }
@@ -213,12 +213,13 @@ impl<S: Service> Session<S> {
                 Reply::OK
             }
             Command::Multi => Reply::error("MULTI calls can not be nested"),
+            Command::Watch(_) => Reply::error("WATCH inside MULTI is not allowed"),
             Command::Reset | Command::Quit => {
                 let done = self.dispatch(command).await;
                 done.unwrap_or_else(|error| error)
             }
             _ => {
-                let why = "this command is not allowed in a transaction; only commands on keys are";
+                let why = "this command is not allowed in a transaction; send it before MULTI";
                 self.refuse(Reply::error(why))
             }
         }
@@ -226,24 +227,25 @@ impl<S: Service> Session<S> {
 
     /// Runs a command that is not queued for a transaction.
     async fn dispatch(&mut self, command: Command) -> Result<Reply, Reply> {
-        if let Command::Scan(_) | Command::Keys(_) | Command::CountKeys | Command::Watch(_) =
-            command
+        if let Command::Scan(_)
+        | Command::Keys(_)
+        | Command::CountKeys
+        | Command::Flush
+        | Command::Watch(_) = command
         {
             self.node.count_request()?;
         }
         Ok(match command {
-            Command::Data(data) => self.run_counted(&data).await,
+            Command::Data(data) => self.run_counted(&data).await?,
             Command::Scan(page) => {
                 scan::page(&self.node, self.groups, &page, self.budget()).await?
             }
             Command::Keys(pattern) => {
                 scan::keys(&self.node, self.groups, &pattern, self.budget()).await?
             }
-            Command::CountKeys => scan::count(&self.node, self.groups).await?,
-            Command::Ping(None) => Reply::Simple("PONG"),
-            Command::Ping(Some(text)) | Command::Echo(text) => Reply::Bulk(text),
-            Command::Select(index) if index == "0" => Reply::OK,
-            Command::Select(_) => Reply::error("DB index is out of range; there is only 0"),
+            Command::CountKeys => database::count(&self.node, self.groups).await?,
+            Command::Flush => self.flush().await?,
+            Command::Constant(command) => about::answer(command),
             Command::Auth(token) => {
                 self.authenticate(&token).await?;
                 Reply::OK
@@ -255,18 +257,18 @@ impl<S: Service> Session<S> {
             }
             Command::Exec => Reply::error("EXEC without MULTI"),
             Command::Discard => Reply::error("DISCARD without MULTI"),
-            Command::Watch(keys) => self.watch(keys).await?,
+            Command::Watch(keys) => {
+                transaction::watch(&self.node, self.groups, &mut self.watched, keys).await?
+            }
             Command::Unwatch => {
                 self.watched.clear();
                 Reply::OK
             }
-            Command::Info => Reply::text(about::info()),
-            Command::Config(words) => about::config(&words)?,
-            Command::Commands(words) => about::commands(&words)?,
             Command::Client(words) => self.client(&words)?,
             Command::Reset => {
                 let service = Arc::clone(&self.service);
-                let fresh = Self::new(service, self.groups, self.is_plaintext, self.id);
+                let fresh = Self::new(service, self.groups, self.is_plaintext, self.id)
+                    .with_flush(self.offers_flush);
                 *self = match self.visitor.take() {
                     Some(visitor) => fresh.visited_by(visitor),
                     None => fresh,
@@ -281,19 +283,17 @@ impl<S: Service> Session<S> {
         self.visitor.as_deref().map(Visitor::budget)
     }
 
-    async fn watch(&mut self, keys: Vec<Bytes>) -> Result<Reply, Reply> {
-        let deadline = Instant::now() + COMMAND_TIMEOUT;
-        for key in keys {
-            if self.watched.len() >= QUEUE_MAX {
-                let why = format!("at most {QUEUE_MAX} keys can be watched");
-                return Err(Reply::error(why));
-            }
-            if !self.watched.contains_key(&key) {
-                let seen = read(&self.node, &key, left(deadline)).await?;
-                self.watched.insert(key, seen.version);
-            }
+    async fn flush(&self) -> Result<Reply, Reply> {
+        if !self.offers_flush {
+            return Err(Reply::error(
+                "FLUSHDB and FLUSHALL would erase the keys of every application, and are turned off; \
+                 set `redis_flush = true` in norikv.toml, or run `norikv dev --redis-flush`",
+            ));
         }
-        Ok(Reply::OK)
+        // It takes the rights of an administrator's call.
+        self.node
+            .authorize(&Call::Admin(Admin::Flush { group: GroupId(0) }))?;
+        database::flush(&self.node).await
     }
 
     /// Authenticates the client by `token` for all later commands.
@@ -397,9 +397,6 @@ fn gather(
     batch
 }
 
-/// Maximum number of operations in a transaction, and of watched keys. The node's own limit on the
-/// writes of a transaction is lower.
-const QUEUE_MAX: usize = 1_024;
 /// The size from which answers are sent before the next command runs.
 const SEND_BYTES: usize = 64 << 10;
 

@@ -1,5 +1,6 @@
 //! An in-memory fake node for tests. It implements only the node behaviour that commands depend on.
 
+use core::convert::Infallible;
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -9,10 +10,10 @@ use norikv_frontend::Service;
 use norikv_frontend::reply::now;
 use norikv_placement::{Access, SHARD_COUNT, shard_of};
 use norikv_protocol::{
-    Answer, Call, Check, Delete, Expect, Expiry, Failure, Get, Increment, Item, KnownAccess,
-    NodeStatus, Page, ScanShards, Step, StepAnswer, Transact,
+    Answer, Call, Change, Check, Delete, EditPlan, EditState, Evaluation, Expect, Expiry, Failure,
+    Get, Increment, Item, KnownAccess, NodeStatus, Page, ScanShards, Step, StepAnswer, Transact,
 };
-use norikv_types::{Applied, ErrorKind, LogIndex, Term, Version, WallMs};
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Term, Version, WallMs};
 
 /// Keys of a cluster with [`GROUPS`] groups.
 #[derive(Debug, Default)]
@@ -25,6 +26,10 @@ pub(crate) struct Store {
 pub(crate) struct State {
     keys: BTreeMap<Bytes, Stored>,
     index: u64,
+    /// The index at which each key was last stored.
+    stored_at: BTreeMap<Bytes, LogIndex>,
+    /// Whether the cluster's version is below 3.
+    is_old: bool,
     /// Key-value pairs that a simulated concurrent client stores just before the next write.
     pub(crate) concurrent_writes: Vec<(&'static str, &'static str)>,
     /// The next write fails with this.
@@ -48,6 +53,15 @@ impl Store {
             access: Arc::new(KnownAccess::Map(Access::default())),
             ..Self::default()
         }
+    }
+
+    /// A cluster of today, and one without edits.
+    pub(crate) fn of_each_version() -> [Arc<Self>; 2] {
+        [false, true].map(|is_old| {
+            let store = Self::open();
+            store.state().is_old = is_old;
+            Arc::new(store)
+        })
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
@@ -81,6 +95,7 @@ impl State {
             version,
             expires_at,
         };
+        self.stored_at.insert(key.clone(), version.index);
         self.keys.insert(key, stored);
         version
     }
@@ -96,7 +111,48 @@ impl State {
         holds.then_some(()).ok_or_else(failure)
     }
 
+    fn edit(&mut self, plan: &EditPlan) -> Result<Answer, Failure> {
+        self.calls.push("edit");
+        let Ok(evaluation) = plan.evaluate(self);
+        let (results, changes) = match evaluation {
+            Evaluation::Done { results, changes } => (results, changes),
+            Evaluation::Refused { .. } => {
+                return Err(Failure::refused(ErrorKind::PreconditionFailed, "a guard"));
+            }
+            _ => return Err(Failure::refused(ErrorKind::TooLarge, "too many bytes")),
+        };
+        for (key, change) in changes {
+            match change {
+                Change::Put { value, expires_at } => {
+                    self.put(key, value, expires_at);
+                }
+                Change::Delete => drop(self.keys.remove(&key)),
+            }
+        }
+        let version = Version::default();
+        Ok(Answer::Edited { version, results })
+    }
+
+    fn check(&self, call: &Call) -> Result<(), Failure> {
+        // Edits are the only call of version 3 that this fake has.
+        if let Some((feature, version)) = call.requirement()
+            && (self.is_old || !matches!(call, Call::Edit(_)))
+        {
+            return Err(Failure::upgrade_needed(feature, version));
+        }
+        if matches!(call, Call::Edit(edit) if edit.plan.steps.len() > 128) {
+            return Err(Failure::refused(ErrorKind::TooLarge, "too many steps"));
+        }
+        let group = |key| shard_of(key).0 / (SHARD_COUNT / 4);
+        if call.keys().map(group).min() != call.keys().map(group).max() {
+            let why = "the keys are in several groups; use a tag in braces";
+            return Err(Failure::refused(ErrorKind::SeveralGroups, why));
+        }
+        Ok(())
+    }
+
     fn answer(&mut self, call: Call) -> Result<Answer, Failure> {
+        self.check(&call)?;
         if call.is_write() {
             for (key, value) in core::mem::take(&mut self.concurrent_writes) {
                 self.put(key.into(), value.into(), None);
@@ -118,6 +174,7 @@ impl State {
                     expires_at: stored.expires_at,
                 })
             }
+            Call::Edit(edit) => self.edit(&edit.plan),
             Call::Put(put) => {
                 self.calls.push("put");
                 self.expect(&put.key, put.expect)?;
@@ -149,13 +206,6 @@ impl State {
             }
             Call::Transact(Transact { transaction, .. }) => {
                 self.calls.push("transaction");
-                let group = |key: &Bytes| shard_of(key).0 / (SHARD_COUNT / 4);
-                let mut groups: Vec<_> = transaction.keys().map(group).collect();
-                groups.dedup();
-                if groups.len() > 1 {
-                    let why = "the keys are in several groups; use a tag in braces";
-                    return Err(Failure::refused(ErrorKind::SeveralGroups, why));
-                }
                 let succeeded = transaction.compares.iter().all(|compare| {
                     let actual = self.get(&compare.key).map(|stored| stored.version);
                     match compare.check {
@@ -218,11 +268,36 @@ impl State {
                 Ok(Answer::Page(Page {
                     items,
                     more,
-                    cursor: Vec::new(),
+                    cursor: vec![(GroupId(group.into()), LogIndex(self.index))],
                 }))
             }
             other => unreachable!("nobody asks for it: {other:?}"),
         }
+    }
+}
+
+impl EditState for State {
+    type Error = Infallible;
+
+    fn get(&self, key: &Bytes) -> Result<Option<Item>, Infallible> {
+        Ok(self.get(key).map(|stored| Item {
+            key: key.clone(),
+            value: stored.value.clone(),
+            version: stored.version,
+            expires_at: stored.expires_at,
+        }))
+    }
+
+    fn existed_after(&self, key: &Bytes, index: LogIndex) -> Result<bool, Infallible> {
+        Ok(self.stored_at.get(key) > Some(&index))
+    }
+
+    fn now(&self) -> WallMs {
+        now()
+    }
+
+    fn value_bytes_max(&self) -> u32 {
+        1 << 20
     }
 }
 

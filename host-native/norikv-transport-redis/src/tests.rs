@@ -1,10 +1,13 @@
 //! The answers to each command, on a connection of its own.
 
+mod released;
+
 use std::sync::Arc;
 
-use bytes::Bytes;
+use norikv_frontend::Service;
 
 use crate::command::{COMMANDS, Command};
+use crate::request::inline;
 use crate::session::Session;
 use crate::store::{GROUPS, Store};
 
@@ -15,11 +18,8 @@ pub(crate) fn client(store: &Arc<Store>) -> Session<Store> {
 
 /// The answers to `lines`, which are sent together. They are in RESP2 unless the client chose RESP3, and a
 /// space replaces each line end.
-pub(crate) async fn ask(client: &mut Session<Store>, lines: &[&str]) -> String {
-    let words = |line: &&str| {
-        let words = shlex::split(line).unwrap();
-        Command::parse(&words.into_iter().map(Bytes::from).collect::<Vec<_>>())
-    };
+pub(crate) async fn ask(client: &mut Session<impl Service>, lines: &[&str]) -> String {
+    let words = |line: &&str| Command::parse(&inline::split(line.as_bytes()).unwrap());
     let mut commands = lines.iter().map(words).peekable();
     let (mut out, mut has_quit) = (Vec::new(), false);
     while commands.peek().is_some() && !has_quit {
@@ -35,17 +35,18 @@ pub(crate) async fn ask(client: &mut Session<Store>, lines: &[&str]) -> String {
 }
 
 /// In each line of `expected`, a request stands before ` → ` and its answer after it. Sends the requests
-/// from one client and compares the answers.
-async fn assert_transcript(expected: &str) {
-    let store = Arc::new(Store::open());
-    let mut client = client(&store);
-    for line in expected
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.is_empty())
-    {
-        let (asked, answer) = line.split_once(" → ").unwrap();
-        assert_eq!(ask(&mut client, &[asked]).await, answer, "{asked}");
+/// from one client and compares the answers, in each cluster version.
+pub(crate) async fn assert_transcript(expected: &str) {
+    for store in Store::of_each_version() {
+        let mut client = client(&store);
+        for line in expected
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+        {
+            let (asked, answer) = line.split_once(" → ").unwrap();
+            assert_eq!(ask(&mut client, &[asked]).await, answer, "{asked}");
+        }
     }
 }
 
@@ -54,6 +55,7 @@ fn the_manual_lists_every_command_and_no_other() {
     let (_, table) = include_str!("../../../docs/redis.md")
         .split_once("## Commands")
         .unwrap();
+    let (table, _) = table.split_once("\n## ").unwrap();
     let rows = table.lines().filter_map(|line| line.strip_prefix("| `"));
     let named = rows.flat_map(|row| row.split(" | ").next().unwrap().split('`'));
     let words = named.filter_map(|name| name.split(' ').next().filter(|word| !word.is_empty()));
@@ -135,6 +137,7 @@ async fn expiry_commands_reply_as_in_redis() {
         TTL k → :200
         EXPIREAT k 4102444800 → :1
         EXPIRETIME k → :4102444800
+        PEXPIREAT n 9223372036854770000 → :1
         PEXPIRETIME k → :4102444800000
         GETEX k PERSIST → $2 wx
         TTL k → :-1
@@ -215,4 +218,56 @@ async fn pipelined_commands_are_answered_in_order() {
     ];
     let answers = ask(&mut client(&store), &lines).await;
     assert_eq!(answers, "+OK :2 +OK $1 2 +PONG :2 $-1 +OK");
+}
+
+#[tokio::test]
+async fn ranges_floats_and_renames_reply_as_in_redis() {
+    assert_transcript(
+        "SETRANGE k 5 '' → :0
+        EXISTS k → :0
+        GETRANGE k 0 -1 → $0
+        SETRANGE k 1 ello → :5
+        GETRANGE k 0 1 → $2 \0e
+        SETRANGE k 0 h → :5
+        GETRANGE k -3 9223372036854775807 → $3 llo
+        GETRANGE k -9223372036854775808 -9 → $1 h
+        GETRANGE k -8 -9 → $0
+        GETRANGE k 7 9 → $0
+        SETRANGE k -1 x → -ERR offset is out of range
+        SETRANGE k 1048576 x → -ERR string exceeds maximum allowed size (1 MiB)
+        INCRBYFLOAT f 0.1 → $3 0.1
+        INCRBYFLOAT f 0.2 → $3 0.3
+        INCRBYFLOAT f inf → -ERR increment would produce NaN or Infinity
+        INCRBYFLOAT k 1 → -ERR value is not a valid float
+        MSETNX {t}b 0 {t}c 2 {t}b 1 → :1
+        MSETNX {t}a 3 {t}c 3 {t}d 3 → :0
+        MGET {t}a {t}b {t}c {t}d → *4 $-1 $1 1 $1 2 $-1
+        EXPIRE {t}b 100 → :1
+        RENAME {t}b {t}b → +OK
+        RENAME {t}b {t}c → +OK
+        RENAME {t}b {t}c → -ERR no such key
+        TTL {t}c → :100
+        GET {t}c → $1 1
+        DEL {t}c {t}c → :1",
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn options_combine_as_in_redis() {
+    assert_transcript(
+        "SET k v NX NX EX 5 EX 50 → +OK
+        EXPIRE k 40 XX GT → :0
+        EXPIRE k 60 XX GT → :1
+        GETEX k PERSIST → $1 v
+        EXPIRE k 60 XX LT → :0
+        EXPIRE k 1 GT LT → -ERR GT and LT options at the same time are not compatible
+        EXPIRE k 1 NX LT → -ERR NX and XX, GT or LT options at the same time are not compatible
+        SET k v EX 5 PX 5 → -ERR syntax error
+        SET k v PERSIST → -ERR syntax error
+        GETEX k KEEPTTL → -ERR syntax error
+        FLUSHDB NOW → -ERR syntax error
+        PING a b → -ERR wrong number of arguments for 'ping' command",
+    )
+    .await;
 }

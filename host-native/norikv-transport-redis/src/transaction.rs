@@ -1,161 +1,151 @@
 //! `MULTI`, `EXEC` and `WATCH`.
 //!
-//! **Invariant: a transaction is atomic, and all its commands see one consistent state.** This
-//! module reads the keys and applies the commands locally. The node then stores the results only if
-//! every key that was read still has the same version. Otherwise the transaction is retried.
+//! **Invariant: a transaction is one edit.** Its commands are the steps, and its watched keys are
+//! the guards.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use bytes::Bytes;
-use futures::future::join_all;
 use norikv_frontend::Service;
-use norikv_protocol::{Answer, Call, Check, Compare, Failure, Step, Transact, Transaction};
-use norikv_types::{ErrorKind, Version, WallMs};
+use norikv_protocol::{Answer, Call, Condition, Consistency, Edit, Failure, ScanShards};
+use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
-use crate::command::Data;
-use crate::execution::{COMMAND_TIMEOUT, KeyState, REPLY_BYTES_MAX, left, read, too_long};
-use crate::operation::{Change, Entry};
+use crate::calls::{self, COMMAND_TIMEOUT, left};
+use crate::data::Data;
+use crate::execution::atomically;
 use crate::reply::Reply;
+use crate::request::REQUEST_BYTES_MAX;
 
-/// The watched keys and their versions at the time of `WATCH`. `None` means that the key did not
-/// exist.
-pub(crate) type Watched = BTreeMap<Bytes, Option<Version>>;
+/// The watched keys, each with the condition that holds until it changes.
+pub(crate) type Watched = BTreeMap<Bytes, Condition>;
 
-/// The local state of a transaction's keys, including the changes made by its commands so far.
+/// An open transaction: the commands since `MULTI`.
 #[derive(Debug, Default)]
-struct View(BTreeMap<Bytes, Key>);
-
-#[derive(Debug, Default)]
-struct Key {
-    /// The key as it was read. `None` if the key is only overwritten and was therefore not read.
-    seen: Option<KeyState>,
-    entry: Option<Entry>,
-    is_changed: bool,
+pub(crate) struct Queue {
+    commands: Vec<Queued>,
+    steps: usize,
+    bytes: usize,
+    /// Whether a command was refused; `EXEC` then runs none of them.
+    pub(crate) is_refused: bool,
 }
 
-/// Carries out `commands` unless a key in `watched` has another version now.
-pub(crate) async fn execute<S: Service>(node: &S, watched: &Watched, commands: &[Data]) -> Reply {
-    let deadline = Instant::now() + COMMAND_TIMEOUT;
-    loop {
-        let mut view = match View::read(node, watched, commands, deadline).await {
-            Ok(view) => view,
+#[derive(Debug)]
+pub(crate) enum Queued {
+    Data(Data),
+    /// The reply of a command that depends on no key, such as `PING`.
+    Constant(Reply),
+}
+
+impl Queue {
+    /// Adds a command, and returns its immediate reply.
+    pub(crate) fn push(&mut self, command: Queued) -> Reply {
+        match &command {
+            Queued::Data(Data { plan, .. }) => {
+                // Guards share the bytes of their steps' keys.
+                let shared: usize = plan.all_guards().map(|guard| guard.key.len()).sum();
+                self.steps += plan.steps.len();
+                self.bytes += plan.bytes() - shared;
+            }
+            Queued::Constant(reply) => {
+                self.steps += 1;
+                self.bytes += reply.size();
+            }
+        }
+        if self.steps > QUEUE_MAX || self.bytes > REQUEST_BYTES_MAX {
+            self.commands.clear();
+            self.is_refused = true;
+            return Reply::error(format_args!(
+                "a transaction has at most {QUEUE_MAX} operations and {REQUEST_BYTES_MAX} bytes"
+            ));
+        }
+        self.commands.push(command);
+        Reply::Simple("QUEUED")
+    }
+
+    /// The memory of the commands.
+    pub(crate) fn size(&self) -> usize {
+        self.bytes.min(REQUEST_BYTES_MAX)
+    }
+
+    /// Carries out the commands, unless a key in `watched` has changed.
+    pub(crate) async fn execute<S: Service>(self, node: &S, watched: Watched) -> Reply {
+        let mut edit = Edit::new(Vec::new());
+        for (key, condition) in watched {
+            edit = edit.with_guard(key, condition);
+        }
+        for command in &self.commands {
+            if let Queued::Data(data) = command {
+                edit.plan.steps.extend_from_slice(&data.plan.steps);
+            }
+        }
+        let mut results = match atomically(node, &edit.plan).await {
+            Ok(results) => results.into_iter(),
+            Err(failure) if failure.kind == ErrorKind::PreconditionFailed => {
+                return Reply::NullArray;
+            }
             Err(failure) => return failure.into(),
         };
-        if !view.agrees_with(watched) {
-            return Reply::NullArray;
-        }
         let now = node.cluster_time();
-        let replies: Vec<_> = commands.iter().map(|data| view.apply(data, now)).collect();
-        if replies.iter().map(Reply::size).sum::<usize>() > REPLY_BYTES_MAX {
-            return too_long();
-        }
-        // A read of a single key is consistent by itself. Reads of several keys must be validated
-        // by the node, even if nothing is written.
-        let is_settled = view.0.len() < 2;
-        let transaction = view.into_transaction(now);
-        if transaction.then.is_empty() && is_settled {
-            return Reply::Array(replies);
-        }
-        let call = Call::Transact(Transact::new(transaction));
-        match node.call(call, left(deadline)).await {
-            Ok(Answer::Transacted {
-                succeeded: true, ..
-            }) => return Reply::Array(replies),
-            Ok(_changed_meanwhile) => {}
-            Err(failure) => return failure.into(),
-        }
+        let replies = self.commands.into_iter().map(|command| match command {
+            Queued::Constant(reply) => reply,
+            Queued::Data(data) => {
+                let own = results.by_ref().take(data.plan.steps.len());
+                data.answer(own.map(|result| data.format.reply(result, now)))
+            }
+        });
+        Reply::Array(replies.collect())
     }
 }
 
-impl View {
-    async fn read<S: Service>(
-        node: &S,
-        watched: &Watched,
-        commands: &[Data],
-        deadline: Instant,
-    ) -> Result<Self, Failure> {
-        let mut view = Self::default();
-        let parts = commands.iter().flat_map(|data| &data.parts);
-        let named = parts.map(|(key, operation)| (key, operation.reads()));
-        for (key, reads) in named.chain(watched.keys().map(|key| (key, true))) {
-            let key = view.0.entry(key.clone()).or_default();
-            if reads {
-                key.seen = Some(KeyState::default());
-            }
+/// Adds `keys` to `watched`.
+pub(crate) async fn watch<S: Service>(
+    node: &S,
+    groups: u32,
+    watched: &mut Watched,
+    keys: Vec<Bytes>,
+) -> Result<Reply, Reply> {
+    let deadline = Instant::now() + COMMAND_TIMEOUT;
+    for key in keys {
+        if watched.len() >= QUEUE_MAX {
+            let why = format!("at most {QUEUE_MAX} keys can be watched");
+            return Err(Reply::error(why));
         }
-        let count = view.0.values().filter(|key| key.seen.is_some()).count();
-        if count > READS_MAX {
-            let why =
-                format!("a transaction that reads {count} keys is over the limit of {READS_MAX}");
-            return Err(Failure::refused(ErrorKind::TooLarge, why));
+        if let Entry::Vacant(entry) = watched.entry(key) {
+            let condition = unchanged(node, groups, entry.key(), deadline).await?;
+            entry.insert(condition);
         }
-        let unread = view.0.iter_mut().filter(|(_, key)| key.seen.is_some());
-        let reads = unread.map(|(name, key)| async move {
-            let seen = read(node, name, left(deadline)).await?;
-            key.entry.clone_from(&seen.entry);
-            key.seen = Some(seen);
-            Ok::<_, Failure>(())
-        });
-        join_all(reads)
-            .await
-            .into_iter()
-            .collect::<Result<(), _>>()?;
-        Ok(view)
     }
-
-    fn agrees_with(&self, watched: &Watched) -> bool {
-        watched.iter().all(|(name, version)| {
-            let seen = self.0.get(name).and_then(|key| key.seen.as_ref());
-            seen.is_some_and(|seen| seen.version == *version)
-        })
-    }
-
-    /// Applies a command to the state that the commands before it left.
-    fn apply(&mut self, data: &Data, now: WallMs) -> Reply {
-        let replies = data.parts.iter().map(|(name, operation)| {
-            let key = self.0.entry(name.clone()).or_default();
-            let (reply, change) = operation.apply(key.entry.as_ref(), now);
-            if let Some(change) = change {
-                key.is_changed = true;
-                key.entry = match change {
-                    Change::Put(entry) => Some(entry),
-                    Change::Delete => None,
-                };
-            }
-            reply
-        });
-        data.answer(replies.collect())
-    }
-
-    fn into_transaction(self, now: WallMs) -> Transaction {
-        let mut transaction = Transaction::default();
-        for (name, key) in self.0 {
-            if let Some(seen) = key.seen {
-                transaction.compares.push(Compare {
-                    key: name.clone(),
-                    check: seen.version.map_or(Check::Absent, Check::Version),
-                });
-            }
-            if !key.is_changed {
-                continue;
-            }
-            transaction.then.push(match key.entry {
-                Some(Entry { value, expiry }) => Step::Put {
-                    key: name,
-                    value,
-                    // A value whose expiry time has just passed expires after 1 ms.
-                    ttl_ms: expiry.at(now).map(|at| at.0.saturating_sub(now.0).max(1)),
-                },
-                None => Step::Delete { key: name },
-            });
-        }
-        transaction
-    }
+    Ok(Reply::OK)
 }
 
-/// The node compares at most this many keys. Refusing more here avoids reading their values first.
-const READS_MAX: usize = 128;
+/// The condition that holds until `key` changes.
+async fn unchanged<S: Service>(
+    node: &S,
+    groups: u32,
+    key: &Bytes,
+    deadline: Instant,
+) -> Result<Condition, Failure> {
+    if let Some(item) = calls::get(node, key, left(deadline)).await? {
+        return Ok(Condition::Version(item.version));
+    }
+    // Only the page's cursor matters, and a scan from the group's last shard costs one seek. If the
+    // key was created since the get, the condition fails, as it should.
+    let shard = calls::last_shard(key, groups);
+    let scan = ScanShards::new(shard, key.clone(), 1, Consistency::Linearizable);
+    let Answer::Page(page) = node.call(Call::ScanShards(scan), left(deadline)).await? else {
+        return Err(calls::unexpected_answer());
+    };
+    let position = page.cursor.first();
+    Ok(position.map_or(Condition::Absent, |(_, index)| {
+        Condition::AbsentSince(*index)
+    }))
+}
+
+/// Maximum number of steps in a transaction, and of watched keys. The node's own limit on the
+/// writes of a transaction is lower.
+const QUEUE_MAX: usize = 1_024;
 
 #[cfg(test)]
 mod tests;

@@ -1,11 +1,61 @@
 //! Parses command arguments: numbers, times and options.
 
 use bytes::Bytes;
+use norikv_protocol::{Condition, Expiry};
 use norikv_types::WallMs;
 
 use super::Page;
-use crate::operation::{ExpireCondition, Expiry, Set, SetAnswer};
-use crate::reply::Reply;
+use crate::reply::{NOT_AN_INTEGER, Reply};
+
+/// The options of `SET` and `GETEX`.
+pub(super) struct SetOptions {
+    /// `None` for `KEEPTTL`.
+    pub(super) expiry: Option<Expiry>,
+    pub(super) condition: Option<Condition>,
+    pub(super) get: bool,
+}
+
+impl SetOptions {
+    /// Options that exclude each other are an error. Of a repeated option, the last counts.
+    pub(super) fn parse(command: &str, options: &[Bytes]) -> Result<Self, Reply> {
+        let (mut condition, mut get) = (None, false);
+        let (mut unit, mut time) = (Vec::new(), None);
+        let mut options = options.iter();
+        while let Some(option) = options.next() {
+            let option = option.to_ascii_lowercase();
+            match (command, &option[..]) {
+                ("set", b"nx") if condition != Some(Condition::Exists) => {
+                    condition = Some(Condition::Absent);
+                }
+                ("set", b"xx") if condition != Some(Condition::Absent) => {
+                    condition = Some(Condition::Exists);
+                }
+                ("set", b"get") => get = true,
+                _ if !unit.is_empty() && unit != option => return Err(syntax()),
+                ("set", b"keepttl") | ("getex", b"persist") => unit = option,
+                (_, b"ex" | b"px" | b"exat" | b"pxat") => {
+                    (unit, time) = (option, Some(options.next().ok_or_else(syntax)?));
+                }
+                _ => return Err(syntax()),
+            }
+        }
+        let expiry = match time {
+            Some(time) => Some(positive_expiry(command, &unit, time)?),
+            None => (unit != b"keepttl").then_some(Expiry::Never),
+        };
+        Ok(Self {
+            expiry,
+            condition,
+            get,
+        })
+    }
+}
+
+pub(super) fn wrong_arity(command: &str) -> Reply {
+    Reply::error(format_args!(
+        "wrong number of arguments for '{command}' command"
+    ))
+}
 
 pub(super) fn syntax() -> Reply {
     Reply::error("syntax error")
@@ -15,11 +65,11 @@ pub(super) fn integer(text: &[u8]) -> Result<i64, Reply> {
     let number = core::str::from_utf8(text)
         .ok()
         .and_then(|text| text.parse().ok());
-    number.ok_or_else(|| Reply::error("value is not an integer or out of range"))
+    number.ok_or_else(|| Reply::error(NOT_AN_INTEGER))
 }
 
-/// Parses an expiry time in `unit`, which is `EX`, `PX`, `EXAT` or `PXAT`. A negative time is
-/// clamped to 0, which means already expired.
+/// Parses an expiry time in `unit`, which is `EX`, `PX`, `EXAT` or `PXAT`. A time below 1
+/// becomes the start of 1970, which has passed.
 pub(super) fn parse_expiry(command: &str, unit: &[u8], time: &[u8]) -> Result<Expiry, Reply> {
     let (factor, absolute) = match &unit.to_ascii_lowercase()[..] {
         b"ex" => (1_000, false),
@@ -30,20 +80,20 @@ pub(super) fn parse_expiry(command: &str, unit: &[u8], time: &[u8]) -> Result<Ex
     };
     let ms = integer(time)?
         .checked_mul(factor)
-        .filter(|ms| *ms <= EXPIRY_MS_MAX);
+        .filter(|ms| absolute || *ms <= EXPIRY_MS_MAX);
     let ms = ms.ok_or_else(|| invalid_expiry(command))?;
     let ms = u64::try_from(ms).unwrap_or(0);
-    Ok(if absolute {
+    Ok(if absolute || ms == 0 {
         Expiry::At(WallMs(ms))
     } else {
-        Expiry::In(ms)
+        Expiry::AfterMs(ms)
     })
 }
 
 /// Like `parse_expiry`, but rejects 0 and negative times, as commands that store a value require.
 pub(super) fn positive_expiry(command: &str, unit: &[u8], time: &[u8]) -> Result<Expiry, Reply> {
     match parse_expiry(command, unit, time)? {
-        Expiry::In(0) | Expiry::At(WallMs(0)) => Err(invalid_expiry(command)),
+        Expiry::At(WallMs(0)) => Err(invalid_expiry(command)),
         expiry => Ok(expiry),
     }
 }
@@ -52,52 +102,32 @@ fn invalid_expiry(command: &str) -> Reply {
     Reply::error(format_args!("invalid expire time in '{command}' command"))
 }
 
-/// Parses the options of `EXPIRE`.
-pub(super) fn expire_condition(options: &[Bytes]) -> Result<Option<ExpireCondition>, Reply> {
-    let [option] = options else {
-        return if options.is_empty() {
-            Ok(None)
-        } else {
-            Err(syntax())
-        };
-    };
-    Ok(Some(match &option.to_ascii_lowercase()[..] {
-        b"nx" => ExpireCondition::None,
-        b"xx" => ExpireCondition::Some,
-        b"gt" => ExpireCondition::Earlier,
-        b"lt" => ExpireCondition::Later,
-        _ => {
-            let option = option.escape_ascii();
-            return Err(Reply::error(format_args!("Unsupported option {option}")));
-        }
-    }))
-}
-
-/// Parses `SET` with its options. Options that exclude each other are an error.
-pub(super) fn set(value: Bytes, options: &[Bytes]) -> Result<Set, Reply> {
-    let mut expiry = None;
-    let mut exists = None;
-    let mut answer = SetAnswer::Word;
-    let mut options = options.iter();
-    while let Some(option) = options.next() {
+/// Parses the options of an `EXPIRE` that sets `expiry`.
+pub(super) fn expire_conditions(
+    options: &[Bytes],
+    expiry: Expiry,
+) -> Result<Vec<Condition>, Reply> {
+    let [mut nx, mut xx, mut gt, mut lt] = [None; 4];
+    for option in options {
         match &option.to_ascii_lowercase()[..] {
-            b"nx" if exists.is_none() => exists = Some(false),
-            b"xx" if exists.is_none() => exists = Some(true),
-            b"get" => answer = SetAnswer::Before,
-            b"keepttl" if expiry.is_none() => expiry = Some(None),
-            b"ex" | b"px" | b"exat" | b"pxat" if expiry.is_none() => {
-                let time = options.next().ok_or_else(syntax)?;
-                expiry = Some(Some(positive_expiry("set", option, time)?));
+            b"nx" => nx = Some(Condition::Permanent),
+            b"xx" => xx = Some(Condition::ExpiresBefore(Expiry::Never)),
+            b"gt" => gt = Some(Condition::ExpiresBefore(expiry)),
+            b"lt" => lt = Some(Condition::ExpiresAfter(expiry)),
+            _ => {
+                let option = option.escape_ascii();
+                return Err(Reply::error(format_args!("Unsupported option {option}")));
             }
-            _ => return Err(syntax()),
         }
     }
-    Ok(Set {
-        value,
-        expiry: expiry.unwrap_or(Some(Expiry::Never)),
-        exists,
-        answer,
-    })
+    let conflict = match (xx.or(gt).or(lt).and(nx), gt.and(lt)) {
+        (Some(_), _) => "NX and XX, GT or LT",
+        (_, Some(_)) => "GT and LT",
+        _ => return Ok([nx, xx, gt, lt].into_iter().flatten().collect()),
+    };
+    Err(Reply::error(format_args!(
+        "{conflict} options at the same time are not compatible"
+    )))
 }
 
 /// Parses `SCAN` with its options.
@@ -132,6 +162,6 @@ pub(super) fn page(cursor: &[u8], options: &[Bytes]) -> Result<Page, Reply> {
     Ok(page)
 }
 
-/// The maximum expiry time. It is half of the node's limit of 2^63, because a relative time is
+/// The maximum time to live. It is half of the node's limit of 2^63, because a relative time is
 /// later added to the current time.
 const EXPIRY_MS_MAX: i64 = i64::MAX >> 1;

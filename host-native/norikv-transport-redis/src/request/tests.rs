@@ -111,3 +111,22 @@ fn malformed_request_is_refused_with_the_reason() {
     assert!(why(b"*1\r\n$1\r\nlong\r\n").contains("longer than its declared length"));
     assert!(why(&[b'a'; LINE_BYTES_MAX + 1]).contains("too big inline request"));
 }
+
+#[test]
+fn inline_command_follows_the_quoting_of_redis() {
+    for (line, words) in [
+        (r"SET path C:\dir\new", &["SET", "path", r"C:\dir\new"][..]),
+        ("SET #a HTTP/1.1", &["SET", "#a", "HTTP/1.1"]),
+        (r#""a\n\x41\xZ\"\\" """#, &["a\nAxZ\"\\", ""]),
+        (r"a'b \n\'' c", &[r"ab \n'", "c"]),
+    ] {
+        assert_eq!(
+            decode(format!("{line}\r\n").as_bytes()).unwrap().unwrap(),
+            words
+        );
+    }
+    for line in ["\"a\"b\n", "'a''b'\n", "it's\n", "\"a\\\n"] {
+        assert!(why(line.as_bytes()).contains("unbalanced"), "{line}");
+    }
+    assert_eq!(decode(b"Host: localhost\r\n"), Err(Malformed::Http));
+}

@@ -99,3 +99,33 @@ async fn plaintext_connection_is_denied_when_tokens_are_required() {
         );
     }
 }
+
+#[tokio::test]
+async fn one_forbidden_key_refuses_the_whole_command() {
+    let (store, token) = closed();
+    let lines = [
+        &format!("AUTH {token}"),
+        "MSET cart:1 v cart:2 v cart:3 v order:1 v",
+    ];
+    assert!(
+        ask(&mut client(&store), &lines)
+            .await
+            .starts_with("+OK -NOPERM ")
+    );
+    assert!(store.state().calls.is_empty());
+}
+
+#[tokio::test]
+async fn flush_needs_the_setting_and_an_admin_token() {
+    let (store, token) = closed();
+    for (is_on, expected) in [(false, "`redis_flush = true`"), (true, "needs admin")] {
+        let lines = [
+            "RESET",
+            &format!("AUTH {token}"),
+            "FLUSHDB",
+            "FLUSHALL ASYNC",
+        ];
+        let answers = ask(&mut client(&store).with_flush(is_on), &lines).await;
+        assert_eq!(answers.matches(expected).count(), 2, "{answers}");
+    }
+}

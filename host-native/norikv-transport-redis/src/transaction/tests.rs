@@ -1,80 +1,82 @@
 use std::sync::Arc;
 
 use crate::store::{Store, unknown};
-use crate::tests::{ask, client};
+use crate::tests::{ask, assert_transcript, client};
 
 #[tokio::test]
 async fn exec_applies_queued_commands_atomically() {
-    let store = Arc::new(Store::open());
-    let mut client = client(&store);
-    ask(&mut client, &["SET {t}n 5"]).await;
-    let lines = [
-        "MULTI",
-        "INCR {t}n",
-        "SET {t}a x EX 100",
-        "APPEND {t}a y",
-        "GET {t}a",
-        "TTL {t}a",
-        "DEL {t}n",
-        "GET {t}n",
-        "INCR {t}a",
-    ];
-    ask(&mut client, &lines).await;
-    assert_eq!(store.value("{t}a"), None, "nothing happens before EXEC");
-    // Another client writes between the read and the write, so the transaction starts again.
-    store.state().concurrent_writes = vec![("{t}n", "8")];
-    assert_eq!(
-        ask(&mut client, &["EXEC"]).await,
-        "*8 :9 +OK :2 $2 xy :100 :1 $-1 -ERR value is not an integer or out of range"
-    );
-    assert_eq!(store.value("{t}a").as_deref(), Some("xy"));
-    assert_eq!(store.value("{t}n"), None);
-    assert_eq!(ask(&mut client, &["TTL {t}a"]).await, ":100");
+    for store in Store::of_each_version() {
+        let mut client = client(&store);
+        ask(&mut client, &["SET {t}n 5"]).await;
+        let lines = [
+            "MULTI",
+            "INCR {t}n",
+            "SET {t}a x EX 100",
+            "APPEND {t}a y",
+            "GET {t}a",
+            "TTL {t}a",
+            "DEL {t}n",
+            "GET {t}n",
+            "INCR {t}a",
+        ];
+        ask(&mut client, &lines).await;
+        assert_eq!(store.value("{t}a"), None, "nothing happens before EXEC");
+        // Another client writes just before the transaction does.
+        store.state().concurrent_writes = vec![("{t}n", "8")];
+        assert_eq!(
+            ask(&mut client, &["EXEC"]).await,
+            "*8 :9 +OK :2 $2 xy :100 :1 $-1 -ERR value is not an integer or out of range"
+        );
+        assert_eq!(store.value("{t}a").as_deref(), Some("xy"));
+        assert_eq!(store.value("{t}n"), None);
+        assert_eq!(ask(&mut client, &["TTL {t}a"]).await, ":100");
+    }
 }
 
 #[tokio::test]
 async fn changed_watched_key_aborts_the_transaction() {
-    let store = Arc::new(Store::open());
-    let mut client = client(&store);
-    for (before, watched) in [("SET {t}k 1", "{t}k"), ("DEL {t}k", "{t}k")] {
-        ask(
-            &mut client,
-            &[before, &format!("WATCH {watched}"), "MULTI", "SET {t}j 2"],
-        )
-        .await;
-        store.state().concurrent_writes = vec![("{t}k", "9")];
-        assert_eq!(ask(&mut client, &["EXEC"]).await, "*-1", "{before}");
-        assert_eq!(store.value("{t}j"), None);
+    for store in Store::of_each_version() {
+        let mut client = client(&store);
+        for (before, watched) in [("SET {t}k 1", "{t}k"), ("DEL {t}k", "{t}k")] {
+            ask(
+                &mut client,
+                &[before, &format!("WATCH {watched}"), "MULTI", "SET {t}j 2"],
+            )
+            .await;
+            store.state().concurrent_writes = vec![("{t}k", "9")];
+            assert_eq!(ask(&mut client, &["EXEC"]).await, "*-1", "{before}");
+            assert_eq!(store.value("{t}j"), None);
+        }
+        let lines = [
+            "WATCH {t}k",
+            "SET {t}k 3",
+            "UNWATCH",
+            "MULTI",
+            "SET {t}j 2",
+            "EXEC",
+        ];
+        assert!(ask(&mut client, &lines).await.ends_with("*1 +OK"));
+        let lines = [
+            "WATCH {t}k",
+            "MULTI",
+            "SET {t}k 3",
+            "EXEC",
+            "MULTI",
+            "GET {t}k",
+            "EXEC",
+        ];
+        assert!(
+            ask(&mut client, &lines).await.ends_with("*1 $1 3"),
+            "EXEC watches no more"
+        );
     }
-    let lines = [
-        "WATCH {t}k",
-        "SET {t}k 3",
-        "UNWATCH",
-        "MULTI",
-        "SET {t}j 2",
-        "EXEC",
-    ];
-    assert!(ask(&mut client, &lines).await.ends_with("*1 +OK"));
-    let lines = [
-        "WATCH {t}k",
-        "MULTI",
-        "SET {t}k 3",
-        "EXEC",
-        "MULTI",
-        "GET {t}k",
-        "EXEC",
-    ];
-    assert!(
-        ask(&mut client, &lines).await.ends_with("*1 $1 3"),
-        "EXEC watches no more"
-    );
 }
 
 #[tokio::test]
 async fn a_refused_command_discards_the_transaction() {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
-    for refused in ["GET", "NONSENSE", "SCAN 0", "WATCH k"] {
+    for refused in ["GET", "NONSENSE", "SCAN 0", "FLUSHDB"] {
         let answers = ask(&mut client, &["MULTI", "SET k v", refused, "EXEC"]).await;
         assert!(answers.ends_with("-EXECABORT Transaction discarded because of previous errors."));
     }
@@ -109,7 +111,7 @@ async fn cross_group_transaction_is_refused_with_a_hint() {
     ];
     let answers = ask(&mut client, &[&["MULTI"], &keys[..], &["EXEC"]].concat()).await;
     assert!(
-        answers.contains("-CROSSSLOT ") && answers.contains("tag in braces"),
+        answers.contains("-CROSSSLOT ") && answers.contains("--groups 1"),
         "{answers}"
     );
     assert_eq!(ask(&mut client, &["EXISTS a b c d e f g h"]).await, ":0");
@@ -117,11 +119,66 @@ async fn cross_group_transaction_is_refused_with_a_hint() {
 
 #[tokio::test]
 async fn unknown_outcome_of_exec_is_reported() {
+    for store in Store::of_each_version() {
+        store.state().failure = Some(unknown());
+        let answers = ask(&mut client(&store), &["MULTI", "SET k v", "EXEC"]).await;
+        assert!(
+            answers.contains("-ERR it is unknown whether this was done"),
+            "{answers}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn commands_without_keys_are_queued_too() {
+    assert_transcript(
+        "MULTI → +OK
+        EXEC → *0
+        WATCH {t}a → +OK
+        MULTI → +OK
+        PING → +QUEUED
+        SET {t}b 1 → +QUEUED
+        SELECT 0 → +QUEUED
+        WATCH k → -ERR WATCH inside MULTI is not allowed
+        MSETNX {t}a 5 {t}b 5 → +QUEUED
+        INCR {t}b → +QUEUED
+        EXEC → *5 +PONG +OK +OK :0 :2
+        WATCH {t}b → +OK
+        INCR {t}b → :3
+        MULTI → +OK
+        UNWATCH → +QUEUED
+        EXEC → *-1",
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn watch_notices_a_key_that_came_and_went_whatever_the_transactions_size() {
+    for size in [0, 1, 200] {
+        let mut client = client(&Arc::new(Store::open()));
+        let block = [vec!["MULTI"], vec!["INCR {t}n"; size], vec!["EXEC"]].concat();
+        ask(&mut client, &["WATCH {t}k", "SET {t}k v", "DEL {t}k"]).await;
+        assert!(ask(&mut client, &block).await.ends_with("*-1"), "{size}");
+        ask(&mut client, &["WATCH {t}k"]).await;
+        ask(&mut client, &block).await;
+        assert_eq!(
+            ask(&mut client, &["INCRBY {t}n 0"]).await,
+            format!(":{size}")
+        );
+    }
+}
+
+#[tokio::test]
+async fn transaction_may_return_more_than_an_edit() {
     let store = Arc::new(Store::open());
-    store.state().failure = Some(unknown());
-    let answers = ask(&mut client(&store), &["MULTI", "SET k v", "EXEC"]).await;
-    assert!(
-        answers.contains("-ERR it is unknown whether this was done"),
-        "{answers}"
-    );
+    let lines = [
+        "MULTI",
+        "SETRANGE k 999999 x",
+        "GET k",
+        "GETSET k v",
+        "EXEC",
+    ];
+    let answers = ask(&mut client(&store), &lines).await;
+    assert_eq!(answers.matches("$1000000 ").count(), 2);
+    assert_eq!(store.value("k").as_deref(), Some("v"));
 }

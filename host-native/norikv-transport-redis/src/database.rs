@@ -1,0 +1,47 @@
+//! `DBSIZE`, `FLUSHDB` and `FLUSHALL`: walks over every key, in bounded steps.
+
+use norikv_api::KeyRange;
+use norikv_frontend::{Deletion, Guarded, RangeWalk, Service};
+use norikv_protocol::Consistency;
+
+use crate::calls::COMMAND_TIMEOUT;
+use crate::reply::Reply;
+use crate::scan;
+
+/// Counts all keys.
+pub(crate) async fn count<S: Service>(node: &Guarded<S>, groups: u32) -> Result<Reply, Reply> {
+    let (mut keys, mut next) = (0, None);
+    loop {
+        let progress = match walk(next).count(node, Consistency::Linearizable).await {
+            Err(failure) if failure.needs_upgrade => return scan::count(node, groups).await,
+            progress => progress?,
+        };
+        keys += progress.keys;
+        next = progress.continuation;
+        if next.is_none() {
+            return Ok(Reply::count(keys));
+        }
+    }
+}
+
+/// Removes all keys. A key that is written meanwhile may stay.
+pub(crate) async fn flush<S: Service>(node: &Guarded<S>) -> Result<Reply, Reply> {
+    let mut deletion = Deletion::default();
+    deletion.all = true;
+    let (mut has_deleted, mut next) = (false, None);
+    loop {
+        let progress = match walk(next).delete(node, deletion.clone()).await {
+            Err(failure) if has_deleted => return Err(Reply::partly_done(failure)),
+            progress => progress?,
+        };
+        has_deleted |= progress.keys > 0 || !progress.exact;
+        next = progress.continuation;
+        if next.is_none() {
+            return Ok(Reply::OK);
+        }
+    }
+}
+
+fn walk(continuation: Option<String>) -> RangeWalk {
+    RangeWalk::new(KeyRange::default(), COMMAND_TIMEOUT).with_continuation(continuation)
+}
