@@ -91,17 +91,18 @@ impl Import {
     /// When the input cannot be read, or has another format.
     pub(crate) fn preview(&self, count: usize) -> Result<Preview> {
         let text = Text::open(&self.file, self.charset, &self.shape)?;
-        let (found, notes) = (text.source.found.clone(), text.form.notes.clone());
+        let (found, mut notes) = (text.source.found.clone(), text.form.notes.clone());
         let mut records = Vec::new();
         let mut failed = None;
         text.each(None, |item| {
             match item {
-                Ok((line, _, record)) => {
-                    let record = record.map(|mut record| {
+                Ok(item) => {
+                    notes.extend(item.warning);
+                    let record = item.record.map(|mut record| {
                         self.add_prefix(&mut record);
                         record
                     });
-                    records.push((line, record));
+                    records.push((item.line, record));
                 }
                 Err(why) => failed = Some(why),
             }
@@ -210,6 +211,9 @@ impl Import {
     }
 
     fn add(&self, item: Item, chunk: &mut Chunk, observer: &mut impl Observer) {
+        if let Some(warning) = &item.warning {
+            observer.note(warning);
+        }
         let buffered = item
             .record
             .inspect_err(|why| observer.refused(item.line, why));

@@ -10,7 +10,7 @@ mod json;
 
 use std::io::Cursor;
 
-use super::frame::{Frames, Framing, Position, Rows};
+use super::frame::{Frame, Frames, Framing, Position, Rows};
 use crate::records::Reading;
 
 /// The part of a text that determines its format.
@@ -62,6 +62,13 @@ pub(super) struct Form {
     pub(super) notes: Vec<String>,
 }
 
+impl Sample<'_> {
+    /// Whether `frame` may continue after the sample.
+    const fn may_cut(&self, frame: &Frame) -> bool {
+        !self.is_complete && frame.end.offset >= self.text.len() as u64
+    }
+}
+
 impl Form {
     /// Determines how to read a text that begins with `sample` as `shape`.
     ///
@@ -102,6 +109,7 @@ impl Form {
                 let rows = Rows::new(header.table.separator, header.spaced);
                 Self {
                     begins: header.end,
+                    notes: header.warning.into_iter().collect(),
                     ..form(Framing::Rows(rows), Reading::Csv(header.table))
                 }
             }
@@ -129,8 +137,7 @@ impl Form {
         let mut frames = self.frames(Cursor::new(text), self.begins);
         let mut first = None;
         while let Ok(Some(frame)) = frames.next() {
-            if !sample.is_complete && frame.end.offset >= sample.text.len() as u64 {
-                // The record may continue after the sample.
+            if sample.may_cut(&frame) {
                 break;
             }
             let bytes = frame.bytes.unwrap_or_default();

@@ -9,7 +9,7 @@ mod rows;
 use std::io::{self, BufRead, ErrorKind, Read};
 
 pub(super) use json::Json;
-pub(super) use rows::Rows;
+pub(super) use rows::{Rows, StrayQuote};
 
 /// Maximum length of a record in bytes. A value can be 1 MiB long, or six times that if every byte
 /// is escaped.
@@ -29,6 +29,8 @@ pub(super) struct Position {
 pub(super) struct Frame {
     /// The line in which it begins.
     pub(super) line: u64,
+    /// The line in which it ends.
+    pub(super) last_line: u64,
     /// The position after the record and its terminator.
     pub(super) end: Position,
     /// Its bytes without the terminator; `None` if it is too long.
@@ -102,6 +104,11 @@ impl<R: BufRead> Frames<R> {
         }
     }
 
+    /// The current position, if a JSON array is open there.
+    pub(super) fn open_array(&self) -> Option<Position> {
+        matches!(&self.framing, Framing::Json(json) if json.is_in_array()).then_some(self.at)
+    }
+
     fn line(&mut self) -> io::Result<Option<Frame>> {
         loop {
             let mut bytes = Vec::new();
@@ -128,6 +135,7 @@ impl<R: BufRead> Frames<R> {
             if !fits || !bytes.is_empty() {
                 return Ok(Some(Frame {
                     line,
+                    last_line: line,
                     end: self.at,
                     bytes: fits.then_some(bytes),
                 }));
@@ -139,6 +147,7 @@ impl<R: BufRead> Frames<R> {
     fn scan(&mut self, mut step: impl FnMut(u8) -> Step) -> io::Result<Option<Frame>> {
         let mut bytes = Some(Vec::new());
         let mut begins = None;
+        let mut last_line = self.at.line;
         loop {
             let buffer = match self.input.fill_buf() {
                 Err(why) if why.kind() == ErrorKind::Interrupted => continue,
@@ -151,6 +160,7 @@ impl<R: BufRead> Frames<R> {
                 let what = step(byte);
                 if matches!(what, Step::Keep | Step::KeepAndEnd) {
                     begins.get_or_insert(self.at.line);
+                    last_line = self.at.line;
                     bytes = bytes.filter(|bytes| bytes.len() < RECORD_BYTES_MAX);
                     if let Some(bytes) = &mut bytes {
                         bytes.push(byte);
@@ -169,6 +179,7 @@ impl<R: BufRead> Frames<R> {
             if ended {
                 return Ok(begins.map(|line| Frame {
                     line,
+                    last_line,
                     end: self.at,
                     bytes,
                 }));

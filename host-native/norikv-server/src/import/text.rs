@@ -9,9 +9,9 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::form::{Form, Sample, Shape};
-use super::frame::{Frame, Position, RECORD_BYTES_MAX};
+use super::frame::{Frame, Position, RECORD_BYTES_MAX, StrayQuote};
 use super::source::{self, Charset, Source};
-use crate::records::Record;
+use crate::records::{Reading, Record};
 
 /// An input whose format is known.
 #[derive(Debug)]
@@ -25,13 +25,15 @@ pub(super) struct Text {
 
 /// One record of the text.
 #[derive(Debug)]
-pub(super) struct Item {
+pub(super) struct Item<R = BufferedRecord> {
     /// The line in which it begins.
     pub(super) line: u64,
     /// The position after the record.
     pub(super) end: Position,
     /// The record, or why it is refused.
-    pub(super) record: Result<BufferedRecord, String>,
+    pub(super) record: Result<R, String>,
+    /// Why an accepted record may not be what its author meant.
+    pub(super) warning: Option<String>,
 }
 
 /// A record that counts towards the read-ahead memory limit until it is dropped.
@@ -94,10 +96,11 @@ impl Text {
             };
             // Sending fails once the import has ended, which stops the loop.
             self.each(at, |item| {
-                let item = item.map(|(line, end, record)| Item {
-                    line,
-                    end,
-                    record: record.map(hold),
+                let item = item.map(|item| Item {
+                    line: item.line,
+                    end: item.end,
+                    record: item.record.map(hold),
+                    warning: item.warning,
                 });
                 sender.blocking_send(item).is_ok()
             });
@@ -105,42 +108,78 @@ impl Text {
         receiver
     }
 
-    /// Calls `take` with the line number, end position and content of each record, until `take`
-    /// returns false.
+    /// Calls `take` with each record after `at`, until `take` returns false.
     pub(super) fn each(
         self,
         at: Option<Position>,
-        mut take: impl FnMut(io::Result<(u64, Position, Result<Record, String>)>) -> bool,
+        mut take: impl FnMut(io::Result<Item<Record>>) -> bool,
     ) {
         let at = at.unwrap_or(self.form.begins);
         let (form, charset) = (self.form, self.charset);
         let text: BufReader<_> = self.source.text;
         let mut input = Cursor::new(self.sample).chain(text);
-        if let Err(why) = skip(&mut input, at.offset) {
+        if let Err(why) = skip(&mut input, form.begins.offset) {
             take(Err(why));
             return;
         }
-        let mut frames = form.frames(input, at);
+        // A resumed import frames the earlier records too, to learn which arrays are open.
+        let mut frames = form.frames(input, form.begins);
         loop {
             let frame = match frames.next() {
+                Ok(Some(frame)) if frame.end.offset <= at.offset => continue,
                 Ok(Some(frame)) => frame,
-                Ok(None) => return,
+                Ok(None) => break,
                 Err(why) => {
                     take(Err(why));
                     return;
                 }
             };
-            let (line, end) = (frame.line, frame.end);
-            let record = match read(&form, charset, &frame) {
-                Ok(Some(record)) => Ok(record),
-                Ok(None) => continue,
-                Err(why) => Err(why),
-            };
-            if !take(Ok((line, end, record))) {
+            if item(&form, charset, &frame).is_some_and(|item| !take(Ok(item))) {
                 return;
             }
         }
+        if let Some(end) = frames.open_array() {
+            let why = "the array has no closing ]; check whether the file was cut off";
+            take(Ok(Item {
+                line: end.line,
+                end,
+                record: Err(why.to_owned()),
+                warning: None,
+            }));
+        }
     }
+}
+
+/// Reads and checks the record in `frame`; `None` for an empty line or row.
+fn item(form: &Form, charset: Charset, frame: &Frame) -> Option<Item<Record>> {
+    let Frame {
+        line,
+        last_line,
+        end,
+        ..
+    } = *frame;
+    let stray = match (&form.reading, &frame.bytes) {
+        (Reading::Csv(table), Some(row)) => StrayQuote::find(row, table.separator),
+        _ => None,
+    };
+    let record = match (read(form, charset, frame).transpose()?, stray) {
+        (_, Some(stray @ StrayQuote::JoinsRows)) => Err(stray.describe(last_line)),
+        // With a prefix the cluster would accept it, and all such records would share one key.
+        (Ok(record), _) if record.key.is_empty() => Err("the key is empty".to_owned()),
+        (record, _) => record,
+    };
+    let stray = stray.filter(|_| record.is_ok());
+    Some(Item {
+        line,
+        end,
+        record: match record {
+            Err(why) if last_line > line => {
+                Err(format!("{why}; lines {line} to {last_line} are left out"))
+            }
+            record => record,
+        },
+        warning: stray.map(|stray| format!("line {line}: {}", stray.describe(last_line))),
+    })
 }
 
 fn skip(input: &mut impl BufRead, bytes: u64) -> io::Result<()> {
@@ -167,3 +206,6 @@ fn read(form: &Form, charset: Charset, frame: &Frame) -> Result<Option<Record>, 
     }
     form.reading.read(bytes)
 }
+
+#[cfg(test)]
+mod tests;

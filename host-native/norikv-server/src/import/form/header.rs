@@ -5,7 +5,7 @@ use std::io::Cursor;
 
 use super::guess::SEPARATORS;
 use super::{Columns, Sample};
-use crate::import::frame::{Frame, Frames, Framing, Position, Rows};
+use crate::import::frame::{Frame, Frames, Framing, Position, Rows, StrayQuote};
 use crate::output;
 use crate::records::{Cell, Table, cells};
 
@@ -17,6 +17,8 @@ pub(super) struct Header {
     pub(super) spaced: bool,
     /// Where the rows begin.
     pub(super) end: Position,
+    /// A doubt about its quotes.
+    pub(super) warning: Option<String>,
 }
 
 /// Number of rows that are searched for the header.
@@ -34,7 +36,7 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
         {
             let row = frame.bytes.as_deref().unwrap_or_default();
             let cells = cells(row, separator).unwrap_or_default();
-            if cells.iter().any(|cell| !cell.trim().is_empty()) {
+            if sample.may_cut(&frame) || cells.iter().any(|cell| !cell.trim().is_empty()) {
                 rows.push((frame, cells));
             }
         }
@@ -57,11 +59,14 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
     };
     let mut best: Option<(u8, &Frame, &Vec<Cell>)> = None;
     let mut elsewhere = None;
+    let mut cut = None;
     let mut shown: Option<&Vec<Cell>> = None;
     for (separator, rows) in &candidates {
         for (nth, row) in rows.iter().enumerate() {
             let has_key = column(&row.1, &columns.key).is_some();
-            if is_header(row, nth) {
+            if is_header(row, nth) && sample.may_cut(&row.0) {
+                cut = Some(row.0.line);
+            } else if is_header(row, nth) {
                 if shown.is_none_or(|shown| shown.len() < row.1.len()) {
                     shown = Some(&row.1);
                 }
@@ -75,6 +80,13 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
     }
     let key = &columns.key;
     let Some((separator, frame, names)) = best else {
+        if let Some(line) = cut {
+            return Err(format!(
+                "the header in line {line} does not end within the first {} KiB; \
+                 shorten it, or close its quotes",
+                sample.text.len() >> 10
+            ));
+        }
         return Err(match (elsewhere, shown) {
             (Some(line), _) => format!(
                 "column {key} is named in line {line}, which was not read as the header; \
@@ -90,6 +102,12 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
             },
         });
     };
+    let stray = StrayQuote::find(frame.bytes.as_deref().unwrap_or_default(), separator);
+    let describe =
+        |stray: StrayQuote| format!("line {}: {}", frame.line, stray.describe(frame.last_line));
+    if stray == Some(StrayQuote::JoinsRows) {
+        return Err(describe(StrayQuote::JoinsRows));
+    }
     let names = distinct(names, columns.number_duplicates)?;
     let known = |name: &str| {
         column(&names, name).ok_or_else(|| {
@@ -101,6 +119,7 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
     };
     Ok(Header {
         end: frame.end,
+        warning: stray.map(describe),
         spaced: is_spaced(sample.text, frame, separator),
         table: Table {
             separator,

@@ -7,7 +7,9 @@ use super::Step;
 /// error in a record does not affect the following records.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(in crate::import) struct Json {
-    /// Number of open braces and brackets.
+    /// Number of open arrays around the records.
+    arrays: u64,
+    /// Number of open braces and brackets in the record.
     depth: u32,
     in_string: bool,
     escaped: bool,
@@ -16,6 +18,11 @@ pub(in crate::import) struct Json {
 }
 
 impl Json {
+    /// Whether the scanner is in an array, and between its records.
+    pub(super) const fn is_in_array(&self) -> bool {
+        self.arrays > 0 && self.depth == 0 && !self.in_token
+    }
+
     pub(super) fn step(&mut self, byte: u8) -> Step {
         if self.in_string {
             match byte {
@@ -30,6 +37,11 @@ impl Json {
             return self.inside(byte);
         }
         match byte {
+            b']' => {
+                self.arrays = self.arrays.saturating_sub(1);
+                self.in_token = false;
+                Step::DropAndEnd
+            }
             b',' | b'\n' | b'\r' if self.in_token => {
                 self.in_token = false;
                 Step::DropAndEnd
@@ -42,8 +54,12 @@ impl Json {
                 self.depth = 1;
                 Step::Keep
             }
-            // Brackets of arrays around the records, separators, and a byte-order mark.
-            b'[' | b']' | b',' | b' ' | b'\t' | b'\n' | b'\r' | 0xef | 0xbb | 0xbf => Step::Drop,
+            b'[' => {
+                self.arrays += 1;
+                Step::Drop
+            }
+            // Separators and a byte-order mark.
+            b',' | b' ' | b'\t' | b'\n' | b'\r' | 0xef | 0xbb | 0xbf => Step::Drop,
             _ => {
                 self.in_token = true;
                 self.in_string = byte == b'"';

@@ -11,6 +11,17 @@ pub(in crate::import) struct Rows {
     state: State,
 }
 
+/// A sign that a quote at the start of a field was meant as data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::import) enum StrayQuote {
+    /// Text follows the closing quote, in a later line. RFC 4180 forbids this.
+    JoinsRows,
+    /// Text follows the closing quote, in the same line. Spreadsheets drop both quotes.
+    IsDropped,
+    /// The row is valid, but each of its lines also has the fields of a whole row.
+    MayJoinRows,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     /// At the beginning of a row.
@@ -61,5 +72,47 @@ impl Rows {
             _ => State::Plain,
         };
         Step::Keep
+    }
+}
+
+impl StrayQuote {
+    /// The strongest sign in `row`.
+    pub(in crate::import) fn find(row: &[u8], separator: u8) -> Option<Self> {
+        if !row.contains(&b'"') {
+            return None;
+        }
+        let is_line_end = |byte: &u8| matches!(byte, b'\n' | b'\r');
+        let mut rows = Rows::new(separator, false);
+        let (mut quoted, mut spans_lines) = (false, false);
+        let (mut fields, mut found) = (1, None);
+        for byte in row {
+            rows.step(*byte);
+            match rows.state {
+                State::Field => (quoted, spans_lines, fields) = (false, false, fields + 1),
+                State::Quoted => (quoted, spans_lines) = (true, spans_lines || is_line_end(byte)),
+                State::Plain if byte.is_ascii_whitespace() => {}
+                State::Plain if spans_lines => return Some(Self::JoinsRows),
+                State::Plain if quoted => found = Some(Self::IsDropped),
+                _ => {}
+            }
+        }
+        let mut lines = row.split(is_line_end).filter(|line| !line.is_empty());
+        let may_join = row.iter().any(is_line_end)
+            && lines.all(|line| line.split(|byte| *byte == separator).count() == fields);
+        may_join.then_some(Self::MayJoinRows).or(found)
+    }
+
+    /// What is wrong with a row that ends in `last_line`, and what to do.
+    pub(in crate::import) fn describe(self, last_line: u64) -> String {
+        let what = match self {
+            Self::JoinsRows => "a quote is not closed before the next one opens".to_owned(),
+            Self::IsDropped => {
+                "text follows a closing quote, and the quotes are dropped".to_owned()
+            }
+            Self::MayJoinRows => {
+                format!("the lines up to {last_line} look like rows, but quotes make them one")
+            }
+        };
+        format!(r#"{what}; write a field such as "a as """a""#)
     }
 }

@@ -26,6 +26,7 @@ fn the_records_are_the_same_however_the_file_was_saved() {
             "an array",
             json.replace("}\n{", "},{")
                 .replacen('{', "[{", 1)
+                .replace('\n', "]")
                 .into_bytes(),
             none,
         ),

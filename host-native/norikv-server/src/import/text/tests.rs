@@ -1,0 +1,113 @@
+use super::*;
+use crate::import::Columns;
+
+fn items(shape: &Shape, text: &str, at: Option<Position>) -> Result<Vec<Item<Record>>> {
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(file.path(), text)?;
+    let mut items = Vec::new();
+    Text::open(file.path(), Charset::default(), shape)?.each(at, |item| {
+        items.push(item.unwrap());
+        true
+    });
+    Ok(items)
+}
+
+fn refusals(shape: &Shape, text: &str) -> Vec<String> {
+    let items = items(shape, text, None).unwrap().into_iter();
+    items.filter_map(|item| item.record.err()).collect()
+}
+
+fn csv() -> Shape {
+    Shape::Csv(Columns {
+        key: "id".to_owned(),
+        ..Columns::default()
+    })
+}
+
+fn json() -> Shape {
+    Shape::Json {
+        key: Some("id".to_owned()),
+    }
+}
+
+#[test]
+fn rows_that_a_stray_quote_joins_are_refused_with_their_lines() {
+    for rows in [
+        "1,\"a\n2,b\n3,\"c\n4,d\n",
+        "1,\"a\n2,b\n3,\" c\"\n4,d\n",
+        "1,\"a\n2,b\n3,c\n",
+    ] {
+        for line_end in ["\n", "\r\n", "\r"] {
+            let text = format!("id,title\n0,z\n{rows}").replace('\n', line_end);
+            let refused = refusals(&csv(), &text);
+            assert_eq!(refused.len(), 1, "{text:?}");
+            assert!(
+                refused[0].ends_with("lines 3 to 5 are left out"),
+                "{refused:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn doubtful_quotes_are_accepted_with_a_warning() {
+    for (row, warns) in [
+        ("1,\"a\n2,b\n3,12\"", true),
+        ("1,\"Heroes\" live", true),
+        ("1,\"two\n\"\"lines\"\"\" ", false),
+        ("\"1\",12\" single", false),
+    ] {
+        let items = items(&csv(), &format!("id,title\n{row}\n"), None).unwrap();
+        assert!(items[0].record.is_ok(), "{row}");
+        assert_eq!(items[0].warning.is_some(), warns, "{row}");
+    }
+}
+
+#[test]
+fn header_that_takes_in_rows_or_outgrows_the_sample_is_refused() {
+    let long = "x".repeat(SAMPLE_BYTES);
+    for (header, expected) in [
+        (
+            "id,\"title\n7,\"a".to_owned(),
+            "line 1: a quote is not closed",
+        ),
+        (format!("id,{long}"), "first 64 KiB"),
+        (format!("{long},id"), "first 64 KiB"),
+        (format!("id,\"{long}\""), "first 64 KiB"),
+    ] {
+        let why = items(&csv(), &format!("{header}\n1,b\n"), None).unwrap_err();
+        assert!(why.to_string().contains(expected), "{why}");
+    }
+}
+
+#[test]
+fn array_that_is_cut_anywhere_is_reported() {
+    let text = "[{\"id\":1},\n {\"id\":\"]\",\"a\":[2]}\n]";
+    assert!(refusals(&json(), text).is_empty());
+    for length in 1..text.len() {
+        if let Ok(items) = items(&json(), &text[..length], None) {
+            assert!(items.last().unwrap().record.is_err(), "{length}");
+        }
+    }
+    assert_eq!(refusals(&json(), "[{\"id\":1},null]\n").len(), 1);
+}
+
+#[test]
+fn resumed_import_knows_that_the_array_is_open() {
+    let text = "[{\"id\":1},{\"id\":2}";
+    let first = items(&json(), text, None).unwrap()[0].end;
+    let rest = items(&json(), text, Some(first)).unwrap();
+    let accepted: Vec<_> = rest.iter().map(|item| item.record.is_ok()).collect();
+    assert_eq!(accepted, [true, false]);
+}
+
+#[test]
+fn empty_key_is_refused_before_a_prefix_can_hide_it() {
+    for (shape, text) in [
+        (Shape::Tsv, "\tvalue\n"),
+        (json(), r#"{"id":""}"#),
+        (Shape::Json { key: None }, r#"{"key":"","value":"v"}"#),
+    ] {
+        assert_eq!(refusals(&shape, text), ["the key is empty"]);
+    }
+}
