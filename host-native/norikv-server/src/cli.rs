@@ -6,6 +6,7 @@ mod doctor;
 mod keys;
 mod lock;
 mod recover_token;
+mod script;
 mod sim;
 mod token;
 mod transfer;
@@ -27,6 +28,7 @@ use keys::{GET_HELP, SCAN_HELP, TXN_HELP};
 use lock::LOCK_HELP;
 pub(crate) use lock::Lock;
 pub(crate) use recover_token::RecoverToken;
+pub(crate) use script::Script;
 pub(crate) use sim::{Sim, SimWorld};
 pub(crate) use token::{AccessArg, CreateToken, ScopeArg, Token};
 pub(crate) use transfer::{ExportArgs, FileFormat, ImportArgs, ImportFormat};
@@ -50,6 +52,8 @@ pub(crate) struct Cli {
     /// How results are printed.
     #[arg(long, global = true, value_enum, default_value_t, help_heading = EVERYWHERE)]
     pub(crate) output: Output,
+    #[command(flatten)]
+    pub(crate) script: Script,
     #[command(subcommand)]
     pub(crate) command: Command,
 }

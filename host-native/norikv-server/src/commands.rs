@@ -43,6 +43,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
     let Cli {
         target,
         output,
+        script,
         command,
     } = cli;
     match command {
@@ -74,15 +75,17 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             kv::get(&client(&target)?, &key, consistency.into(), output).await
         }
         Command::Del { key } => kv::del(&client(&target)?, &key, output).await,
-        Command::Scan(args) => kv::scan(&client(&target)?, args, output).await,
+        Command::Scan(args) => kv::scan(&client(&target)?, args, script.keys(), output).await,
         Command::Cas { key, expect, value } => {
             kv::cas(&client(&target)?, &key, &expect, value, output).await
         }
         Command::Incr { key, by } => txn::incr(&client(&target)?, &key, by, output).await,
         Command::Lock(args) => lock::run(&lock_client(&target, args.ttl)?, args).await,
         Command::Watchdog => lock::watchdog::run().await,
-        Command::Txn(args) => txn::txn(&client(&target)?, args, output).await,
-        Command::Watch(args) => txn::watch(&long_timeout_client(&target)?, args, output).await,
+        Command::Txn(args) => txn::txn(&client(&target)?, args, script, output).await,
+        Command::Watch(args) => {
+            txn::watch(&long_timeout_client(&target)?, args, script.keys(), output).await
+        }
         Command::Import(args) => import::run(|| long_timeout_client(&target), args, output).await,
         Command::Export(args) => export::run(&long_timeout_client(&target)?, args).await,
         Command::Backup(args) => backup::run(|| long_timeout_client(&target), args, output).await,

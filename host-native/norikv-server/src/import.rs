@@ -40,7 +40,7 @@ pub(crate) struct Import {
     pub(crate) shape: Shape,
     pub(crate) charset: Charset,
     /// The prefix added to each key.
-    pub(crate) prefix: String,
+    pub(crate) prefix: Vec<u8>,
     /// Time to live of values without an expiry of their own.
     pub(crate) ttl: Option<Duration>,
     /// Maximum number of requests in flight.
@@ -206,7 +206,7 @@ impl Import {
 
     fn add_prefix(&self, record: &mut Record) {
         if !self.prefix.is_empty() {
-            record.key = [self.prefix.as_bytes(), &record.key].concat().into();
+            record.key = [self.prefix.as_slice(), &record.key].concat().into();
         }
     }
 
@@ -231,8 +231,14 @@ impl Import {
             terms.extend(value.map(|value| (name.to_owned(), value)));
         };
         let flag = |set: bool| set.then(|| "set".to_owned());
-        let prefix = Some(self.prefix.clone());
-        set_term("prefix", prefix.filter(|prefix| !prefix.is_empty()));
+        match str::from_utf8(&self.prefix) {
+            Ok("") => {}
+            Ok(prefix) => set_term("prefix", Some(prefix.to_owned())),
+            Err(_binary) => set_term(
+                "escaped-prefix",
+                Some(self.prefix.escape_ascii().to_string()),
+            ),
+        }
         set_term("ttl", self.ttl.map(|ttl| format!("{} ms", ttl.as_millis())));
         set_term("encoding", self.charset.name().map(str::to_owned));
         let format = match &self.shape {

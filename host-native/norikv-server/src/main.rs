@@ -1,18 +1,21 @@
 //! `norikv`: one binary that runs a node or a local cluster, and is also their client.
 //!
 //! **Invariant: the exit code says whether the command succeeded.** 0: success; 1: failure; 2:
-//! invalid command line; 3: an import that left out some lines.
+//! invalid command line; 3: an import that left out some lines. [`exit::Status`] has the codes
+//! that a script can ask for.
 
 mod atomic_file;
 mod backup;
 mod cli;
 mod commands;
 mod config;
+mod exit;
 mod export;
 mod folders;
 mod health;
 mod import;
 mod invitation;
+mod key_syntax;
 mod log;
 mod output;
 mod records;
@@ -23,17 +26,23 @@ mod token;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser};
 
 use cli::Cli;
 
 fn main() -> ExitCode {
+    let mut cli = parse_arguments();
+    if let Err(why) = cli.decode_keys() {
+        Cli::command().error(ErrorKind::InvalidValue, why).exit();
+    }
+    let script = cli.script;
     let outcome = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
         .map_err(anyhow::Error::from)
         .and_then(|runtime| {
-            let outcome = runtime.block_on(commands::run(parse_arguments()));
+            let outcome = runtime.block_on(commands::run(cli));
             // All necessary work is finished here. A pending read of standard input (`start
             // --until-stdin-ends`) must not keep the process alive.
             runtime.shutdown_background();
@@ -45,7 +54,7 @@ fn main() -> ExitCode {
         Err(error) if is_broken_pipe(&error) => ExitCode::FAILURE,
         Err(error) => {
             output::note(format!("norikv: {}", output::sentence(&error)));
-            ExitCode::FAILURE
+            script.failure(exit::Status::of(&error))
         }
     }
 }

@@ -55,7 +55,7 @@ pub(crate) enum Format {
         /// The name of the field, or a dot-separated path to it.
         name: String,
         /// A prefix that the key may have before the field's content.
-        prefix: String,
+        prefix: Vec<u8>,
     },
     /// Key, tab, value; tabs, line feeds and backslashes escaped.
     Tsv,

@@ -71,9 +71,11 @@ const PARTS: [&str; 29] = [
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
-const SERVER: [&str; 17] = [
+const SERVER: [&str; 19] = [
     "atomic_file",
+    "exit",
     "output",
+    "key_syntax",
     "shell",
     "records",
     "config",

@@ -165,6 +165,9 @@ All [commands](#norikv) and flags of `norikv`. `norikv COMMAND --help` prints th
 | 1 | failure, including a request that failed with any [error code](errors.md) |
 | 2 | the command line is invalid |
 | 3 | `import` wrote all records but some, which it names |
+| 4 | with `--detailed-exit-codes`: there is no such key |
+| 5 | with `--detailed-exit-codes`: a comparison failed, or a lock is held |
+| 6 | with `--detailed-exit-codes`: no node or no leader answered in time; a write may have been applied |
 
 [`norikv lock`](#norikv-lock) exits with the status of the command that it ran.
 ";

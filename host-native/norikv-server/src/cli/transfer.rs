@@ -1,5 +1,6 @@
 //! Arguments of `import` and `export`.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
@@ -22,7 +23,7 @@ pub(crate) struct ImportArgs {
     pub(crate) value: Option<String>,
     /// Put this before each key.
     #[arg(long, default_value = "")]
-    pub(crate) prefix: String,
+    pub(crate) prefix: OsString,
     /// The time to live of records without an expiry time of their own, such as 30s, 5m, 2h, 7d.
     #[arg(long, value_parser = norikv_api::ttl::parse)]
     pub(crate) ttl: Option<u64>,
@@ -59,7 +60,7 @@ pub(crate) struct ExportArgs {
     pub(crate) key: Option<String>,
     /// Only keys that begin with this.
     #[arg(long, default_value = "")]
-    pub(crate) prefix: String,
+    pub(crate) prefix: OsString,
     /// Remove the prefix from the keys. `import --prefix` adds a prefix back.
     #[arg(long)]
     pub(crate) strip_prefix: bool,

@@ -20,7 +20,7 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
         "{spinner} {pos} records {per_sec}",
     )?);
     let export = Export {
-        prefix: args.prefix.as_bytes(),
+        prefix: args.prefix.as_encoded_bytes(),
         strips_prefix: args.strip_prefix,
         format: &format,
     };
@@ -47,7 +47,7 @@ fn format(args: &ExportArgs) -> Result<Format> {
         }
         (FileFormat::Ndjson, Some(name)) => Ok(Format::Field {
             name: name.clone(),
-            prefix: args.prefix.clone(),
+            prefix: args.prefix.as_encoded_bytes().to_vec(),
         }),
         (FileFormat::Tsv, None) => Ok(Format::Tsv),
         (FileFormat::Tsv, Some(_)) => bail!("--key names a JSON field; tsv has none"),

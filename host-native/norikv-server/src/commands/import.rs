@@ -59,7 +59,7 @@ pub(super) async fn run(
         shape: shape(&args)?,
         file: args.file,
         charset: args.encoding.unwrap_or_default(),
-        prefix: args.prefix,
+        prefix: args.prefix.into_encoded_bytes(),
         ttl: args.ttl.map(Duration::from_millis),
         in_flight: args.in_flight,
     };

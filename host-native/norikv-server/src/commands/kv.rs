@@ -13,6 +13,8 @@ use norikv_client::{Client, Consistency, Expect, Expiry, Item, PutOptions, Store
 use norikv_types::{Version, WallMs};
 
 use crate::cli::{Put, Scan};
+use crate::exit::Status;
+use crate::key_syntax::KeySyntax;
 use crate::output::{self, Output};
 use crate::shell;
 
@@ -56,7 +58,7 @@ pub(super) async fn get(
 ) -> Result<ExitCode> {
     let key = key.as_bytes();
     let Some(held) = client.read(key, consistency).await? else {
-        return Err(anyhow!("there is no key {}", output::text(key)));
+        return Err(no_such_key(key));
     };
     let StoredValue {
         value,
@@ -103,7 +105,12 @@ pub(super) async fn cas(
     )
 }
 
-pub(super) async fn scan(client: &Client, args: Scan, output: Output) -> Result<ExitCode> {
+pub(super) async fn scan(
+    client: &Client,
+    args: Scan,
+    keys: KeySyntax,
+    output: Output,
+) -> Result<ExitCode> {
     let mut left = args.limit;
     let mut scan = client.scan_all(args.prefix.as_bytes(), args.consistency.into());
     if let Some(after) = args.after {
@@ -119,7 +126,7 @@ pub(super) async fn scan(client: &Client, args: Scan, output: Output) -> Result<
                 Output::Json => output::json(&ItemBody::of(item))?,
                 Output::Table => {
                     table.add_row([
-                        output::text(&item.key),
+                        keys.show(&item.key),
                         output::excerpt(&item.value),
                         item.version.to_string(),
                     ]);
@@ -140,6 +147,10 @@ pub(super) async fn scan(client: &Client, args: Scan, output: Output) -> Result<
         }
     }
     if let Some(last) = last.filter(|_| scan.has_more()) {
+        let last = match keys {
+            KeySyntax::Literal => last,
+            KeySyntax::Escaped => keys.show(&last).into(),
+        };
         output::note(match shell::word(&last) {
             Some(last) => format!(
                 "there are more keys: add --after {last} to see the next ones, or --limit N to see more at once"
@@ -156,6 +167,10 @@ fn expiry_from_ttl(ttl: Duration) -> WallMs {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     let at = since.unwrap_or_default() + ttl;
     WallMs(u64::try_from(at.as_millis()).unwrap_or(u64::MAX))
+}
+
+fn no_such_key(key: &[u8]) -> anyhow::Error {
+    Status::NoSuchKey.error(format!("there is no key {}", output::text(key)))
 }
 
 fn written(version: Version, output: Output) -> Result<ExitCode> {

@@ -14,13 +14,14 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitCode, ExitStatus};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow};
 use norikv_client::{Client, Consistency, Lock};
 use rustix::process::Signal;
 use rustix::system::uname;
 use tokio::time::{sleep_until, timeout_at};
 
 use self::job::{Ended, Job};
+use crate::exit::Status;
 use crate::{cli, output};
 
 pub(super) async fn run(client: &Client, args: cli::Lock) -> Result<ExitCode> {
@@ -57,7 +58,8 @@ async fn acquire(client: &Client, args: &cli::Lock) -> Result<Lock> {
     }
     let held = client.read(key, Consistency::Linearizable).await?;
     let holder = held.map_or_else(String::new, |held| output::text(&held.value));
-    bail!("the lock {} is held by {holder}", output::text(key));
+    let message = format!("the lock {} is held by {holder}", output::text(key));
+    Err(Status::CompareFailed.error(message))
 }
 
 /// Runs the command until its group is empty, and returns its status.

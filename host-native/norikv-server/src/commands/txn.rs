@@ -10,7 +10,9 @@ use bytes::Bytes;
 use norikv_api::{CountedBody, ResultBody, TransactedBody, TransactionBody, WatchLine, etag, ttl};
 use norikv_client::{Change, Check, Client, Compare, Step, StepAnswer, Transaction};
 
-use crate::cli::{Txn, Watch};
+use crate::cli::{Script, Txn, Watch};
+use crate::exit::Status;
+use crate::key_syntax::KeySyntax;
 use crate::output::{self, Output};
 
 pub(super) async fn incr(
@@ -30,9 +32,14 @@ pub(super) async fn incr(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Carries out a transaction. The exit code is 1 if a comparison failed and the steps of `--else`
-/// were carried out.
-pub(super) async fn txn(client: &Client, args: Txn, output: Output) -> Result<ExitCode> {
+/// Carries out a transaction. The command fails if the steps of `--else` were carried out.
+pub(super) async fn txn(
+    client: &Client,
+    args: Txn,
+    script: Script,
+    output: Output,
+) -> Result<ExitCode> {
+    let keys = script.keys();
     let transaction = match &args.file {
         Some(path) => {
             let mut text = String::new();
@@ -49,9 +56,9 @@ pub(super) async fn txn(client: &Client, args: Txn, output: Output) -> Result<Ex
             body.into_transaction().map_err(|why| anyhow!(why))?
         }
         None => Transaction {
-            compares: all(&args.compares, compare)?,
-            then: all(&args.then, step)?,
-            otherwise: all(&args.otherwise, step)?,
+            compares: all(&args.compares, |text| compare(text, keys))?,
+            then: all(&args.then, |text| step(text, keys))?,
+            otherwise: all(&args.otherwise, |text| step(text, keys))?,
         },
     };
     let transacted = client.transact(&transaction).await?;
@@ -69,7 +76,7 @@ pub(super) async fn txn(client: &Client, args: Txn, output: Output) -> Result<Ex
             };
             output::line(format!("{branch} {}", transacted.version))?;
             for (step, answer) in steps.iter().zip(&transacted.answers) {
-                let key = output::text(step.key());
+                let key = keys.show(step.key());
                 match answer {
                     StepAnswer::Done => {}
                     StepAnswer::Absent => output::line(format!("{key}: absent"))?,
@@ -84,11 +91,16 @@ pub(super) async fn txn(client: &Client, args: Txn, output: Output) -> Result<Ex
     Ok(if transacted.succeeded {
         ExitCode::SUCCESS
     } else {
-        ExitCode::FAILURE
+        script.failure(Some(Status::CompareFailed))
     })
 }
 
-pub(super) async fn watch(client: &Client, args: Watch, output: Output) -> Result<ExitCode> {
+pub(super) async fn watch(
+    client: &Client,
+    args: Watch,
+    keys: KeySyntax,
+    output: Output,
+) -> Result<ExitCode> {
     let mut watch = client.watch(args.prefix.as_bytes(), args.cursor.as_deref().unwrap_or(""));
     let mut left = args.limit.unwrap_or(u64::MAX);
     while left > 0 {
@@ -98,7 +110,7 @@ pub(super) async fn watch(client: &Client, args: Watch, output: Output) -> Resul
                 output::json(&WatchLine::of(event))?;
                 continue;
             }
-            let key = output::text(&event.key);
+            let key = keys.show(&event.key);
             let version = event.version;
             match &event.change {
                 Change::Put { value, .. } => {
@@ -125,7 +137,7 @@ fn all<T>(texts: &[String], parse: impl Fn(&str) -> Result<T>) -> Result<Vec<T>>
 }
 
 /// `KEY exists`, `KEY absent`, `KEY version 3-41`, `KEY is VALUE`.
-fn compare(text: &str) -> Result<Compare> {
+fn compare(text: &str, keys: KeySyntax) -> Result<Compare> {
     let (key, rest) = text.split_once(' ').context(CONDITIONS)?;
     let check = match rest.split_once(' ').unwrap_or((rest, "")) {
         ("exists", "") => Check::Exists,
@@ -140,14 +152,14 @@ fn compare(text: &str) -> Result<Compare> {
         ("is", value) => Check::Value(Bytes::copy_from_slice(value.as_bytes())),
         _ => bail!(CONDITIONS),
     };
-    let key = Bytes::copy_from_slice(key.as_bytes());
+    let key = keys.parse(key.as_bytes())?.into();
     Ok(Compare { key, check })
 }
 
 /// `put KEY VALUE`, `put KEY --ttl 30s VALUE`, `del KEY`, `get KEY`.
-fn step(text: &str) -> Result<Step> {
+fn step(text: &str, keys: KeySyntax) -> Result<Step> {
     let (op, rest) = text.split_once(' ').context(STEPS)?;
-    let bytes = |text: &str| Bytes::copy_from_slice(text.as_bytes());
+    let parse = |key: &str| keys.parse(key.as_bytes()).map(Bytes::from);
     Ok(match op {
         "put" => {
             let (key, rest) = rest.split_once(' ').context(STEPS)?;
@@ -159,13 +171,13 @@ fn step(text: &str) -> Result<Step> {
                 None => (None, rest),
             };
             Step::Put {
-                key: bytes(key),
-                value: bytes(value),
+                key: parse(key)?,
+                value: Bytes::copy_from_slice(value.as_bytes()),
                 ttl_ms,
             }
         }
-        "del" => Step::Delete { key: bytes(rest) },
-        "get" => Step::Get { key: bytes(rest) },
+        "del" => Step::Delete { key: parse(rest)? },
+        "get" => Step::Get { key: parse(rest)? },
         _ => bail!(STEPS),
     })
 }

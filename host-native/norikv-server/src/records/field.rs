@@ -21,7 +21,7 @@ pub(super) fn read(text: &[u8], name: &str) -> Result<Record, String> {
 pub(super) fn write(
     record: &Record,
     name: &str,
-    prefix: &str,
+    prefix: &[u8],
     out: &mut Vec<u8>,
 ) -> Result<(), String> {
     let Ok(field) = key_of(&record.value, name) else {
@@ -31,7 +31,7 @@ pub(super) fn write(
              export without --key, or as tsv"
         ));
     };
-    let unprefixed = record.key.strip_prefix(prefix.as_bytes());
+    let unprefixed = record.key.strip_prefix(prefix);
     if record.key != field.as_bytes() && unprefixed != Some(field.as_bytes()) {
         let shown = output::text(&record.key);
         let field = output::text(field.as_bytes());

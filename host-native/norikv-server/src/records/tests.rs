@@ -8,7 +8,7 @@ const TSV: Reading = Reading::Tsv { empty_columns: 0 };
 fn field(name: &str) -> (Format, Reading) {
     let format = Format::Field {
         name: name.to_owned(),
-        prefix: "p:".to_owned(),
+        prefix: b"p:".to_vec(),
     };
     (format, Reading::Field(name.to_owned()))
 }

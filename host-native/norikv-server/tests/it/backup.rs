@@ -22,7 +22,7 @@ use tempfile::TempDir;
 
 use crate::cluster::Cluster;
 use crate::{http, norikv, output_text};
-use closed::Closed;
+pub(crate) use closed::Closed;
 
 const PAIRS: u64 = 20;
 

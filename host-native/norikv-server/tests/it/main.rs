@@ -38,6 +38,7 @@ mod operators;
 mod rate;
 mod recover;
 mod redis;
+mod scripts;
 mod sim;
 mod snapshot;
 mod sockets;

@@ -1,0 +1,73 @@
+//! The options for scripts.
+
+use std::ffi::OsString;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::process::ExitCode;
+
+use anyhow::Result;
+use clap::Args;
+
+use super::{Backup, Cli, Command, EVERYWHERE, Shard, Token};
+use crate::exit::Status;
+use crate::key_syntax::KeySyntax;
+
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct Script {
+    /// Take keys and prefixes with the escapes that `scan` prints, such as `\xff`, `\u{0}` and
+    /// `\n`; a backslash is `\\`. Print each key as one such word.
+    #[arg(long, global = true, help_heading = EVERYWHERE)]
+    escaped_keys: bool,
+    /// Exit with 4 if there is no such key, 5 if a comparison fails or a lock is held, and 6 if the
+    /// cluster does not answer.
+    #[arg(long, global = true, help_heading = EVERYWHERE)]
+    pub(crate) detailed_exit_codes: bool,
+}
+
+impl Script {
+    pub(crate) const fn keys(self) -> KeySyntax {
+        if self.escaped_keys {
+            KeySyntax::Escaped
+        } else {
+            KeySyntax::Literal
+        }
+    }
+
+    /// The exit code of a failure.
+    pub(crate) fn failure(self, status: Option<Status>) -> ExitCode {
+        let status = status.filter(|_| self.detailed_exit_codes);
+        status.map_or(ExitCode::FAILURE, ExitCode::from)
+    }
+}
+
+impl Cli {
+    /// Replaces each argument that is a key, or a part of one, with the bytes that it means.
+    ///
+    /// # Errors
+    /// When one has an invalid escape.
+    pub(crate) fn decode_keys(&mut self) -> Result<()> {
+        for key in keys(&mut self.command) {
+            *key = OsString::from_vec(self.script.keys().parse(key.as_bytes())?);
+        }
+        Ok(())
+    }
+}
+
+/// The arguments that are keys. `txn` has keys inside its arguments, and decodes them itself.
+fn keys(command: &mut Command) -> Vec<&mut OsString> {
+    match command {
+        Command::Get { key, .. }
+        | Command::Del { key }
+        | Command::Cas { key, .. }
+        | Command::Incr { key, .. }
+        | Command::Shard(Shard::Locate { key, .. }) => vec![key],
+        Command::Put(args) => vec![&mut args.key],
+        Command::Scan(args) => args.after.iter_mut().chain([&mut args.prefix]).collect(),
+        Command::Watch(args) => vec![&mut args.prefix],
+        Command::Lock(args) => vec![&mut args.name],
+        Command::Import(args) => vec![&mut args.prefix],
+        Command::Export(args) => vec![&mut args.prefix],
+        Command::Backup(Backup::Restore { prefix, .. }) => prefix.iter_mut().collect(),
+        Command::Token(Token::Create(args)) => args.prefixes.iter_mut().collect(),
+        _ => Vec::new(),
+    }
+}
