@@ -23,8 +23,8 @@ pub(crate) use backup::Backup;
 pub(crate) use cluster::{Cluster, Init, Invite, Join, MayStop, Recover, Setting};
 use doctor::DOCTOR_HELP;
 pub(crate) use doctor::Doctor;
-pub(crate) use keys::{Freshness, Put, Scan, Txn, Watch};
-use keys::{GET_HELP, SCAN_HELP, TXN_HELP};
+use keys::{DEL_HELP, GET_HELP, SCAN_HELP, TXN_HELP};
+pub(crate) use keys::{Del, Existing, Freshness, Put, Range, Scan, Txn, Watch};
 use lock::LOCK_HELP;
 pub(crate) use lock::Lock;
 pub(crate) use recover_token::RecoverToken;
@@ -32,7 +32,7 @@ pub(crate) use script::Script;
 pub(crate) use sim::{Sim, SimWorld};
 pub(crate) use token::{AccessArg, CreateToken, ScopeArg, Token};
 pub(crate) use transfer::{ExportArgs, FileFormat, ImportArgs, ImportFormat};
-use values::{groups, number, seconds};
+use values::{duration, groups, number, seconds};
 
 /// A sharded, Raft-replicated key-value store.
 #[derive(Debug, Parser)]
@@ -135,12 +135,21 @@ pub(crate) enum Command {
         #[arg(long, value_enum, default_value_t)]
         consistency: Freshness,
     },
-    /// Remove a key, if it exists.
-    Del {
-        /// The key.
-        key: OsString,
+    /// Remove a key, or all keys of a prefix or a range.
+    #[command(after_help = DEL_HELP)]
+    Del(Del),
+    /// Give a value a new time to live, without sending the value.
+    #[command(after_help = "Example:\n  norikv expire session:7 30m")]
+    Expire {
+        #[command(flatten)]
+        of: Existing,
+        /// How long the value lives from now on: `1500ms`, `30s`, `5m`, `2h`, `7d`.
+        #[arg(value_parser = duration)]
+        ttl: Duration,
     },
-    /// List the keys that begin with a prefix, in byte order.
+    /// Remove the time to live of a value.
+    Persist(Existing),
+    /// List or count the keys that begin with a prefix, in byte order.
     #[command(after_help = SCAN_HELP)]
     Scan(Scan),
     /// Store a value only if the key still has the expected version, or is absent as expected.
@@ -155,6 +164,9 @@ pub(crate) enum Command {
         /// The value.
         #[arg(allow_negative_numbers = true)]
         value: OsString,
+        /// How long the value lives: `1500ms`, `30s`, `5m`, `2h`, `7d`.
+        #[arg(long, value_parser = duration)]
+        ttl: Option<Duration>,
     },
     /// Add to a number and print the sum. An absent key counts as 0.
     #[command(after_help = "Examples:\n  norikv incr visits\n  norikv incr stock --by=-3")]

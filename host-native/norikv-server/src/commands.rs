@@ -5,6 +5,7 @@ mod cert;
 mod cluster;
 mod compact;
 mod config;
+mod del;
 mod dev;
 mod doctor;
 mod export;
@@ -15,6 +16,7 @@ mod kv;
 mod listen;
 mod lock;
 mod members;
+mod scan;
 mod shard;
 mod signals;
 mod sim;
@@ -31,10 +33,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::CommandFactory;
-use norikv_client::{Client, Config, Consistency, Security};
+use norikv_client::{Bounds, Client, Config, Consistency, Expiry, Security};
 use norikv_transport_quic::Authority;
 
-use crate::cli::{Bench, Cli, Command, Freshness, Target};
+use crate::cli::{Bench, Cli, Command, Freshness, Range, Target};
 use crate::folders::AUTHORITY;
 use crate::{output, token};
 
@@ -74,11 +76,18 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         Command::Get { key, consistency } => {
             kv::get(&client(&target)?, &key, consistency.into(), output).await
         }
-        Command::Del { key } => kv::del(&client(&target)?, &key, output).await,
-        Command::Scan(args) => kv::scan(&client(&target)?, args, script.keys(), output).await,
-        Command::Cas { key, expect, value } => {
-            kv::cas(&client(&target)?, &key, &expect, value, output).await
+        Command::Del(args) => del::run(&client(&target)?, args, script, output).await,
+        Command::Expire { of, ttl } => {
+            kv::set_expiry(&client(&target)?, of, Expiry::After(ttl), output).await
         }
+        Command::Persist(of) => kv::set_expiry(&client(&target)?, of, Expiry::Never, output).await,
+        Command::Scan(args) => scan::run(&client(&target)?, args, script.keys(), output).await,
+        Command::Cas {
+            key,
+            expect,
+            value,
+            ttl,
+        } => kv::cas(&client(&target)?, &key, &expect, value, ttl, output).await,
         Command::Incr { key, by } => txn::incr(&client(&target)?, &key, by, output).await,
         Command::Lock(args) => lock::run(&lock_client(&target, args.ttl)?, args).await,
         Command::Watchdog => lock::watchdog::run().await,
@@ -218,6 +227,13 @@ impl From<Freshness> for Consistency {
             Freshness::Follower => Self::Follower,
             Freshness::StaleOk => Self::StaleOk,
         }
+    }
+}
+
+impl From<Range> for Bounds {
+    fn from(Range { from, to }: Range) -> Self {
+        let [from, to] = [from, to].map(|key| key.map(|key| key.into_encoded_bytes().into()));
+        Self::new(from, to)
     }
 }
 

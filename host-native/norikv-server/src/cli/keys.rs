@@ -2,10 +2,12 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use norikv_types::Version;
 
-use super::values::number;
+use super::values::{duration, number, version};
 
 #[derive(Debug, Args)]
 pub(crate) struct Put {
@@ -22,8 +24,48 @@ pub(crate) struct Put {
     #[arg(long)]
     pub(crate) file: Option<PathBuf>,
     /// How long the value lives: `1500ms`, `30s`, `5m`, `2h`, `7d`.
-    #[arg(long, value_parser = norikv_api::ttl::parse)]
-    pub(crate) ttl: Option<u64>,
+    #[arg(long, value_parser = duration)]
+    pub(crate) ttl: Option<Duration>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Del {
+    /// The key. It is never a pattern.
+    #[arg(
+        required_unless_present_any = ["prefix", "from", "to"],
+        conflicts_with_all = ["prefix", "from", "to", "dry_run", "yes"]
+    )]
+    pub(crate) key: Option<OsString>,
+    /// Remove the keys that begin with this.
+    #[arg(long)]
+    pub(crate) prefix: Option<OsString>,
+    #[command(flatten)]
+    pub(crate) range: Range,
+    /// Count the keys of the prefix or range, and remove nothing.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Confirm a deletion of every key of the cluster.
+    #[arg(long)]
+    pub(crate) yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Range {
+    /// Only this key and those above it, in byte order.
+    #[arg(long, value_name = "KEY")]
+    pub(crate) from: Option<OsString>,
+    /// Only keys below this one.
+    #[arg(long, value_name = "KEY")]
+    pub(crate) to: Option<OsString>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Existing {
+    /// The key.
+    pub(crate) key: OsString,
+    /// Fail unless the key has this version, such as 3-41.
+    #[arg(long, value_name = "VERSION", value_parser = version)]
+    pub(crate) if_version: Option<Version>,
 }
 
 #[derive(Debug, Args)]
@@ -55,6 +97,9 @@ pub(crate) struct Watch {
     /// Also print cursors, from which a later watch can resume.
     #[arg(long)]
     pub(crate) cursors: bool,
+    /// Also print an event when a value expires.
+    #[arg(long)]
+    pub(crate) expiries: bool,
     /// Stop after this many changes. The last batch is printed in full, so there may be a few more.
     #[arg(long, value_parser = number(0..=u64::MAX))]
     pub(crate) limit: Option<u64>,
@@ -71,6 +116,21 @@ pub(crate) struct Scan {
     /// Start after this key, typically the last key of an earlier scan.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     pub(crate) after: Option<OsString>,
+    #[command(flatten)]
+    pub(crate) range: Range,
+    /// List in descending order.
+    #[arg(long)]
+    pub(crate) reverse: bool,
+    /// Print only the keys, one per line.
+    #[arg(long)]
+    pub(crate) keys_only: bool,
+    /// Print one level of a tree, without values. Keys are cut after the first delimiter that
+    /// follows the prefix, and each result is printed once.
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) delimiter: Option<OsString>,
+    /// Print only the number of keys.
+    #[arg(long, conflicts_with_all = ["limit", "after", "reverse", "keys_only", "delimiter", "cursor"])]
+    pub(crate) count: bool,
     /// The consistency level of the reads.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) consistency: Freshness,
@@ -101,10 +161,21 @@ Examples:
   norikv get photo > photo.jpg
   norikv get hello --output json     with its version, and its expiry time";
 
+pub(super) const DEL_HELP: &str = "Examples:
+  norikv del hello
+  norikv del --prefix app/ --dry-run
+  norikv del --from log/2024 --to log/2026
+  norikv del --prefix '' --yes               every key
+
+A prefix or range is removed in steps, not atomically. Keys that are written meanwhile stay.";
+
 pub(super) const SCAN_HELP: &str = "Examples:
   norikv scan user:
   norikv scan user: --limit 1000
   norikv scan user: --after user:41    the keys after user:41
+  norikv scan user: --count
+  norikv scan log/ --reverse --limit 1 the last key
+  norikv scan app/ --delimiter /       one level, like ls
 
 When there are more keys, standard error shows the --after value for the next page.";
 

@@ -4,7 +4,8 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::Args;
-use norikv_api::ttl;
+
+use super::values::duration;
 
 #[derive(Debug, Args)]
 pub(crate) struct Lock {
@@ -16,18 +17,18 @@ pub(crate) struct Lock {
     /// Fail instead of waiting if the lock is held.
     #[arg(long)]
     pub(crate) no_wait: bool,
+    /// Fail if the lock is still held after this time, such as 30s [default: wait without a limit]
+    #[arg(long, value_name = "DURATION", value_parser = duration, conflicts_with = "no_wait")]
+    pub(crate) wait: Option<Duration>,
     /// The command and its arguments.
     #[arg(last = true, required = true)]
     pub(crate) command: Vec<OsString>,
 }
 
-fn duration(text: &str) -> Result<Duration, String> {
-    ttl::parse(text).map(Duration::from_millis)
-}
-
 pub(super) const LOCK_HELP: &str = "Examples:
   norikv lock nightly-job -- ./backup.sh
   norikv lock nightly-job --no-wait -- ./backup.sh
+  norikv lock nightly-job --wait 5m -- ./backup.sh
   norikv get nightly-job                            who holds it
 
 The command finds its fencing token in NORIKV_LOCK_VERSION: TERM-INDEX, higher for each later holder.

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 
-use super::{Backup, Cli, Command, EVERYWHERE, Shard, Token};
+use super::{Backup, Cli, Command, EVERYWHERE, Range, Shard, Token};
 use crate::exit::Status;
 use crate::key_syntax::KeySyntax;
 
@@ -56,12 +56,25 @@ impl Cli {
 fn keys(command: &mut Command) -> Vec<&mut OsString> {
     match command {
         Command::Get { key, .. }
-        | Command::Del { key }
         | Command::Cas { key, .. }
         | Command::Incr { key, .. }
         | Command::Shard(Shard::Locate { key, .. }) => vec![key],
         Command::Put(args) => vec![&mut args.key],
-        Command::Scan(args) => args.after.iter_mut().chain([&mut args.prefix]).collect(),
+        Command::Scan(args) => {
+            let Range { from, to } = &mut args.range;
+            let given = [&mut args.after, &mut args.delimiter, from, to]
+                .into_iter()
+                .flatten();
+            given.chain([&mut args.prefix]).collect()
+        }
+        Command::Del(args) => {
+            let Range { from, to } = &mut args.range;
+            [&mut args.key, &mut args.prefix, from, to]
+                .into_iter()
+                .flatten()
+                .collect()
+        }
+        Command::Expire { of, .. } | Command::Persist(of) => vec![&mut of.key],
         Command::Watch(args) => vec![&mut args.prefix],
         Command::Lock(args) => vec![&mut args.name],
         Command::Import(args) => vec![&mut args.prefix],

@@ -5,6 +5,8 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
+use norikv_types::Version;
+
 use crate::config::check_groups;
 
 /// Parses a number of groups. The shards must divide evenly among them.
@@ -31,4 +33,15 @@ pub(super) fn seconds(text: &str) -> Result<f64, String> {
     let seconds = text.parse().ok();
     let seconds = seconds.filter(|seconds| Duration::try_from_secs_f64(*seconds).is_ok());
     seconds.ok_or_else(|| "write a number of seconds, such as 0.5 or 30".to_owned())
+}
+
+/// Parses a duration with a unit, such as `30s`.
+pub(super) fn duration(text: &str) -> Result<Duration, String> {
+    norikv_api::ttl::parse(text).map(Duration::from_millis)
+}
+
+/// Parses a version, as `put` prints it.
+pub(super) fn version(text: &str) -> Result<Version, &'static str> {
+    let version = norikv_api::etag::parse(&format!("\"{text}\""));
+    version.map_err(|_bad| "write a version such as 3-41, which `put` and `scan` print")
 }

@@ -1,4 +1,4 @@
-//! `put`, `get`, `del`, `scan` and `cas`.
+//! `put`, `get`, `cas`, `expire` and `persist`.
 
 use std::ffi::{OsStr, OsString};
 use std::io::Read;
@@ -8,15 +8,15 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
-use norikv_api::{ItemBody, WatchLine, WrittenBody, etag};
-use norikv_client::{Client, Consistency, Expect, Expiry, Item, PutOptions, StoredValue};
+use norikv_api::{ItemBody, WrittenBody, etag};
+use norikv_client::{
+    Client, Consistency, Expect, Expiry, ExpiryOptions, Item, PutOptions, StoredValue,
+};
 use norikv_types::{Version, WallMs};
 
-use crate::cli::{Put, Scan};
+use crate::cli::{Existing, Put};
 use crate::exit::Status;
-use crate::key_syntax::KeySyntax;
 use crate::output::{self, Output};
-use crate::shell;
 
 pub(super) async fn put(client: &Client, args: Put, output: Output) -> Result<ExitCode> {
     let value = match (args.value, args.file) {
@@ -34,20 +34,8 @@ pub(super) async fn put(client: &Client, args: Put, output: Output) -> Result<Ex
         (None, None) => bail!("there is no value"),
     };
     let key = args.key.as_bytes();
-    let version = match args.ttl {
-        Some(ttl_ms) => {
-            let ttl = Duration::from_millis(ttl_ms);
-            client
-                .put_with(
-                    key,
-                    value,
-                    PutOptions::from(Expect::Any).with_expiry(Expiry::After(ttl)),
-                )
-                .await?
-        }
-        None => client.put(key, value, Expect::Any).await?,
-    };
-    written(version, output)
+    let options = put_options(Expect::Any, args.ttl);
+    written(client.put_with(key, value, options).await?, output)
 }
 
 pub(super) async fn get(
@@ -80,8 +68,17 @@ pub(super) async fn get(
     Ok(ExitCode::SUCCESS)
 }
 
-pub(super) async fn del(client: &Client, key: &OsStr, output: Output) -> Result<ExitCode> {
-    written(client.delete(key.as_bytes(), Expect::Any).await?, output)
+pub(super) async fn set_expiry(
+    client: &Client,
+    of: Existing,
+    expiry: Expiry,
+    output: Output,
+) -> Result<ExitCode> {
+    let key = of.key.as_bytes();
+    let mut options = ExpiryOptions::default();
+    options.version = of.if_version;
+    let version = client.set_expiry_with(key, expiry, options).await?;
+    written(version.ok_or_else(|| no_such_key(key))?, output)
 }
 
 pub(super) async fn cas(
@@ -89,6 +86,7 @@ pub(super) async fn cas(
     key: &OsStr,
     expect: &str,
     value: OsString,
+    ttl: Option<Duration>,
     output: Output,
 ) -> Result<ExitCode> {
     let expect = if expect == "absent" {
@@ -99,67 +97,12 @@ pub(super) async fn cas(
             .map_err(|_bad| anyhow!("{expect:?} is not a version; write one such as 3-41, which `put` and `scan` print, or `absent`"))?;
         Expect::Version(version)
     };
-    written(
-        client.put(key.as_bytes(), value.into_vec(), expect).await?,
-        output,
-    )
+    let put = client.put_with(key.as_bytes(), value.into_vec(), put_options(expect, ttl));
+    written(put.await?, output)
 }
 
-pub(super) async fn scan(
-    client: &Client,
-    args: Scan,
-    keys: KeySyntax,
-    output: Output,
-) -> Result<ExitCode> {
-    let mut left = args.limit;
-    let mut scan = client.scan_all(args.prefix.as_bytes(), args.consistency.into());
-    if let Some(after) = args.after {
-        scan = scan.after(after.into_vec());
-    }
-    let mut last = None;
-    let mut table = output::table(["KEY", "VALUE", "VERSION"]);
-    while left > 0
-        && let Some(items) = scan.next(left).await?
-    {
-        for item in &items {
-            match output {
-                Output::Json => output::json(&ItemBody::of(item))?,
-                Output::Table => {
-                    table.add_row([
-                        keys.show(&item.key),
-                        output::excerpt(&item.value),
-                        item.version.to_string(),
-                    ]);
-                }
-            }
-        }
-        left = left.saturating_sub(u32::try_from(items.len()).unwrap_or(u32::MAX));
-        last = items.last().map(|item| item.key.clone()).or(last);
-    }
-    if output == Output::Table {
-        output::line(table.to_string())?;
-    }
-    if args.cursor {
-        let cursor = scan.cursor();
-        match output {
-            Output::Json => output::json(&WatchLine::Cursor { cursor })?,
-            Output::Table => output::line(format!("cursor\t{cursor}"))?,
-        }
-    }
-    if let Some(last) = last.filter(|_| scan.has_more()) {
-        let last = match keys {
-            KeySyntax::Literal => last,
-            KeySyntax::Escaped => keys.show(&last).into(),
-        };
-        output::note(match shell::word(&last) {
-            Some(last) => format!(
-                "there are more keys: add --after {last} to see the next ones, or --limit N to see more at once"
-            ),
-            // The last key cannot be written as an argument.
-            None => "there are more keys: add --limit N to see more at once".to_owned(),
-        });
-    }
-    Ok(ExitCode::SUCCESS)
+fn put_options(expect: Expect, ttl: Option<Duration>) -> PutOptions {
+    PutOptions::from(expect).with_expiry(ttl.map_or(Expiry::Never, Expiry::After))
 }
 
 /// When a value with the remaining time `ttl` expires, by this machine's clock.
@@ -169,11 +112,11 @@ fn expiry_from_ttl(ttl: Duration) -> WallMs {
     WallMs(u64::try_from(at.as_millis()).unwrap_or(u64::MAX))
 }
 
-fn no_such_key(key: &[u8]) -> anyhow::Error {
+pub(super) fn no_such_key(key: &[u8]) -> anyhow::Error {
     Status::NoSuchKey.error(format!("there is no key {}", output::text(key)))
 }
 
-fn written(version: Version, output: Output) -> Result<ExitCode> {
+pub(super) fn written(version: Version, output: Output) -> Result<ExitCode> {
     match output {
         Output::Table => output::line(version.to_string())?,
         Output::Json => output::json(&WrittenBody {

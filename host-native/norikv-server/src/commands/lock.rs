@@ -50,10 +50,12 @@ async fn acquire(client: &Client, args: &cli::Lock) -> Result<Lock> {
     let machine = uname();
     let machine = machine.nodename().to_string_lossy();
     let owner = format!("{machine}, process {}", std::process::id());
-    if !args.no_wait {
-        return Ok(client.lock(key, owner, args.ttl).await?);
-    }
-    if let Some(lock) = client.try_lock(key, owner, args.ttl).await? {
+    let lock = match args.wait {
+        Some(wait) => client.lock_within(key, owner, args.ttl, wait).await?,
+        None if args.no_wait => client.try_lock(key, owner, args.ttl).await?,
+        None => Some(client.lock(key, owner, args.ttl).await?),
+    };
+    if let Some(lock) = lock {
         return Ok(lock);
     }
     let held = client.read(key, Consistency::Linearizable).await?;

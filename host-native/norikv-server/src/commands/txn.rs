@@ -7,7 +7,9 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
-use norikv_api::{CountedBody, ResultBody, TransactedBody, TransactionBody, WatchLine, etag, ttl};
+use norikv_api::{
+    CountedBody, MarkedLine, ResultBody, TransactedBody, TransactionBody, WatchLine, etag, ttl,
+};
 use norikv_client::{Change, Check, Client, Compare, Step, StepAnswer, Transaction};
 
 use crate::cli::{Script, Txn, Watch};
@@ -102,12 +104,16 @@ pub(super) async fn watch(
     output: Output,
 ) -> Result<ExitCode> {
     let mut watch = client.watch(args.prefix.as_bytes(), args.cursor.as_deref().unwrap_or(""));
+    if args.expiries {
+        watch = watch.with_expiries();
+    }
     let mut left = args.limit.unwrap_or(u64::MAX);
     while left > 0 {
         let watched = watch.next().await?;
         for event in &watched.events {
+            let expired = watch.is_expiry(event);
             if output == Output::Json {
-                output::json(&WatchLine::of(event))?;
+                output::json(&MarkedLine::new(WatchLine::of(event), expired))?;
                 continue;
             }
             let key = keys.show(&event.key);
@@ -117,6 +123,7 @@ pub(super) async fn watch(
                     let value = output::excerpt(value);
                     output::line(format!("put\t{version}\t{key}\t{value}"))?;
                 }
+                Change::Delete if expired => output::line(format!("expired\t{version}\t{key}"))?,
                 Change::Delete => output::line(format!("del\t{version}\t{key}"))?,
             }
         }

@@ -19,6 +19,7 @@ mod damage;
 mod deploy;
 mod dev;
 mod doctor;
+mod everyday;
 mod failures;
 mod founding;
 mod full_disk;

@@ -43,6 +43,13 @@ fn every_command_takes_a_binary_key_as_scan_prints_it() {
     run("backup restore b --prefix KEY");
     run("token create app --scope read --prefix KEY --out app.token");
     assert_eq!(run("get KEY --token-file app.token"), "3");
+
+    run("expire KEY 1h");
+    run("persist KEY");
+    assert_eq!(run(r"scan --delimiter \x00"), "id\\u{0}\n");
+    assert_eq!(run("scan --from KEY --to KEYa --count"), "1\n");
+    assert_eq!(run("del --from KEY --to KEYa"), "removed 1 key\n");
+    assert_eq!(run("del --prefix KEY"), "removed 1 key\n");
 }
 
 #[test]
@@ -56,6 +63,14 @@ fn exit_statuses_are_distinct_only_on_request() {
         ("incr k", 1, 1),
         (r"get --escaped-keys C:\dir", 2, 2),
         ("get absent", 1, 4),
+        ("del absent", 0, 4),
+        ("expire absent 1h", 1, 4),
+        ("persist absent", 1, 4),
+        ("expire k 1h --if-version 99-1", 1, 5),
+        ("lock k --wait 50ms -- true", 1, 5),
+        ("del --prefix absent", 0, 0),
+        ("del k --dry-run", 2, 2),
+        ("del --yes", 2, 2),
         ("cas k absent v", 1, 5),
         ("txn txn.json", 1, 5),
         ("lock k --no-wait -- true", 1, 5),
@@ -78,6 +93,7 @@ fn silent_node_gives_the_status_for_no_answer() {
     for line in [
         "get k",
         "put k v",
+        "del --prefix k",
         "export",
         "cluster status",
         "shard list",

@@ -1,0 +1,78 @@
+//! `del`: removes a key, or the keys of a prefix or a range.
+
+use std::process::ExitCode;
+
+use anyhow::{Result, ensure};
+use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use norikv_client::{Client, DeleteOptions, DeleteRangeOptions, Deleted, KeyRange};
+use serde_json::json;
+
+use super::kv::{no_such_key, written};
+use crate::cli::{Del, Script};
+use crate::exit::Status;
+use crate::output::{self, Output};
+
+pub(super) async fn run(
+    client: &Client,
+    args: Del,
+    script: Script,
+    output: Output,
+) -> Result<ExitCode> {
+    match &args.key {
+        Some(key) => delete_key(client, key.as_encoded_bytes(), script, output).await,
+        None => delete_range(client, args, output).await,
+    }
+}
+
+async fn delete_key(
+    client: &Client,
+    key: &[u8],
+    script: Script,
+    output: Output,
+) -> Result<ExitCode> {
+    let removed = client.remove(key, DeleteOptions::default()).await?;
+    written(removed.version, output)?;
+    if !removed.existed {
+        let hint = match key.last() {
+            Some(b'*' | b'/' | b':') => {
+                "; `del --prefix PREFIX` removes the keys that begin with PREFIX"
+            }
+            _ => "",
+        };
+        output::note(format!("{}{hint}", no_such_key(key)));
+        if script.detailed_exit_codes {
+            return Ok(Status::NoSuchKey.into());
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn delete_range(client: &Client, args: Del, output: Output) -> Result<ExitCode> {
+    let Del { dry_run, yes, .. } = args;
+    let prefix = args.prefix.unwrap_or_default().into_encoded_bytes();
+    let range = KeyRange::prefix(prefix).with_bounds(args.range.into());
+    ensure!(
+        yes || dry_run || !range.is_everything(),
+        "this would remove every key of the cluster; add --yes to do that, or --dry-run to count them"
+    );
+    let options = DeleteRangeOptions::default()
+        .with_all(yes)
+        .with_dry_run(dry_run);
+    let mut deletion = client.range_deletion(&range, options);
+    let bar = ProgressBar::new_spinner()
+        .with_style(ProgressStyle::with_template("{spinner} {pos} keys")?)
+        .with_finish(ProgressFinish::AndClear);
+    while deletion.advance().await? {
+        bar.set_position(deletion.deleted().keys);
+    }
+    drop(bar);
+    let Deleted { keys, exact, .. } = deletion.deleted();
+    let counted = output::counted(keys, "key");
+    match output {
+        Output::Json => output::json(&json!({"keys": keys, "exact": exact, "dry_run": dry_run}))?,
+        Output::Table if dry_run => output::line(format!("would remove {counted}"))?,
+        Output::Table if exact => output::line(format!("removed {counted}"))?,
+        Output::Table => output::line(format!("removed at least {counted}"))?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
