@@ -126,6 +126,7 @@ impl Telemetry {
         let version = match result {
             Ok(
                 Answer::Written { version }
+                | Answer::Edited { version, .. }
                 | Answer::Counted { version, .. }
                 | Answer::Transacted { version, .. },
             ) => Some(*version),

@@ -185,3 +185,25 @@ fn unreachable_collector_is_logged_once() {
     let log = fs::read_to_string(folder.path().join("node-1/log/norikv.log")).unwrap();
     assert_eq!(log.matches("telemetry export failed").count(), 1, "{log}");
 }
+
+#[test]
+fn edits_counts_and_range_deletions_have_spans_of_their_names() {
+    let collector = Collector::start(([127, 0, 0, 1], 0).into());
+    let cluster = traced(&collector.endpoint);
+    assert!(cluster.run(&["put", "k", "v"]).status.success());
+    let parent = format!("00-{TRACE}-b7ad6b7169203331-01");
+    let within = [("traceparent", parent.as_str())];
+    // Only a write with a version has a trace of its own.
+    for (method, path, headers) in [
+        ("PUT", "/ttl/k?ttl=1h", &[][..]),
+        ("GET", "/count?prefix=k", &within),
+        ("DELETE", "/kv?prefix=k", &within),
+    ] {
+        let reply = http::ask(&cluster.nodes[0].http, method, path, headers, b"").unwrap();
+        assert_eq!(reply.status, 200, "{reply:?}");
+    }
+    wait_for_spans(&collector, |spans| {
+        let has = |name: &str| spans.iter().any(|it| it.span.name == name);
+        (has("edit") && has("count") && has("delete_range")).then_some(())
+    });
+}
