@@ -3,6 +3,7 @@
 //! **Invariant: only one node at a time is down, and the next one stops only when all are ready.**
 //! So there is always a majority, and every request succeeds after some retries.
 
+mod newer_client;
 mod older_client;
 mod plan;
 mod report;
@@ -14,6 +15,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use parking_lot::Mutex;
 
+use self::newer_client::NewerClient;
 pub use self::plan::{Ending, Restart, UpgradePlan};
 pub use self::report::{Restarted, UpgradeReport};
 use crate::cluster::{Cluster, Settings, Wiring};
@@ -53,6 +55,8 @@ pub async fn upgrade(
     let findings = Arc::new(Findings::new());
     let cluster = Arc::new(Cluster::start(&options.settings, Wiring::Direct).await?);
     cluster.ready().await?;
+    let newer_client =
+        NewerClient::prepare(&cluster, &plan, &options.settings.binary, &options.newer).await?;
     let load_options = LoadOptions {
         seed: options.seed,
         clients: options.clients,
@@ -82,6 +86,13 @@ pub async fn upgrade(
                     });
                 }
                 Err(violation) => return findings.add(violation),
+            }
+            if step.upgraded
+                && let Some(client) = &newer_client
+                && let Err(why) = client.check(step.node).await
+            {
+                let message = format!("after the upgrade of node {}: {why:#}", step.node);
+                return findings.add(Violation::Failure { message });
             }
         }
     };

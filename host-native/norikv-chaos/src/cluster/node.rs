@@ -13,7 +13,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 use tokio::sync::Mutex;
 
-use super::layout::FILE_NAME;
+use super::layout::{FILE_NAME, Ports};
 
 /// A node, with its folder and its current process.
 #[derive(Debug)]
@@ -59,6 +59,18 @@ impl Node {
     /// Sets the binary that the node runs from its next start on.
     pub(crate) async fn set_binary(&self, binary: &Path) {
         self.process.lock().await.binary = binary.to_path_buf();
+    }
+
+    /// Makes the node serve Redis clients from its next start on, and returns that address.
+    ///
+    /// # Errors
+    /// When no port is free, or its configuration cannot be changed.
+    pub(crate) fn enable_redis(&self) -> Result<SocketAddr> {
+        let address = Ports::draw(1)?.http(1);
+        let path = self.folder.join(FILE_NAME);
+        let rest = fs::read_to_string(&path)?;
+        fs::write(&path, format!("redis = \"{address}\"\n{rest}"))?;
+        Ok(address)
     }
 
     /// Starts its process.

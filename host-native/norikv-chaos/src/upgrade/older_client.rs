@@ -43,9 +43,10 @@ pub(super) async fn check(binary: &Path, endpoint: &str) -> Result<()> {
     Ok(())
 }
 
-async fn run(binary: &Path, endpoint: &str, args: &[&str]) -> Result<String> {
+/// Runs a command of `binary` at one node, and returns its output.
+pub(super) async fn run(binary: &Path, endpoint: &str, args: &[&str]) -> Result<String> {
     let mut command = Command::new(binary);
-    command.args(args).args(["--endpoint", endpoint]);
+    command.args(["--endpoint", endpoint]).args(args);
     let stdout = tokio::time::timeout(TIMEOUT, run_checked(&mut command)).await??;
     Ok(String::from_utf8(stdout)?)
 }
