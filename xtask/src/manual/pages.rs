@@ -25,6 +25,8 @@ pub(super) const PAGES: &[Page] = &[
     clusters::GETTING_STARTED,
     clusters::IMPORT_EXPORT,
     clusters::KEYS_AND_VALUES,
+    clusters::EVERYDAY,
+    clusters::WATCHES,
     clusters::MONITORING,
     clusters::SECURITY,
     clusters::SPACE,

@@ -147,19 +147,46 @@ pub(super) const KEYS_AND_VALUES: Page = Page {
             ],
         ),
         ("./backup.sh", &[Given("ln -s /bin/true backup.sh")]),
-        (
-            "watch user:",
-            &[
-                Given("CURSOR=$(tail -n 1 $SAID | awk '{print $NF}') && norikv put user:1 ann"),
-                With("AQIABQGsAg", "$CURSOR"),
-                Stays("ann"),
-            ],
-        ),
     ],
     prose: &[
         "norikv put k v --ttl 30s",
         "norikv lock nightly -- ./backup.sh",
     ],
+};
+
+pub(super) const EVERYDAY: Page = Page {
+    path: "docs/everyday.md",
+    scene: APPLICATION,
+    notes: &[
+        (
+            "persist",
+            &[Then(
+                "norikv get session:7 --output json | grep -v expires_at_ms",
+            )],
+        ),
+        (
+            "--expiries",
+            &[
+                Meanwhile("norikv put session:$RANDOM ann --ttl 100ms"),
+                Stays("expired"),
+            ],
+        ),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const WATCHES: Page = Page {
+    path: "docs/watches.md",
+    scene: APPLICATION,
+    notes: &[(
+        "watch user:",
+        &[
+            Given("CURSOR=$(tail -n 1 $SAID | awk '{print $NF}') && norikv put user:1 ann"),
+            With("AQIABQGsAg", "$CURSOR"),
+            Stays("ann"),
+        ],
+    )],
+    ..Page::PLAIN
 };
 
 pub(super) const MONITORING: Page = Page {
