@@ -253,8 +253,11 @@ impl Telemetry {
         };
         let mut spans = Vec::new();
         if let Some(client) = arrival.client {
-            // A client may send several requests within one span.
-            let own = self.within(client, &arrival.at.to_string());
+            // A client may send several requests within one span, and a request may take several calls.
+            let own = self.within(
+                client,
+                &format!("{} {}", arrival.at.as_nanos(), at.as_nanos()),
+            );
             spans.push(request(own, Some(client.span), root));
         }
         if let Some(root) = root {

@@ -52,8 +52,13 @@ fn node_has_at_most_300_series_after_a_mixed_workload() {
 
 /// A cluster that sends a trace of every write to the collector at `otlp`.
 fn traced(otlp: &str) -> Cluster {
-    let folder = Cluster::start().stop();
-    for node in 1..=3 {
+    restart_traced(Cluster::start(), otlp)
+}
+
+fn restart_traced(cluster: Cluster, otlp: &str) -> Cluster {
+    let nodes = cluster.nodes.len();
+    let folder = cluster.stop();
+    for node in 1..=nodes {
         let path = folder.path().join(format!("node-{node}/norikv.toml"));
         let mut file = OpenOptions::new().append(true).open(path).unwrap();
         write!(
@@ -189,20 +194,40 @@ fn unreachable_collector_is_logged_once() {
 #[test]
 fn edits_counts_and_range_deletions_have_spans_of_their_names() {
     let collector = Collector::start(([127, 0, 0, 1], 0).into());
-    let cluster = traced(&collector.endpoint);
-    assert!(cluster.run(&["put", "k", "v"]).status.success());
+    let cluster = Cluster::start_with(
+        tempfile::tempdir().unwrap(),
+        &["--nodes", "1", "--groups", "1"],
+    );
+    // A single scan would count fewer keys.
+    let keys: String = (0..1_100).map(|nth| format!("k{nth}\tv\n")).collect();
+    let file = cluster.folder.path().join("keys");
+    fs::write(&file, keys).unwrap();
+    assert!(
+        cluster
+            .run(&["import", file.to_str().unwrap(), "--format", "tsv"])
+            .status
+            .success()
+    );
+    let cluster = restart_traced(cluster, &collector.endpoint);
+    let address = &cluster.nodes[0].http;
+    wait_for("the map", || {
+        http::get(address, "/count?prefix=none").filter(|reply| reply.status == 200)
+    });
     let parent = format!("00-{TRACE}-b7ad6b7169203331-01");
     let within = [("traceparent", parent.as_str())];
     // Only a write with a version has a trace of its own.
     for (method, path, headers) in [
-        ("PUT", "/ttl/k?ttl=1h", &[][..]),
+        ("PUT", "/ttl/k0?ttl=1h", &[][..]),
         ("GET", "/count?prefix=k", &within),
-        ("DELETE", "/kv?prefix=k", &within),
+        ("DELETE", "/kv?prefix=k0", &within),
     ] {
-        let reply = http::ask(&cluster.nodes[0].http, method, path, headers, b"").unwrap();
+        let reply = http::ask(address, method, path, headers, b"").unwrap();
         assert_eq!(reply.status, 200, "{reply:?}");
     }
     wait_for_spans(&collector, |spans| {
+        let steps = spans.iter().filter(|it| hex(&it.span.trace_id) == TRACE);
+        let ids: BTreeSet<_> = steps.clone().map(|it| &it.span.span_id).collect();
+        assert_eq!(ids.len(), steps.count(), "each step has an id of its own");
         let has = |name: &str| spans.iter().any(|it| it.span.name == name);
         (has("edit") && has("count") && has("delete_range")).then_some(())
     });
