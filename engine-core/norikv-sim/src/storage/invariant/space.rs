@@ -26,3 +26,6 @@ const FACTOR: u64 = 2;
 const ENTRY_BYTES: u64 = 64;
 /// Footer, properties, filter and index of a small table.
 const TABLE_BYTES: u64 = 400;
+
+#[cfg(test)]
+mod tests;
