@@ -9,7 +9,7 @@
 use std::process::ExitCode;
 use std::time::Instant;
 
-use norikv_sim::{Summary, run_seed};
+use norikv_sim::{SimConfig, Simulation, Summary, Tally, Task};
 
 fn main() -> ExitCode {
     let mut seeds = std::env::args()
@@ -18,8 +18,12 @@ fn main() -> ExitCode {
         .unwrap_or(1..=20);
     let started = Instant::now();
     let mut summary = Summary::default();
+    let mut successes = Tally::default();
     for seed in &mut seeds {
-        let report = run_seed(seed);
+        let mut world = Simulation::new(SimConfig::standard(seed));
+        world.run_to_the_end();
+        successes.add(world.task_successes());
+        let report = world.report();
         println!("{report}");
         summary.add(&report);
     }
@@ -30,7 +34,11 @@ fn main() -> ExitCode {
         summary.steps as f64 / seconds,
     );
     println!("{summary}");
-    println!("{seconds:.1} s: {speed:.0} times real time, {rate:.0} steps/s");
+    println!("| task | successes |\n|---|--:|");
+    for task in Task::ALL {
+        println!("| {task:?} | {} |", successes.of(*task));
+    }
+    println!("\n{seconds:.1} s: {speed:.0} times real time, {rate:.0} steps/s");
     if summary.broken == 0 {
         ExitCode::SUCCESS
     } else {

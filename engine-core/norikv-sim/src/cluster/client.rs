@@ -24,9 +24,11 @@ use norikv_types::{GroupId, Mono, Prng, Version, WallMs};
 
 use crate::cluster::draw::draw_operation;
 use crate::cluster::host::{WALL_AT_START, forgets_idempotency_keys_early};
+use crate::cluster::invariant::answered;
 use crate::cluster::operator;
 use crate::cluster::plan::{Action, Wanted};
 use crate::cluster::simulation::SimEvent;
+use crate::cluster::task::Tasks;
 use crate::cluster::view::Happened;
 use crate::cluster::watcher::Watcher;
 use crate::cluster::workload::{Freshness, Histories, Op, TAGS};
@@ -39,6 +41,7 @@ pub(crate) struct ClientSide {
     pub(crate) histories: Histories,
     clients: Vec<Client>,
     pub(crate) watchers: Vec<Watcher>,
+    pub(crate) tasks: Tasks,
     /// Whether the watchers keep polling.
     pub(crate) watching: bool,
     free: bool,
@@ -148,6 +151,7 @@ struct Active {
 pub(crate) enum Caller {
     Client(usize),
     Watcher(usize),
+    Task(usize),
     /// The operator. The fields are the target group and whether the call moves replicas.
     Operator(GroupId, bool),
     /// The script of an incident.
@@ -176,6 +180,8 @@ pub(crate) enum ClientEvent {
     Wake { client: usize },
     /// A watcher requests its next page.
     Watch { watcher: usize },
+    /// A task sends its call.
+    Task { id: usize },
     /// A call reaches a node.
     Arrive {
         host: usize,
@@ -207,6 +213,7 @@ impl ClientSide {
         let watchers = 0..config.clients.watchers;
         Self {
             watchers: watchers.map(|_| Watcher::new(&mut prng)).collect(),
+            tasks: Tasks::default(),
             watching: true,
             prng,
             histories: Histories::new(),
@@ -234,11 +241,12 @@ impl ClientSide {
         self.clients
             .iter()
             .all(|client| client.active.is_none() && client.script.is_empty())
+            && self.tasks.are_idle()
     }
 
-    /// Whether any client wrote a value that expires.
+    /// Whether any client may have written a value that expires.
     pub(crate) fn has_written_ttl_values(&self) -> bool {
-        !self.histories.expiring.operations().is_empty()
+        !self.histories.expiring.operations().is_empty() || self.tasks.have_begun
     }
 
     /// Converts a plan action to a client operation. Returns `None` for a fault.
@@ -431,6 +439,7 @@ impl Simulation {
         match event {
             ClientEvent::Wake { client } => self.step_client(client),
             ClientEvent::Watch { watcher } => self.poll_watcher(watcher),
+            ClientEvent::Task { id } => self.send_task_call(id),
             ClientEvent::Arrive {
                 host,
                 generation,
@@ -486,6 +495,12 @@ impl Simulation {
     ) {
         if let Some(process) = &mut self.hosts[host].process {
             process.calls.remove(&request);
+            if let Err(failure) = &result
+                && failure.needs_upgrade
+            {
+                let version = process.node.map().map_or(1, |map| map.version);
+                self.check(answered::check_upgrade(failure, version));
+            }
         }
         let writes = self
             .clients
@@ -498,7 +513,9 @@ impl Simulation {
             Ok(
                 Answer::Written { version }
                 | Answer::Counted { version, .. }
-                | Answer::Transacted { version, .. },
+                | Answer::Transacted { version, .. }
+                | Answer::Edited { version, .. }
+                | Answer::RangeDeleted { version, .. },
             ),
         ) = (writes, &result)
         {
@@ -667,7 +684,9 @@ impl ClientEvent {
     pub(crate) const fn host(&self) -> Option<usize> {
         match self {
             Self::Arrive { host, .. } => Some(*host),
-            Self::Wake { .. } | Self::Watch { .. } | Self::Receive { .. } => None,
+            Self::Wake { .. } | Self::Watch { .. } | Self::Task { .. } | Self::Receive { .. } => {
+                None
+            }
         }
     }
 }

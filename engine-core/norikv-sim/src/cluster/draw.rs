@@ -10,7 +10,7 @@ use norikv_protocol::Consistency;
 use norikv_testkit::{Delay, LinkFaults};
 use norikv_types::Prng;
 
-use crate::cluster::plan::{Action, Deal, Disk, Entry, FaultKind, Incident, Wanted};
+use crate::cluster::plan::{Action, Deal, Disk, Entry, FaultKind, Incident, Task, Wanted};
 use crate::cluster::workload::TAGS;
 use crate::cluster::{Clients, SimConfig, Sizes};
 
@@ -63,6 +63,7 @@ impl SimConfig {
             config.plan.extend(deck.deal(members, until_ms));
         }
         draw_incident(&mut Prng::new(seed ^ INCIDENT), &mut config);
+        draw_tasks(&mut Prng::new(seed ^ TASKS), &mut config, idle);
         config.plan.sort_by_key(|entry| entry.at_ms);
         config
     }
@@ -161,11 +162,31 @@ fn draw_operations(prng: &mut Prng, config: &mut SimConfig, idle: bool) {
         let at_ms = 100 + prng.below(end);
         let client = draw(prng, clients.count);
         let action = draw_operation(prng, client, clients.keys);
-        if idle && at_ms % 4_000 > 1_000 {
+        if idle && is_between_bursts(at_ms) {
             continue;
         }
         config.plan.push(Entry { at_ms, action });
     }
+}
+
+/// Generates the tasks. With `idle` they come in the bursts of the other operations.
+fn draw_tasks(prng: &mut Prng, config: &mut SimConfig, idle: bool) {
+    let mut tasks = Task::ALL.to_vec();
+    // Watches check the events of all other tasks.
+    tasks.push(Task::WatchExpiries);
+    for _ in 0..config.until_ms * TASKS_PER_SECOND / 1_000 {
+        let at_ms = prng.below(config.until_ms);
+        prng.shuffle(&mut tasks);
+        let (task, seed) = (tasks[0], draw(prng, 1_000_000));
+        if !(idle && is_between_bursts(at_ms)) {
+            let action = Action::Task { task, seed };
+            config.plan.push(Entry { at_ms, action });
+        }
+    }
+}
+
+const fn is_between_bursts(at_ms: u64) -> bool {
+    at_ms % 4_000 > 1_000
 }
 
 /// A random operation of a client.
@@ -566,6 +587,7 @@ fn draw(prng: &mut Prng, bound: u32) -> u32 {
 }
 
 const UNTIL_MS: u64 = 16_000;
+const TASKS_PER_SECOND: u64 = 4;
 const SWARM: u64 = 0x5157_4152_4d00_0001;
 const SHAPE: u64 = 0x5157_4152_4d00_0002;
 const SIZE: u64 = 0x5157_4152_4d00_0003;
@@ -573,3 +595,4 @@ const OPERATOR: u64 = 0x5157_4152_4d00_0004;
 const UPGRADE: u64 = 0x5157_4152_4d00_0005;
 const MEMBERS: u64 = 0x5157_4152_4d00_0006;
 const INCIDENT: u64 = 0x5157_4152_4d00_0007;
+const TASKS: u64 = 0x5157_4152_4d00_0008;

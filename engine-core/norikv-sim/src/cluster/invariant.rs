@@ -6,6 +6,7 @@
 //! of a real cluster. Each check has its own file, which starts with the rule that it enforces.
 
 mod acknowledged;
+pub(crate) mod answered;
 pub(crate) mod apart;
 mod applied;
 pub(crate) mod bounded;
@@ -19,6 +20,7 @@ mod hard_state;
 mod leader;
 pub(crate) mod lease;
 mod log_matching;
+mod model;
 mod moved;
 mod once;
 pub(crate) mod placed;
@@ -33,14 +35,16 @@ mod watched;
 pub(crate) mod zones;
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
 use alloc::vec::Vec;
 
 use nori_raft as raft;
 use norikv_node::SessionId;
 use norikv_node::command::Decided;
-use norikv_protocol::WatchPage;
-use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
+use norikv_placement::SHARD_COUNT;
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version};
 
+pub(crate) use self::answered::Floor;
 use self::applied::AppliedHistory;
 pub(crate) use self::configuration::is_quorum;
 use self::content::Contents;
@@ -48,13 +52,12 @@ pub(crate) use self::convergence::Convergence;
 use self::election::Leaders;
 pub(crate) use self::lease::Lease;
 use self::log_matching::Entries;
+use self::model::Model;
 use self::once::IdempotencyKeys;
 use self::recovered::Replica;
 use self::removed::CommittedConfigurations;
-pub(crate) use self::scanned::Scanned;
 use self::time::{Jumps, Time};
 use self::voted::Votes;
-use self::watched::Changes;
 use crate::cluster::Violation;
 use crate::cluster::host::RecoveredGroup;
 
@@ -71,6 +74,9 @@ pub(crate) struct Invariants {
     stale_leaders: BTreeSet<(NodeId, GroupId)>,
     /// The fewest voters that the operator has asked for.
     pub(crate) replication: usize,
+    /// The number of data groups.
+    group_count: u32,
+    floor: Floor,
     now: Mono,
     pub(crate) jumps: Jumps,
 }
@@ -83,16 +89,17 @@ struct GroupState {
     idempotency_keys: IdempotencyKeys,
     votes: Votes,
     contents: Contents,
-    changes: Changes,
+    model: Model,
     committed_config: CommittedConfigurations,
     time: Time,
 }
 
 impl Invariants {
     /// Creates the checks for a run with the replication factor `replication`.
-    pub(crate) fn new(replication: usize) -> Self {
+    pub(crate) fn new(replication: usize, group_count: u32) -> Self {
         Self {
             replication,
+            group_count,
             ..Self::default()
         }
     }
@@ -250,38 +257,23 @@ impl Invariants {
         self.stale_leaders.range(from..=to).map(|(_, group)| *group)
     }
 
-    /// Checks a watch page that was requested for `prefix` from `cursor`.
-    pub(crate) fn watched(
-        &self,
-        prefix: &[u8],
-        cursor: &[(GroupId, LogIndex)],
-        page: &WatchPage,
-    ) -> Result<(), Violation> {
-        for (group, to) in &page.cursor {
-            let before = cursor.iter().find(|(own, _)| own == group);
-            if let (Some((_, from)), Some(state)) = (before, self.groups.get(group)) {
-                let reported = watched::of_group(page, *group);
-                state
-                    .changes
-                    .check(*group, prefix, (*from, *to), reported)?;
+    /// Checks that no value still waits for its expiry event.
+    pub(crate) fn all_expiries_decided(&self) -> Result<(), Violation> {
+        for (&group, state) in &self.groups {
+            if let Some(index) = state.model.awaited_expiry() {
+                return Err(Violation::ExpiryMissing { group, index });
             }
         }
         Ok(())
     }
 
-    /// Checks a scan. `group_of` maps a key to its group.
-    pub(crate) fn scanned(
-        &self,
-        scanned: Scanned<'_>,
-        group_of: impl Fn(&[u8]) -> GroupId,
-    ) -> Result<(), Violation> {
-        for (group, at) in &scanned.page.cursor {
-            let items = (scanned.page.items.iter()).filter(|item| group_of(&item.key) == *group);
-            if let Some(state) = self.groups.get(group) {
-                scanned.check(*group, *at, &state.changes, items)?;
-            }
-        }
-        Ok(())
+    /// The number of shards in each group.
+    fn shard_count(&self) -> u16 {
+        SHARD_COUNT / u16::try_from(self.group_count.max(1)).unwrap_or(SHARD_COUNT)
+    }
+
+    fn group_of_shard(&self, shard: ShardId) -> GroupId {
+        GroupId((shard.0 / self.shard_count()).into())
     }
 
     /// Checks the digest of a replica's content after it has applied all entries up to `at`.
@@ -317,20 +309,33 @@ impl Invariants {
         entries: &[raft::Entry],
         results: &[Decided],
     ) -> Result<(), Violation> {
+        let shard_count = self.shard_count();
         let state = self.groups.entry(group).or_default();
         let fresh = state.applied.check_outcomes(node, group, results)?;
         for (entry, decided) in entries.iter().zip(results) {
             if decided.version.index >= fresh {
                 state.idempotency_keys.check(group, entry, decided)?;
-                state.changes.add(entry, decided);
+                let applied = state.model.apply(entry, &decided.outcome, shard_count);
+                applied.map_err(|expected| Violation::DecidedWrong {
+                    group,
+                    index: entry.index,
+                    outcome: format!("{:?}", decided.outcome),
+                    expected,
+                })?;
                 state.time.check(group, entry, self.jumps.allowed_ms())?;
             }
         }
         Ok(())
     }
 
-    /// Checks a write that is acknowledged to a client.
-    pub(crate) fn acknowledged(&self, group: GroupId, version: Version) -> Result<(), Violation> {
+    /// Checks and records a write that is acknowledged to a client.
+    pub(crate) fn acknowledged(
+        &mut self,
+        group: GroupId,
+        version: Version,
+    ) -> Result<(), Violation> {
+        let floor = self.floor.entry(group).or_insert(version.index);
+        *floor = version.index.max(*floor);
         let (at, committed_config) = self.committed_config(group).unzip();
         let of_group = self.replicas.iter().filter(|((_, own), replica)| {
             *own == group && replica.is_present() && Some(replica.configurations.index()) > at

@@ -161,15 +161,20 @@ impl Search<'_> {
         }
     }
 
-    /// Tries dropping all entries of one fault kind, of one client or of one key.
+    /// Tries dropping all entries of one fault kind, of one client or of one key, or all tasks.
     fn drop_whole_kinds(&mut self) {
         type Same = fn(&Entry, &Entry) -> bool;
-        let same: [Same; 3] = [
+        let same: [Same; 4] = [
             |one, other| one.action.fault().is_some() && one.action.fault() == other.action.fault(),
             |one, other| {
                 one.action.client().is_some() && one.action.client() == other.action.client()
             },
             |one, other| one.action.key().is_some() && one.action.key() == other.action.key(),
+            |one, other| {
+                [one, other]
+                    .iter()
+                    .all(|entry| matches!(entry.action, crate::Action::Task { .. }))
+            },
         ];
         for same in same {
             let mut representatives: Vec<Entry> = Vec::new();

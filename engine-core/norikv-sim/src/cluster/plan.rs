@@ -186,6 +186,45 @@ pub enum Action {
     NeverStarts { node: u32 },
     /// An incident around one node. It begins once the cluster has recovered from all faults.
     Incident { incident: Incident, node: u32 },
+    /// A new client runs a task and leaves. `seed` decides its keys, values and options.
+    Task { task: Task, seed: u32 },
+}
+
+/// A few calls of one client that try an edit, a walk, a listing or a watch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Task {
+    /// Stores several keys, some with a TTL.
+    Fill,
+    /// Gives a value a new TTL.
+    Renew,
+    /// Removes the TTL of a value.
+    Persist,
+    /// Appends to a value.
+    Append,
+    /// Renames a key.
+    Rename,
+    /// Runs an edit of several steps with guards.
+    Conditional,
+    /// Deletes a key, and later stores it if it has been absent ever since.
+    AbsentSince,
+    /// Runs steps of a range deletion.
+    DeleteRange,
+    /// Runs a step of a range deletion, stores keys, and repeats the step as a new request.
+    RepeatDeleteRange,
+    /// Runs steps of a count.
+    Count,
+    /// Lists keys without their values.
+    ListKeys,
+    /// Lists the keys between two bounds.
+    ListRange,
+    /// Lists keys in descending order.
+    ListReverse,
+    /// Lists one level of a tree.
+    ListFolders,
+    /// Reads a few pages of a watch that usually asks for expiries.
+    WatchExpiries,
 }
 
 /// An accident or a procedure that takes an operator several steps. The seed decides the details.
@@ -333,7 +372,7 @@ impl Action {
         })
     }
 
-    /// The client that performs the action, or `None` for a fault.
+    /// The client that performs the action, or `None` for a fault or a task.
     #[must_use]
     pub const fn client(&self) -> Option<u32> {
         match self {
@@ -510,6 +549,27 @@ impl FaultKind {
     pub(crate) const fn is_of_members(self) -> bool {
         matches!(self, Self::Join | Self::Gone | Self::Rename)
     }
+}
+
+impl Task {
+    /// Every task.
+    pub const ALL: &[Self] = &[
+        Self::Fill,
+        Self::Renew,
+        Self::Persist,
+        Self::Append,
+        Self::Rename,
+        Self::Conditional,
+        Self::AbsentSince,
+        Self::DeleteRange,
+        Self::RepeatDeleteRange,
+        Self::Count,
+        Self::ListKeys,
+        Self::ListRange,
+        Self::ListReverse,
+        Self::ListFolders,
+        Self::WatchExpiries,
+    ];
 }
 
 impl Wanted {

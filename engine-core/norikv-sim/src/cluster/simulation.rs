@@ -24,7 +24,7 @@ use crate::cluster::packet::Packet;
 use crate::cluster::playback::Camera;
 use crate::cluster::view::EventLog;
 use crate::cluster::workload::Tags;
-use crate::cluster::{SimConfig, Violation};
+use crate::cluster::{Action, SimConfig, Violation};
 use crate::trace::{Encode, Trace};
 
 /// A deterministic simulation of a cluster.
@@ -162,7 +162,7 @@ impl Simulation {
             schedule: Schedule::new(),
             tags: Tags::new(|key| router.group_of(router.shard_of(key))),
             router,
-            invariants: Invariants::new(config.replication as usize),
+            invariants: Invariants::new(config.replication as usize, config.groups),
             convergence: Convergence::default(),
             claims: Claims::default(),
             is_split: false,
@@ -498,6 +498,9 @@ impl Simulation {
 
     fn execute_entry(&mut self, nth: usize) {
         let action = self.config.plan[nth].action.clone();
+        if let Action::Task { task, seed } = action {
+            return self.begin_task(nth, task, seed);
+        }
         match action.client() {
             Some(client) => self.enqueue_action(client, action),
             None => self.inject(&action),

@@ -81,12 +81,21 @@ impl Simulation {
         }
     }
 
-    /// Checks that every value with a TTL expires, even if wall clocks jumped.
+    /// Checks that every value with a TTL expires and has its event, even if wall clocks jumped.
     fn must_have_expired(&mut self) {
         if !self.clients.has_written_ttl_values() {
             return;
         }
         self.run_until(self.now + TTL_MAX);
+        // This comes before the reads, which would wake the groups.
+        let deadline = self.now + EXPIRY_DELAY_MAX;
+        while self.violation.is_none()
+            && self.now < deadline
+            && self.invariants.all_expiries_decided().is_err()
+        {
+            self.run_until(self.now + POLL_INTERVAL);
+        }
+        self.check(self.invariants.all_expiries_decided());
         self.clients.all_expired = true;
         self.read_all_ttl_keys();
         self.wait_for_convergence();
@@ -296,4 +305,6 @@ pub(super) fn hosted_groups(node: &Node) -> Vec<GroupId> {
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than any TTL that the workload uses.
 const TTL_MAX: Duration = Duration::from_secs(4);
+/// How long an expiry event may take.
+const EXPIRY_DELAY_MAX: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

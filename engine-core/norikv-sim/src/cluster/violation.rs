@@ -434,4 +434,32 @@ pub enum Violation {
         /// What happened instead.
         what: String,
     },
+    /// An edit or a step of a range deletion has the outcome that the model computes.
+    #[error("entry {index} of {group} has the outcome {outcome}; the model has {expected}")]
+    DecidedWrong {
+        /// The group.
+        group: GroupId,
+        /// The log index.
+        index: LogIndex,
+        /// What the replica decided.
+        outcome: String,
+        /// What the model decided.
+        expected: String,
+    },
+    /// The committed log explains every answer to a [`Task`](crate::Task).
+    #[error("the log does not explain the answer {answer} to {call}")]
+    AnsweredWrong {
+        /// The call.
+        call: String,
+        /// Its answer or failure.
+        answer: String,
+    },
+    /// A log entry decides the expiry of every value, even in a group that sleeps.
+    #[error("the value that entry {index} of {group} stored has expired without an event")]
+    ExpiryMissing {
+        /// The group.
+        group: GroupId,
+        /// The index at which the value was written.
+        index: LogIndex,
+    },
 }

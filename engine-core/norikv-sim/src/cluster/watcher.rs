@@ -14,9 +14,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Prng};
 
 use crate::cluster::Simulation;
 use crate::cluster::client::{CallResult, Caller, ClientEvent};
-use crate::cluster::invariant::Scanned;
 use crate::cluster::simulation::SimEvent;
-use crate::cluster::workload::is_expiring;
 
 /// A watch client.
 #[derive(Debug)]
@@ -103,21 +101,19 @@ impl Simulation {
 
     /// Checks a scan's first page.
     pub(crate) fn check_scan(&mut self, prefix: &[u8], page: &Page) {
-        let scanned = Scanned {
-            prefix,
-            page,
-            ends: is_expiring,
-        };
-        let checked = self.invariants.scanned(scanned, |key| self.group_of(key));
+        let scan = Scan::new(
+            Bytes::copy_from_slice(prefix),
+            u32::MAX,
+            Consistency::StaleOk,
+        );
+        let checked = self.invariants.scanned(&scan, page);
         self.clients.counters.scanned += 1;
         self.check(checked);
     }
 
     fn check_page(&mut self, nth: usize, page: &WatchPage) {
         let watcher = &self.clients.watchers[nth];
-        let checked = self
-            .invariants
-            .watched(&watcher.prefix, &watcher.cursor, page);
-        self.check(checked);
+        let watch = Watch::new(watcher.prefix.clone(), watcher.cursor.clone(), u32::MAX);
+        self.check(self.invariants.watched(&watch, page));
     }
 }

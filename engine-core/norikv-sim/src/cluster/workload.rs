@@ -519,11 +519,6 @@ pub(crate) fn expiring_key_bytes(key: u32) -> Bytes {
     Bytes::from(format!("m/{key:05}"))
 }
 
-/// Whether `key` is one of the keys whose values expire.
-pub(crate) fn is_expiring(key: &[u8]) -> bool {
-    key.starts_with(b"m/")
-}
-
 /// Keys that hold numbers.
 fn number_bytes(key: u32) -> Bytes {
     Bytes::from(format!("n/{key:05}"))
@@ -534,7 +529,7 @@ pub(crate) fn key_number(bytes: &[u8]) -> Option<u32> {
     core::str::from_utf8(digits).ok()?.parse().ok()
 }
 
-fn decimal(bytes: &[u8]) -> Option<i64> {
+pub(crate) fn decimal(bytes: &[u8]) -> Option<i64> {
     let number: i64 = core::str::from_utf8(bytes).ok()?.parse().ok()?;
     (number.to_string().as_bytes() == bytes).then_some(number)
 }

@@ -1,13 +1,18 @@
 //! The standard swarm: whatever goes wrong, every promise holds.
 
-use norikv_sim::{FaultKind, Report, Summary, run_seed};
+use norikv_sim::{FaultKind, Report, SimConfig, Simulation, Summary, Tally, Task};
 
 const SEEDS: u64 = 300;
 
 #[test]
 fn cluster_invariants_hold_for_a_few_seeds() {
-    for report in run_all(1..=12) {
+    let mut successes = Tally::default();
+    for (report, own) in run_all(1..=12) {
         assert!(report.violation.is_none(), "{report}");
+        successes.add(&own);
+    }
+    for task in Task::ALL {
+        assert!(successes.of(*task) > 0, "{task:?} never succeeded");
     }
 }
 
@@ -16,7 +21,7 @@ fn cluster_invariants_hold_for_a_few_seeds() {
 fn cluster_invariants_hold_for_the_standard_swarm() {
     let mut summary = Summary::default();
     let mut broken = Vec::new();
-    for report in run_all(1..=SEEDS) {
+    for (report, _) in run_all(1..=SEEDS) {
         summary.add(&report);
         if report.violation.is_some() {
             broken.push(report.to_string());
@@ -49,8 +54,8 @@ fn cluster_invariants_hold_for_the_standard_swarm() {
     }
 }
 
-/// Runs the seeds on all cores; returns their reports in the order of the seeds.
-fn run_all(seeds: std::ops::RangeInclusive<u64>) -> Vec<Report> {
+/// Runs the seeds on all cores; returns their reports and successful tasks in the order of the seeds.
+fn run_all(seeds: std::ops::RangeInclusive<u64>) -> Vec<(Report, Tally<Task>)> {
     let next = std::sync::atomic::AtomicU64::new(*seeds.start());
     let reports = std::sync::Mutex::new(Vec::new());
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
@@ -62,13 +67,15 @@ fn run_all(seeds: std::ops::RangeInclusive<u64>) -> Vec<Report> {
                     if seed > *seeds.end() {
                         return;
                     }
-                    let report = run_seed(seed);
+                    let mut world = Simulation::new(SimConfig::standard(seed));
+                    world.run_to_the_end();
+                    let report = (world.report(), world.task_successes().clone());
                     reports.lock().expect("no thread panicked").push(report);
                 }
             });
         }
     });
     let mut reports = reports.into_inner().expect("no thread panicked");
-    reports.sort_by_key(|report| report.seed);
+    reports.sort_by_key(|(report, _)| report.seed);
     reports
 }

@@ -28,6 +28,10 @@ impl Simulation {
             self.on_watcher_result(nth, request, call_result);
             return;
         }
+        if let Caller::Task(id) = pending.caller {
+            self.on_task_result(id, call_result);
+            return;
+        }
         if let Caller::Operator(group, moves) = pending.caller {
             self.on_operator_result(group, moves, &call_result);
             return;

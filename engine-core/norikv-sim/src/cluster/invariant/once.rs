@@ -23,24 +23,33 @@ impl IdempotencyKeys {
         let Payload::Command(bytes) = &entry.payload else {
             return Ok(());
         };
-        let (Outcome::Written { version }
-        | Outcome::Counted { version, .. }
-        | Outcome::Transacted { version, .. }) = &decided.outcome
-        else {
+        let Some(version) = version_of(&decided.outcome) else {
             return Ok(());
         };
         let command = Command::decode(bytes).ok();
         let Some(idempotency_key) = command.and_then(|command| command.idempotency) else {
             return Ok(());
         };
-        let first = *self.0.entry(idempotency_key).or_insert(*version);
-        if first == *version {
+        let first = *self.0.entry(idempotency_key).or_insert(version);
+        if first == version {
             return Ok(());
         }
         Err(Violation::AppliedTwice {
             group,
             first,
-            second: *version,
+            second: version,
         })
+    }
+}
+
+/// The version of a write that took effect.
+pub(super) const fn version_of(outcome: &Outcome) -> Option<Version> {
+    match outcome {
+        Outcome::Written { version }
+        | Outcome::Counted { version, .. }
+        | Outcome::Transacted { version, .. }
+        | Outcome::Edited { version, .. }
+        | Outcome::RangeDeleted { version, .. } => Some(*version),
+        _ => None,
     }
 }

@@ -1,52 +1,104 @@
 //! A scan shows the content of each group at the position in its cursor: everything that was
 //! written before, and nothing that was written later. So a watch from that cursor on misses
-//! nothing, and repeats nothing that the scan showed.
+//! nothing, and repeats nothing that the scan showed. The page has the bounds, the order and the
+//! form that the scan asks for.
 
-use bytes::Bytes;
-use norikv_protocol::{Item, Page};
-use norikv_types::{GroupId, LogIndex};
-use xxhash_rust::xxh3::xxh3_64;
+use alloc::vec::Vec;
 
-use super::watched::Changes;
+use norikv_placement::shard_of;
+use norikv_protocol::{Item, Page, Scan};
+use norikv_types::LogIndex;
+
+use super::Invariants;
+use super::model::Stored;
 use crate::cluster::Violation;
 
-/// What was scanned.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Scanned<'a> {
-    pub(crate) prefix: &'a [u8],
-    /// The first page, without a cursor of pages before.
-    pub(crate) page: &'a Page,
-    /// Which keys may be gone because their values expire.
-    pub(crate) ends: fn(&[u8]) -> bool,
+/// A key that a scan covers.
+struct Listed<'a> {
+    /// The key, or its folder.
+    name: &'a [u8],
+    key: &'a [u8],
+    stored: Stored,
 }
 
-impl Scanned<'_> {
-    /// Checks the part of the group that was read at `at`; `items` are the page's of this group.
-    pub(super) fn check<'a>(
-        &self,
-        group: GroupId,
-        at: LogIndex,
-        changes: &Changes,
-        items: impl Iterator<Item = &'a Item>,
-    ) -> Result<(), Violation> {
-        let wrong = |index| Violation::ScannedWrong { group, at, index };
-        let mut live_values = changes.values_at(at, self.prefix);
-        for item in items {
-            let shown = (item.version.index, xxh3_64(&item.value));
-            if live_values.remove(&item.key) != Some(shown) {
-                return Err(wrong(shown.0));
+impl Invariants {
+    /// Checks the `page` that answers a `scan` without a cursor.
+    pub(crate) fn scanned(&self, scan: &Scan, page: &Page) -> Result<(), Violation> {
+        let wrong = |key: &[u8], index| {
+            let group = self.group_of_shard(shard_of(key));
+            let at = page.cursor.iter().find(|(own, _)| *own == group);
+            let at = at.map_or(LogIndex(0), |(_, at)| *at);
+            Err(Violation::ScannedWrong { group, at, index })
+        };
+        let listed = self.listed(scan, page);
+        let mut expected = listed.chunk_by(|one, other| one.name == other.name);
+        for (nth, item) in (0..).zip(&page.items) {
+            let keys = expected.next().unwrap_or_default();
+            if nth >= scan.limit || !keys.iter().any(|key| key.matches(scan, item)) {
+                return wrong(&item.key, item.version.index);
             }
         }
-        let missing = |key: &Bytes| self.covers(key) && !(self.ends)(key);
-        match live_values.into_iter().find(|(key, _)| missing(key)) {
-            Some((_, (index, _))) => Err(wrong(index)),
-            None => Ok(()),
+        match expected.next() {
+            Some([missing, ..]) if !page.more || page.items.is_empty() => {
+                wrong(missing.key, missing.stored.version.index)
+            }
+            _ => Ok(()),
         }
     }
 
-    /// Whether the page would show the key if it were there.
-    fn covers(&self, key: &Bytes) -> bool {
-        let last = self.page.items.last();
-        !self.page.more || last.is_some_and(|last| *key <= last.key)
+    /// The keys of this page and of all later ones, in the scan's order.
+    fn listed(&self, scan: &Scan, page: &Page) -> Vec<Listed<'_>> {
+        let mut listed = Vec::new();
+        for (group, at) in &page.cursor {
+            let Some(state) = self.groups.get(group) else {
+                continue;
+            };
+            for (key, stored) in
+                state
+                    .model
+                    .history
+                    .live_at(*at, &scan.prefix, &scan.listing.bounds)
+            {
+                listed.push(Listed {
+                    name: name_of(scan, key),
+                    key,
+                    stored,
+                });
+            }
+        }
+        let order = |one: &[u8], other: &[u8]| {
+            if scan.listing.reverse {
+                other.cmp(one)
+            } else {
+                one.cmp(other)
+            }
+        };
+        if let Some(after) = &scan.after {
+            listed.retain(|key| order(key.name, after).is_gt());
+        }
+        listed.sort_by(|one, other| order(one.name, other.name));
+        listed
     }
+}
+
+impl Listed<'_> {
+    fn matches(&self, scan: &Scan, item: &Item) -> bool {
+        let has_value = !scan.listing.keys_only && scan.listing.delimiter.is_none();
+        item.key == self.name
+            && (has_value || item.value.is_empty())
+            && self.stored.matches(
+                item.version,
+                has_value.then_some(&item.value),
+                item.expires_at,
+            )
+    }
+}
+
+fn name_of<'a>(scan: &Scan, key: &'a [u8]) -> &'a [u8] {
+    let Some(delimiter) = &scan.listing.delimiter else {
+        return key;
+    };
+    let start = scan.prefix.len();
+    let end = (start..key.len()).find(|end| key[start..*end].ends_with(delimiter));
+    &key[..end.unwrap_or(key.len())]
 }

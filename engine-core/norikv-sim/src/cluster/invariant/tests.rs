@@ -1,6 +1,7 @@
 //! Each rule about replicas that come and go detects its violation.
 
 mod kinds;
+mod operations;
 
 use alloc::collections::BTreeSet;
 use alloc::vec;

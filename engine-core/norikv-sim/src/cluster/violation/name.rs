@@ -64,4 +64,7 @@ names! {
     UnsafeStop: "unsafe-stop",
     WatchIncomplete: "watch-incomplete",
     Mishandled: "mishandled",
+    DecidedWrong: "decided-wrong",
+    AnsweredWrong: "answered-wrong",
+    ExpiryMissing: "expiry-missing",
 }

@@ -15,16 +15,16 @@ use norikv_protocol::{Answer, Consistency, Failure};
 use norikv_testkit::ValueId;
 use norikv_types::{ErrorKind, Mono, NodeId, Term};
 
-use super::{GROUP, at, begun, entry, erase_log, moved, persist_entry, term_1, voters};
+use super::{GROUP, at, begun, entry, erase_log, moved, operations, persist_entry, term_1, voters};
 use crate::cluster::client::{CallResult, ClientEvent};
 use crate::cluster::invariant::{Invariants, bounded};
 use crate::cluster::{Action, SimConfig, Simulation, Violation};
 
-type Checked = Result<(), Violation>;
+pub(super) type Checked = Result<(), Violation>;
 
 /// Makes a test of each case, and lists their kinds in `TESTED`.
 macro_rules! cases {
-    ($($test:ident: $history:ident => $kind:literal,)*) => {
+    ($($test:ident: $history:path => $kind:literal,)*) => {
         const TESTED: &[&str] = &[$($kind),*];
 
         $(#[test]
@@ -53,6 +53,22 @@ cases! {
     a_value_that_nobody_wrote_is_reported: foreign_value => "unknown-value",
     a_permanent_error_for_a_valid_request_is_reported: refusal => "unexpected-failure",
     a_value_that_outlives_its_ttl_is_reported: late_value => "outlived",
+    an_append_that_loses_the_ttl_is_reported: operations::append_loses_ttl => "decided-wrong",
+    a_rename_that_keeps_its_source_is_reported: operations::rename_keeps_source => "decided-wrong",
+    a_renewal_of_an_expired_value_is_reported: operations::renewal_revives => "decided-wrong",
+    an_ignored_guard_is_reported: operations::guard_ignored => "decided-wrong",
+    an_interrupted_absence_is_reported: operations::absence_interrupted => "decided-wrong",
+    a_denied_absence_is_reported: operations::absence_denied => "decided-wrong",
+    a_deletion_of_a_newer_key_is_reported: operations::newer_key_deleted => "decided-wrong",
+    an_edit_that_runs_twice_is_reported: operations::edit_repeated => "applied-twice",
+    a_wrong_answer_to_a_deletion_is_reported: operations::other_deletion_answer => "answered-wrong",
+    a_wrong_answer_to_an_edit_is_reported: operations::other_edit_answer => "answered-wrong",
+    a_refused_edit_that_ran_is_reported: operations::effect_denied => "answered-wrong",
+    a_conflict_without_an_entry_is_reported: operations::conflict_invented => "answered-wrong",
+    a_stale_count_is_reported: operations::stale_count => "answered-wrong",
+    a_stale_listing_is_reported: operations::stale_listing => "answered-wrong",
+    a_needless_upgrade_is_reported: operations::needless_upgrade => "unexpected-failure",
+    an_expiry_without_an_event_is_reported: operations::expiry_undecided => "expiry-missing",
 }
 
 #[test]

@@ -1,0 +1,176 @@
+//! A task's answers agree with the model. A write gets the outcome of an entry that holds its
+//! request, and a refused write has had no effect. A read shows a state of the log that includes
+//! every write that was acknowledged before, unless it allows stale data.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use core::fmt::Debug;
+
+use norikv_node::command::{Operation, Outcome};
+use norikv_placement::shard_of;
+use norikv_protocol::{Answer, Call, Consistency, Count, DeleteRange, EditResult, Failure, Walked};
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, WallMs};
+
+use super::model::{is_shown_as, walk};
+use super::{Invariants, once};
+use crate::cluster::Violation;
+
+/// The newest acknowledged index of each group that has one.
+pub(crate) type Floor = BTreeMap<GroupId, LogIndex>;
+
+impl Invariants {
+    pub(crate) fn floor(&self) -> Floor {
+        self.floor.clone()
+    }
+
+    /// The group of an edit or of a step of a walk.
+    pub(crate) fn group_of(&self, call: &Call) -> Option<GroupId> {
+        Some(self.group_of_shard(match call {
+            Call::Edit(edit) => shard_of(edit.plan.keys().next()?),
+            Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
+                walk.start.shard
+            }
+            _ => return None,
+        }))
+    }
+
+    /// Checks the `answer` to a `call` that was sent when `floor` had been acknowledged.
+    pub(crate) fn answered(
+        &self,
+        call: &Call,
+        floor: &Floor,
+        answer: &Answer,
+    ) -> Result<(), Violation> {
+        let is_right = match (call, answer) {
+            (Call::Watch(watch), Answer::Watched(page)) => return self.watched(watch, page),
+            (Call::Scan(scan), Answer::Page(page)) => {
+                self.scanned(scan, page)?;
+                let read: Floor = page.cursor.iter().copied().collect();
+                scan.consistency == Consistency::StaleOk
+                    || floor
+                        .iter()
+                        .all(|(group, index)| read.get(group) >= Some(index))
+            }
+            (Call::Count(count), Answer::RangeCounted { walked, expires_at }) => {
+                self.is_count(count, floor, walked, *expires_at)
+            }
+            _ => self
+                .outcomes(call)
+                .any(|outcome| is_answer(outcome, answer)),
+        };
+        verdict(is_right, call, answer)
+    }
+
+    /// Checks the `failure` of a `call`. With `maybe_applied`, an earlier attempt may have run.
+    pub(crate) fn failed(
+        &self,
+        call: &Call,
+        maybe_applied: bool,
+        failure: &Failure,
+    ) -> Result<(), Violation> {
+        let refusal = Outcome::PreconditionFailed {
+            actual: failure.actual,
+        };
+        let is_founded = failure.kind != ErrorKind::PreconditionFailed
+            || self.outcomes(call).any(|outcome| *outcome == refusal);
+        let has_run = self
+            .outcomes(call)
+            .any(|outcome| once::version_of(outcome).is_some());
+        let denies_effect = has_run && !maybe_applied && failure.applied == Applied::No;
+        verdict(is_founded && !denies_effect, call, failure)
+    }
+
+    /// The outcomes of the entries that hold `call`.
+    fn outcomes(&self, call: &Call) -> impl Iterator<Item = &Outcome> {
+        let state = self
+            .group_of(call)
+            .and_then(|group| self.groups.get(&group));
+        let key = call.idempotency().and_then(|own| own.key.as_ref());
+        let executed = state
+            .map(|state| state.model.executed(key))
+            .unwrap_or_default();
+        executed
+            .filter_map(move |(operation, outcome)| is_request(operation, call).then_some(outcome))
+    }
+
+    /// A count does not say where it read, so any index from the floor on may explain it.
+    fn is_count(
+        &self,
+        count: &Count,
+        floor: &Floor,
+        walked: &Walked,
+        expires_at: Option<WallMs>,
+    ) -> bool {
+        let group = self.group_of_shard(count.walk.start.shard);
+        let Some(history) = self.groups.get(&group).map(|state| &state.model.history) else {
+            return walked.keys == 0;
+        };
+        let first = floor
+            .get(&group)
+            .filter(|_| count.consistency != Consistency::StaleOk);
+        (first.map_or(0, |index| index.0)..=history.last_index().0)
+            .rev()
+            .any(|at| {
+                let (keys, next) =
+                    walk::step(history, LogIndex(at), &count.walk, self.shard_count());
+                let earliest = keys
+                    .iter()
+                    .filter_map(|(_, stored)| stored.expires_at)
+                    .min();
+                *walked == Walked::new(keys.len() as u64, next) && is_shown_as(earliest, expires_at)
+            })
+    }
+}
+
+/// Checks a refusal that asks for an upgrade, from a node that knows this cluster `version`.
+pub(crate) fn check_upgrade(failure: &Failure, version: u16) -> Result<(), Violation> {
+    if version < TASKS_VERSION_MIN {
+        return Ok(());
+    }
+    Err(Violation::UnexpectedFailure {
+        kind: failure.kind,
+        message: failure.message.clone(),
+    })
+}
+
+fn is_request(operation: &Operation, call: &Call) -> bool {
+    match (operation, call) {
+        (Operation::Edit { plan, .. }, Call::Edit(edit)) => *plan == edit.plan,
+        // A retry may have a later `up_to`.
+        (Operation::DeleteRange { walk, up_to }, Call::DeleteRange(step)) => {
+            **walk == step.walk && *up_to <= step.up_to
+        }
+        _ => false,
+    }
+}
+
+fn is_answer(outcome: &Outcome, answer: &Answer) -> bool {
+    let is_result = |(own, shown): (&EditResult, &EditResult)| {
+        let mut translated = own.clone();
+        translated.expires_at = shown.expires_at;
+        translated == *shown && is_shown_as(own.expires_at, shown.expires_at)
+    };
+    match (outcome, answer) {
+        (Outcome::Edited { results: own, .. }, Answer::Edited { version, results }) => {
+            once::version_of(outcome) == Some(*version)
+                && own.len() == results.len()
+                && own.iter().zip(results).all(is_result)
+        }
+        (Outcome::RangeDeleted { walked: own, .. }, Answer::RangeDeleted { version, walked }) => {
+            once::version_of(outcome) == Some(*version) && own == walked
+        }
+        _ => false,
+    }
+}
+
+fn verdict(is_right: bool, call: &Call, answer: &dyn Debug) -> Result<(), Violation> {
+    if is_right {
+        return Ok(());
+    }
+    Err(Violation::AnsweredWrong {
+        call: format!("{call:?}"),
+        answer: format!("{answer:?}"),
+    })
+}
+
+const TASKS_VERSION_MIN: u16 = 3;

@@ -1,0 +1,189 @@
+//! Tasks: short-lived clients that edit keys, walk ranges, list them, and watch for expiries.
+//!
+//! **Invariant: each task draws from its own seed, and writes only keys that no other kind of client
+//! writes.** Tasks overlap in time and share their keys. The model of the log judges their answers.
+
+mod draw;
+mod script;
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_protocol::{Answer, Call, Failure};
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Prng, Remedy, WallMs};
+
+use self::draw::Draw;
+use self::script::Script;
+use crate::Tally;
+use crate::cluster::client::{CallResult, Caller, ClientEvent};
+use crate::cluster::host::WALL_AT_START;
+use crate::cluster::invariant::Floor;
+use crate::cluster::simulation::SimEvent;
+use crate::cluster::{Simulation, Task, Violation};
+
+/// The tasks of a run.
+#[derive(Debug, Default)]
+pub(crate) struct Tasks {
+    /// By the number of their entry in the plan.
+    running: BTreeMap<usize, Running>,
+    /// Where the next watch starts.
+    cursor: Vec<(GroupId, LogIndex)>,
+    successes: Tally<Task>,
+    pub(crate) have_begun: bool,
+}
+
+#[derive(Debug)]
+struct Running {
+    script: Script,
+    prng: Prng,
+    call: Call,
+    /// When the call was made, before its first attempt.
+    made_at: Mono,
+    /// Whether an earlier attempt of the call may have taken effect.
+    maybe_applied: bool,
+    /// What was acknowledged before the current attempt.
+    floor: Floor,
+    /// The retries of all its calls so far.
+    retries: u32,
+}
+
+impl Tasks {
+    /// Whether only watches are left.
+    pub(crate) fn are_idle(&self) -> bool {
+        (self.running.values()).all(|running| matches!(running.call, Call::Watch(_)))
+    }
+}
+
+impl Simulation {
+    /// How many answers showed the effect of their task: a changed value, a removed or listed key, an
+    /// expiry event. A task without a count was not tested.
+    #[must_use]
+    pub const fn task_successes(&self) -> &Tally<Task> {
+        &self.clients.tasks.successes
+    }
+
+    pub(crate) fn begin_task(&mut self, id: usize, task: Task, seed: u32) {
+        let mut prng = Prng::new(seed.into());
+        let wall = WallMs(WALL_AT_START + self.now.as_nanos() / 1_000_000);
+        let draw = Draw::new(
+            prng.fork(),
+            self.clients.accurate_wall_clocks.then_some(wall),
+            self.clients.leases,
+        );
+        let tasks = &mut self.clients.tasks;
+        let (script, call) = Script::begin(task, draw, &tasks.cursor);
+        let running = Running {
+            script,
+            prng,
+            call,
+            made_at: self.now,
+            maybe_applied: false,
+            floor: Floor::new(),
+            retries: 0,
+        };
+        tasks.running.insert(id, running);
+        tasks.have_begun = true;
+        self.send_task_call(id);
+    }
+
+    pub(crate) fn send_task_call(&mut self, id: usize) {
+        let Some(running) = self.clients.tasks.running.get_mut(&id) else {
+            return;
+        };
+        if let Some(idempotency) = running.call.idempotency_mut() {
+            let age_ms = (self.now.as_nanos() - running.made_at.as_nanos()) / 1_000_000
+                + self.config.clients.patience_ms;
+            idempotency.key = Some(format!("task-{id}/{}", running.made_at.as_nanos()).into());
+            idempotency.age_ms = Some(if running.maybe_applied { age_ms } else { 0 });
+        }
+        running.floor = self.invariants.floor();
+        let host = usize::try_from(running.prng.below(self.hosts.len() as u64)).unwrap_or(0);
+        let call = running.call.clone();
+        let writes = self.invariants.group_of(&call).filter(|_| call.is_write());
+        self.send_call(Caller::Task(id), host, call, writes);
+    }
+
+    pub(crate) fn on_task_result(&mut self, id: usize, result: CallResult) {
+        let Some(mut running) = self.clients.tasks.running.remove(&id) else {
+            return;
+        };
+        let goes_on = match result {
+            CallResult::Answered(Ok(answer)) => self.task_answered(&mut running, &answer),
+            CallResult::Answered(Err(failure)) => self.task_failed(&mut running, &failure),
+            CallResult::NotConnected => running.retry(false),
+            CallResult::NoResponse => running.retry(true),
+        };
+        if goes_on {
+            // A long pause lets a short TTL end, and its expiry be decided.
+            let pause_ms_max = if running.prng.below(4) == 0 { 500 } else { 30 };
+            let at = self.now + Duration::from_millis(1 + running.prng.below(pause_ms_max));
+            self.clients.tasks.running.insert(id, running);
+            self.schedule
+                .push(at, SimEvent::Client(ClientEvent::Task { id }));
+        }
+    }
+
+    /// Returns whether the task goes on.
+    fn task_answered(&mut self, running: &mut Running, answer: &Answer) -> bool {
+        self.check(
+            self.invariants
+                .answered(&running.call, &running.floor, answer),
+        );
+        // Some clients act as if the answer was lost.
+        if running.call.is_write() && running.prng.below(10) == 0 {
+            if let Call::DeleteRange(step) = &mut running.call {
+                step.up_to.0 += 1_000;
+            }
+            return running.retry(true);
+        }
+        let tasks = &mut self.clients.tasks;
+        // If the cursor stays, the next watch reads the same events at another replica.
+        if let Answer::Watched(page) = answer
+            && (tasks.cursor.is_empty() || running.prng.below(2) == 0)
+        {
+            tasks.cursor.clone_from(&page.cursor);
+        }
+        let next = running.script.next(&running.call, answer);
+        if let Some(task) = running.script.success(answer, next.is_none()) {
+            tasks.successes.count(task);
+        }
+        let Some(call) = next else {
+            return false;
+        };
+        (running.call, running.made_at, running.maybe_applied) = (call, self.now, false);
+        true
+    }
+
+    /// Returns whether the task goes on.
+    fn task_failed(&mut self, running: &mut Running, failure: &Failure) -> bool {
+        self.check(
+            self.invariants
+                .failed(&running.call, running.maybe_applied, failure),
+        );
+        match failure.kind {
+            _ if failure.needs_upgrade => {}
+            ErrorKind::PreconditionFailed | ErrorKind::IdempotencyExpired => {}
+            ErrorKind::Compacted => self.clients.tasks.cursor.clear(),
+            ErrorKind::Corrupt if self.any_damage() => {}
+            kind if kind.remedy() == Remedy::Fix || kind == ErrorKind::Corrupt => {
+                let message = failure.message.clone();
+                self.record_violation(Violation::UnexpectedFailure { kind, message });
+            }
+            _ => return running.retry(failure.applied != Applied::No),
+        }
+        false
+    }
+}
+
+impl Running {
+    /// Returns whether the call is sent again.
+    const fn retry(&mut self, maybe_applied: bool) -> bool {
+        self.maybe_applied |= maybe_applied;
+        self.retries += 1;
+        self.retries <= RETRIES_MAX
+    }
+}
+
+const RETRIES_MAX: u32 = 4;

@@ -1,0 +1,143 @@
+//! The calls that each task makes.
+
+use alloc::collections::VecDeque;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use norikv_protocol::{
+    Action, Answer, Call, Condition, Count, DeleteRange, Edit, EditStatus, EditStep, Expiry,
+};
+use norikv_types::{GroupId, LogIndex, Version};
+
+use super::draw::Draw;
+use crate::cluster::Task;
+
+/// The progress of one task.
+#[derive(Debug)]
+pub(super) struct Script {
+    task: Task,
+    draw: Draw,
+    answers: u32,
+    queued: VecDeque<Call>,
+}
+
+impl Script {
+    /// The script and its first call. A watch starts at `cursor`.
+    pub(super) fn begin(
+        task: Task,
+        mut draw: Draw,
+        cursor: &[(GroupId, LogIndex)],
+    ) -> (Self, Call) {
+        let key = draw.own_key.clone();
+        let edit = |action| Call::Edit(Edit::new(vec![EditStep::new(key, action)]));
+        let call = match task {
+            Task::Fill | Task::Conditional | Task::DeleteRange | Task::RepeatDeleteRange => {
+                draw.fill()
+            }
+            Task::Renew | Task::Persist | Task::Rename => edit(Action::Put {
+                value: draw.value(),
+                expiry: Some(draw.ttl()),
+            }),
+            Task::Append => edit(Action::Append(draw.value())),
+            Task::AbsentSince => edit(Action::Delete),
+            Task::Count => Call::Count(Count::new(draw.walk(), draw.consistency())),
+            Task::ListKeys | Task::ListRange | Task::ListReverse | Task::ListFolders => {
+                draw.listing(task)
+            }
+            Task::WatchExpiries => draw.watch(cursor),
+        };
+        let script = Self {
+            task,
+            draw,
+            answers: 0,
+            queued: VecDeque::new(),
+        };
+        (script, call)
+    }
+
+    /// The call that follows `call` and its `answer`.
+    pub(super) fn next(&mut self, call: &Call, answer: &Answer) -> Option<Call> {
+        self.answers += 1;
+        if let (1, Answer::Edited { version, .. }) = (self.answers, answer) {
+            self.queued = self.after_first_edit(*version).into();
+        }
+        let may_page = self.answers < PAGES_MAX;
+        self.queued
+            .pop_front()
+            .or_else(|| next_page(call, answer).filter(|_| may_page))
+    }
+
+    /// The task, if `answer` shows its effect. Only the last edit counts: the others prepare it.
+    pub(super) fn success(&self, answer: &Answer, is_last: bool) -> Option<Task> {
+        let has_effect = match answer {
+            Answer::Edited { results, .. } => {
+                is_last && results.iter().any(|step| step.status == EditStatus::Done)
+            }
+            Answer::RangeDeleted { .. } if self.task == Task::RepeatDeleteRange => is_last,
+            Answer::RangeDeleted { walked, .. } | Answer::RangeCounted { walked, .. } => {
+                walked.keys > 0
+            }
+            Answer::Page(page) => !page.items.is_empty(),
+            Answer::Watched(page) => page.events.iter().any(|event| page.is_expiry(event)),
+            _ => false,
+        };
+        has_effect.then_some(self.task)
+    }
+
+    /// The calls that follow the task's first edit, which made `version`.
+    fn after_first_edit(&mut self, version: Version) -> Vec<Call> {
+        let draw = &mut self.draw;
+        let step = Call::DeleteRange(DeleteRange::new(draw.walk(), version.index));
+        let key = draw.own_key.clone();
+        let edit = |action| Call::Edit(Edit::new(vec![EditStep::new(key, action)]));
+        match self.task {
+            Task::Renew => vec![edit(Action::SetExpiry(draw.ttl()))],
+            Task::Persist => vec![edit(Action::SetExpiry(Expiry::Never))],
+            Task::Rename => vec![edit(Action::Rename(draw.key()))],
+            Task::Conditional => vec![draw.conditional(version)],
+            Task::DeleteRange => vec![step],
+            Task::RepeatDeleteRange => vec![step.clone(), draw.fill(), step],
+            Task::AbsentSince => put_if_absent_since(draw, version.index),
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// The key stays absent, or comes and is removed, or comes and expires. Then the guard is tried.
+fn put_if_absent_since(draw: &mut Draw, index: LogIndex) -> Vec<Call> {
+    let (key, value) = (draw.own_key.clone(), draw.value());
+    let edit = |action| Edit::new(vec![EditStep::new(key.clone(), action)]);
+    let put = |expiry| {
+        edit(Action::Put {
+            value: value.clone(),
+            expiry,
+        })
+    };
+    let mut edits = match draw.below(3) {
+        0 => Vec::new(),
+        1 => vec![put(None), edit(Action::Delete)],
+        _ => vec![put(Some(Expiry::AfterMs(1)))],
+    };
+    edits.push(put(None).with_guard(key.clone(), Condition::AbsentSince(index)));
+    edits.into_iter().map(Call::Edit).collect()
+}
+
+/// The call that continues a walk, a listing or a watch.
+fn next_page(call: &Call, answer: &Answer) -> Option<Call> {
+    let mut next = call.clone();
+    match (&mut next, answer) {
+        (Call::Count(Count { walk, .. }), Answer::RangeCounted { walked, .. })
+        | (Call::DeleteRange(DeleteRange { walk, .. }), Answer::RangeDeleted { walked, .. }) => {
+            walk.start = walked.next.clone()?;
+        }
+        (Call::Scan(scan), Answer::Page(page)) if page.more => {
+            scan.after = Some(page.items.last()?.key.clone());
+        }
+        (Call::Watch(watch), Answer::Watched(page)) => watch.cursor.clone_from(&page.cursor),
+        _ => return None,
+    }
+    Some(next)
+}
+
+/// A whole walk takes 64 steps or more, and nearly all of them would find no key.
+const PAGES_MAX: u32 = 3;
