@@ -292,6 +292,10 @@ pub(crate) struct Dev {
     /// Serve Redis clients on this port of the first node. Redis clients use 6379 by default.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) redis: Option<u16>,
+    /// Let Redis clients erase every key with FLUSHDB or FLUSHALL. Like the port, this is kept for
+    /// later starts; `--redis` without it turns it off.
+    #[arg(long, requires = "redis")]
+    pub(crate) redis_flush: bool,
     /// Start a node again when it dies.
     #[arg(long)]
     pub(crate) restart: bool,

@@ -56,6 +56,10 @@ pub(crate) struct NodeFile {
         deserialize_with = "some_address"
     )]
     pub(crate) redis: Option<SocketAddr>,
+    /// Whether Redis clients may erase every key with `FLUSHDB` or `FLUSHALL`. Where tokens are
+    /// checked, they also need an admin token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) redis_flush: Option<bool>,
     /// How many Raft groups share the 1,024 shards evenly; fixed when the cluster is made.
     pub(crate) groups: u32,
     /// Its failure domain: nodes in the same zone may fail together, so replicas of a group are in

@@ -92,6 +92,7 @@ pub(crate) fn make(
             quic: site.quic,
             operators: None,
             redis: None,
+            redis_flush: None,
             groups,
             zone: None,
             weight: None,

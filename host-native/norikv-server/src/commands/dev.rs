@@ -51,7 +51,7 @@ pub(super) async fn run(
     let _lock = lock(data_dir)?;
     let mut layout = Layout::load_or_make(data_dir, args.nodes, args.groups, begin)?;
     if let Some(port) = args.redis {
-        layout.serve_redis(port)?;
+        layout.serve_redis(port, args.redis_flush)?;
     }
     layout.check_ports()?;
     keep_running(&layout, &mut stop, args.restart, "the cluster", output).await

@@ -166,6 +166,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let threads = threads.handle();
     let redis = redis.map(|listener| {
         let redis = Redis::new(Arc::clone(&service), file.groups);
+        let redis = redis.with_flush(file.redis_flush == Some(true));
         let served = connections.clone();
         threads.spawn(served.serve_protocol(listener, redis, stopped()))
     });

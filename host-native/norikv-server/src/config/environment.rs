@@ -21,6 +21,7 @@ pub(crate) const KEYS: &[&str] = &[
     "quic",
     "operators",
     "redis",
+    "redis_flush",
     "groups",
     "zone",
     "weight",

@@ -67,7 +67,10 @@ fn cluster() -> (Cluster, String) {
     let free = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = free.local_addr().unwrap().port().to_string();
     drop(free);
-    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--redis", &port]);
+    let cluster = Cluster::start_with(
+        tempfile::tempdir().unwrap(),
+        &["--redis", &port, "--redis-flush"],
+    );
     (cluster, format!("127.0.0.1:{port}"))
 }
 
@@ -123,6 +126,21 @@ fn redis_and_http_share_one_keyspace() {
     );
     let together = ["WATCH {t}a", "MULTI", "SET {t}a 1", "INCR {t}b", "EXEC"];
     assert_eq!(together.map(|line| client.ask(line))[4], "[+OK :1]");
+    // Edits and walks need cluster version 3, which a new cluster may not have reached yet.
+    wait_for("a flush", || {
+        (client.ask("FLUSHALL") == "+OK").then_some(())
+    });
+    assert_eq!(client.ask("DBSIZE"), ":0");
+    let renamed = [
+        "WATCH {t}a",
+        "SET {t}a 1",
+        "RENAME {t}a {t}b",
+        "MULTI",
+        "DEL {t}b",
+        "EXEC",
+        "GET {t}b",
+    ];
+    assert_eq!(renamed.map(|line| client.ask(line))[5..], ["*-1", "1"]);
     let metrics = http::get(&cluster.nodes[0].http, "/metrics").unwrap();
     let metrics = String::from_utf8(metrics.body).unwrap();
     let open = (metrics.lines()).find_map(|line| line.strip_prefix("norikv_connections "));

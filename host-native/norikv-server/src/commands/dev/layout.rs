@@ -30,11 +30,12 @@ impl Layout {
     ///
     /// # Errors
     /// When its file cannot be written.
-    pub(super) fn serve_redis(&mut self, port: u16) -> Result<()> {
+    pub(super) fn serve_redis(&mut self, port: u16, offers_flush: bool) -> Result<()> {
         let Some(NodeLayout { folder, file }) = self.nodes.first_mut() else {
             return Ok(());
         };
         file.redis = Some((Ipv4Addr::LOCALHOST, port).into());
+        file.redis_flush = offers_flush.then_some(true);
         file.save(&folder.join(FILE_NAME))
     }
 

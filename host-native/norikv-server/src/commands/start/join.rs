@@ -82,6 +82,7 @@ pub(in crate::commands) fn file_of(
         quic,
         operators: None,
         redis: None,
+        redis_flush: None,
         groups: invitation.groups,
         zone: None,
         weight: None,
