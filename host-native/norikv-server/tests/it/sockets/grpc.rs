@@ -7,9 +7,9 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use norikv_transport_grpc::v1::{
-    BatchRequest, DeleteRequest, GetRequest, IncrementRequest, Operation, Outcome, PutRequest,
-    ScanRequest, ShardInfo, ShardReplica, Step, TransactRequest, WatchRequest, operation, outcome,
-    step,
+    BatchRequest, CountRequest, DeleteRequest, GetRequest, IncrementRequest, KeyRange, Operation,
+    Outcome, PutRequest, ScanRequest, SetExpiryRequest, ShardInfo, ShardReplica, Step,
+    TransactRequest, WatchRequest, operation, outcome, step,
 };
 use prost::Message;
 use rustls::ClientConfig;
@@ -71,7 +71,7 @@ impl Call<'_> {
                 key: key(),
                 ..GetRequest::default()
             }),
-            "Kv/Delete" => self.first(DeleteRequest {
+            "Kv/Delete" | "Keys/Remove" => self.first(DeleteRequest {
                 key: key(),
                 ..DeleteRequest::default()
             }),
@@ -95,10 +95,21 @@ impl Call<'_> {
                 prefix: key(),
                 ..ScanRequest::default()
             }),
-            "Kv/Watch" => self.first(WatchRequest {
+            "Kv/Watch" | "Keys/Watch" => self.first(WatchRequest {
                 prefix: key(),
                 ..WatchRequest::default()
             }),
+            // The range has the same field number in all three.
+            "Keys/List" | "Keys/Count" | "Keys/DeleteRange" => {
+                let mut request = CountRequest::default();
+                request.range.insert(KeyRange::default()).prefix = key();
+                self.first(request)
+            }
+            "Keys/SetExpiry" => {
+                let mut request = SetExpiryRequest::default();
+                (request.key, request.persist) = (key(), true);
+                self.first(request)
+            }
             "Kv/Stream" => {
                 let outcome: Outcome = self.first(Operation {
                     request: Some(operation::Request::Put(put)),
