@@ -144,8 +144,10 @@ impl SkipList {
     /// When `at` comes from another list.
     #[must_use]
     pub fn next(&self, at: Position) -> Option<Position> {
-        let next = self.node(at).bottom().next();
-        next.map(|node| self.position(node))
+        let next = self.node(at).bottom().next()?;
+        #[cfg(all(target_arch = "x86_64", target_feature = "sse"))]
+        next.prefetch_next();
+        Some(self.position(next))
     }
 
     /// The entry before `at`. Costs a search.

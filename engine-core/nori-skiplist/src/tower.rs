@@ -191,6 +191,31 @@ impl<'a> NewNode<'a> {
 }
 
 impl<'a> Node<'a> {
+    /// Starts to load the next entry and the tower after it. Entries lie in the order of their
+    /// writes, so each step of a walk would otherwise wait for two cache misses.
+    #[cfg(all(target_arch = "x86_64", target_feature = "sse"))]
+    #[inline]
+    pub(crate) fn prefetch_next(self) {
+        use core::arch::x86_64::{_MM_HINT_T0, _mm_prefetch};
+
+        let Some(next) = self.bottom().next() else {
+            return;
+        };
+        let tower = next
+            .bottom()
+            .next()
+            .unwrap_or(next)
+            .header
+            .as_ptr()
+            .cast_const()
+            .cast();
+        let entry = next.key().as_ptr().wrapping_sub(TAG_BYTES);
+        for address in [tower, entry, entry.wrapping_add(64)] {
+            // SAFETY: the target has SSE, and a prefetch accepts any address.
+            unsafe { _mm_prefetch::<_MM_HINT_T0>(address.cast()) };
+        }
+    }
+
     /// Drops the borrow of the list. [`from_node_ptr`](Self::from_node_ptr) restores it.
     pub(crate) const fn as_node_ptr(self) -> NodePtr {
         NodePtr(self.header)
