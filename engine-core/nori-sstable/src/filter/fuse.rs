@@ -47,17 +47,24 @@ struct Layout {
     segments: u32,
 }
 
-/// The payload; `None` if there are too many keys. Sorts `hashes`.
+/// The payload; `None` if there are too many keys. May sort `hashes`.
 pub(super) fn build(hashes: &mut Vec<u64>, bits_per_key: u32) -> Option<Vec<u8>> {
+    // Equal hashes are rare and fail every attempt, so only a failure pays for finding them.
+    try_build(hashes, bits_per_key, 1).or_else(|| {
+        hashes.sort_unstable();
+        hashes.dedup();
+        try_build(hashes, bits_per_key, ATTEMPTS)
+    })
+}
+
+fn try_build(hashes: &[u64], bits_per_key: u32, attempts: u64) -> Option<Vec<u8>> {
     let width = bits_per_key.saturating_sub(2).clamp(1, WIDTH_MAX);
-    hashes.sort_unstable();
-    hashes.dedup();
     let layout = Layout::of(u32::try_from(hashes.len()).ok()?);
     if layout.segments >= SEGMENTS_MAX {
         return None;
     }
     let mut peeling = Peeling::new(layout);
-    let seed = (0..ATTEMPTS)
+    let seed = (0..attempts)
         .map(|attempt| murmur(attempt + 1))
         .find(|seed| peeling.peel(hashes, *seed))?;
     let fingerprints = peeling.assign(width);
