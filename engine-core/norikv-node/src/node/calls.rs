@@ -44,7 +44,8 @@ impl Node {
         call: Call,
         deadline: Mono,
     ) -> Result<(), Failure> {
-        limits::check(&self.cx, self.map.version(), &call)?;
+        let version = self.map.serving_version(&self.cx, &self.founding);
+        limits::check(&self.cx, version, &call)?;
         limits::check_load(&self.cx, self.call_count(), matches!(call, Call::Watch(_)))?;
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,
@@ -59,7 +60,7 @@ impl Node {
                 self.start_all(parts);
             }
             call => {
-                let (group, work) = calls::work_of(&self.cx, self.map.version(), call);
+                let (group, work) = calls::work_of(&self.cx, version, call);
                 let client = Client::Host(request, kind);
                 self.start(NewRequest::new(group, work, client, deadline));
             }

@@ -195,6 +195,17 @@ impl MapCopy {
         self.get().map_or(1, |map| map.version)
     }
 
+    /// The version by which calls are served. A new cluster serves before it has its first map,
+    /// which will have the version that all founders support.
+    pub(crate) fn serving_version(&self, cx: &Context, founding: &Founding) -> u16 {
+        if self.get().is_some() || !founding.precedes_map(&cx.config.directory) {
+            return self.version();
+        }
+        let peers = self.nodes.iter().filter(|node| **node != cx.config.id);
+        let versions = peers.map(|peer| founding.version_of(*peer));
+        versions.fold(cx.config.version_max, u16::min).max(1)
+    }
+
     /// The nodes that should hold a group. The first of them should lead it.
     pub(crate) fn plan_of<'a>(&'a self, cx: &'a Context, group: GroupId) -> &'a [NodeId] {
         match self.get() {

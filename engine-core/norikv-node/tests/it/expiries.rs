@@ -141,3 +141,14 @@ fn sweeps_keep_up_with_writers() {
         1
     );
 }
+
+#[test]
+fn new_cluster_announces_a_value_from_before_its_first_map() {
+    let mut cluster = Cluster::with_map(3, 1, |config| config.groups = 1);
+    set_clocks(&mut cluster);
+    cluster.run_for(Duration::from_millis(100));
+    assert!(cluster.node(NodeId(1)).map().is_none());
+    let after = put(&mut cluster, 100);
+    let page = watch(&mut cluster, NodeId(1), "lock", after, true);
+    assert_eq!(page.expiries.len(), 1);
+}
