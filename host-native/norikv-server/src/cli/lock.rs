@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::values::duration;
+use super::values::{duration, wait};
 
 #[derive(Debug, Args)]
 pub(crate) struct Lock {
@@ -18,7 +18,7 @@ pub(crate) struct Lock {
     #[arg(long)]
     pub(crate) no_wait: bool,
     /// Fail if the lock is still held after this time, such as 30s [default: wait without a limit]
-    #[arg(long, value_name = "DURATION", value_parser = duration, conflicts_with = "no_wait")]
+    #[arg(long, value_name = "DURATION", value_parser = wait, conflicts_with = "no_wait")]
     pub(crate) wait: Option<Duration>,
     /// The command and its arguments.
     #[arg(last = true, required = true)]

@@ -40,6 +40,14 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
     norikv_api::ttl::parse(text).map(Duration::from_millis)
 }
 
+/// Parses a time to wait, which may be zero.
+pub(super) fn wait(text: &str) -> Result<Duration, &'static str> {
+    match text {
+        "0" | "0s" | "0ms" => Ok(Duration::ZERO),
+        _ => duration(text).map_err(|_bad| "write a duration such as 500ms, 30s or 5m"),
+    }
+}
+
 /// Parses a version, as `put` prints it.
 pub(super) fn version(text: &str) -> Result<Version, &'static str> {
     let version = norikv_api::etag::parse(&format!("\"{text}\""));
