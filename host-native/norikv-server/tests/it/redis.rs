@@ -187,7 +187,8 @@ fn malformed_request_is_refused_and_the_node_keeps_serving() {
         assert!(output_text.starts_with(answer), "{output_text}");
     }
     assert_eq!(Client::connect(&address).ask("PING"), "+PONG");
-    assert!(cluster.nodes[0].ready());
+    // Leaders of a new cluster may still be moving.
+    wait_for("a ready node", || cluster.nodes[0].ready().then_some(()));
 }
 
 /// Over TLS, as a client that trusts the cluster's authority.
