@@ -89,7 +89,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             ttl,
         } => kv::cas(&client(&target)?, &key, &expect, value, ttl, output).await,
         Command::Incr { key, by } => txn::incr(&client(&target)?, &key, by, output).await,
-        Command::Lock(args) => lock::run(&lock_client(&target, args.ttl)?, args).await,
+        Command::Lock(args) => lock::run(&lock_client(&target, args.ttl, args.wait)?, args).await,
         Command::Watchdog => lock::watchdog::run().await,
         Command::Txn(args) => txn::txn(&client(&target)?, args, script, output).await,
         Command::Watch(args) => {
@@ -166,9 +166,11 @@ fn long_timeout_client(target: &Target) -> Result<Client> {
 }
 
 /// A client for a lock. A renewal has a third of `ttl`, and must get past a node that hangs.
-fn lock_client(target: &Target, ttl: Duration) -> Result<Client> {
+fn lock_client(target: &Target, ttl: Duration, wait: Option<Duration>) -> Result<Client> {
     client_with(target, |config| {
-        config.timeout = config.timeout.max(LONG_TIMEOUT);
+        config.timeout = config
+            .timeout
+            .max(wait.map_or(LONG_TIMEOUT, |wait| wait.min(LONG_TIMEOUT)));
         config.attempt_timeout = (ttl / 9).clamp(ATTEMPT_TIMEOUT_MIN, config.attempt_timeout);
     })
 }

@@ -55,7 +55,7 @@ impl Client {
     ) -> Result<Lock, Error> {
         let owner = owner.into();
         loop {
-            if let Some(lock) = self.try_lock(key, owner.clone(), ttl).await? {
+            if let Some(lock) = self.try_lock_in_time(key, &owner, ttl).await? {
                 return Ok(lock);
             }
             self.wait_until_free(key).await?;
@@ -79,7 +79,7 @@ impl Client {
     ) -> Result<Option<Lock>, Error> {
         let (owner, started) = (owner.into(), Instant::now());
         loop {
-            if let Some(lock) = self.try_lock(key, owner.clone(), ttl).await? {
+            if let Some(lock) = self.try_lock_in_time(key, &owner, ttl).await? {
                 return Ok(Some(lock));
             }
             let Some(remaining) = wait.checked_sub(started.elapsed()) else {
@@ -129,6 +129,24 @@ impl Client {
             stop_tx,
             renewer: tokio::spawn(renewer.run(stop_rx, renewals)),
         }))
+    }
+
+    /// Tries once more if an outage made the first attempt outlast `ttl`. If the second does too,
+    /// `ttl` is too short, and the caller gets a lost lock.
+    async fn try_lock_in_time(
+        &self,
+        key: &[u8],
+        owner: &Bytes,
+        ttl: Duration,
+    ) -> Result<Option<Lock>, Error> {
+        let started = Instant::now();
+        match self.try_lock(key, owner.clone(), ttl).await? {
+            Some(lock) if started.elapsed() >= ttl => {
+                lock.release().await?;
+                self.try_lock(key, owner.clone(), ttl).await
+            }
+            lock => Ok(lock),
+        }
     }
 
     /// Waits until the key was removed or has expired.
@@ -215,6 +233,7 @@ impl Renewer {
     ) -> Result<(), Error> {
         loop {
             tokio::select! {
+                biased;
                 _ = &mut stop_rx => break,
                 () = sleep_until(self.deadline - self.ttl * 2 / 3) => {}
             }

@@ -83,3 +83,19 @@ async fn waiter_gives_up_only_between_attempts() {
     ];
     assert!(!acquire(replies, Duration::from_millis(20)).await.0);
 }
+
+#[tokio::test]
+async fn waiter_tries_again_after_an_outage_longer_than_the_ttl() {
+    let outage = Reply::failure(&Failure::refused(ErrorKind::NoLeader, ""));
+    let again = Reply::text(&[&TAKEN.replace("41", "43")]);
+    let node = FakeNode::start(vec![
+        outage,
+        Reply::text(&[TAKEN]),
+        Reply::text(&[TAKEN]),
+        again,
+    ])
+    .await;
+    let client = Client::new(Config::new([node.address.clone()]));
+    let lock = client.lock(b"job", "", Duration::from_millis(1)).await;
+    assert_eq!(lock.unwrap().version().index.0, 43);
+}
