@@ -18,7 +18,7 @@ pub(in crate::import) enum StrayQuote {
     JoinsRows,
     /// Text follows the closing quote, in the same line. Spreadsheets drop both quotes.
     IsDropped,
-    /// The row is valid, but each of its lines also has the fields of a whole row.
+    /// The row is valid, but half of its further lines have the fields of a whole row.
     MayJoinRows,
 }
 
@@ -96,9 +96,13 @@ impl StrayQuote {
                 _ => {}
             }
         }
-        let mut lines = row.split(is_line_end).filter(|line| !line.is_empty());
-        let may_join = row.iter().any(is_line_end)
-            && lines.all(|line| line.split(|byte| *byte == separator).count() == fields);
+        let lines = row
+            .split(is_line_end)
+            .filter(|line| !line.is_empty())
+            .skip(1);
+        let is_whole = |line: &&[u8]| line.split(|byte| *byte == separator).count() >= fields;
+        let whole = lines.clone().filter(is_whole).count();
+        let may_join = whole > 0 && 2 * whole >= lines.count();
         may_join.then_some(Self::MayJoinRows).or(found)
     }
 

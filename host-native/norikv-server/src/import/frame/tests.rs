@@ -102,3 +102,12 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn joined_rows_are_suspected_even_if_some_are_short_or_long() {
+    let find = |row: &str| StrayQuote::find(row.as_bytes(), b',');
+    for row in ["a,\"Smith, John\nb,x\nc,pipe 5\"", "a,\"x\nb\nc,y\""] {
+        assert_eq!(find(row), Some(StrayQuote::MayJoinRows), "{row}");
+    }
+    assert_eq!(find("a,\"two\nlines\""), None);
+}
