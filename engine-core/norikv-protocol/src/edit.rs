@@ -16,7 +16,7 @@ pub use self::evaluate::{EditState, Evaluation};
 pub use self::numbers::{parse_float, parse_integer};
 use crate::{Expiry, Idempotency};
 
-/// Reads and changes keys of one group atomically. It has the limits of a transaction.
+/// Reads and changes keys of one group atomically. Its keys and values have at most 2 MiB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Edit {

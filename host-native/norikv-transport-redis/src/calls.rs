@@ -79,7 +79,7 @@ pub(crate) fn too_long() -> Failure {
 pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The approximate maximum size of a reply, in bytes.
 pub(crate) const REPLY_BYTES_MAX: usize = 32 << 20;
-/// The node's limit on the steps of an edit, and on the parts of a transaction.
+/// The node's limit on the parts of a transaction.
 pub(crate) const STEPS_MAX: usize = 128;
 pub(crate) const KEY_BYTES_MAX: u32 = 1_024;
 pub(crate) const VALUE_BYTES_MAX: u32 = 1 << 20;

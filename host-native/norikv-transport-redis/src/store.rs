@@ -140,9 +140,6 @@ impl State {
         {
             return Err(Failure::upgrade_needed(feature, version));
         }
-        if matches!(call, Call::Edit(edit) if edit.plan.steps.len() > 128) {
-            return Err(Failure::refused(ErrorKind::TooLarge, "too many steps"));
-        }
         let group = |key| shard_of(key).0 / (SHARD_COUNT / 4);
         if call.keys().map(group).min() != call.keys().map(group).max() {
             let why = "the keys are in several groups; use a tag in braces";

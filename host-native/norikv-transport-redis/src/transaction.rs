@@ -8,8 +8,11 @@ use std::collections::btree_map::Entry;
 
 use bytes::Bytes;
 use norikv_frontend::Service;
-use norikv_protocol::{Answer, Call, Condition, Consistency, Edit, Failure, ScanShards};
-use norikv_types::ErrorKind;
+use norikv_protocol::{
+    Action, Answer, Call, Condition, Consistency, Edit, EditPlan, EditResult, EditStatus, EditStep,
+    Expiry, Failure, ScanShards,
+};
+use norikv_types::{ErrorKind, WallMs};
 use tokio::time::Instant;
 
 use crate::calls::{self, COMMAND_TIMEOUT, left};
@@ -87,7 +90,11 @@ impl Queue {
             }
             Err(failure) => return failure.into(),
         };
-        let now = node.cluster_time();
+        // No time passes inside a transaction.
+        let mut steps = edit.plan.steps.iter().zip(results.as_slice());
+        let now = steps
+            .find_map(|(step, result)| applied_at(step, result))
+            .unwrap_or_else(|| node.cluster_time());
         let replies = self.commands.into_iter().map(|command| match command {
             Queued::Constant(reply) => reply,
             Queued::Data(data) => {
@@ -96,6 +103,20 @@ impl Queue {
             }
         });
         Reply::Array(replies.collect())
+    }
+}
+
+/// When a step was applied, if it has set a time to live.
+fn applied_at(step: &EditStep, result: &EditResult) -> Option<WallMs> {
+    match step.action {
+        Action::SetExpiry(Expiry::AfterMs(ttl_ms))
+        | Action::Put {
+            expiry: Some(Expiry::AfterMs(ttl_ms)),
+            ..
+        } if result.status == EditStatus::Done => {
+            result.expires_at?.0.checked_sub(ttl_ms).map(WallMs)
+        }
+        _ => None,
     }
 }
 
@@ -143,9 +164,8 @@ async fn unchanged<S: Service>(
     }))
 }
 
-/// Maximum number of steps in a transaction, and of watched keys. The node's own limit on the
-/// writes of a transaction is lower.
-const QUEUE_MAX: usize = 1_024;
+/// Maximum number of steps in a transaction, and of watched keys.
+const QUEUE_MAX: usize = EditPlan::STEPS_MAX;
 
 #[cfg(test)]
 mod tests;

@@ -242,14 +242,14 @@ fn check_transaction(cx: &Context, transaction: &Transaction) -> Result<(), Fail
 }
 
 fn check_edit(cx: &Context, plan: &EditPlan) -> Result<(), Failure> {
-    let (steps, guards) = (plan.steps.len() as u64, plan.all_guards().count() as u64);
+    let (steps, guards) = (plan.steps.len(), plan.all_guards().count());
     if steps + guards == 0 {
         let message = "the edit has neither guards nor steps";
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
     for (what, count, max) in [
-        ("steps", steps, PARTS_MAX),
-        ("guards", guards, 2 * PARTS_MAX),
+        ("steps", steps, EditPlan::STEPS_MAX),
+        ("guards", guards, 3 * EditPlan::STEPS_MAX),
     ] {
         if count > max {
             let message = format!("an edit of {count} {what} is over the limit of {max}");

@@ -54,8 +54,7 @@ pub enum Evaluation {
         /// The version of its key; `None` if the key is absent.
         actual: Option<Version>,
     },
-    /// The edit returns more than [`EditPlan::READ_BYTES_MAX`], or stores more than
-    /// [`EditPlan::WRITTEN_BYTES_MAX`].
+    /// The edit exceeds one of the limits in bytes of [`EditPlan`].
     TooLarge {
         /// The size that exceeded its limit.
         bytes: u64,
@@ -63,6 +62,10 @@ pub enum Evaluation {
 }
 
 impl EditPlan {
+    /// The limit on the steps of an edit. It may have three times as many guards.
+    pub const STEPS_MAX: usize = 1_024;
+    /// The limit on the values of all steps, which each step may read and copy.
+    pub const VISITED_BYTES_MAX: u64 = 128 << 20;
     /// The limit on the values in the results of an edit.
     pub const READ_BYTES_MAX: u64 = 1 << 20;
     /// The limit on the values that an edit stores.
@@ -84,14 +87,16 @@ impl EditPlan {
             }
         }
         let mut results = Vec::with_capacity(self.steps.len());
-        let (mut read, mut was_done) = (0, true);
+        let (mut read, mut visited, mut was_done) = (0, 0, true);
         for step in &self.steps {
             let result = draft.run(step, was_done || !step.chained)?;
             was_done = result.status == EditStatus::Done;
             read += result.value.as_ref().map_or(0, |value| value.len() as u64);
+            visited += result.len;
             let written: u64 = draft.changed.values().flatten().map(Entry::len).sum();
             for (bytes, max) in [
                 (read, Self::READ_BYTES_MAX),
+                (visited, Self::VISITED_BYTES_MAX),
                 (written, Self::WRITTEN_BYTES_MAX),
             ] {
                 if bytes > max {

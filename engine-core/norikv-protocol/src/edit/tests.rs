@@ -102,10 +102,13 @@ fn refused_step_stops_only_the_steps_chained_to_it() {
 }
 
 #[test]
-fn small_edit_cannot_store_without_bound() {
+fn small_edit_cannot_store_or_copy_without_bound() {
     let steps = ["a", "b", "c", "d"].map(|key| EditStep::new(key.into(), overwrite(999_999)));
     let evaluation = Edit::new(steps.into()).plan.evaluate(&State);
     assert_eq!(evaluation, Ok(Evaluation::TooLarge { bytes: 3_000_000 }));
+    let steps = vec![EditStep::new("a".into(), overwrite(999_999)); EditPlan::STEPS_MAX];
+    let evaluation = Edit::new(steps).plan.evaluate(&State);
+    assert_eq!(evaluation, Ok(Evaluation::TooLarge { bytes: 135_000_000 }));
 }
 
 #[test]

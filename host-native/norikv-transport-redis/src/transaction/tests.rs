@@ -182,3 +182,16 @@ async fn transaction_may_return_more_than_an_edit() {
     assert_eq!(answers.matches("$1000000 ").count(), 2);
     assert_eq!(store.value("k").as_deref(), Some("v"));
 }
+
+#[tokio::test]
+async fn long_transaction_is_one_edit_at_one_time() {
+    let store = Arc::new(Store::open());
+    let mut client = client(&store);
+    ask(&mut client, &["MULTI", "SET {t} 1 PX 150000"]).await;
+    for key in 0..1_000 {
+        ask(&mut client, &[&format!("SETNX {{t}}{key} v")]).await;
+    }
+    let answer = ask(&mut client, &["PTTL {t}", "EXEC"]).await;
+    assert!(answer.ends_with(":1 :150000"), "{answer}");
+    assert_eq!(store.state().calls, ["edit"]);
+}

@@ -67,7 +67,8 @@ fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
             walked: walked.clone(),
         }),
         Outcome::EditTooLarge { bytes } => {
-            let message = format!("the edit needs {bytes} bytes; it may read 1 MiB and store 2");
+            let message =
+                format!("the edit needs {bytes} bytes; it may return 1 MiB, store 2 and visit 128");
             Err(Failure::refused(ErrorKind::TooLarge, message))
         }
         Outcome::NotANumber { actual } => {
