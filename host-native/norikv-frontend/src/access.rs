@@ -109,8 +109,14 @@ impl Caller {
         match forbidden_key(token, call) {
             Some(key) => {
                 let (key, scope) = (prefix_text(key), scope.word());
+                let range = match call {
+                    Call::Scan(_) | Call::Count(_) | Call::DeleteRange(_) => {
+                        ", and a range must lie inside one of them"
+                    }
+                    _ => "",
+                };
                 forbidden(format!(
-                    "the token {id} ({name}) is limited to other prefixes than {key:?}; \
+                    "the token {id} ({name}) is limited to other prefixes than {key:?}{range}; \
                      `norikv token create NAME --scope {scope} --prefix PREFIX` makes one for it"
                 ))
             }

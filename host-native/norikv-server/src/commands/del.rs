@@ -2,12 +2,13 @@
 
 use std::process::ExitCode;
 
-use anyhow::{Result, ensure};
+use anyhow::{Error, Result, anyhow, ensure};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use norikv_client::{Client, DeleteOptions, DeleteRangeOptions, Deleted, KeyRange};
 use serde_json::json;
 
 use super::kv::{no_such_key, written};
+use super::signals::StopSignals;
 use crate::cli::{Del, Script};
 use crate::exit::Status;
 use crate::output::{self, Output};
@@ -62,7 +63,11 @@ async fn delete_range(client: &Client, args: Del, output: Output) -> Result<Exit
     let bar = ProgressBar::new_spinner()
         .with_style(ProgressStyle::with_template("{spinner} {pos} keys")?)
         .with_finish(ProgressFinish::AndClear);
-    while deletion.advance().await? {
+    let mut signals = StopSignals::install()?;
+    while tokio::select! {
+        is_unfinished = deletion.advance() => is_unfinished?,
+        () = signals.received() => return Err(interrupted(deletion.deleted(), dry_run)),
+    } {
         bar.set_position(deletion.deleted().keys);
     }
     drop(bar);
@@ -75,4 +80,12 @@ async fn delete_range(client: &Client, args: Del, output: Output) -> Result<Exit
         Output::Table => output::line(format!("removed at least {counted}"))?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn interrupted(deleted: Deleted, dry_run: bool) -> Error {
+    if dry_run {
+        return anyhow!("interrupted; nothing was removed");
+    }
+    let counted = output::counted(deleted.keys, "key");
+    anyhow!("interrupted after removing at least {counted}; run the command again for the rest")
 }
