@@ -1,14 +1,14 @@
 //! Decodes peer frames for the simulator. The view shows their kind, and the invariant checks read
 //! their Raft messages.
 //!
-//! **Invariant: a node never depends on this module.** The module parses the node's wire format
-//! independently and skips anything that it cannot decode. A frame is an envelope (protocol
-//! version, cluster, sender, receiver) followed by a sequence of items.
+//! **Invariant: a node never depends on this module.** It skips anything that it cannot decode. A
+//! frame is an envelope (protocol version, cluster, sender, receiver) followed by items.
 
 use alloc::vec::Vec;
 
 use nori_raft::Message;
 use norikv_node::Lane;
+use norikv_node::inspect::{self, FrameItem};
 use norikv_types::{GroupId, NodeId, Term, Version};
 
 /// The kind and group of the first item in a frame.
@@ -34,25 +34,16 @@ pub(crate) fn summary(lane: Option<Lane>, bytes: &[u8]) -> FrameSummary {
     })
 }
 
-/// Every Raft message of a frame, up to the first item of another kind. A clock may precede the
-/// votes on their lane, so it is skipped.
+/// Every Raft message of a frame.
 pub(crate) fn raft_messages(bytes: &[u8]) -> Vec<(GroupId, Message)> {
-    let mut messages = Vec::new();
-    let Ok((_, mut rest)) = postcard::take_from_bytes::<Envelope>(bytes) else {
-        return messages;
+    let message = |item| match item {
+        FrameItem::Raft(group, message) => Some((group, message)),
+        _ => None,
     };
-    loop {
-        if let Ok(((CLOCK | SENT, _), after)) = postcard::take_from_bytes::<(u32, u64)>(rest) {
-            rest = after;
-        } else if let Ok(((RAFT, group, message), after)) =
-            postcard::take_from_bytes::<(u32, GroupId, Message)>(rest)
-        {
-            messages.push((group, message));
-            rest = after;
-        } else {
-            return messages;
-        }
-    }
+    inspect::frame(bytes)
+        .into_iter()
+        .filter_map(message)
+        .collect()
 }
 
 fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
@@ -92,5 +83,4 @@ fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
 }
 
 const RAFT: u32 = 0;
-const CLOCK: u32 = 17;
 const SENT: u32 = 19;

@@ -16,6 +16,14 @@ fn cluster_invariants_hold_for_a_few_seeds() {
     }
 }
 
+/// Seed 785 found a healed majority with a damaged disk, and 838 a vote that the checks missed.
+#[test]
+fn regression_seeds_pass() {
+    for (report, _) in [785, 838].into_iter().flat_map(|seed| run_all(seed..=seed)) {
+        assert!(report.violation.is_none(), "{report}");
+    }
+}
+
 #[test]
 #[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
 fn cluster_invariants_hold_for_the_standard_swarm() {

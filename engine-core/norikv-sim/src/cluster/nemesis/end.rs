@@ -47,7 +47,10 @@ impl Simulation {
         groups.all(|(group, own)| {
             let votes = |voter: &&NodeId| {
                 let holds = self.invariants.is_present(**voter, group);
-                **voter != node && holds && !self.is_lacking(**voter, group)
+                // A damaged disk may turn out to be unusable at the next start.
+                let is_sound = !self.nemesis.damaged_disks.contains(voter)
+                    && !self.nemesis.damaged_logs.contains(voter);
+                **voter != node && holds && is_sound && !self.is_lacking(**voter, group)
             };
             let majority =
                 |voters: &[NodeId]| voters.iter().filter(votes).count() * 2 > voters.len();
