@@ -42,7 +42,12 @@ pub(crate) fn serve(shell: &Shell, port: u16) -> Result<()> {
 /// with scenarios, traces, the swarm and the mutants.
 fn bindings(shell: &Shell) -> Result<()> {
     tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
-    module(shell, "wasm", &["--", "--cfg=slim"], "web-demo/pkg/slim")?;
+    module(
+        shell,
+        "wasm-slim",
+        &["--", "--cfg=slim"],
+        "web-demo/pkg/slim",
+    )?;
     module(
         shell,
         "wasm-checked",
