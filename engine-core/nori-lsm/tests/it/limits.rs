@@ -84,12 +84,10 @@ fn compactions_obey_rate_limit() {
     let (lsm, clock) = limited(mem(), rate);
     let start = clock.now();
     let mut steps = 0;
-    for round in 0..20_u32 {
-        for key in 0..10_u32 {
-            lsm.put(&(key * 100 + round).to_be_bytes(), &[1; 100])
-                .unwrap();
-        }
+    let mut run_jobs = || {
+        let mut has_compacted = false;
         while let Some(mut job) = lsm.next_job() {
+            has_compacted |= job.kind() == JobKind::Compaction;
             loop {
                 if let Some(due) = job.due() {
                     assert_eq!(job.kind(), JobKind::Compaction);
@@ -101,8 +99,22 @@ fn compactions_obey_rate_limit() {
                 }
             }
         }
+        has_compacted
+    };
+    let mut idle = Duration::ZERO;
+    for round in 0..20_u32 {
+        for key in 0..10_u32 {
+            lsm.put(&(key * 100 + round).to_be_bytes(), &[1; 100])
+                .unwrap();
+        }
+        run_jobs();
         if let Some(due) = lsm.next_due() {
-            clock.advance(due.since(clock.now()));
+            let pause = due.since(clock.now());
+            clock.advance(pause);
+            // The pause before a survey holds up no compaction.
+            if !run_jobs() {
+                idle += pause;
+            }
         }
     }
     // The rate counts keys and values; these stats count whole tables, which are larger.
@@ -113,7 +125,7 @@ fn compactions_obey_rate_limit() {
         .map(|level| level.read_bytes)
         .sum();
     assert!(steps > 10, "only {steps} steps waited");
-    let took = clock.now().since(start);
+    let took = clock.now().since(start).saturating_sub(idle);
     assert!(took > Duration::from_secs(1), "{took:?}");
     assert!(
         took <= Duration::from_secs(read / rate + 1),
