@@ -22,6 +22,10 @@ async fn started() -> (Runtime, Arc<FakePorts>) {
     let runtime = Runtime::compose(Settings::new(folder.path(), node), ports).expect("started");
     let mut notices = runtime.handle().subscribe();
     while !runtime.handle().ready().await {
+        assert!(
+            runtime.handle().node_status().await.is_some(),
+            "the node has ended"
+        );
         let _either = tokio::time::timeout(Duration::from_millis(50), notices.recv()).await;
     }
     (runtime, fake)

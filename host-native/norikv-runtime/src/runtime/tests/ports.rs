@@ -181,6 +181,13 @@ impl Storage for FakePorts {
     }
 
     fn query(&self, query: &Query) -> Result<Answer, PortError> {
+        if let Query::Timers { from, .. } = query {
+            return Ok(Answer::Timers {
+                keys: Vec::new(),
+                next: None,
+                resume: from.clone(),
+            });
+        }
         let Query::Get { group, key } = query else {
             panic!("no test here scans")
         };
