@@ -66,6 +66,8 @@ export class Player {
 
   switchBranch() {
     if (this.other) [this.branch, this.other] = [this.other, this.branch];
+    // The slider has the range of its branch, and must not wait for the engine.
+    this.changed();
     return this.seek(this.at);
   }
 
