@@ -40,6 +40,23 @@ pub trait Engine: Send + Sync {
     /// Errors of the engine.
     fn scan(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()>;
 
+    /// As [`scan`](Self::scan), through the engine's [`Iterator`]. The default suits an engine that
+    /// has only one way to scan.
+    ///
+    /// # Errors
+    /// Errors of the engine.
+    fn range(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+        self.scan(from, limit, seen)
+    }
+
+    /// As [`range`](Self::range), through an iterator over a snapshot that the caller takes.
+    ///
+    /// # Errors
+    /// Errors of the engine.
+    fn iter(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+        self.range(from, limit, seen)
+    }
+
     /// Writes everything to tables (or the engine's equivalent) and waits until no background work
     /// is left.
     ///

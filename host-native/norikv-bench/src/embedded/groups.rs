@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::engine::{Durability, Engine, Sizes};
 use super::group::{Cell, Measured};
-use super::session::{KEY_BYTES, KeyOrder, Session};
+use super::session::{KEY_BYTES, KeyOrder, ScanBy, Session};
 use super::workload::{self, Draw};
 use crate::keys::Choice;
 use crate::measure::Figure;
@@ -19,7 +19,7 @@ pub(super) fn seq(cell: &Cell) -> Result<Measured> {
     Ok(stage.measured)
 }
 
-/// Puts each key once in pseudo-random order. Once background work has finished, runs five read
+/// Puts each key once in pseudo-random order. Once background work has finished, runs the read
 /// workloads. Then overwrites random keys, with as many puts as there are keys.
 pub(super) fn random(cell: &Cell) -> Result<Measured> {
     let engine = open(cell, Durability::Unsynced, &cell.sizes)?;
@@ -34,12 +34,11 @@ pub(super) fn random(cell: &Cell) -> Result<Measured> {
     stage.repeat("readmissing", uniform(), |session, draw| {
         session.get(keys + draw.index())
     })?;
-    for (name, limit) in [("scan100", 100), ("seek10", 10)] {
-        let starts = Choice::uniform(stage.session.scan_starts(limit), SEED);
-        stage.repeat(name, starts, |session, draw| {
-            session.scan_exact(draw.index(), limit)
-        })?;
-    }
+    stage.scan("scan100", ScanBy::Cursor, 100)?;
+    stage.scan("range100", ScanBy::Range, 100)?;
+    stage.scan("iter100", ScanBy::Iter, 100)?;
+    stage.scan("seek10", ScanBy::Cursor, 10)?;
+    stage.scan("range10", ScanBy::Range, 10)?;
     stage.overwrite("overwrite", keys)?;
     Ok(stage.measured)
 }
@@ -121,10 +120,7 @@ pub(super) fn values(cell: &Cell, value_bytes: usize, suffix: &str) -> Result<Me
     stage.repeat(&name("readrandom"), uniform, |session, draw| {
         session.get(draw.index())
     })?;
-    let starts = Choice::uniform(stage.session.scan_starts(100), SEED);
-    stage.repeat(&name("scan100"), starts, |session, draw| {
-        session.scan_exact(draw.index(), 100)
-    })?;
+    stage.scan(&name("scan100"), ScanBy::Cursor, 100)?;
     stage.overwrite(&name("overwrite"), keys)?;
     Ok(stage.measured)
 }
@@ -224,6 +220,14 @@ impl<'a> Stage<'a> {
     fn overwrite(&mut self, name: &str, keys: u64) -> Result<()> {
         let mut choice = Choice::uniform(keys, SEED);
         self.write(name, keys, |session, _number| session.put(choice.draw()))
+    }
+
+    /// Scans `limit` keys at a time, each time from a random key.
+    fn scan(&mut self, name: &str, by: ScanBy, limit: u32) -> Result<()> {
+        let starts = Choice::uniform(self.session.scan_starts(limit), SEED);
+        self.repeat(name, starts, |session, draw| {
+            session.scan_exact(by, draw.index(), limit)
+        })
     }
 
     fn repeat(

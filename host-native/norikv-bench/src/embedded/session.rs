@@ -32,6 +32,14 @@ pub(super) enum KeyOrder {
     Ascending,
 }
 
+/// The method of [`Engine`] that a scan calls.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ScanBy {
+    Cursor,
+    Range,
+    Iter,
+}
+
 impl<'a> Session<'a> {
     pub(super) fn new(engine: &'a dyn Engine, order: KeyOrder, value_bytes: usize) -> Self {
         Self {
@@ -129,16 +137,20 @@ impl<'a> Session<'a> {
 
     /// Scans `limit` keys from the recorded key at position `at`; the scan must return exactly the
     /// recorded keys.
-    pub(super) fn scan_exact(&self, at: u64, limit: u32) -> Result<()> {
+    pub(super) fn scan_exact(&self, by: ScanBy, at: u64, limit: u32) -> Result<()> {
         let at = usize::try_from(at)?;
         let expected = &self.sorted[at..at + usize::try_from(limit)?];
         let (mut count, mut good) = (0, true);
-        self.engine
-            .scan(&text(expected[0]), limit, &mut |key, value| {
-                let word = expected.get(count).copied().unwrap_or(0);
-                good &= *key == text(word) && self.holds(word, value);
-                count += 1;
-            })?;
+        let scan = match by {
+            ScanBy::Cursor => Engine::scan,
+            ScanBy::Range => Engine::range,
+            ScanBy::Iter => Engine::iter,
+        };
+        scan(self.engine, &text(expected[0]), limit, &mut |key, value| {
+            let word = expected.get(count).copied().unwrap_or(0);
+            good &= *key == text(word) && self.holds(word, value);
+            count += 1;
+        })?;
         ensure!(count == expected.len(), "a scan gave {count} keys");
         ensure!(good, "a scan gave a wrong key or value");
         Ok(())

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::Result;
-use nori_lsm::{Lsm, Options, SyncPolicy, WriteBatch};
+use nori_lsm::{Bytes, Lsm, Options, SyncPolicy, WriteBatch};
 
 use super::BACKGROUND_THREADS;
 use crate::embedded::engine::{Durability, Engine, Sizes};
@@ -87,6 +87,26 @@ impl Engine for Nori {
             }
             let (key, value) = cursor.entry()?;
             seen(key, value);
+        }
+        Ok(())
+    }
+
+    fn range(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+        for entry in self.0.range(from..).take(usize::try_from(limit)?) {
+            let (key, value) = entry?;
+            seen(&key, &value);
+        }
+        Ok(())
+    }
+
+    fn iter(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+        let from = Bytes::copy_from_slice(from);
+        let mut iter = self.0.iter(from.., &self.0.snapshot());
+        for _ in 0..limit {
+            let Some((key, value)) = iter.next()? else {
+                break;
+            };
+            seen(&key, &value);
         }
         Ok(())
     }

@@ -4,7 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
-use rocksdb::{BlockBasedOptions, Cache, DB, DBCompressionType, Options, WriteBatch, WriteOptions};
+use rocksdb::{
+    BlockBasedOptions, Cache, DB, DBCompressionType, Direction, IteratorMode, Options, WriteBatch,
+    WriteOptions,
+};
 
 use super::{BACKGROUND_THREADS, BLOCK_BYTES, FILTER_BITS, FRESH_RUNS};
 use crate::embedded::engine::{Durability, Engine, Sizes};
@@ -85,6 +88,15 @@ impl Engine for RocksDb {
             iter.next();
         }
         Ok(iter.status()?)
+    }
+
+    fn range(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+        let mode = IteratorMode::From(from, Direction::Forward);
+        for entry in self.db.iterator(mode).take(usize::try_from(limit)?) {
+            let (key, value) = entry?;
+            seen(&key, &value);
+        }
+        Ok(())
     }
 
     fn settle(&self) -> Result<()> {

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use parking_lot::Mutex;
 
-use super::{KeyOrder, Session, parse, text};
+use super::{KeyOrder, ScanBy, Session, parse, text};
 use crate::embedded::engine::Engine;
 
 /// An engine in memory that can be told to answer wrongly.
@@ -71,7 +71,9 @@ fn correct_engine_passes_all_checks() {
         }
         session.sort();
         assert_eq!(session.scan_starts(100), 2_401);
-        session.scan_exact(2_400, 100).expect("a right scan");
+        session
+            .scan_exact(ScanBy::Cursor, 2_400, 100)
+            .expect("a right scan");
         session.scan_from(7, 100).expect("a right scan");
     }
 }
@@ -88,7 +90,7 @@ fn gets_and_scans_detect_stale_value() {
     session.get(2).expect("a right answer");
     assert!(session.get(3).is_err());
     session.sort();
-    assert!(session.scan_exact(3, 2).is_err());
+    assert!(session.scan_exact(ScanBy::Cursor, 3, 2).is_err());
     assert!(session.scan_from(3, 2).is_err());
 }
 
@@ -101,7 +103,9 @@ fn scan_that_skips_a_key_is_detected() {
     let mut session = Session::new(&map, KeyOrder::Scattered, 100);
     session.load(100).expect("loaded");
     session.sort();
-    assert!(session.scan_exact(0, 10).is_err());
+    for by in [ScanBy::Cursor, ScanBy::Range, ScanBy::Iter] {
+        assert!(session.scan_exact(by, 0, 10).is_err());
+    }
 }
 
 #[test]
