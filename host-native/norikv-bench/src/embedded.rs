@@ -7,6 +7,7 @@ mod engine;
 mod engines;
 mod group;
 mod groups;
+mod page_cache;
 mod plot;
 mod rounds;
 mod session;
@@ -35,7 +36,7 @@ use crate::scratch::Scratch;
 pub struct Settings {
     /// Names of engines; if empty, the default ones of this build.
     pub engines: Vec<String>,
-    /// Names of workloads or groups, or prefixes of them; if empty, all.
+    /// Names of workloads or groups, or prefixes of them; if empty, all of [`GROUPS`].
     pub workloads: Vec<String>,
     /// How often each engine runs each group.
     pub rounds: u32,
@@ -120,13 +121,15 @@ impl Settings {
 
     /// The groups that contain a selected workload.
     fn groups(&self) -> Result<Vec<Group>> {
-        let is_wanted = |group: &&Group| {
+        if self.workloads.is_empty() {
+            return Ok(GROUPS.to_vec());
+        }
+        let is_wanted = |group: &Group| {
             let names = || std::iter::once(&group.name).chain(group.workloads);
             let mut wanted = self.workloads.iter();
-            self.workloads.is_empty()
-                || wanted.any(|wanted| names().any(|name| name.starts_with(wanted.as_str())))
+            wanted.any(|wanted| names().any(|name| name.starts_with(wanted.as_str())))
         };
-        let groups: Vec<Group> = GROUPS.iter().filter(is_wanted).copied().collect();
+        let groups: Vec<Group> = Group::all().filter(is_wanted).collect();
         ensure!(
             !groups.is_empty(),
             "no workload is called {}",
@@ -168,4 +171,23 @@ pub fn run(
         syncs: results.syncs,
         failures: results.failures,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Settings;
+
+    #[test]
+    fn cold_group_runs_only_if_it_is_named() {
+        let runs_cold = |workloads: &[&str]| {
+            let settings = Settings {
+                workloads: workloads.iter().map(|name| (*name).to_owned()).collect(),
+                ..Settings::default()
+            };
+            let groups = settings.groups().expect("known names");
+            groups.iter().any(|group| group.name == "cold")
+        };
+        assert!(runs_cold(&["cold"]) && runs_cold(&["cold-read"]));
+        assert!(!runs_cold(&[]) && !runs_cold(&["read", "range"]));
+    }
 }

@@ -57,7 +57,17 @@ impl Group {
     /// The group that is called `name`.
     #[must_use]
     pub fn by_name(name: &str) -> Option<Self> {
-        GROUPS.iter().copied().find(|group| group.name == name)
+        Self::all().find(|group| group.name == name)
+    }
+
+    /// [`GROUPS`], then [`LARGE_GROUPS`].
+    pub(super) fn all() -> impl Iterator<Item = Self> {
+        GROUPS.iter().chain(LARGE_GROUPS).copied()
+    }
+
+    /// Whether it loads a store of gigabytes.
+    pub(super) fn is_large(&self) -> bool {
+        LARGE_GROUPS.iter().any(|large| large.name == self.name)
     }
 
     pub(super) fn run(&self, cell: &Cell) -> Result<Measured> {
@@ -74,7 +84,16 @@ impl Cell {
     }
 }
 
-/// All groups.
+/// Groups that take minutes. They run only if `--workloads` names them.
+const LARGE_GROUPS: &[Group] = &[Group {
+    name: "cold",
+    workloads: &["cold-read", "cold-missing", "cold-range100"],
+    // LMDB maps its file, and the kernel does not evict mapped pages on request.
+    is_lsm_only: true,
+    run: groups::cold,
+}];
+
+/// The groups of a default run.
 pub const GROUPS: &[Group] = &[
     Group {
         name: "seq",

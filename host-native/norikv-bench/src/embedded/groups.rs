@@ -6,6 +6,7 @@ use anyhow::Result;
 
 use super::engine::{Durability, Engine, Sizes};
 use super::group::{Cell, Measured};
+use super::page_cache;
 use super::session::{KEY_BYTES, KeyOrder, ScanBy, Session};
 use super::workload::{self, Draw};
 use crate::keys::Choice;
@@ -165,6 +166,28 @@ pub(super) fn pressure(cell: &Cell) -> Result<Measured> {
     Ok(stage.measured)
 }
 
+/// Loads a store of [`COLD_CACHES`] times the cache in pseudo-random order. Each workload begins
+/// with none of the store's files in the page cache.
+pub(super) fn cold(cell: &Cell) -> Result<Measured> {
+    let engine = open(cell, Durability::Unsynced, &cell.sizes)?;
+    let mut stage = Stage::new(cell, engine.as_ref(), KeyOrder::Scattered, 1 << 10);
+    let keys = COLD_CACHES * cell.sizes.cache_bytes / stage.session.entry_bytes();
+    stage.load(keys)?;
+    page_cache::evict(&cell.folder)?;
+    stage.repeat("cold-read", Choice::uniform(keys, SEED), |session, draw| {
+        session.get(draw.index())
+    })?;
+    page_cache::evict(&cell.folder)?;
+    stage.repeat(
+        "cold-missing",
+        Choice::uniform(keys, SEED),
+        |session, draw| session.get(keys + draw.index()),
+    )?;
+    page_cache::evict(&cell.folder)?;
+    stage.scan("cold-range100", ScanBy::Range, 100)?;
+    Ok(stage.measured)
+}
+
 fn open(cell: &Cell, durability: Durability, sizes: &Sizes) -> Result<Box<dyn Engine>> {
     let folder = cell.folder.join("store");
     cell.engine.open(&folder, durability, sizes)
@@ -247,6 +270,8 @@ impl<'a> Stage<'a> {
 
 /// Bytes of a value, unless the name of the workload gives another size.
 pub const VALUE_BYTES: usize = 100;
+/// Size of the cold store, as a multiple of the cache: 4 GiB by default.
+const COLD_CACHES: u64 = 64;
 /// Skew of the hot reads, as in YCSB.
 const ZIPF_THETA: f64 = 0.99;
 /// Steps of the queue between two scans for its head.

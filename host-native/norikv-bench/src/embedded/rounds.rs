@@ -87,6 +87,9 @@ fn cell(
 ) -> Result<CellReport> {
     let folder = scratch.join("cell");
     fs::create_dir(&folder)?;
+    let is_large =
+        matches!(&work, Work::Group(name) if Group::by_name(name).is_some_and(|it| it.is_large()));
+    let load_seconds = if is_large { 1_800.0 } else { 60.0 };
     let spec = CellSpec {
         engine: engine.name.to_owned(),
         work,
@@ -114,7 +117,7 @@ fn cell(
     command.stderr(fs::File::create(&errors)?);
     let ended = wait(
         command,
-        Duration::from_secs_f64(60.0 + 120.0 * settings.seconds),
+        Duration::from_secs_f64(load_seconds + 120.0 * settings.seconds),
     );
     fs::remove_dir_all(&folder)?;
     if let Err(error) = ended {

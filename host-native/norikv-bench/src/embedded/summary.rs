@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::cell::CellReport;
-use super::group::GROUPS;
+use super::group::Group;
 
 /// The results of all cells. A cell is one engine running one workload group.
 #[derive(Debug, Clone, Default)]
@@ -115,7 +115,7 @@ impl Results {
     /// One row for each workload and engine, ordered by workload group.
     pub(super) fn rows(&self) -> Vec<Row> {
         let mut order: Vec<(String, u32, String)> = Vec::new();
-        for group in GROUPS {
+        for group in Group::all() {
             for (engine, name, report) in &self.cells {
                 if name == group.name {
                     for figure in &report.measured.figures {

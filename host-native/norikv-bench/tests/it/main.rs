@@ -65,6 +65,17 @@ fn a_small_embedded_run_gives_a_row_for_every_workload_and_leaves_nothing_behind
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn cold_store_is_read_back_after_its_page_cache_is_dropped() {
+    let store = ["--engines=nori", "--memtable-mib=8", "--cache-mib=1"];
+    let run = ["--workloads=cold", "--seconds=0.02", "--rounds=1"];
+    let text = embedded(&[store, run].concat());
+    for workload in ["cold-read", "cold-missing", "cold-range100"] {
+        assert!(text.contains(workload), "{text}");
+    }
+}
+
+#[test]
 fn error_names_unknown_engine_or_workload() {
     for arguments in [["--engines", "magic"], ["--workloads", "magic"]] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_norikv-bench"));
