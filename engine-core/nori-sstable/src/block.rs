@@ -15,8 +15,9 @@
 //! several restart points, 255 if there is no such key.
 
 use alloc::vec::Vec;
-use core::hint;
+use core::cmp::Ordering;
 use core::ops::Range;
+use core::{array, hint};
 
 use bytes::Bytes;
 use norikv_types::varint;
@@ -39,6 +40,8 @@ pub(crate) struct Block {
     bucket_count: u16,
     /// Length of the common prefix of the keys at the first and the last restart point.
     common: u32,
+    /// That prefix, if it fits. Reading it from the entries would cost a seek two cache misses.
+    short_prefix: [u8; SHORT_PREFIX_BYTES],
     /// For each restart point, the eight bytes of its key after the common prefix, as a number.
     /// Most comparisons need only these, not the entries.
     heads: Heads,
@@ -53,6 +56,7 @@ enum Heads {
 }
 
 const FEW: usize = 4;
+const SHORT_PREFIX_BYTES: usize = 18;
 const CACHE_LINE_BYTES: usize = 64;
 /// About the distance between two restart points.
 const PRELOAD_BYTES: usize = 2 << 10;
@@ -104,6 +108,7 @@ impl Block {
             restart_count,
             bucket_count,
             common: 0,
+            short_prefix: [0; SHORT_PREFIX_BYTES],
             heads: Heads::Many(Vec::new()),
             data,
         };
@@ -112,11 +117,9 @@ impl Block {
     }
 
     fn read_heads(&mut self) -> Result<(), Damage> {
-        let common = {
-            let first = self.restart_key(0)?;
-            let last = self.restart_key(self.restart_count - 1)?;
-            common_prefix(first, last)
-        };
+        let first = self.restart_key(0)?;
+        let common = common_prefix(first, self.restart_key(self.restart_count - 1)?);
+        self.short_prefix = array::from_fn(|at| first.get(at).copied().unwrap_or(0));
         let mut heads = Vec::with_capacity(self.restart_count as usize);
         let mut previous = None;
         for index in 0..self.restart_count {
@@ -172,6 +175,7 @@ impl Block {
     }
 
     /// A value, sharing the block's memory.
+    #[inline]
     pub(crate) fn slice(&self, range: Range<usize>) -> Bytes {
         self.data.slice(range)
     }
@@ -197,7 +201,7 @@ impl Block {
     }
 
     /// The entry at byte `at`, its lengths checked against the block.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn entry(&self, at: usize) -> Result<Entry, Damage> {
         let entries = self
             .data
@@ -256,8 +260,9 @@ impl Block {
         self.data.get(at).copied().unwrap_or(BUCKET_COLLISION)
     }
 
+    /// As [`restart`](Self::restart), but reads the block's bytes only if the heads lack the offset.
     #[inline]
-    fn restart_offset(&self, index: u32) -> Result<usize, Damage> {
+    pub(crate) fn restart_offset(&self, index: u32) -> Result<usize, Damage> {
         match &self.heads {
             Heads::Few(few) if index < self.restart_count => few
                 .get(index as usize)
@@ -312,13 +317,14 @@ impl Block {
     fn restarts_before(&self, user: &[u8], bound: u64) -> Result<u32, Damage> {
         let common = self.common as usize;
         if common > 0 {
-            let prefix = self.restart_key(0)?.get(..common).unwrap_or(&[]);
-            let own = user.get(..common).unwrap_or(user);
-            if own < prefix {
-                return Ok(0);
-            }
-            if own > prefix {
-                return Ok(self.restart_count);
+            let prefix = match self.short_prefix.get(..common) {
+                Some(prefix) => prefix,
+                None => self.restart_key(0)?.get(..common).unwrap_or(&[]),
+            };
+            match user.get(..common).unwrap_or(user).cmp(prefix) {
+                Ordering::Less => return Ok(0),
+                Ordering::Greater => return Ok(self.restart_count),
+                Ordering::Equal => {}
             }
         }
         self.guess_restarts_before(user, bound)
@@ -343,8 +349,12 @@ impl Block {
             }
             Heads::Many(heads) => {
                 let low = heads.partition_point(|head| *head < wanted);
-                let equal = heads.get(low..).unwrap_or(&[]);
-                let equal = equal.partition_point(|head| *head <= wanted);
+                let equal = match heads.get(low..) {
+                    Some(rest @ [first, ..]) if *first == wanted => {
+                        rest.partition_point(|head| *head <= wanted)
+                    }
+                    _ => 0,
+                };
                 (narrow(low), narrow(low + equal))
             }
         };
@@ -385,7 +395,7 @@ fn narrow(index: usize) -> u32 {
     u32::try_from(index).unwrap_or(u32::MAX)
 }
 
-#[inline]
+#[inline(always)]
 fn entry(entries: &[u8], at: usize) -> Option<Entry> {
     let head = entries.get(at..)?;
     let (shared, rest, value, lengths_end) = match head {

@@ -98,6 +98,7 @@ impl Cursor {
     }
 
     /// The value, sharing the block's memory.
+    #[inline]
     pub(crate) fn value_bytes(&self) -> Bytes {
         match (&self.block, self.entry) {
             (Some(block), Some(entry)) => block.slice(entry.value_start..entry.value_end),
@@ -133,7 +134,7 @@ impl Cursor {
             return Ok(());
         };
         let restart = block.last_restart_before(user, bound)?;
-        let start = block.restart(restart)? as usize;
+        let start = block.restart_offset(restart)?;
         block.preload(start);
         self.step_to(start)?;
         while let Some(entry) = self.entry {
@@ -178,7 +179,7 @@ impl Cursor {
     }
 
     /// Moves to the entry at `at`. `key` must hold the key of the entry before it.
-    #[inline]
+    #[inline(always)]
     fn step_to(&mut self, at: usize) -> Result<(), Damage> {
         self.entry = None;
         let Some(block) = &self.block else {

@@ -259,6 +259,7 @@ impl TableIter {
     }
 
     /// Moves to the first entry of the next block, if there is one.
+    #[inline(never)]
     fn next_block(&mut self) -> Result<(), Error> {
         let entered = self.enter_slot(self.slot + 1, Direction::Forward)?
             || (self.enter_partition(self.partition + 1)?

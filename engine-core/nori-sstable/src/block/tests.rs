@@ -92,6 +92,16 @@ fn entry_overlapping_the_restart_array_is_refused() {
     assert_eq!(Block::new(payload.into()).err(), Some(Damage::Entry));
 }
 
+#[test]
+fn index_search_is_right_with_a_common_prefix_of_any_length() {
+    for length in 1..2 * SHORT_PREFIX_BYTES {
+        let key = |byte, last| [&[5].repeat(length - 1)[..], &[byte, last]].concat();
+        let block = Block::new(block(&[(key(5, 1), 0), (key(5, 3), 0)], 1)).unwrap();
+        let found = [key(4, 9), key(5, 2), key(6, 0)].map(|key| block.search_index(&key, 0));
+        assert_eq!(found, [Ok(0), Ok(1), Ok(2)], "{length}");
+    }
+}
+
 proptest! {
     #[test]
     fn search_and_cursor_agree_with_a_linear_search(
