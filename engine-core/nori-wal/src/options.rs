@@ -64,7 +64,7 @@ pub enum SyncPolicy {
     Interval(Duration),
     /// A commit does not wait for a sync. Written batches are synced by rotations, and by
     /// `sync_due` once [`Wal::UNSYNCED_BYTES_MAX`](crate::Wal::UNSYNCED_BYTES_MAX) bytes are
-    /// unsynced.
+    /// unsynced, or fewer near the end of a segment.
     Never,
 }
 

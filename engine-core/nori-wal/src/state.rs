@@ -158,10 +158,17 @@ impl State {
         let waiting = self.written - self.durable;
         match policy {
             _ if waiting == 0 || self.syncing || self.check_not_poisoned().is_err() => None,
-            _ if waiting >= Wal::UNSYNCED_BYTES_MAX => Some(Mono::ZERO),
+            _ if waiting >= self.unsynced_bytes_max(self.durable) => Some(Mono::ZERO),
             SyncPolicy::Interval(interval) => Some(self.synced_at + interval),
             SyncPolicy::Always | SyncPolicy::Group | SyncPolicy::Never => None,
         }
+    }
+
+    /// The unsynced bytes at which a sync is due, if the last one reached `synced`. The limit halves
+    /// towards the end of the segment, because the rotation makes a writer wait for the rest.
+    pub(crate) fn unsynced_bytes_max(&self, synced: u64) -> u64 {
+        let end = self.segments.back().map_or(0, |it| it.base + it.capacity);
+        (end.saturating_sub(synced) / 2).clamp(EARLY_SYNC_BYTES_MIN, Wal::UNSYNCED_BYTES_MAX)
     }
 
     /// Whether no append and no sync has failed.
@@ -181,3 +188,6 @@ impl State {
         }
     }
 }
+
+/// A sync of fewer bytes would take hardly less time.
+const EARLY_SYNC_BYTES_MIN: u64 = 1 << 20;

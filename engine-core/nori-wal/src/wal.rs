@@ -251,6 +251,18 @@ impl Wal {
         self.state.lock().next_sync(self.options.sync)
     }
 
+    /// The position at which so much is unsynced that a sync is due under every policy. During a
+    /// sync, it is the position for the next one.
+    pub fn next_sync_lsn(&self) -> Lsn {
+        let state = self.state.lock();
+        let synced = if state.syncing {
+            state.written
+        } else {
+            state.durable
+        };
+        Lsn(synced + state.unsynced_bytes_max(synced))
+    }
+
     /// Syncs the written frames if a sync is due; returns whether it did. Appends continue
     /// meanwhile. With [`SyncPolicy::Interval`](crate::SyncPolicy::Interval) the host must call
     /// this at [`next_sync`](Self::next_sync), or the tail of a burst is never synced.
@@ -376,7 +388,8 @@ impl Wal {
     }
 
     /// The number of unsynced bytes at which a sync is due under every policy. The limit exists
-    /// because a rotation has to wait until these bytes are synced.
+    /// because a rotation has to wait until these bytes are synced. Near the end of a segment a sync
+    /// is due earlier: see [`next_sync_lsn`](Self::next_sync_lsn).
     pub const UNSYNCED_BYTES_MAX: u64 = 8 << 20;
 
     /// Bytes that each record takes besides its payload.

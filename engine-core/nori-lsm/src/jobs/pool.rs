@@ -54,13 +54,13 @@ impl Pool {
 }
 
 fn run(scheduler: &Arc<Scheduler>, shutdown: &AtomicBool) {
-    // A postponed compaction: its next step is not due yet, or a flush is waiting.
+    // A postponed compaction: its next step is not due yet, or a flush or a sync is waiting.
     let mut postponed: Option<Job> = None;
     while !shutdown.load(Ordering::Acquire) {
         let ticket = scheduler.context.work.ticket();
         let take_postponed =
             |postponed: &mut Option<Job>| postponed.take_if(|job| job.due().is_none());
-        let next = if scheduler.is_flush_waiting() {
+        let next = if scheduler.is_urgent_job_waiting() {
             scheduler
                 .next_job()
                 .or_else(|| take_postponed(&mut postponed))
@@ -73,7 +73,7 @@ fn run(scheduler: &Arc<Scheduler>, shutdown: &AtomicBool) {
                 && matches!(job.step(STEP_BYTES), Ok(JobState::More))
             {
                 let should_postpone = job.due().is_some()
-                    || job.kind() == JobKind::Compaction && scheduler.is_flush_waiting();
+                    || job.kind() == JobKind::Compaction && scheduler.is_urgent_job_waiting();
                 if should_postpone && postponed.is_none() {
                     postponed = Some(job);
                     break;

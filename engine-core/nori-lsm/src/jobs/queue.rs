@@ -500,10 +500,12 @@ impl Scheduler {
         Reserved::Work(jobs.start(kind, work))
     }
 
-    /// Whether a memtable waits for its flush, and no flush is under way.
+    /// Whether a flush or a sync of the log is due and not under way. Writers wait for both sooner
+    /// than for a compaction.
     #[cfg(any(unix, windows))]
-    pub(super) fn is_flush_waiting(&self) -> bool {
-        !self.current.view().waiting.is_empty() && !self.jobs.lock().flushing
+    pub(super) fn is_urgent_job_waiting(&self) -> bool {
+        (!self.current.view().waiting.is_empty() && !self.jobs.lock().flushing)
+            || (self.writer.is_log_work_due() && !self.jobs.lock().syncing)
     }
 
     /// The rate does not hold back a compaction that a caller waits for.

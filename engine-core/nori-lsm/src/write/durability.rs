@@ -55,7 +55,7 @@ impl Writer {
             let wake_at = match wal.wants_segment_at() {
                 Some(at) => at.0,
                 None if first_write => 0,
-                None => wal.durable_lsn().0 + Wal::UNSYNCED_BYTES_MAX,
+                None => wal.next_sync_lsn().0,
             };
             self.durability.wake_at.store(wake_at, Ordering::SeqCst);
             // Check again only after the store above. Then either a writer sees the new `wake_at`,

@@ -163,6 +163,27 @@ fn never_policy_syncs_at_the_unsynced_limit_and_on_rotation() {
 }
 
 #[test]
+fn syncs_come_sooner_towards_the_end_of_a_segment() {
+    let disk = CrashDisk::new(4096, true, false);
+    let large = Options {
+        segment_bytes: 16 << 20,
+        first_segment_bytes: 16 << 20,
+        batch_bytes_max: 1 << 20,
+        ..options(SyncPolicy::Never)
+    };
+    let (wal, ..) = open(Arc::new(disk), &Seeded::new(3), &large).unwrap();
+    let (record, mut syncs) = (vec![1; 1 << 16], 0);
+    while wal.segment_remaining() > 1 << 17 {
+        wal.append(&[&record]).unwrap();
+        let is_due = wal.written_lsn() >= wal.next_sync_lsn();
+        assert_eq!(wal.sync_due(Mono::ZERO).unwrap(), is_due);
+        syncs += u32::from(is_due);
+    }
+    assert_eq!(syncs, 4, "at 8, 12, 14 and 15 MiB");
+    assert!(wal.written_lsn().0 - wal.durable_lsn().0 < 1 << 20);
+}
+
+#[test]
 fn an_explicit_sync_makes_everything_durable_and_readable() {
     for policy in [SyncPolicy::Always, SyncPolicy::Never] {
         let disk = CrashDisk::new(64, true, true);
