@@ -112,7 +112,7 @@ fn batch(bytes: &[u8]) {
                 _ => batch.put(&key, tape.bytes(40)),
             };
         }
-        let mut bytes = batch.0.seal(SeqNo(u64::from(number) * 4 + 2)).to_vec();
+        let mut bytes = batch.0.seal(SeqNo(u64::from(number) * 4 + 2));
         match tape.byte() % 4 {
             0 => bytes = tape.bytes(300).to_vec(),
             1 => {}

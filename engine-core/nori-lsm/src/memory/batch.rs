@@ -7,7 +7,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::{Bound, Range};
 
-use bytes::Bytes;
 use nori_sstable::{SeqNo, VALUE_BYTES_MAX, ValueKind};
 use norikv_types::WallMs;
 
@@ -293,11 +292,11 @@ impl Batch {
     }
 
     /// Returns the encoded batch, with the writes numbered from `first`.
-    pub(crate) fn seal(mut self, first: SeqNo) -> Bytes {
+    pub(crate) fn seal(mut self, first: SeqNo) -> Vec<u8> {
         self.encoded[0] = BATCH_VERSION;
         self.encoded[1..9].copy_from_slice(&first.0.to_le_bytes());
         self.encoded[9..HEAD_BYTES].copy_from_slice(&self.count.to_le_bytes());
-        Bytes::from(self.encoded)
+        self.encoded
     }
 }
 

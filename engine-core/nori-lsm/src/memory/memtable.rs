@@ -144,11 +144,11 @@ impl Memtable {
         Some(())
     }
 
-    /// The number of the newest version of `key`.
-    pub(crate) fn newest(&self, key: &[u8]) -> Option<SeqNo> {
+    /// The newest version of `key`.
+    pub(crate) fn newest(&self, key: &[u8]) -> Option<InternalKeyRef<'_>> {
         let position = self.list.lower_bound(key, tag_bound(SeqNo::MAX))?;
         let newest = self.key(position);
-        (newest.user == key).then_some(newest.seqno)
+        (newest.user == key).then_some(newest)
     }
 
     /// Its first and last key between `start` (included) and `end` (excluded).
@@ -217,6 +217,7 @@ impl Memtable {
     }
 
     /// The key, the seqno and the kind of the entry at `position`.
+    #[inline]
     pub(crate) fn key(&self, position: Position) -> InternalKeyRef<'_> {
         let entry = self.list.entry(position);
         let (seqno, kind) = split(entry.tag);
@@ -224,6 +225,7 @@ impl Memtable {
     }
 
     /// The value of the entry at `position`.
+    #[inline]
     pub(crate) fn value(&self, position: Position) -> &[u8] {
         self.list.entry(position).value
     }
@@ -268,6 +270,7 @@ pub(crate) const fn tag_bound(at: SeqNo) -> u64 {
     at.0 << 8 | 0xff
 }
 
+#[inline]
 fn split(tag: u64) -> (SeqNo, ValueKind) {
     InternalKeyRef::split_trailer(tag).expect("the memtable was filled with known kinds")
 }

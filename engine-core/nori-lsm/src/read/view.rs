@@ -97,15 +97,15 @@ impl View {
     /// Whether the newest value of `key`, a key of the tree, can be read without the disk. False
     /// for merge operands and for values in value files, which are not followed.
     pub(crate) fn is_cached(&self, key: &[u8]) -> bool {
-        let is_self_contained = |found: Found| {
+        let is_self_contained = |kind| {
             matches!(
-                found.kind,
+                kind,
                 ValueKind::Put | ValueKind::Expiring | ValueKind::Tombstone
             )
         };
         let at = SeqNo::MAX;
-        if let Some(found) = self.memtables().find_map(|memtable| memtable.get(key, at)) {
-            return is_self_contained(found);
+        if let Some(found) = self.memtables().find_map(|memtable| memtable.newest(key)) {
+            return is_self_contained(found.kind);
         }
         for file in self.levels.runs().filter_map(|run| run.table_of(key)) {
             if !file.table.is_cached(key, at) {
@@ -113,7 +113,7 @@ impl View {
             }
             match file.table.get(key, at) {
                 Ok(None) => {}
-                Ok(Some(found)) => return is_self_contained(found),
+                Ok(Some(found)) => return is_self_contained(found.kind),
                 Err(_) => return false,
             }
         }

@@ -36,8 +36,8 @@ impl Lsm {
     /// time. It is false for a key with merge operands, and for a value in a value file.
     #[must_use]
     pub fn is_cached(&self, key: &[u8]) -> bool {
-        let key = keys::tree_key(keys::DEFAULT, key);
-        self.engine.current.view().is_cached(&key)
+        let view = self.engine.current.view();
+        keys::with_tree_key(keys::DEFAULT, key, |key| view.is_cached(key))
     }
 
     /// A snapshot of all keyspaces as they are now.

@@ -118,6 +118,7 @@ impl Writer {
             let sealed = batch.seal(first);
             let end = wal.stage(&[&sealed])?;
             staging.admit(&sealed, last, watch.is_some());
+            let sealed = Bytes::from(sealed);
             self.staged.lock().push_back(Staged { end, sealed });
             (end, last)
         };
@@ -153,12 +154,12 @@ impl Writer {
         }
     }
 
-    fn add(&self, sealed: &Bytes, end: Lsn) {
+    fn add(&self, sealed: &[u8], end: Lsn) {
         let filling = self.filling.lock();
         self.add_as(&filling, sealed, end);
     }
 
-    fn add_as(&self, filling: &MutexGuard<'_, ()>, sealed: &Bytes, end: Lsn) {
+    fn add_as(&self, filling: &MutexGuard<'_, ()>, sealed: &[u8], end: Lsn) {
         let view = self.current.view();
         let last = view.active.add(sealed, end);
         self.current.publish(last);
@@ -219,7 +220,7 @@ impl Staging {
     }
 
     /// Takes the seqnos up to `last` for a batch, and compares the batch with the watches.
-    fn admit(&mut self, sealed: &Bytes, last: SeqNo, was_checked: bool) {
+    fn admit(&mut self, sealed: &[u8], last: SeqNo, was_checked: bool) {
         self.last = last;
         if was_checked {
             self.last_checked = last;

@@ -154,7 +154,7 @@ impl ReadSet {
         let is_new = |seqno: Option<SeqNo>| seqno.is_some_and(|seqno| seqno > since);
         memtables().any(|memtable| {
             let covering = |key: &[u8]| memtable.ranges().covering(key, SeqNo::MAX);
-            let newest = |key: &[u8]| memtable.newest(key);
+            let newest = |key: &[u8]| memtable.newest(key).map(|it| it.seqno);
             self.keys
                 .iter()
                 .any(|key| is_new(newest(key)) || is_new(covering(key)))
@@ -166,7 +166,7 @@ impl ReadSet {
     }
 
     /// Whether a staged batch writes to this set.
-    pub(crate) fn is_written_by(&self, sealed: &Bytes) -> bool {
+    pub(crate) fn is_written_by(&self, sealed: &[u8]) -> bool {
         let mut is_written = false;
         batch::for_each(sealed, |_, kind, key, value| {
             is_written |= self.is_hit(kind, key, value);

@@ -94,7 +94,7 @@ fn empty_range_delete_is_neither_encoded_nor_decoded() {
     batch.delete_range(b"b", b"b").delete_range(b"c", b"b");
     assert!(batch.is_empty());
     batch.delete_range(b"b", b"c");
-    let mut sealed = batch.0.seal(SeqNo(1)).to_vec();
+    let mut sealed = batch.0.seal(SeqNo(1));
     assert!(decode(&sealed).is_some());
     *sealed.last_mut().unwrap() = b'b';
     assert!(decode(&sealed).is_none());
