@@ -165,6 +165,7 @@ impl SkipList {
     /// # Panics
     /// When `at` comes from another list.
     #[must_use]
+    #[inline]
     pub fn entry(&self, at: Position) -> Entry<'_> {
         let node = self.node(at);
         Entry {
@@ -249,6 +250,7 @@ impl SkipList {
         unsafe { Node::from_node_ptr(self.head) }
     }
 
+    #[inline]
     fn node(&self, at: Position) -> Node<'_> {
         assert_eq!(at.list, self.id, "a position of another list");
         // SAFETY: only this list creates positions with its id, and only from its own nodes.

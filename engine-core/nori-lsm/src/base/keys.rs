@@ -18,6 +18,7 @@ pub(crate) fn id_of(key: &[u8]) -> u16 {
 }
 
 /// The key without the prefix of its keyspace.
+#[inline]
 pub(crate) fn user_key(key: &[u8]) -> &[u8] {
     key.get(ID_BYTES..).unwrap_or(&[])
 }

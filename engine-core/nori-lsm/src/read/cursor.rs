@@ -22,7 +22,7 @@ use crate::Error;
 use crate::base::keys::{self, ID_BYTES};
 use crate::base::store_id::StoreId;
 use crate::read::cover::Cover;
-use crate::read::merging_iter::MergingIter;
+use crate::read::merging_iter::{self, MergingIter};
 use crate::read::resolve::RawVersion;
 use crate::read::snapshot::Snapshot;
 use crate::read::source::PrefixBounds;
@@ -47,6 +47,8 @@ pub struct Cursor {
     /// The bounds as keys of the tree: `lower` is included, `upper` is not.
     lower: Bytes,
     upper: Bytes,
+    /// The [prefix](merging_iter::prefix) of `upper`, which decides most comparisons with it.
+    upper_prefix: u128,
     /// Set when the range holds exactly the keys with a prefix.
     within: Option<PrefixBounds>,
     merge: Option<MergingIter>,
@@ -95,6 +97,7 @@ impl Cursor {
             at: snapshot.seqno,
             own: snapshot.own,
             now: snapshot.now,
+            upper_prefix: merging_iter::prefix(&upper),
             lower,
             upper,
             within: None,
@@ -120,6 +123,24 @@ impl Cursor {
         }
     }
 
+    /// A cursor over the same range of the same snapshot, not positioned yet.
+    pub(crate) fn sibling(&self) -> Self {
+        Self {
+            view: Arc::clone(&self.view),
+            lower: self.lower.clone(),
+            upper: self.upper.clone(),
+            within: self.within.clone(),
+            merge: None,
+            covers: Vec::new(),
+            key: Vec::new(),
+            value: Value::None,
+            values: ValueReaders::new(IterOptions::default()),
+            versions: Vec::new(),
+            gap: None,
+            ..*self
+        }
+    }
+
     /// Makes every move fail with `WrongStore`, unless the snapshot is of `store`.
     pub(crate) const fn require_store(&mut self, store: StoreId) {
         self.keyspace_store = store;
@@ -130,8 +151,7 @@ impl Cursor {
     /// # Errors
     /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`, `WrongStore`.
     pub fn first(&mut self) -> Result<bool, Error> {
-        let lower = self.lower.clone();
-        self.forward_from(&lower)
+        self.seek(&[])
     }
 
     /// Moves to the last key; returns whether there is one.
@@ -139,17 +159,35 @@ impl Cursor {
     /// # Errors
     /// As [`first`](Self::first).
     pub fn last(&mut self) -> Result<bool, Error> {
-        let upper = self.upper.clone();
-        self.backward_from(&upper)
+        self.key.clear();
+        self.key.extend_from_slice(&self.upper);
+        self.reposition(Direction::Backward)?;
+        self.move_with(Self::find_prev)
     }
 
-    /// Moves to the first key at or after `key`; returns whether there is one.
+    /// Moves to the first key at or after `key`; returns whether there is one. Seeks in ascending
+    /// order are cheaper: memtables and runs that are past `key` already are not searched.
     ///
     /// # Errors
     /// As [`first`](Self::first).
     pub fn seek(&mut self, key: &[u8]) -> Result<bool, Error> {
-        let from = keys::tree_key(keys::id_of(&self.lower), key);
-        self.forward_from(&from.max(self.lower.clone()))
+        let is_ahead = self.is_valid() && self.direction == Direction::Forward && self.key() < key;
+        let (id, lowest) = self.lower.split_at(ID_BYTES.min(self.lower.len()));
+        let key = key.max(lowest);
+        self.key.clear();
+        self.key.reserve(ID_BYTES + key.len());
+        self.key.extend_from_slice(id);
+        self.key.extend_from_slice(key);
+        if is_ahead {
+            self.value = Value::None;
+            let merge = self.merge.as_mut().expect("the cursor was positioned");
+            merge.advance_to(&self.key)?;
+        } else {
+            self.reposition(Direction::Forward)?;
+        }
+        // `find_next` would skip the versions of `self.key`.
+        self.key.clear();
+        self.move_with(Self::find_next)
     }
 
     /// Moves to the last key at or before `key`; returns whether there is one.
@@ -158,8 +196,13 @@ impl Cursor {
     /// As [`first`](Self::first).
     pub fn seek_back(&mut self, key: &[u8]) -> Result<bool, Error> {
         let id = keys::id_of(&self.lower).to_be_bytes();
-        let successor = Bytes::from([&id, key, &[0]].concat());
-        self.backward_from(&successor.min(self.upper.clone()))
+        let successor = [&id, key, &[0]].concat();
+        if *successor >= *self.upper {
+            return self.last();
+        }
+        self.key = successor;
+        self.reposition(Direction::Backward)?;
+        self.move_with(Self::find_prev)
     }
 
     /// Moves to the next key; returns whether there is one. An invalid cursor stays invalid.
@@ -174,12 +217,11 @@ impl Cursor {
         if !self.is_valid() {
             return Ok(false);
         }
-        if self.direction == Direction::Forward {
-            return self.move_with(Self::find_next);
+        if self.direction == Direction::Backward {
+            self.reposition(Direction::Forward)?;
+        } else if matches!(self.value, Value::Current(0)) && self.step_to_put()? {
+            return Ok(true);
         }
-        let key = core::mem::take(&mut self.key);
-        self.reposition(Direction::Forward, &key)?;
-        self.key = key;
         self.move_with(Self::find_next)
     }
 
@@ -192,8 +234,7 @@ impl Cursor {
             return Ok(false);
         }
         if self.direction == Direction::Forward {
-            let key = core::mem::take(&mut self.key);
-            self.reposition(Direction::Backward, &key)?;
+            self.reposition(Direction::Backward)?;
         }
         self.move_with(Self::find_prev)
     }
@@ -209,6 +250,7 @@ impl Cursor {
     /// # Panics
     /// When the cursor is invalid.
     #[must_use]
+    #[inline]
     pub fn key(&self) -> &[u8] {
         keys::user_key(self.tree_key())
     }
@@ -231,6 +273,7 @@ impl Cursor {
     ///
     /// # Panics
     /// When the cursor is invalid.
+    #[inline]
     pub fn entry(&mut self) -> Result<(&[u8], &[u8]), Error> {
         self.fetch()?;
         let value = match (&self.value, &self.merge) {
@@ -253,24 +296,33 @@ impl Cursor {
     /// When the cursor is invalid.
     pub fn value_bytes(&mut self) -> Result<Bytes, Error> {
         self.fetch()?;
-        match (&self.value, &self.merge) {
-            (Value::Owned(Stored::Inline(value)), _) => Ok(value.clone()),
-            (Value::Current(from), Some(merge)) => {
-                let stored = merge
-                    .current()
-                    .map_or(Bytes::new(), |source| source.value());
-                Ok(match from {
-                    0 => stored,
-                    from => stored.slice((*from).min(stored.len())..),
-                })
+        Ok(self.fetched_bytes())
+    }
+
+    /// The value as owned bytes, after [`fetch`](Self::fetch).
+    #[inline]
+    pub(super) fn fetched_bytes(&self) -> Bytes {
+        match (&self.value, self.merge().current()) {
+            (Value::Current(0), Some(source)) => source.value(),
+            (Value::Current(from), Some(source)) => {
+                let stored = source.value();
+                stored.slice((*from).min(stored.len())..)
             }
+            (Value::Owned(Stored::Inline(value)), _) => value.clone(),
             _ => panic!("the cursor is not positioned on an entry"),
         }
     }
 
     /// Reads the value if it is in a value file.
     #[inline]
-    fn fetch(&mut self) -> Result<(), Error> {
+    pub(super) fn fetch(&mut self) -> Result<(), Error> {
+        match self.value {
+            Value::Current(_) => Ok(()),
+            _ => self.fetch_separated(),
+        }
+    }
+
+    fn fetch_separated(&mut self) -> Result<(), Error> {
         let value = match (&self.value, &self.merge) {
             (Value::Owned(Stored::InFile(values, pointer)), _) => {
                 self.values.read(values, pointer)?
@@ -300,6 +352,7 @@ impl Cursor {
     }
 
     /// The current key as a tree key.
+    #[inline]
     pub(crate) fn tree_key(&self) -> &[u8] {
         assert!(self.is_valid(), "the cursor is not positioned on an entry");
         &self.key
@@ -323,19 +376,9 @@ impl Cursor {
         is_past_end.then(|| Bytes::copy_from_slice(keys::user_key(key)))
     }
 
-    fn forward_from(&mut self, from: &[u8]) -> Result<bool, Error> {
-        self.key.clear();
-        self.reposition(Direction::Forward, from)?;
-        self.move_with(Self::find_next)
-    }
-
-    fn backward_from(&mut self, to: &[u8]) -> Result<bool, Error> {
-        self.reposition(Direction::Backward, to)?;
-        self.move_with(Self::find_prev)
-    }
-
-    /// Positions the merge: forward at or after `key`, backward before it.
-    fn reposition(&mut self, direction: Direction, key: &[u8]) -> Result<(), Error> {
+    /// Positions the merge: forward at or after `self.key`, backward before it.
+    fn reposition(&mut self, direction: Direction) -> Result<(), Error> {
+        let key = self.key.as_slice();
         self.value = Value::None;
         self.direction = direction;
         self.covered_steps = 0;

@@ -15,21 +15,25 @@ pub struct Entries(Option<Iter>);
 type Entry = (Bytes, Bytes);
 
 impl Entries {
+    #[inline]
     fn advance(
         &mut self,
         by: impl FnOnce(&mut Iter) -> Result<Option<Entry>, Error>,
     ) -> Option<Result<Entry, Error>> {
-        let entry = by(self.0.as_mut()?).transpose();
-        if !matches!(entry, Some(Ok(_))) {
-            self.0 = None;
-        }
-        entry
+        let last = match by(self.0.as_mut()?) {
+            Ok(Some(entry)) => return Some(Ok(entry)),
+            Ok(None) => None,
+            Err(error) => Some(Err(error)),
+        };
+        self.0 = None;
+        last
     }
 }
 
 impl Iterator for Entries {
     type Item = Result<Entry, Error>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         self.advance(Iter::next)
     }

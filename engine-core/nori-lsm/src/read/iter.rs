@@ -3,6 +3,7 @@
 //! **Invariant: each key is returned once, with its newest value as of the snapshot, by whichever
 //! end reaches it first. Deleted keys are never returned.**
 
+use alloc::boxed::Box;
 use core::fmt;
 
 use bytes::{Bytes, BytesMut};
@@ -15,53 +16,39 @@ use crate::read::snapshot::Snapshot;
 /// Goes through a range of a snapshot: [`next`](Self::next) from its front, [`prev`](Self::prev)
 /// from its back. Calls may be mixed; the ends stop where they meet.
 pub struct Iter {
-    front: End,
-    back: End,
-    failed: Option<Error>,
+    /// Each end is on the key that it returned last.
+    front: Cursor,
+    /// Created by the first call of `prev`, since most iterators only go forward.
+    back: Option<Box<Cursor>>,
+    state: State,
     /// The buffer that returned keys are cut from: one allocation serves many.
     keys: BytesMut,
 }
 
-/// One end of the range.
-struct End {
-    cursor: Cursor,
-    state: State,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug)]
 enum State {
-    /// It has not begun.
-    Ready,
-    /// Its cursor is on the key that it returned last.
     Active,
-    /// It has returned all its keys.
+    /// All keys were returned.
     Done,
+    Failed(Error),
 }
 
 impl Iter {
     /// Over the keys of the tree from `range.0` (included) to `range.1` (excluded).
     pub(crate) fn new(snapshot: &Snapshot, range: (Bytes, Bytes)) -> Self {
-        Self::over(snapshot, &range, Cursor::new)
+        Self::over(Cursor::new(snapshot, range))
     }
 
     /// Over a range that holds exactly the keys of the tree with the prefix `range.0`.
     pub(crate) fn of_prefix(snapshot: &Snapshot, range: (Bytes, Bytes)) -> Self {
-        Self::over(snapshot, &range, Cursor::of_prefix)
+        Self::over(Cursor::of_prefix(snapshot, range))
     }
 
-    fn over(
-        snapshot: &Snapshot,
-        range: &(Bytes, Bytes),
-        cursor: impl Fn(&Snapshot, (Bytes, Bytes)) -> Cursor,
-    ) -> Self {
-        let end = || End {
-            cursor: cursor(snapshot, range.clone()),
-            state: State::Ready,
-        };
+    fn over(front: Cursor) -> Self {
         Self {
-            front: end(),
-            back: end(),
-            failed: None,
+            front,
+            back: None,
+            state: State::Active,
             keys: BytesMut::new(),
         }
     }
@@ -69,8 +56,7 @@ impl Iter {
     /// Makes both ends fail with `WrongStore`, unless the snapshot is of `store`.
     #[inline]
     pub(crate) const fn in_store(mut self, store: StoreId) -> Self {
-        self.front.cursor.require_store(store);
-        self.back.cursor.require_store(store);
+        self.front.require_store(store);
         self
     }
 
@@ -83,19 +69,23 @@ impl Iter {
         clippy::should_implement_trait,
         reason = "moves from both ends and can fail; a caller must not mistake an error for the end"
     )]
+    #[inline]
     pub fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, Error> {
-        self.check()?;
-        let moved = match self.front.state {
-            // Once one end is done, all keys have been returned.
-            _ if self.back.state == State::Done => Ok(false),
-            State::Ready => self.front.cursor.first(),
-            State::Active => self.front.cursor.next(),
-            State::Done => Ok(false),
+        if !self.state.is_active()? {
+            return Ok(None);
+        }
+        let moved = if self.front.is_valid() {
+            self.front.next()
+        } else {
+            self.front.first()
         };
-        self.front.state = State::Active;
-        let has_entry = self.record_error(moved)? && !self.have_met();
-        let entry = Self::take_entry(&mut self.front, &mut self.keys, has_entry);
-        self.record_error(entry)
+        if !self.state.check(moved)? || self.back.as_ref().is_some_and(|it| meet(&self.front, it)) {
+            self.state = State::Done;
+            return Ok(None);
+        }
+        self.state.check(self.front.fetch())?;
+        let key = cut(&mut self.keys, self.front.key());
+        Ok(Some((key, self.front.fetched_bytes())))
     }
 
     /// The next key and value from the back; `None` when all were given.
@@ -103,17 +93,24 @@ impl Iter {
     /// # Errors
     /// As [`next`](Self::next).
     pub fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, Error> {
-        self.check()?;
-        let moved = match self.back.state {
-            _ if self.front.state == State::Done => Ok(false),
-            State::Ready => self.back.cursor.last(),
-            State::Active => self.back.cursor.prev(),
-            State::Done => Ok(false),
+        if !self.state.is_active()? {
+            return Ok(None);
+        }
+        let back = (self.back).get_or_insert_with(|| Box::new(self.front.sibling()));
+        let moved = if back.is_valid() {
+            back.prev()
+        } else {
+            back.last()
         };
-        self.back.state = State::Active;
-        let has_entry = self.record_error(moved)? && !self.have_met();
-        let entry = Self::take_entry(&mut self.back, &mut self.keys, has_entry);
-        self.record_error(entry)
+        if !self.state.check(moved)? || meet(&self.front, back) {
+            self.state = State::Done;
+            return Ok(None);
+        }
+        self.state.check(back.fetch())?;
+        Ok(Some((
+            cut(&mut self.keys, back.key()),
+            back.fetched_bytes(),
+        )))
     }
 
     /// The first key after the range that has a record in the store, even a tombstone; `None`:
@@ -122,59 +119,48 @@ impl Iter {
     /// [`next`](Self::next) has returned `None`, for a range that does not end before it begins.
     #[must_use]
     pub fn key_after_range(&self) -> Option<Bytes> {
-        self.front.cursor.key_after_range()
+        self.front.key_after_range()
     }
+}
 
-    /// Whether both ends have reached one key, or gone past each other.
-    fn have_met(&self) -> bool {
-        match (self.front.state, self.back.state) {
-            (State::Ready, _) | (_, State::Ready) => false,
-            // The ends have met once the front is at or past the back.
-            _ => {
-                let (front, back) = (&self.front.cursor, &self.back.cursor);
-                front.is_valid() && back.is_valid() && front.tree_key() >= back.tree_key()
-            }
-        }
-    }
-
-    fn take_entry(
-        end: &mut End,
-        keys: &mut BytesMut,
-        has_entry: bool,
-    ) -> Result<Option<(Bytes, Bytes)>, Error> {
-        if !has_entry {
-            end.state = State::Done;
-            return Ok(None);
-        }
-        let value = end.cursor.value_bytes()?;
-        let key = end.cursor.key();
-        if keys.capacity() < key.len() {
-            *keys = BytesMut::with_capacity(key.len().max(KEYS_BYTES));
-        }
-        keys.extend_from_slice(key);
-        Ok(Some((keys.split().freeze(), value)))
-    }
-
-    fn check(&self) -> Result<(), Error> {
-        match &self.failed {
-            Some(error) => Err(error.clone()),
-            None => Ok(()),
+impl State {
+    /// Whether keys may be left.
+    #[inline]
+    fn is_active(&self) -> Result<bool, Error> {
+        match self {
+            Self::Active => Ok(true),
+            Self::Done => Ok(false),
+            Self::Failed(error) => Err(error.clone()),
         }
     }
 
-    fn record_error<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
-        if let Err(error) = &result {
-            self.failed = Some(error.clone());
-        }
-        result
+    /// Remembers an error for all later calls.
+    #[inline]
+    fn check<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+        result.inspect_err(|error| *self = Self::Failed(error.clone()))
     }
+}
+
+/// Whether both ends have reached one key, or gone past each other.
+fn meet(front: &Cursor, back: &Cursor) -> bool {
+    front.is_valid() && back.is_valid() && front.tree_key() >= back.tree_key()
+}
+
+/// A copy of `key` in `buffer`.
+#[inline]
+fn cut(buffer: &mut BytesMut, key: &[u8]) -> Bytes {
+    if buffer.capacity() < key.len() {
+        *buffer = BytesMut::with_capacity(key.len().max(KEYS_BYTES));
+    }
+    buffer.extend_from_slice(key);
+    buffer.split().freeze()
 }
 
 impl fmt::Debug for Iter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Iter")
-            .field("front", &self.front.cursor)
-            .field("failed", &self.failed)
+            .field("front", &self.front)
+            .field("state", &self.state)
             .finish_non_exhaustive()
     }
 }

@@ -23,6 +23,8 @@ pub(crate) struct MergingIter {
     is_forward: bool,
     #[cfg(test)]
     pub(crate) moves: u64,
+    #[cfg(test)]
+    pub(crate) seeks: u64,
 }
 
 /// A source in the heap.
@@ -42,6 +44,8 @@ impl MergingIter {
             is_forward: true,
             #[cfg(test)]
             moves: 0,
+            #[cfg(test)]
+            seeks: 0,
         }
     }
 
@@ -49,6 +53,12 @@ impl MergingIter {
     #[inline]
     pub(crate) fn current(&self) -> Option<&Source> {
         Some(&self.sources[self.heap.first()?.source])
+    }
+
+    /// The [`prefix`] of the current entry's key.
+    #[inline]
+    pub(crate) fn current_prefix(&self) -> Option<u128> {
+        Some(self.heap.first()?.prefix)
     }
 
     /// The index of the source that holds the current entry.
@@ -60,6 +70,10 @@ impl MergingIter {
     pub(crate) fn seek(&mut self, from: Option<&[u8]>) -> Result<(), Error> {
         self.heap.clear();
         self.is_forward = true;
+        #[cfg(test)]
+        {
+            self.seeks += 1;
+        }
         for source in &mut self.sources {
             match from {
                 Some(user) => source.seek(user, SeqNo::MAX)?,
@@ -67,6 +81,16 @@ impl MergingIter {
             }
         }
         self.build();
+        Ok(())
+    }
+
+    /// As [`seek`](Self::seek), if the merge goes forward and has passed no entry at or after
+    /// `from`. Only the sources that are before `from` move.
+    pub(crate) fn advance_to(&mut self, from: &[u8]) -> Result<(), Error> {
+        debug_assert!(self.is_forward, "the merge goes forward");
+        while self.current().is_some_and(|it| it.key().user < from) {
+            self.jump(from)?;
+        }
         Ok(())
     }
 
@@ -151,6 +175,7 @@ impl MergingIter {
         }
     }
 
+    #[inline]
     fn sift_down(&mut self, mut at: usize) {
         loop {
             let left = 2 * at + 1;
@@ -172,13 +197,16 @@ impl MergingIter {
     #[inline]
     fn is_before(&self, a: usize, b: usize) -> bool {
         let (a, b) = (&self.heap[a], &self.heap[b]);
-        let order = match a.prefix.cmp(&b.prefix) {
-            Ordering::Equal => {
-                let (a, b) = (&self.sources[a.source], &self.sources[b.source]);
-                a.key().cmp(&b.key())
-            }
-            order => order,
-        };
+        if a.prefix == b.prefix {
+            return self.is_key_before(a.source, b.source);
+        }
+        (a.prefix < b.prefix) == self.is_forward
+    }
+
+    /// As [`is_before`](Self::is_before), by the whole keys of two sources.
+    #[inline(never)]
+    fn is_key_before(&self, a: usize, b: usize) -> bool {
+        let order = self.sources[a].key().cmp(&self.sources[b].key());
         if self.is_forward {
             order == Ordering::Less
         } else {
@@ -187,8 +215,9 @@ impl MergingIter {
     }
 }
 
+/// The first bytes of `key` as a number. If two such numbers differ, their keys have the same order.
 #[inline]
-fn prefix(key: &[u8]) -> u128 {
+pub(super) fn prefix(key: &[u8]) -> u128 {
     match key.first_chunk() {
         Some(first) => u128::from_be_bytes(*first),
         None => {

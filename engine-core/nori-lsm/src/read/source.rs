@@ -95,7 +95,7 @@ impl Source {
     }
 
     /// The entry's key.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn key(&self) -> InternalKeyRef<'_> {
         match self {
             Self::Memtable { memtable, at } => memtable.key(at.expect("the cursor is valid")),
@@ -103,6 +103,7 @@ impl Source {
         }
     }
 
+    #[inline]
     pub(crate) fn value(&self) -> Bytes {
         match self {
             Self::Memtable { memtable, at } => {
@@ -304,6 +305,7 @@ impl RunCursor {
         Ok(())
     }
 
+    #[inline]
     fn next(&mut self) -> Result<(), Error> {
         let iter = self.iter.as_mut().expect("the cursor is valid");
         iter.next()?;

@@ -24,6 +24,30 @@ use crate::tree::gaps::Gap;
 use crate::tree::value_file::Stored;
 
 impl Cursor {
+    /// Steps off the entry that holds the current value. Returns whether the next entry is a
+    /// visible put of another key in the range, as most are. The cursor is then on that key.
+    #[inline]
+    pub(super) fn step_to_put(&mut self) -> Result<bool, Error> {
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        let passed = merge.current_prefix();
+        merge.next().inspect_err(|_| self.value = Value::None)?;
+        let (Some(source), Some(prefix)) = (merge.current(), merge.current_prefix()) else {
+            return Ok(false);
+        };
+        let key = source.key();
+        let is_put = key.kind == ValueKind::Put
+            && key.seqno <= self.at
+            && self.covers.is_empty()
+            && (Some(prefix) != passed || *key.user != *self.key)
+            && (prefix < self.upper_prefix || *key.user < *self.upper);
+        if is_put {
+            self.key.clear();
+            self.key.extend_from_slice(key.user);
+            self.version = key.seqno;
+        }
+        Ok(is_put)
+    }
+
     /// Goes forward to the next key that exists; versions of `key` are skipped.
     pub(super) fn find_next(&mut self) -> Result<Option<Value>, Error> {
         let (mut skipped, mut invisible, mut entries) = (0, 0, 0);

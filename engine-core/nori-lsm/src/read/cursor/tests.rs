@@ -103,3 +103,31 @@ fn last_key_is_found_in_few_moves_despite_trailing_tombstones() {
     }
     assert!(all < 2_000 * 50, "{all}");
 }
+
+#[test]
+fn ascending_seeks_move_only_the_sources_that_are_behind() {
+    let lsm = store();
+    lsm.put(&key(1_000), b"far").unwrap();
+    lsm.flush().unwrap();
+    for number in 0..100 {
+        lsm.put(&key(2 * number), b"near").unwrap();
+    }
+    let mut cursor = lsm.cursor(&lsm.snapshot());
+    for number in 0..50 {
+        assert!(cursor.seek(&key(4 * number + 1)).unwrap());
+        assert_eq!(cursor.key(), key(4 * number + 2));
+    }
+    assert_eq!((cursor.merge().seeks, moves(&cursor)), (1, 49));
+    assert!(cursor.seek(&key(0)).unwrap() && cursor.key() == key(0));
+}
+
+#[test]
+fn keys_with_a_long_common_prefix_are_returned_once_and_within_the_range() {
+    let lsm = store();
+    let long = |number| [&[7; 20][..], &key(number)].concat();
+    for number in [0, 1, 1, 2, 3] {
+        lsm.put(&long(number), b"value").unwrap();
+    }
+    let found = lsm.range(long(0)..long(3)).map(|entry| entry.unwrap().0);
+    assert!(found.eq([0, 1, 2].map(long)));
+}
