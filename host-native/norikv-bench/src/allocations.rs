@@ -8,6 +8,7 @@
 )]
 
 use std::alloc::{GlobalAlloc, Layout, System};
+use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
 
 use serde::Serialize;
@@ -28,6 +29,15 @@ pub struct Allocations {
 static COUNTING: AtomicBool = AtomicBool::new(false);
 static COUNT: AtomicU64 = AtomicU64::new(0);
 static BYTES: AtomicI64 = AtomicI64::new(0);
+
+thread_local! {
+    static IS_EXEMPT: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Leaves this thread's allocations out of all later counts.
+pub fn exempt_this_thread() {
+    IS_EXEMPT.set(true);
+}
 
 /// Calls `work` and counts its allocations. The counts are zero if the program has another global
 /// allocator. Only one call may run at a time.
@@ -62,7 +72,7 @@ impl Allocations {
 }
 
 fn note(count: u64, bytes: i64) {
-    if COUNTING.load(Relaxed) {
+    if COUNTING.load(Relaxed) && !IS_EXEMPT.get() {
         COUNT.fetch_add(count, Relaxed);
         BYTES.fetch_add(bytes, Relaxed);
     }

@@ -84,7 +84,7 @@ pub fn run(
 ) -> Result<Report> {
     progress("starting three nodes");
     let folder = scratch.join("cluster");
-    let nodes = Nodes::start(&folder, NODES, None)?;
+    let nodes = Nodes::start(&folder, NODES, |node| node)?;
     let groups_led = nodes.groups_led()?;
     let clients = client_threads()?;
     let mut workload = workload::Workload::new(&clients, nodes.endpoints(), settings.times);
@@ -119,6 +119,23 @@ pub fn run(
     nodes.stop()?;
     std::fs::remove_dir_all(&folder)?;
     Ok(report)
+}
+
+/// Starts three nodes with `groups` groups in `scratch`, passes their HTTP addresses to `work`, and
+/// stops them.
+///
+/// # Errors
+/// When a node cannot start or stop, or `work` fails.
+pub fn with_nodes<T>(
+    scratch: &Scratch,
+    groups: u32,
+    work: impl FnOnce(&[String]) -> Result<T>,
+) -> Result<T> {
+    let nodes = Nodes::start(&scratch.join("cluster"), NODES, |node| {
+        node.with_groups(groups)
+    })?;
+    let result = work(&nodes.endpoints());
+    nodes.stop().and(result)
 }
 
 fn client_threads() -> Result<tokio::runtime::Runtime> {

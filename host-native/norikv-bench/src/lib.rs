@@ -25,7 +25,9 @@ mod usage;
 mod values;
 
 #[cfg(feature = "full")]
-pub use allocations::{Allocations, CountingAllocator, counted as counted_allocations};
+pub use allocations::{
+    Allocations, CountingAllocator, counted as counted_allocations, exempt_this_thread,
+};
 #[expect(deprecated, reason = "the former name stays available")]
 pub use compat::PATIENCE;
 pub use digits::short;

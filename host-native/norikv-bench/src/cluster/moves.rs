@@ -62,7 +62,11 @@ pub fn run(
 ) -> Result<Report> {
     progress("starting four nodes");
     let folder = scratch.join("moves");
-    let nodes = Nodes::start(&folder, NODES, settings.bytes_per_second)?;
+    let nodes = Nodes::start(&folder, NODES, |mut node| {
+        let rate = &mut node.snapshot.bytes_per_second;
+        *rate = settings.bytes_per_second.unwrap_or(*rate);
+        node
+    })?;
     let clients = client_threads()?;
     progress("storing the data to be moved");
     clients.block_on(store(nodes.endpoints(), settings.stored_bytes))?;

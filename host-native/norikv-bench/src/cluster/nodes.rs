@@ -45,9 +45,12 @@ struct Running {
 
 impl Nodes {
     /// Starts `count` nodes in folders below `folder` and waits until every one can serve.
-    /// `snapshots` is the rate at which a node sends snapshots, in bytes a second; `None` for its
-    /// default.
-    pub(super) fn start(folder: &Path, count: u64, snapshots: Option<u64>) -> Result<Self> {
+    /// `configure` changes the default settings of each.
+    pub(super) fn start(
+        folder: &Path,
+        count: u64,
+        configure: impl Fn(NodeConfig) -> NodeConfig,
+    ) -> Result<Self> {
         let cluster = OsEntropy.draw();
         let authority = Authority::create(cluster)?;
         // All ports are held until the last one is found, so that no two are the same.
@@ -65,10 +68,7 @@ impl Nodes {
         let mut groups = 0;
         let mut nodes = Vec::new();
         for (id, listen) in &peers {
-            let mut node = NodeConfig::new(*id, ids.clone(), cluster);
-            if let Some(bytes_per_second) = snapshots {
-                node.snapshot.bytes_per_second = bytes_per_second;
-            }
+            let node = configure(NodeConfig::new(*id, ids.clone(), cluster));
             groups = node.groups;
             let mut settings = Settings::new(folder.join(format!("node-{}", id.0)), node);
             settings.peers = (peers.iter())

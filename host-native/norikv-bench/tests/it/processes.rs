@@ -77,6 +77,9 @@ fn a_quick_run_gives_every_figure_and_leaves_nothing_behind() {
             assert!(round["operations"].as_u64() > Some(0), "{round}");
         }
     }
+    for workload in ["scan", "prefix"] {
+        assert!(round("norikv http", workload)["operations"].as_u64() > Some(0));
+    }
     for system in ["limit", "limit-shared"] {
         assert!(round(system, "put")["operations"].as_u64() > Some(0));
     }

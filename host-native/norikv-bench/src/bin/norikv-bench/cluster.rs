@@ -5,6 +5,7 @@
 //! round begins with a different system, so a change in the machine's speed affects all systems
 //! alike.
 
+pub(crate) mod allocations;
 mod args;
 mod failover;
 mod idle;
@@ -13,6 +14,7 @@ pub(crate) mod lockstep;
 mod processes;
 mod ratios;
 mod report;
+mod scans;
 mod syncs;
 mod systems;
 mod tables;
@@ -143,14 +145,19 @@ async fn cells(
     mut load: Load,
     turn: &str,
 ) -> Result<Vec<(Workload, u16, Cell)>> {
-    let connections = running.connect(PRELOAD_CLIENTS).await?;
-    load.store(connections, plan.keys).await?;
+    if let Running::Norikv(_, cluster) = running {
+        load.store_in_batches(&cluster.client(), plan.keys).await?;
+    } else {
+        let connections = running.connect(PRELOAD_CLIENTS).await?;
+        load.store(connections, plan.keys).await?;
+    }
+    load.wait_until_idle().await?;
     let mut cells = Vec::new();
-    // Gets come first, while all systems hold the same keys.
-    for (workload, name) in [(Workload::Get, "gets"), (Workload::Put, "puts")] {
-        if !plan.has(workload) || (workload == Workload::Get && !system.kind.has_gets()) {
+    for workload in Workload::OF_CLIENTS {
+        if !plan.has(workload) || !system.kind.runs(workload) {
             continue;
         }
+        let name = format!("{}s", workload.operation());
         for clients in plan.clients.iter().copied() {
             let connections = running.connect(clients.into()).await?;
             let cell = load.measure(workload, connections).await;

@@ -16,6 +16,7 @@ use norikv_bench::raft::RaftArgs;
 use norikv_bench::{CountingAllocator, Machine, Run, Scratch, Times, meters};
 
 use cluster::ClusterArgs;
+use cluster::allocations::AllocationsArgs;
 use compare::CompareArgs;
 use limit::LimitArgs;
 
@@ -37,6 +38,8 @@ enum What {
     Cluster(ClusterArgs),
     /// Runs two builds of norikv at the same time, and compares their processor time per operation.
     Compare(CompareArgs),
+    /// Counts the heap allocations of a cluster for each put and each get.
+    Allocations(AllocationsArgs),
     /// A cluster of four nodes in this process while replicas move.
     Moves(MovesArgs),
     /// The embedded store, compared with other embedded engines.
@@ -87,6 +90,7 @@ fn main() -> Result<()> {
     match Arguments::parse().what {
         What::Cluster(args) => cluster::run(&args, &mut out),
         What::Compare(args) => args.run(&mut out),
+        What::Allocations(args) => args.run(&mut out),
         What::Moves(args) => args.run(&mut out),
         What::Embedded(args) => args.run(&["cell"], &mut out),
         What::Raft(args) => args.run(&mut out),

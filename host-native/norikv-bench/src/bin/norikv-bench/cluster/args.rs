@@ -36,7 +36,7 @@ pub(crate) struct ClusterArgs {
     /// How often each system is measured; the tables show medians [default: 3].
     #[arg(long, value_parser = value_parser!(u32).range(1..=1_000))]
     rounds: Option<u32>,
-    /// Keys to store before the first measurement; the gets read these [default: 2000].
+    /// Keys to store before the first measurement; the gets and scans read these [default: 2000].
     #[arg(long, value_parser = value_parser!(u64).range(1..=1_000_000_000))]
     keys: Option<u64>,
     /// Kills in each round of `failover` [default: 4].
@@ -75,6 +75,10 @@ pub(super) enum Workload {
     Put,
     /// Linearizable gets; NoriKV and etcd only.
     Get,
+    /// Linearizable scans of the 10 keys after a stored one; NoriKV over HTTP and etcd only.
+    Scan,
+    /// Linearizable scans of a prefix with a few keys; NoriKV over HTTP and etcd only.
+    Prefix,
     /// How long writes stall after `kill -9` of a leader; NoriKV only.
     Failover,
     /// The cost of 1,024 groups without requests; NoriKV only.
@@ -86,7 +90,7 @@ pub(super) enum Workload {
 pub(super) struct Plan {
     /// The builds of NoriKV; the others are compared with the first.
     pub(super) builds: Vec<Program>,
-    /// The systems that run the put and get workloads.
+    /// The systems that run the workloads of clients.
     pub(super) systems: Vec<System>,
     pub(super) workloads: Vec<Workload>,
     pub(super) clients: Vec<u16>,
@@ -98,6 +102,28 @@ pub(super) struct Plan {
     pub(super) counts_syncs: bool,
     /// Notes on skipped measurements, with the reasons.
     pub(super) notes: Vec<String>,
+}
+
+impl Workload {
+    /// The workloads of clients, in the order in which they run: the reads come first, while all
+    /// systems hold the same keys.
+    pub(super) const OF_CLIENTS: [Self; 4] = [Self::Get, Self::Scan, Self::Prefix, Self::Put];
+
+    pub(super) const fn is_scan(self) -> bool {
+        matches!(self, Self::Scan | Self::Prefix)
+    }
+
+    /// The name of one operation in the tables.
+    pub(super) const fn operation(self) -> &'static str {
+        match self {
+            Self::Put => "put",
+            Self::Get => "get",
+            Self::Scan => "10-key scan",
+            Self::Prefix => "prefix scan",
+            Self::Failover => "failover",
+            Self::Idle => "idle second",
+        }
+    }
 }
 
 impl ClusterArgs {
@@ -132,7 +158,7 @@ impl ClusterArgs {
             plan.builds = self.builds(&harness)?;
         }
         for kind in kinds {
-            if plan.has(Workload::Put) || (plan.has(Workload::Get) && kind.has_gets()) {
+            if plan.workloads.iter().any(|workload| kind.runs(*workload)) {
                 plan.add(kind, &harness);
             }
         }

@@ -8,13 +8,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use norikv_bench::cluster::{KEY_BYTES, VALUE_BYTES};
-use norikv_bench::{Choice, Latencies, Percentiles, Times, is_value_of, write_key, write_value};
+use norikv_bench::{
+    Choice, Latencies, Percentiles, Times, is_value_of, scatter, write_key, write_value,
+};
+use norikv_client::{Client, Write};
 use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::args::Workload;
+use super::scans::SortedKeys;
 use super::syncs::SyncCounter;
 use super::usage::{ByThread, Sample, Used, total};
 use super::wire::{Answer, Call, Connection};
@@ -25,7 +29,7 @@ pub(super) struct Load {
     processes: Vec<u32>,
     times: Times,
     counts_syncs: bool,
-    /// The keys below this index are stored for the gets.
+    /// The keys below this index are stored for the gets and the scans.
     stored_count: u64,
     tally: Arc<Mutex<Tally>>,
 }
@@ -53,6 +57,7 @@ pub(super) struct Cell {
 struct Tally {
     /// Index of the next new key.
     next_index: u64,
+    measurements: u64,
     /// Operations since the window opened.
     latencies: Latencies,
     failed: u64,
@@ -89,9 +94,43 @@ impl Load {
         join_clients(&mut clients)
             .await
             .context("storing the first keys")?;
+        self.note_stored(count);
+        Ok(())
+    }
+
+    /// Like [`store`](Self::store), in batches: single puts take too long for millions of keys.
+    pub(super) async fn store_in_batches(&mut self, client: &Client, count: u64) -> Result<()> {
+        for first in (0..count).step_by(BATCH_KEYS.into()) {
+            let writes = Vec::from_iter((first..count).take(BATCH_KEYS.into()).map(|index| {
+                let (mut key, mut value) = (vec![0; KEY_BYTES], vec![0; VALUE_BYTES]);
+                write_key(index, &mut key);
+                write_value(index, 0, &mut value);
+                Write::put(key, value)
+            }));
+            for result in client.batch(writes).await? {
+                result.context("storing the first keys")?;
+            }
+        }
+        self.note_stored(count);
+        Ok(())
+    }
+
+    /// Waits, for a minute at most, until the nodes have finished the compactions of the first keys.
+    pub(super) async fn wait_until_idle(&self) -> Result<()> {
+        for _ in 0..600 {
+            let before = Sample::take(&self.processes).await?;
+            sleep(Duration::from_millis(100)).await;
+            let after = Sample::take(&self.processes).await?;
+            if total(&after.since(&before, 1.0)).cpu_us < 20_000.0 {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn note_stored(&mut self, count: u64) {
         self.stored_count = count;
         self.tally.lock().next_index = count;
-        Ok(())
     }
 
     /// Runs a client on each connection, and measures them after the warm-up.
@@ -102,16 +141,25 @@ impl Load {
     ) -> Result<Cell> {
         self.tally.lock().should_stop = false;
         let mut clients = JoinSet::new();
+        let scanned_count = if workload.is_scan() {
+            self.stored_count
+        } else {
+            0
+        };
+        let sorted = Arc::new(SortedKeys::new(scanned_count));
         for (seed, connection) in (0..).zip(connections) {
             let tally = Arc::clone(&self.tally);
-            match workload {
-                Workload::Get => {
-                    let choice = Choice::uniform(self.stored_count, seed);
-                    clients.spawn(get_loop(connection, tally, choice))
-                }
-                _ => clients.spawn(put_loop(connection, tally)),
-            };
+            if workload == Workload::Put {
+                clients.spawn(put_loop(connection, tally));
+            } else {
+                // Each measurement reads other keys, or it would find its blocks in the cache.
+                let seed = scatter(seed) ^ scatter(self.tally.lock().measurements << 32);
+                let choice = Choice::uniform(self.stored_count, seed);
+                let sorted = Arc::clone(&sorted);
+                clients.spawn(read_loop(workload, connection, tally, choice, sorted));
+            }
         }
+        self.tally.lock().measurements += 1;
         let cell = tokio::select! {
             cell = self.measure_window(workload) => cell?,
             Err(why) = join_clients(&mut clients) => return Err(why),
@@ -233,14 +281,20 @@ async fn put_loop(mut connection: Connection, tally: Arc<Mutex<Tally>>) -> Resul
     Ok(())
 }
 
-async fn get_loop(
+async fn read_loop(
+    workload: Workload,
     mut connection: Connection,
     tally: Arc<Mutex<Tally>>,
     mut choice: Choice,
+    sorted: Arc<SortedKeys>,
 ) -> Result<()> {
     loop {
         let begin = Instant::now();
-        let outcome = get(&mut connection, choice.draw()).await?;
+        let outcome = match workload {
+            Workload::Scan => sorted.scan_after(&mut connection, choice.draw()).await?,
+            Workload::Prefix => sorted.scan_prefix(&mut connection, choice.draw()).await?,
+            _ => get(&mut connection, choice.draw()).await?,
+        };
         if !tally.lock().count(begin, outcome) {
             return Ok(());
         }
@@ -267,7 +321,7 @@ pub(super) async fn get(connection: &mut Connection, index: u64) -> Result<Outco
             "key {index} has a value that nobody wrote"
         ),
         Answer::Failed(why) => return Ok(Err(why)),
-        Answer::Absent | Answer::Stored => bail!("key {index} was stored and is not found"),
+        _ => bail!("key {index} was stored and is not found"),
     }
     Ok(Ok(()))
 }
@@ -286,6 +340,7 @@ fn own_cpu_us() -> f64 {
     time.tv_sec as f64 * 1e6 + time.tv_nsec as f64 / 1e3
 }
 
+const BATCH_KEYS: u16 = 4_096;
 /// How long a system may be unresponsive before the measurement fails.
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 

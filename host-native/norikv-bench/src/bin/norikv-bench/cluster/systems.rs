@@ -12,6 +12,7 @@ use anyhow::Result;
 use clap::ValueEnum;
 use serde::Serialize;
 
+use super::args::Workload;
 use super::processes::Processes;
 use super::wire::Connection;
 use super::wire::etcd::Etcd;
@@ -72,9 +73,14 @@ impl Kind {
         matches!(self, Self::Http | Self::Grpc | Self::Client | Self::Tls)
     }
 
-    /// Whether it has linearizable reads.
-    pub(super) const fn has_gets(self) -> bool {
-        self.is_norikv() || matches!(self, Self::Etcd | Self::EtcdUnshared)
+    /// Whether its clients run `workload`.
+    pub(super) const fn runs(self, workload: Workload) -> bool {
+        match workload {
+            Workload::Put => true,
+            Workload::Get => self.is_norikv() || matches!(self, Self::Etcd | Self::EtcdUnshared),
+            Workload::Scan | Workload::Prefix => matches!(self, Self::Http | Self::Etcd),
+            Workload::Failover | Workload::Idle => false,
+        }
     }
 
     /// Its name on the command line.

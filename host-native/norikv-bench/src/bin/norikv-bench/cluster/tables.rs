@@ -7,14 +7,20 @@ use norikv_bench::short;
 use super::args::Workload;
 use super::idle::{self, Idle};
 use super::load::Cell;
-use super::ratios::{FAILOVER_P99_MS, Goal, ratios};
+use super::ratios::ratios;
 use super::report::{Build, Report, Row};
 use super::usage::{ByThread, total};
 
 /// Formats all non-empty tables. `with_threads` adds a breakdown by thread.
 pub(super) fn markdown(report: &Report, with_threads: bool) -> String {
     let mut parts = vec![head(report)];
-    for (workload, operation) in [(Workload::Put, "put"), (Workload::Get, "linearizable get")] {
+    for workload in [
+        Workload::Put,
+        Workload::Get,
+        Workload::Scan,
+        Workload::Prefix,
+    ] {
+        let operation = workload.operation();
         let mut add = |title: String, cell: fn(&Row) -> Option<String>| {
             parts.push(by_system(report, workload, &title, cell));
         };
@@ -49,11 +55,12 @@ fn head(report: &Report) -> String {
     let mut text = format!(
         "{}. {machine}, {}, load {:.1} before the run.\n\
          Three processes a system and the load generator share the machine. \
-         Keys of {KEY_BYTES} B, values of {VALUE_BYTES} B.\n\
+         Keys of {KEY_BYTES} B, values of {VALUE_BYTES} B. Reads are linearizable, among {} keys.\n\
          Rounds: {}, of which the tables show medians. Each figure takes {} s after {} s of warm-up.\n",
         versions.join(", "),
         machine.file_system,
         machine.load,
+        short(report.keys as f64),
         report.rounds,
         report.seconds,
         report.warm_up_seconds,
@@ -113,12 +120,12 @@ fn ratio_table(report: &Report) -> String {
     let lines = ratios(report).into_iter().map(|ratio| {
         let cell = |clients: &u16| {
             let at = ratio.values.iter().find(|at| at.clients == *clients)?;
-            Some(format_with_goal(at.value, at.goal))
+            Some(short(at.value))
         };
         let cells = report.clients.iter().map(cell).collect();
         (ratio.name, cells)
     });
-    table("ratio (goal)", &client_columns(report), lines)
+    table("ratio", &client_columns(report), lines)
 }
 
 fn failover(report: &Report) -> String {
@@ -126,22 +133,17 @@ fn failover(report: &Report) -> String {
     let lines = killed
         .filter(|build| !build.kills_ms.is_empty())
         .map(|build| {
-            let p99 = build.pause_ms(99);
             let cells = vec![
                 Some(build.kills_ms.len().to_string()),
                 Some(build.kills_ms.concat().len().to_string()),
                 build.pause_ms(50).map(short),
-                p99.map(|p99| format_with_goal(p99, Some(FAILOVER_P99_MS))),
+                build.pause_ms(99).map(short),
                 build.pause_ms(100).map(short),
             ];
             (build.name.clone(), cells)
         });
     let title = "ms until a group takes writes after `kill -9` of its leader";
-    table(
-        title,
-        &["kills", "groups", "p50", "p99 (goal)", "max"],
-        lines,
-    )
+    table(title, &["kills", "groups", "p50", "p99", "max"], lines)
 }
 
 fn idle(report: &Report) -> String {
@@ -200,22 +202,6 @@ fn with_extremes(Spread { median, min, max }: Spread) -> String {
         format!("{} ({}–{})", short(median), short(min), short(max))
     } else {
         short(median)
-    }
-}
-
-fn format_with_goal(value: f64, goal: Option<Goal>) -> String {
-    let figure = short(value);
-    let Some(goal) = goal else {
-        return figure;
-    };
-    let bound = match goal {
-        Goal::AtLeast(bound) => format!("≥ {bound}"),
-        Goal::AtMost(bound) => format!("≤ {bound}"),
-    };
-    if goal.is_met_by(value) {
-        format!("{figure} ({bound})")
-    } else {
-        format!("**{figure}** ({bound}: missed)")
     }
 }
 

@@ -26,6 +26,13 @@ pub(super) enum Call<'a> {
     Put { key: &'a [u8], value: &'a [u8] },
     /// A linearizable read.
     Get { key: &'a [u8] },
+    /// A linearizable read of the first `limit` keys that begin with `prefix`, and come after
+    /// `after` unless that is empty.
+    Scan {
+        prefix: &'a [u8],
+        after: &'a [u8],
+        limit: usize,
+    },
 }
 
 /// A system's response.
@@ -34,6 +41,8 @@ pub(super) enum Answer {
     Stored,
     Value(Bytes),
     Absent,
+    /// Keys with their values.
+    Items(Vec<(Bytes, Bytes)>),
     /// The system refused the call or gave up on it, for this reason.
     Failed(String),
 }
@@ -78,6 +87,21 @@ async fn call_client(client: &Client, call: Call<'_>) -> Answer {
         Call::Get { key } => {
             let got = client.get(key, Consistency::Linearizable).await;
             got.map(|held| held.map_or(Answer::Absent, |(value, _version)| Answer::Value(value)))
+        }
+        Call::Scan {
+            prefix,
+            after,
+            limit,
+        } => {
+            let after = Some(after).filter(|key| !key.is_empty());
+            let limit = u32::try_from(limit).unwrap_or(u32::MAX);
+            let page = client
+                .scan(prefix, after, limit, Consistency::Linearizable)
+                .await;
+            page.map(|page| {
+                let items = page.items.into_iter();
+                Answer::Items(items.map(|item| (item.key, item.value)).collect())
+            })
         }
     };
     answer.unwrap_or_else(|why| Answer::Failed(why.to_string()))

@@ -9,8 +9,8 @@ use crate::cluster::args::Workload;
 use crate::cluster::wire::Connection;
 use crate::cluster::wire::http::Http;
 
-/// Measures gets of a server that gives `response` to each.
-async fn gets_answered_with(response: &'static str) -> anyhow::Result<Cell> {
+/// Measures reads of a server that gives `response` to each.
+async fn answered_with(workload: Workload, response: &'static str) -> anyhow::Result<Cell> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let http = Http::connect(listener.local_addr()?, None).await?;
     let mut socket = BufReader::new(listener.accept().await?.0).lines();
@@ -27,8 +27,7 @@ async fn gets_answered_with(response: &'static str) -> anyhow::Result<Cell> {
     };
     let mut load = Load::new(Vec::new(), times, false);
     load.stored_count = 1;
-    load.measure(Workload::Get, vec![Connection::Http(http)])
-        .await
+    load.measure(workload, vec![Connection::Http(http)]).await
 }
 
 #[tokio::test]
@@ -45,7 +44,14 @@ async fn wrong_or_missing_value_fails_measurement() {
         ("HTTP/1.1 200 OK\r\n\r\n", "no Content-Length"),
     ];
     for (response, expected) in cases {
-        let error = gets_answered_with(response).await.unwrap_err();
+        let error = answered_with(Workload::Get, response).await.unwrap_err();
         assert!(error.to_string().contains(expected), "{error}");
     }
+}
+
+#[tokio::test]
+async fn scan_that_leaves_out_a_key_fails_measurement() {
+    let empty = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
+    let error = answered_with(Workload::Prefix, empty).await.unwrap_err();
+    assert!(error.to_string().contains("0 of 1 keys"), "{error}");
 }

@@ -2,7 +2,7 @@ use std::path::Path;
 
 use norikv_bench::{Latencies, Machine};
 
-use super::{Goal, ratios};
+use super::ratios;
 use crate::cluster::args::Workload;
 use crate::cluster::load::Cell;
 use crate::cluster::report::Report;
@@ -52,33 +52,30 @@ fn report(rows: &[(&str, u16, &[u64])]) -> Report {
     report
 }
 
-fn values(report: &Report, name: &str) -> Option<Vec<(u16, f64, Option<Goal>)>> {
+fn values(report: &Report, name: &str) -> Option<Vec<(u16, f64)>> {
     let ratio = ratios(report)
         .into_iter()
         .find(|ratio| ratio.name == name)?;
     let values = ratio.values.iter();
-    Some(values.map(|at| (at.clients, at.value, at.goal)).collect())
+    Some(values.map(|at| (at.clients, at.value)).collect())
 }
 
 #[test]
-fn ratio_of_medians_is_checked_against_goal_for_client_count() {
+fn ratio_divides_medians_at_each_client_count() {
     let report = report(&[
         ("norikv http", 1, &[900, 10, 600]),
         ("norikv http", 256, &[1_000]),
         ("etcd", 1, &[400, 5_000, 300]),
         ("etcd", 256, &[500]),
     ]);
-    let expected = vec![
-        (1, 1.5, Some(Goal::AtLeast(1.2))),
-        (256, 2.0, Some(Goal::AtLeast(3.0))),
-    ];
+    let expected = vec![(1, 1.5), (256, 2.0)];
     let name = "puts, rate: norikv http ÷ etcd";
     assert_eq!(values(&report, name), Some(expected));
     let text = markdown(&report, false);
-    let line = format!("| {name} | 1.50 (≥ 1.2) | **2.00** (≥ 3: missed) |");
+    let line = format!("| {name} | 1.50 | 2.00 |");
     assert!(text.contains(&line), "{text}");
     assert!(text.contains("| norikv http | 600 (10.0–900) |"), "{text}");
-    assert!(text.contains("**36.0** (≤ 35: missed)"), "{text}");
+    assert!(text.contains("| 36.0 (30.0) |"), "{text}");
 }
 
 #[test]
@@ -92,7 +89,7 @@ fn first_build_is_compared_with_other_builds() {
     let mut report = report(&[("norikv http", 1, &[900]), ("old http", 1, &[300])]);
     report.build("old");
     let found = values(&report, "puts, rate: norikv http ÷ old http");
-    assert_eq!(found, Some(vec![(1, 3.0, None)]));
+    assert_eq!(found, Some(vec![(1, 3.0)]));
 }
 
 #[test]

@@ -30,6 +30,16 @@ struct KeyRequest {
 }
 
 #[derive(Message)]
+struct RangeRequest {
+    #[prost(bytes = "vec", tag = "1")]
+    from: Vec<u8>,
+    #[prost(bytes = "vec", tag = "2")]
+    to: Vec<u8>,
+    #[prost(uint64, tag = "3")]
+    limit: u64,
+}
+
+#[derive(Message)]
 struct RangeResponse {
     #[prost(message, repeated, tag = "2")]
     found: Vec<Found>,
@@ -37,6 +47,8 @@ struct RangeResponse {
 
 #[derive(Message)]
 struct Found {
+    #[prost(bytes = "bytes", tag = "1")]
+    key: Bytes,
     #[prost(bytes = "bytes", tag = "5")]
     value: Bytes,
 }
@@ -87,6 +99,23 @@ impl Etcd {
                 range.map(|mut range: RangeResponse| match range.found.pop() {
                     Some(found) => Answer::Value(found.value),
                     None => Answer::Absent,
+                })
+            }
+            Call::Scan {
+                prefix,
+                after,
+                limit,
+            } => {
+                let request = RangeRequest {
+                    from: [after, &[0]].concat().max(prefix.to_vec()),
+                    // No letter or digit is as high as this byte.
+                    to: [prefix, &[u8::MAX]].concat(),
+                    limit: limit as u64,
+                };
+                let range = self.channel.unary(&self.range, &request).await?;
+                range.map(|range: RangeResponse| {
+                    let found = range.found.into_iter();
+                    Answer::Items(found.map(|found| (found.key, found.value)).collect())
                 })
             }
         };

@@ -5,8 +5,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use httparse::{EMPTY_HEADER, Response, Status};
+use norikv_api::ItemBody;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore};
@@ -75,14 +76,27 @@ impl Http {
     }
 
     pub(super) async fn call(&mut self, call: Call<'_>) -> Result<Answer> {
-        let (start, key, body) = match call {
-            Call::Put { key, value } => (b"PUT /kv/", key, Some(value)),
-            Call::Get { key } => (b"GET /kv/", key, None),
-        };
         self.request.clear();
-        for part in [start, key, self.head.as_bytes()] {
-            self.request.extend_from_slice(part);
+        let mut body = None;
+        match call {
+            Call::Put { key, value } => {
+                body = Some(value);
+                write!(self.request, "PUT /kv/{}", str::from_utf8(key)?)?;
+            }
+            Call::Get { key } => write!(self.request, "GET /kv/{}", str::from_utf8(key)?)?,
+            Call::Scan {
+                prefix,
+                after,
+                limit,
+            } => {
+                let (prefix, after) = (str::from_utf8(prefix)?, str::from_utf8(after)?);
+                write!(
+                    self.request,
+                    "GET /kv?prefix={prefix}&cursor={after}&limit={limit}"
+                )?;
+            }
         }
+        self.request.extend_from_slice(self.head.as_bytes());
         if let Some(body) = body {
             write!(self.request, "content-length: {}\r\n", body.len())?;
         }
@@ -102,9 +116,19 @@ impl Http {
             (Call::Put { .. }, 200) => Answer::Stored,
             (Call::Get { .. }, 200) => Answer::Value(body.freeze()),
             (Call::Get { .. }, 404) => Answer::Absent,
+            (Call::Scan { .. }, 200) => Answer::Items(items(&body)?),
             _ => Answer::Failed(format!("{status} {}", String::from_utf8_lossy(&body))),
         })
     }
+}
+
+/// The keys and values in the body of a scan's page.
+fn items(body: &[u8]) -> Result<Vec<(Bytes, Bytes)>> {
+    let lines = serde_json::Deserializer::from_slice(body).into_iter::<ItemBody>();
+    let items = lines.map(|line| line?.into_item().map_err(anyhow::Error::msg));
+    items
+        .map(|item| item.map(|item| (item.key, item.value)))
+        .collect()
 }
 
 /// Removes a response from `received` and returns its status and body; `None` while it is incomplete.

@@ -55,6 +55,7 @@ impl Redis {
                     other => Answer::Failed(format!("{other:?}")),
                 })
             }
+            Call::Scan { .. } => anyhow::bail!("scans are not measured over this protocol"),
             Call::Get { key } => {
                 self.send(&[&[b"GET", key]]).await?;
                 Ok(match self.reply().await? {

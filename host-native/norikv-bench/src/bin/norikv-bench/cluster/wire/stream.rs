@@ -43,6 +43,7 @@ impl Stream {
                 value: Bytes::copy_from_slice(value),
                 ..PutRequest::default()
             }),
+            Call::Scan { .. } => anyhow::bail!("scans are not measured over this protocol"),
             Call::Get { key } => operation::Request::Get(GetRequest {
                 key: Bytes::copy_from_slice(key),
                 ..GetRequest::default()
