@@ -26,7 +26,7 @@
 //! | `recovery` | groups that lost a majority for good |
 //! | `space` | exchanges free space with the peers, and admits writes by it |
 //! | `requests` | routing, forwarding, deadlines and answers of pending requests |
-//! | `scans` | merges the pages of all groups into one |
+//! | `scans` | reads the groups node by node, and merges their pages into one |
 //! | `expiry` | proposes the entries that announce expired values |
 //! | `watches` | calls that wait for changes of keys |
 //! | `changes` | moves a group's replicas and its leader |

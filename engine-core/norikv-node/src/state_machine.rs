@@ -12,7 +12,9 @@ mod apply;
 mod changes;
 mod edit;
 mod growth;
+mod index;
 mod keys;
+mod lookup;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod operate;
@@ -26,16 +28,21 @@ mod view;
 mod walk;
 
 pub(crate) use apply::{Executed, StateMachine};
+pub(crate) use index::{is_indexed, needs_index, write_index_entry};
 #[cfg(feature = "mutants")]
 pub(crate) use keys::slot_ranges;
 #[cfg(any(test, feature = "mutants"))]
 pub(crate) use keys::timer_range;
-pub(crate) use keys::{configuration_key, data_range, group_key, metadata_range, shard_in};
+pub(crate) use keys::{
+    configuration_key, data_range, group_key, index_mark_key, index_prefix, index_range,
+    indexed_group, metadata_range, shard_in, split_data_key,
+};
+pub(crate) use lookup::{get, group_record};
 pub(crate) use reads::reads_only_cached;
 pub(crate) use records::{
     GroupRecord, decode_configuration, decode_group, encode_group, expiry_of,
 };
-pub(crate) use scan::{ScanQuery, get, group_record, scan, scan_shards};
+pub(crate) use scan::{ScanQuery, scan, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};
 pub(crate) use timers::due_timers;
 pub(crate) use view::{Cursor, StateView};

@@ -213,13 +213,35 @@ pub(crate) enum Work {
         after: Option<LogIndex>,
         limit: u32,
     },
-    /// Read the timers that are due. It never leaves its node, and stays the last variant.
+    /// Read one page of several groups, which the receiver probably leads. The request's own group
+    /// is one of them. From cluster version 3 on.
+    ScanGroups(Box<GroupsScan>),
+    /// Read the timers that are due. Like the variants below, it never leaves its node. They stay
+    /// the last ones.
     #[serde(skip_deserializing)]
     Timers {
         from: Bytes,
         until: WallMs,
         limit: u32,
     },
+    /// Wait until the local replica may serve a read of this consistency. The answer is `Absent`.
+    #[serde(skip_deserializing)]
+    Confirm(Consistency),
+    /// Read one page of several local replicas that are confirmed.
+    #[serde(skip_deserializing)]
+    ReadGroups(Box<GroupsScan>),
+}
+
+/// A page of the keys in some groups.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct GroupsScan {
+    /// Ascending.
+    pub(crate) groups: Vec<GroupId>,
+    pub(crate) prefix: Bytes,
+    pub(crate) listing: Listing,
+    pub(crate) after: Option<Bytes>,
+    pub(crate) limit: u32,
+    pub(crate) consistency: Consistency,
 }
 
 /// The answer to a [`Request`].
@@ -266,6 +288,13 @@ impl Work {
         matches!(self, Self::Change { .. } | Self::Transfer { .. })
     }
 
+    pub(crate) const fn is_local(&self) -> bool {
+        matches!(
+            self,
+            Self::Timers { .. } | Self::Confirm(_) | Self::ReadGroups(_)
+        )
+    }
+
     pub(crate) const fn consistency(&self) -> Option<Consistency> {
         match self {
             Self::Write { .. } | Self::Change { .. } | Self::Transfer { .. } => None,
@@ -273,11 +302,14 @@ impl Work {
             | Self::Scan { consistency, .. }
             | Self::List { consistency, .. }
             | Self::Count { consistency, .. }
-            | Self::ScanShards { consistency, .. } => Some(*consistency),
+            | Self::ScanShards { consistency, .. }
+            | Self::Confirm(consistency) => Some(*consistency),
+            Self::ScanGroups(scan) => Some(scan.consistency),
             // Any replica can serve a watch.
-            Self::Watch { .. } | Self::WatchWithExpiries { .. } | Self::Timers { .. } => {
-                Some(Consistency::StaleOk)
-            }
+            Self::Watch { .. }
+            | Self::WatchWithExpiries { .. }
+            | Self::Timers { .. }
+            | Self::ReadGroups(_) => Some(Consistency::StaleOk),
         }
     }
 }

@@ -28,4 +28,4 @@ pub use error::Error;
 pub use map::{ClusterMap, GroupPlan, NodeEntry, NodeRole};
 pub use moves::GroupMove;
 pub use placement::Placement;
-pub use shard::{SHARD_COUNT, shard_for, shard_of};
+pub use shard::{SHARD_COUNT, shard_for, shard_of, shard_of_prefix};

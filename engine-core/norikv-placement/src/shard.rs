@@ -24,20 +24,26 @@ pub fn shard_for(group: GroupId, key: &[u8]) -> ShardId {
 /// The shard that `key` belongs to, below [`SHARD_COUNT`].
 #[must_use]
 pub fn shard_of(key: &[u8]) -> ShardId {
-    ShardId(jump(xxh64(tag(key), 0), SHARD_COUNT))
+    ShardId(jump(xxh64(tag(key).unwrap_or(key), 0), SHARD_COUNT))
 }
 
-/// The part of a key that determines its shard. This is the text between the first `{` and the next
-/// `}`, or the whole key if that text is missing or empty. Keys with the same tag share a shard, so
-/// a transaction can span them.
-fn tag(key: &[u8]) -> &[u8] {
+/// The shard of all keys that begin with `prefix`, if the prefix has a whole tag. Otherwise the keys
+/// may be in any shard.
+#[must_use]
+pub fn shard_of_prefix(prefix: &[u8]) -> Option<ShardId> {
+    tag(prefix).map(|_| shard_of(prefix))
+}
+
+/// The text between the first `{` and the next `}`, unless it is missing or empty. It determines the
+/// shard in place of the whole key, so a transaction can span keys with the same tag.
+fn tag(key: &[u8]) -> Option<&[u8]> {
     let open = key.iter().position(|byte| *byte == b'{');
     let tagged = open.and_then(|open| key.get(open + 1..));
     let tag = tagged.and_then(|rest| {
         let close = rest.iter().position(|byte| *byte == b'}')?;
         rest.get(..close)
     });
-    tag.filter(|tag| !tag.is_empty()).unwrap_or(key)
+    tag.filter(|tag| !tag.is_empty())
 }
 
 /// Jump consistent hash, as published ("A Fast, Minimal Memory, Consistent Hash Algorithm", Lamping

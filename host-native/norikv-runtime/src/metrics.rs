@@ -21,6 +21,8 @@ pub(crate) struct HostMetrics {
     pub(crate) log_seals: Counter,
     /// Flushes of the memtable to the storage's files.
     pub(crate) flushes: Counter,
+    /// Groups whose index is missing.
+    pub(crate) groups_unindexed: Gauge,
     /// Number of inputs processed in one turn of the event loop.
     pub(crate) loop_inputs: Histogram,
     /// Connections with peers that either side refused.
@@ -67,7 +69,12 @@ impl HostMetrics {
                 "Number of memtable flushes to the storage's files.",
                 &[],
             )),
-            loop_inputs: required(meter.histogram(
+            groups_unindexed: required(meter.gauge(
+                "norikv_groups_unindexed",
+                "Groups whose index this node has yet to build. Their scans are slower until then.",
+                &[],
+            )),
+loop_inputs: required(meter.histogram(
                 "norikv_loop_inputs",
                 "Number of inputs processed in one turn of the event loop.",
                 &[],

@@ -124,6 +124,12 @@ impl Volume {
         Ok(())
     }
 
+    /// Whether a missing index may be built. It must not bring the node near to refusing writes.
+    pub(crate) fn has_room_for_indexes(&self) -> bool {
+        let needed = self.reserve_bytes.saturating_mul(2);
+        self.free_bytes().is_none_or(|free| free >= needed)
+    }
+
     fn free_bytes(&self) -> Option<u64> {
         let space = statvfs(&self.directory).ok()?;
         Some(space.f_bavail.saturating_mul(space.f_frsize))

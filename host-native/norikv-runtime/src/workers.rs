@@ -145,9 +145,9 @@ pub(crate) fn start(
         stores.groups.clone(),
         clock.now(),
     );
-    let (wal, time) = (stores.wal.clone(), Arc::clone(clock));
+    let (wal, volume, time) = (stores.wal.clone(), stores.volume.clone(), Arc::clone(clock));
     let run = move |inbox: &_, shared: &Shared| {
-        let wal = wal.as_deref();
+        let disk = (wal.as_deref(), volume.as_ref());
         run_jobs(
             (worker, reclaimer),
             &tasks,
@@ -155,7 +155,7 @@ pub(crate) fn start(
             &*time,
             inbox,
             shared,
-            wal,
+            disk,
         );
     };
     spawn("norikv-jobs", Box::new(run))?;
@@ -281,7 +281,7 @@ fn run_jobs(
     clock: &dyn Clock,
     inbox: &Inbox,
     shared: &Shared,
-    wal: Option<&WalLog>,
+    (wal, volume): (Option<&WalLog>, Option<&Volume>),
 ) {
     loop {
         if let Some(wal) = wal {
@@ -298,6 +298,11 @@ fn run_jobs(
         let now = clock.now();
         shared.compaction.lock().exchange(&mut reclaimer, now);
         inbox.put_inputs(reclaimer.poll(now, shared.time(now).unwrap_or_default()));
+        let unindexed = worker.unindexed_count();
+        (shared.metrics.groups_unindexed).set(i64::try_from(unindexed).unwrap_or(i64::MAX));
+        if unindexed > 0 {
+            worker.set_room_for_indexes(volume.is_none_or(Volume::has_room_for_indexes));
+        }
         let (state, inputs) = worker.step(STEP_BYTES);
         if inputs
             .iter()

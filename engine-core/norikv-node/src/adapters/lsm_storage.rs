@@ -11,6 +11,7 @@ mod expiry_filter;
 mod export;
 mod histories;
 mod history;
+mod indexer;
 mod lsm_view;
 #[cfg(feature = "mutants")]
 mod mutants;
@@ -42,7 +43,8 @@ use crate::ports::{Query, Storage};
 use crate::state_machine::{
     self, ANSWER_BYTES_MAX, Executed, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions,
     StateMachine, StateView as _, VALUE_BYTES_MAX, configuration_key, data_range,
-    decode_configuration, encode_group, group_key, group_record, metadata_range, reads_only_cached,
+    decode_configuration, encode_group, group_key, group_record, index_mark_key, index_range,
+    metadata_range, needs_index, reads_only_cached,
 };
 use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
@@ -51,6 +53,7 @@ use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
 use self::histories::Histories;
 use self::history::Filter;
+use self::indexer::{GroupIndex, IndexState, IndexWriter};
 use self::lsm_view::LsmView;
 use self::positions::Positions;
 use self::staging::LsmStaging;
@@ -85,6 +88,7 @@ struct Inner {
 struct GroupMemory {
     positions: Mutex<Positions>,
     sessions: Mutex<Sessions>,
+    index: GroupIndex,
 }
 
 impl LsmStorage {
@@ -135,6 +139,7 @@ impl LsmStorage {
                 let replica = GroupMemory {
                     positions: Mutex::new(Positions::opened(record)),
                     sessions: Mutex::new(Sessions::new(sessions_max)),
+                    index: GroupIndex::open(&view, (group, &placement.shards(group)), record)?,
                 };
                 Ok((group, replica))
             })
@@ -194,14 +199,33 @@ impl Inner {
         }
     }
 
-    /// Updates the in-memory state after all of `group` was durably replaced. `record` is the
-    /// group's new record.
-    fn replaced(&self, group: GroupId, record: GroupRecord) {
-        let replica = self.replica(group);
-        replica.positions.lock().installed(record);
-        replica.sessions.lock().forget();
-        self.histories
-            .update(group, |history| history.reset(record.applied.index));
+    /// Replaces `ranges` and the indexes of `groups` with `entries`, durably. The groups then have
+    /// `record`.
+    fn replace(
+        &self,
+        groups: &[GroupId],
+        ranges: impl IntoIterator<Item = Range<Bytes>>,
+        entries: &mut dyn FnMut() -> Result<Option<(Bytes, Bytes)>, nori_lsm::Error>,
+        record: GroupRecord,
+    ) -> Result<(), nori_lsm::Error> {
+        let replicas = || groups.iter().map(|group| (*group, self.replica(*group)));
+        let before = Vec::from_iter(replicas().map(|(_, replica)| replica.index.suspend()));
+        let indexed = groups
+            .iter()
+            .filter(|group| needs_index(&self.shards(**group)));
+        let ranges = Vec::from_iter(ranges.into_iter().chain(indexed.copied().map(index_range)));
+        let replaced = self.lsm.replace_ranges(&ranges, entries);
+        for ((_, replica), before) in replicas().zip(before) {
+            replica.index.resume(before, replaced.is_ok());
+        }
+        replaced?;
+        for (group, replica) in replicas() {
+            replica.positions.lock().installed(record);
+            replica.sessions.lock().forget();
+            self.histories
+                .update(group, |history| history.reset(record.applied.index));
+        }
+        Ok(())
     }
 
     /// Executes some of `entries`, at least one, and writes their changes in one batch.
@@ -212,6 +236,7 @@ impl Inner {
         decided: &mut Vec<Decided>,
     ) -> Result<(), PortError> {
         let replica = self.replica(group);
+        let index = replica.index.state.lock();
         let view = LsmView::new(&self.lsm);
         let before = replica.positions.lock().last();
         #[cfg(feature = "mutants")]
@@ -235,11 +260,18 @@ impl Inner {
         } = machine.finish();
         let bytes = usize::try_from(changes.bytes()).unwrap_or(0);
         let mut batch = WriteBatch::with_capacity(bytes);
+        let mut index_writer = IndexWriter::default();
         for (key, value) in changes.iter() {
             match value {
                 Some(value) => batch.put(key, value),
                 None => batch.delete(key),
             };
+            if *index != IndexState::Unneeded {
+                index_writer.follow(&mut batch, group, (key, value.map(|value| &**value)));
+            }
+        }
+        if *index == IndexState::Complete {
+            batch.put(&index_mark_key(group), &encode_group(record));
         }
         let seqno = self.lsm.write(batch).map_err(from_lsm)?;
         replica.positions.lock().applied(seqno, record);
@@ -277,6 +309,14 @@ impl Inner {
         let unused = &mut Sessions::new(1);
         StateMachine::new(&view, group, self.shards(group), record, unused).growth(command)
     }
+}
+
+/// The key and the value under which `group` stores `record`.
+fn stored_record(group: GroupId, record: GroupRecord) -> (Bytes, Bytes) {
+    (
+        Bytes::copy_from_slice(&group_key(group)),
+        encode_group(record),
+    )
 }
 
 /// How many idempotency keys each of `groups` groups remembers.
@@ -348,14 +388,33 @@ impl Storage for LsmStorage {
                 };
                 let query = ScanQuery {
                     listing,
-                    group: *group,
-                    shards: self.inner.shards(*group),
                     prefix,
                     after: after.as_deref(),
                     limit: *limit,
                     bytes_max: *bytes_max,
                 };
-                state_machine::scan(&view, &query).map(Answer::Page)
+                state_machine::scan(&view, [(*group, self.inner.shards(*group))], &query)
+                    .map(Answer::Page)
+            }
+            Query::ScanGroups {
+                groups,
+                prefix,
+                listing,
+                after,
+                limit,
+                bytes_max,
+            } => {
+                let query = ScanQuery {
+                    listing,
+                    prefix,
+                    after: after.as_deref(),
+                    limit: *limit,
+                    bytes_max: *bytes_max,
+                };
+                let groups = groups
+                    .iter()
+                    .map(|group| (*group, self.inner.shards(*group)));
+                state_machine::scan(&view, groups, &query).map(Answer::Page)
             }
             Query::ScanShards {
                 group,
@@ -367,14 +426,14 @@ impl Storage for LsmStorage {
             } => {
                 let query = ScanQuery {
                     listing: &Listing::default(),
-                    group: *group,
-                    shards: *shard..self.inner.shards(*group).end,
+
                     prefix,
                     after: after.as_deref(),
                     limit: *limit,
                     bytes_max: *bytes_max,
                 };
-                state_machine::scan_shards(&view, &query).map(Answer::Page)
+                let shards = *shard..self.inner.shards(*group).end;
+                state_machine::scan_shards(&view, *group, &shards, &query).map(Answer::Page)
             }
             Query::Count { group, walk } => {
                 state_machine::count(&view, *group, self.inner.shards(*group).end, walk)
@@ -460,6 +519,21 @@ impl Storage for LsmStorage {
         Ok(Maintenance::More)
     }
 
+    fn build_indexes(&self) -> Result<Maintenance, PortError> {
+        let Some(group) = self.inner.unindexed().next() else {
+            return Ok(Maintenance::Idle);
+        };
+        // A write could wait for the background work that the caller has yet to do.
+        if self.wants_maintenance() {
+            return Ok(Maintenance::Idle);
+        }
+        self.inner.build_index(group).map(|()| Maintenance::More)
+    }
+
+    fn unindexed_count(&self) -> usize {
+        self.inner.unindexed().count()
+    }
+
     fn wants_maintenance(&self) -> bool {
         let pressure = self.inner.lsm.pressure();
         pressure.memtables_waiting > 0 || pressure.level != PressureLevel::Free
@@ -499,11 +573,13 @@ impl Storage for LsmStorage {
         let ranges = [origin::origin_range(group), metadata, data];
         let mut entry = origin::encode(origin).map(|value| (origin::origin_key(group), value));
         self.inner
-            .lsm
-            .replace_ranges(&ranges, &mut || Ok(entry.take()))
+            .replace(
+                &[group],
+                ranges,
+                &mut || Ok(entry.take()),
+                GroupRecord::default(),
+            )
             .map_err(from_lsm)?;
-        let record = group_record(&LsmView::new(&self.inner.lsm), group)?;
-        self.inner.replaced(group, record);
         self.inner.expiry_filter.forget(group);
         Ok(())
     }
@@ -513,16 +589,12 @@ impl Storage for LsmStorage {
             applied: beginning.at,
             stamp: beginning.time,
         };
-        let ranges: Vec<_> = groups.iter().copied().map(metadata_range).collect();
-        let mut records = groups
-            .iter()
-            .map(|group| (group_key(*group), encode_group(record)));
+        let ranges = groups.iter().copied().map(metadata_range);
+        let mut records = groups.iter().map(|group| stored_record(*group, record));
         self.inner
-            .lsm
-            .replace_ranges(&ranges, &mut || Ok(records.next()))
+            .replace(groups, ranges, &mut || Ok(records.next()), record)
             .map_err(from_lsm)?;
         for group in groups {
-            self.inner.replaced(*group, record);
             self.inner.expiry_filter.flushed(*group, record.stamp);
         }
         Ok(())
@@ -533,16 +605,13 @@ impl Storage for LsmStorage {
             applied: at,
             stamp: self.replicated_time(group)?,
         };
-        let key = group_key(group);
+        let (key, value) = stored_record(group, record);
         let only_key = key.clone()..[&key[..], &[0]].concat().into();
-        let mut entry = Some((key, encode_group(record)));
+        let mut entry = Some((key, value));
         // This flushes the group's earlier writes first.
         self.inner
-            .lsm
-            .replace_ranges(&[only_key], &mut || Ok(entry.take()))
-            .map_err(from_lsm)?;
-        self.inner.replaced(group, record);
-        Ok(())
+            .replace(&[group], [only_key], &mut || Ok(entry.take()), record)
+            .map_err(from_lsm)
     }
 
     fn export(&self, group: GroupId) -> Result<Box<dyn Export>, PortError> {

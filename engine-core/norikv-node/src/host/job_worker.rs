@@ -22,6 +22,8 @@ pub struct JobWorker {
     mark: Option<u64>,
     pressure: Pressure,
     failed: bool,
+    /// Whether the storage may build missing indexes.
+    has_room: bool,
 }
 
 impl JobWorker {
@@ -42,7 +44,19 @@ impl JobWorker {
             mark: None,
             pressure: Pressure::None,
             failed: false,
+            has_room: true,
         }
+    }
+
+    /// Says whether the disk has room for indexes that are missing. It has by default.
+    pub const fn set_room_for_indexes(&mut self, has_room: bool) {
+        self.has_room = has_room;
+    }
+
+    /// See [`Storage::unindexed_count`].
+    #[must_use]
+    pub fn unindexed_count(&self) -> usize {
+        self.storage.unindexed_count()
     }
 
     /// Runs one task.
@@ -94,6 +108,10 @@ impl JobWorker {
             return (Maintenance::Idle, Vec::new());
         }
         let state = match self.storage.maintain(budget_bytes) {
+            Ok(Maintenance::Idle) if self.has_room => self.storage.build_indexes(),
+            state => state,
+        };
+        let state = match state {
             Ok(state) => state,
             // The storage repeats the job after a pause. Its next one may free space.
             Err(error) if error.kind == PortErrorKind::NoSpace => Maintenance::Idle,

@@ -11,6 +11,7 @@ use crate::io::Output;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::requests::{Action, Client, NewRequest};
+use crate::parts::scans::ScanEffect;
 use crate::parts::watches::Watch;
 use crate::parts::{calls, limits};
 use crate::wire::Reply;
@@ -56,7 +57,9 @@ impl Node {
             Call::ChangeMap(change) => self.change_map(request, change, deadline)?,
             Call::Watch(it) => self.start_watch(Watch::of_host(&self.cx, request, deadline, it)),
             Call::Scan(call) => {
-                let parts = self.scans.start(&self.cx, request, call, deadline);
+                let parts =
+                    self.scans
+                        .start(&self.cx, &self.replicas, version, (request, call, deadline));
                 self.start_all(parts);
             }
             call => {
@@ -103,6 +106,7 @@ impl Node {
                     .changes
                     .advance(cx, replicas, liveness, map, requests, id),
                 Action::Watch => return self.watch_for_peer(id),
+                Action::Scatter => return self.scan_for_peer(id),
                 Action::Expire => self.expire(id),
                 Action::Finish(result) => return self.finish(id, result),
             };
@@ -160,7 +164,20 @@ impl Node {
                 };
                 self.cx.reply_to_peer(node, reply);
             }
-            Client::Scan(scan) => self.scans.gather(&mut self.cx, scan, result),
+            Client::Scan(scan) => {
+                let part = (scan, &pending.work);
+                let effect = self
+                    .scans
+                    .gather(&mut self.cx, &self.replicas, part, result);
+                self.run_scan(effect);
+            }
+            Client::Confirm(scan) => {
+                let (cx, replicas) = (&mut self.cx, &self.replicas);
+                let effect = self
+                    .scans
+                    .handle_confirmed(cx, replicas, (scan, group), result);
+                self.run_scan(effect);
+            }
             Client::Tick => {
                 let waiting = self.requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));
@@ -180,6 +197,23 @@ impl Node {
                 }
             }
             Client::Internal => {}
+        }
+    }
+
+    fn scan_for_peer(&mut self, id: PendingId) {
+        if let Some(pending) = self.requests.table().get(id) {
+            let parts = self
+                .scans
+                .start_for_peer(&self.cx, &self.replicas, (id, pending));
+            self.start_all(parts);
+        }
+    }
+
+    fn run_scan(&mut self, effect: Option<ScanEffect>) {
+        match effect {
+            Some(ScanEffect::Start(requests)) => self.start_all(requests),
+            Some(ScanEffect::Finish(id, result)) => self.finish(id, result),
+            None => {}
         }
     }
 

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use bytes::Bytes;
-use norikv_placement::SHARD_COUNT;
+use norikv_placement::{SHARD_COUNT, shard_of_prefix};
 use norikv_protocol::{
     Action, Call, Count, Delete, DeleteRange, EditPlan, Expiry, Failure, Get, Increment, Scan,
     ScanShards, Step, Transaction, Watch,
@@ -20,7 +20,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 use super::context::Context;
 use crate::PortError;
 use crate::command::UNTIL;
-use crate::wire::Request;
+use crate::wire::{Request, Work};
 
 /// Checks a call in a cluster of this `version`.
 pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failure> {
@@ -61,7 +61,10 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
         Call::ScanShards(scan) => check_shard(scan.shard)?,
         Call::Admin(_) | Call::Map | Call::ChangeMap(_) => {}
         Call::Scan(Scan {
-            cursor, listing, ..
+            prefix,
+            cursor,
+            listing,
+            ..
         }) => {
             if let Some(delimiter) = &listing.delimiter {
                 if delimiter.is_empty() {
@@ -79,7 +82,8 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
             check_cursor(cx, cursor)?;
             let groups = cx.router.groups();
             let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
-            if !named.is_empty() && named.len() as u64 != u64::from(groups) {
+            let is_of_tag = group_of_prefix(cx, prefix).is_some_and(|own| named == [own].into());
+            if !named.is_empty() && named.len() as u64 != u64::from(groups) && !is_of_tag {
                 let named = named.len();
                 let message =
                     format!("the cursor of the page before names {named} of {groups} groups");
@@ -137,6 +141,11 @@ pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
     call
 }
 
+/// The group of all keys that begin with `prefix`, if the prefix has a whole tag.
+pub(crate) fn group_of_prefix(cx: &Context, prefix: &[u8]) -> Option<GroupId> {
+    shard_of_prefix(prefix).map(|shard| cx.router.group_of(shard))
+}
+
 fn check_shard(shard: ShardId) -> Result<(), Failure> {
     if shard.0 >= SHARD_COUNT {
         let message = format!("there is no {shard}, only {SHARD_COUNT} shards");
@@ -181,7 +190,17 @@ pub(crate) fn final_failure(cx: &Context, halted: Option<&PortError>, applied: A
 
 /// Refuses a peer's request for an unknown group, or beyond the limit of `calls`.
 pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Result<(), Failure> {
-    if !cx.has_group(request.group) {
+    let has_groups = match &request.work {
+        Work::ScanGroups(scan) => {
+            scan.groups.is_sorted_by(|one, next| one < next)
+                && scan
+                    .groups
+                    .last()
+                    .is_some_and(|last| last.0 < cx.router.groups())
+        }
+        _ => true,
+    };
+    if !cx.has_group(request.group) || !has_groups {
         let message = "the group does not exist here";
         return Err(Failure::refused(ErrorKind::Internal, message));
     }
@@ -291,11 +310,16 @@ fn check_one_group(cx: &Context, call: &Call) -> Result<(), Failure> {
     Err(Failure::refused(ErrorKind::SeveralGroups, message))
 }
 
-/// The limit in bytes for the page of each of `groups` groups.
-pub(crate) fn share_bytes(bytes_max: u32, groups: u32) -> u32 {
-    (bytes_max / groups)
+/// The limit in bytes for the page of `count` of all `groups`.
+pub(crate) fn share_bytes(bytes_max: u32, count: usize, groups: u32) -> u32 {
+    let count = u32::try_from(count).unwrap_or(groups);
+    let of_one = (bytes_max / groups)
         .saturating_mul(PARTS_PER_PAGE)
-        .clamp(bytes_max.min(64 << 10), bytes_max)
+        .min(bytes_max);
+    let share = of_one
+        .saturating_mul(count)
+        .min(PAGE_BYTES_MAX.max(bytes_max));
+    share.max(bytes_max.min(64 << 10))
 }
 
 /// Keeps the first `len` bytes. Copies them, so that the rest is freed.
@@ -325,6 +349,8 @@ fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
 
 /// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::config::Limits).
 pub(crate) const PARTS_PER_PAGE: u32 = 8;
+/// The page of several groups must fit into a frame between two nodes.
+const PAGE_BYTES_MAX: u32 = 8 << 20;
 /// The maximum number of comparisons and steps in a transaction.
 const PARTS_MAX: u64 = 128;
 /// The maximum total size of a transaction's keys and values, in bytes.

@@ -94,6 +94,8 @@ pub(crate) enum Action {
     Change,
     /// Start it as a watch.
     Watch,
+    /// Start it as a scan of its groups.
+    Scatter,
     /// Its deadline has come.
     Expire,
     /// End it with this result.

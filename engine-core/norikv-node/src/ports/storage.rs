@@ -103,6 +103,21 @@ pub trait Storage: Send + Sync + fmt::Debug {
         true
     }
 
+    /// Does a small piece of the work on indexes that are missing. Scans are slower without them, but
+    /// just as right, so a host calls this only while [`maintain`](Self::maintain) is idle and the
+    /// disk has room.
+    ///
+    /// # Errors
+    /// As [`maintain`](Self::maintain).
+    fn build_indexes(&self) -> Result<Maintenance, PortError> {
+        Ok(Maintenance::Idle)
+    }
+
+    /// The number of groups that wait for [`build_indexes`](Self::build_indexes).
+    fn unindexed_count(&self) -> usize {
+        0
+    }
+
     /// The groups that hold back the removal of values which have expired by `now`. Each comes with
     /// the replicated time that its flushed state must reach.
     fn expiring(&self, now: WallMs) -> Vec<(GroupId, WallMs)> {
@@ -312,6 +327,22 @@ pub enum Query {
         /// The maximum number of events.
         limit: u32,
         /// The size limit of all groups' events, in bytes.
+        bytes_max: u32,
+    },
+    /// Like `List`, over several groups in one view. The page's cursor has each of them. If this
+    /// fails, the node asks for each group alone.
+    ScanGroups {
+        /// The groups, ascending.
+        groups: Vec<GroupId>,
+        /// Empty for every key.
+        prefix: Bytes,
+        /// Bounds, order and form of the items.
+        listing: Box<Listing>,
+        /// Only items that come after this one.
+        after: Option<Bytes>,
+        /// The maximum number of items.
+        limit: u32,
+        /// The size limit of the page's keys and values, in bytes; the first item always fits.
         bytes_max: u32,
     },
     /// The keys whose expiry a leader should announce. Answered by `Timers`.

@@ -136,8 +136,10 @@ impl<'a, V: StateView> StateMachine<'a, V> {
 
     /// Everything that changed, the group's record included.
     pub(crate) fn finish(mut self) -> Executed {
-        self.changes
-            .put(keys::group_key(self.group), encode_group(self.record));
+        self.changes.put(
+            Bytes::copy_from_slice(&keys::group_key(self.group)),
+            encode_group(self.record),
+        );
         Executed {
             changes: self.changes,
             record: self.record,

@@ -1,7 +1,7 @@
 //! The keys under which a group's state is stored.
 //!
 //! **Invariant: a group's records are two contiguous ranges that hold nothing else**, so that a
-//! whole group can be exported, and replaced by one edit.
+//! whole group can be exported, and replaced by one edit. Its [index](super::index) is a third.
 //!
 //! | key | record |
 //! |---|---|
@@ -14,6 +14,8 @@
 //! | `01 ‖ group u32 ‖ 06 ‖ key` | the timer of a client's key |
 //! | `01 ‖ group u32 ‖ 07 ‖ time u64 ‖ key` | the same timer in the queue; empty |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
+//! | `03 ‖ group u32 ‖ 00` | the index's mark: the entry up to which the index is complete |
+//! | `03 ‖ group u32 ‖ 01 ‖ key` | a client's key in the index |
 //!
 //! Integers are big-endian, so that the order of bytes is the order of numbers.
 
@@ -27,8 +29,8 @@ use norikv_types::{GroupId, ShardId, WallMs};
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The group's record.
-pub(crate) fn group_key(group: GroupId) -> Bytes {
-    metadata(group, GROUP, &[])
+pub(crate) const fn group_key(group: GroupId) -> [u8; KIND_PREFIX_BYTES] {
+    kind_prefix(METADATA, group, GROUP)
 }
 
 /// The record of the named write in `slot` of a tenant's ring, or of the shared one.
@@ -100,11 +102,21 @@ pub(crate) fn slot_ranges(group: GroupId) -> [Range<Bytes>; 2] {
 
 /// The record of a client's key.
 pub(crate) fn data_key(shard: ShardId, key: &[u8]) -> Bytes {
-    let mut bytes = Vec::with_capacity(DATA_PREFIX_BYTES + key.len());
-    bytes.push(DATA);
-    bytes.extend_from_slice(&shard.0.to_be_bytes());
-    bytes.extend_from_slice(key);
-    bytes.into()
+    [&data_prefix(shard), key].concat().into()
+}
+
+/// The bytes before the client's key in a [`data_key`].
+pub(crate) const fn data_prefix(shard: ShardId) -> [u8; DATA_PREFIX_BYTES] {
+    let [high, low] = shard.0.to_be_bytes();
+    [DATA, high, low]
+}
+
+/// The shard and the client's key in a [`data_key`]; `None` for other keys.
+pub(crate) const fn split_data_key(stored: &[u8]) -> Option<(ShardId, &[u8])> {
+    match stored {
+        [DATA, high, low, key @ ..] => Some((ShardId(u16::from_be_bytes([*high, *low])), key)),
+        _ => None,
+    }
 }
 
 /// Extracts the client's key from a stored key that [`data_key`] made.
@@ -114,10 +126,31 @@ pub(crate) fn user_key(stored: &Bytes) -> Bytes {
 
 /// The shard of a stored key that [`data_key`] made; `None` for other keys.
 pub(crate) fn shard_in(stored: &[u8]) -> Option<ShardId> {
+    split_data_key(stored).map(|(shard, _)| shard)
+}
+
+/// The mark of the group's index.
+pub(crate) const fn index_mark_key(group: GroupId) -> [u8; KIND_PREFIX_BYTES] {
+    kind_prefix(INDEX, group, INDEX_MARK)
+}
+
+/// The bytes before a client's key in the group's index.
+pub(crate) const fn index_prefix(group: GroupId) -> [u8; KIND_PREFIX_BYTES] {
+    kind_prefix(INDEX, group, INDEX_ENTRY)
+}
+
+/// The group of a stored key that begins with an [`index_prefix`]; `None` for other keys.
+pub(crate) const fn indexed_group(stored: &[u8]) -> Option<GroupId> {
     match stored {
-        [DATA, high, low, ..] => Some(ShardId(u16::from_be_bytes([*high, *low]))),
+        [INDEX, a, b, c, d, INDEX_ENTRY, ..] => Some(GroupId(u32::from_be_bytes([*a, *b, *c, *d]))),
         _ => None,
     }
+}
+
+/// The group's index, with its mark.
+pub(crate) fn index_range(group: GroupId) -> Range<Bytes> {
+    let bound = |kind| Bytes::copy_from_slice(&kind_prefix(INDEX, group, kind));
+    bound(INDEX_MARK)..bound(INDEX_ENTRY + 1)
 }
 
 /// Every metadata record of `group`.
@@ -146,16 +179,20 @@ pub(crate) fn successor(prefix: &[u8]) -> Option<Vec<u8>> {
 
 fn metadata(group: GroupId, kind: u8, rest: &[&[u8]]) -> Bytes {
     let rest_bytes: usize = rest.iter().map(|part| part.len()).sum();
-    let mut bytes = Vec::with_capacity(METADATA_PREFIX_BYTES + 1 + rest_bytes);
-    bytes.push(METADATA);
-    bytes.extend_from_slice(&group.0.to_be_bytes());
-    bytes.push(kind);
+    let mut bytes = Vec::with_capacity(KIND_PREFIX_BYTES + rest_bytes);
+    bytes.extend_from_slice(&kind_prefix(METADATA, group, kind));
     bytes.extend(rest.iter().copied().flatten());
     bytes.into()
 }
 
+const fn kind_prefix(area: u8, group: GroupId, kind: u8) -> [u8; KIND_PREFIX_BYTES] {
+    let [a, b, c, d] = group.0.to_be_bytes();
+    [area, a, b, c, d, kind]
+}
+
 const METADATA: u8 = 1;
 const DATA: u8 = 2;
+const INDEX: u8 = 3;
 
 const GROUP: u8 = 0;
 const SLOT: u8 = 1;
@@ -165,10 +202,13 @@ const HORIZON: u8 = 4;
 const REMOVAL: u8 = 5;
 const TIMER: u8 = 6;
 const QUEUE: u8 = 7;
+const INDEX_MARK: u8 = 0;
+const INDEX_ENTRY: u8 = 1;
 
 const BUCKETS_PER_SHARD: u8 = 64;
 
 const METADATA_PREFIX_BYTES: usize = 5;
+const KIND_PREFIX_BYTES: usize = METADATA_PREFIX_BYTES + 1;
 const DATA_PREFIX_BYTES: usize = 3;
 
 #[cfg(test)]

@@ -122,6 +122,15 @@ pub(crate) fn decode_value(key: &[u8], stored: &Bytes) -> Result<StoredValue, Po
     })
 }
 
+/// The client's bytes in a stored record; `None` if it is no record of a client's key.
+pub(super) fn value_in(stored: &[u8]) -> Option<&[u8]> {
+    match stored.split_first()? {
+        (&VALUE, body) => Some(postcard::take_from_bytes::<Version>(body).ok()?.1),
+        (&EXPIRING, body) => Some(postcard::take_from_bytes::<(Version, WallMs)>(body).ok()?.1),
+        _ => None,
+    }
+}
+
 /// When the value in a stored record expires, if it does.
 pub(crate) fn expiry_of(stored: &[u8]) -> Option<WallMs> {
     let (&EXPIRING, body) = stored.split_first()? else {

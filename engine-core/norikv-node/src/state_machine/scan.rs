@@ -1,4 +1,6 @@
-//! Lookups in the state of one group.
+//! Pages of keys: a merge of sorted sources, which are the groups' indexes or else their shards.
+//!
+//! **Invariant: a page's keys, values and cursor come from one view.**
 
 use core::cmp::Ordering;
 use core::ops::Range;
@@ -7,26 +9,24 @@ use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_placement::shard_for;
-use norikv_protocol::{Answer, Item, Listing, Page};
-use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
+use norikv_placement::{shard_for, shard_of_prefix};
+use norikv_protocol::{Item, Listing, Page};
+use norikv_types::{GroupId, ShardId, WallMs};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
 use crate::PortError;
 
-use super::keys::{data_key, group_key, shard_in, user_key};
-use super::records::{GroupRecord, decode_group, decode_value};
+use super::index::{is_indexed, needs_index, value_length};
+use super::keys::{data_key, data_prefix, index_prefix, shard_in};
+use super::lookup::group_record;
+use super::records::{GroupRecord, corrupt, decode_value};
 use super::span::Span;
 use super::view::{Cursor, StateView};
 
-/// A scan of one group.
+/// The keys that a page may have, and its size.
 #[derive(Debug, Clone)]
 pub(crate) struct ScanQuery<'a> {
-    /// The group.
-    pub(crate) group: GroupId,
-    /// Its shards.
-    pub(crate) shards: Range<ShardId>,
     /// Only keys that begin with it.
     pub(crate) prefix: &'a [u8],
     /// Bounds, order and form of the items.
@@ -37,6 +37,85 @@ pub(crate) struct ScanQuery<'a> {
     pub(crate) limit: u32,
     /// Key and value bytes that a page does not exceed, unless its first item alone does.
     pub(crate) bytes_max: u32,
+}
+
+/// The page that `query` asks for among the keys of `groups`, each of which comes with its shards.
+///
+/// Costs a seek for each group with an index, and a lookup for each value in the page. Without an
+/// index it costs a seek for each shard, or for each run of empty shards. A folder costs a seek in
+/// each source that has keys in it.
+///
+/// # Errors
+/// Any error of the view; `Corrupt` if the stored bytes are not a valid value.
+pub(crate) fn scan<V: StateView>(
+    view: &V,
+    groups: impl IntoIterator<Item = (GroupId, Range<ShardId>)>,
+    query: &ScanQuery<'_>,
+) -> Result<Page, PortError> {
+    let mut merge = Merge {
+        view,
+        query,
+        span: query.span(query.after),
+        sources: Vec::new(),
+        heads: BinaryHeap::new(),
+    };
+    let mut page = Page::default();
+    for (group, shards) in groups {
+        let record = read_position(view, group, &mut page)?;
+        merge.open_group(group, shards, record)?;
+    }
+    merge.fill(&mut page)?;
+    Ok(page)
+}
+
+/// Like [`scan`] for one group, but returns the items shard by shard. `query.after` applies only to
+/// the first shard.
+///
+/// Costs a seek for each shard that it reaches, and one step per item.
+///
+/// # Errors
+/// As [`scan`].
+pub(crate) fn scan_shards<V: StateView>(
+    view: &V,
+    group: GroupId,
+    shards: &Range<ShardId>,
+    query: &ScanQuery<'_>,
+) -> Result<Page, PortError> {
+    let mut page = Page::default();
+    let now = read_position(view, group, &mut page)?.stamp;
+    let (mut bytes, mut next, mut after) = (0, shards.start.0, query.after);
+    while next < shards.end.0 {
+        let place = Place::Shard(ShardId(next));
+        next += 1;
+        let Some(mut source) = Source::open(view, place, now, &query.span(after.take())) else {
+            continue;
+        };
+        while let Some((item, size)) = source.next(query)? {
+            if !query.make_room(&mut page, &mut bytes, size) {
+                return Ok(page);
+            }
+            page.items.push(item);
+        }
+        match source.next_shard() {
+            Some(shard) => next = next.max(shard.0),
+            None => break,
+        }
+    }
+    Ok(page)
+}
+
+/// Reads the record of `group`, and adds its applied index to the page's cursor.
+fn read_position<V: StateView>(
+    view: &V,
+    group: GroupId,
+    page: &mut Page,
+) -> Result<GroupRecord, PortError> {
+    let record = group_record(view, group)?;
+    let applied = record.applied.index;
+    #[cfg(feature = "mutants")]
+    let applied = mutants::cursor_ahead(applied).unwrap_or(applied);
+    page.cursor.push((group, applied));
+    Ok(record)
 }
 
 impl ScanQuery<'_> {
@@ -50,196 +129,195 @@ impl ScanQuery<'_> {
         }
     }
 
-    /// Adds an item to a page that has `bytes`. If the page is full, sets `more` instead.
-    fn add(&self, page: &mut Page, bytes: &mut u64, item: Item) {
-        *bytes += (item.key.len() + item.value.len()) as u64;
+    /// Counts an item of `size` in a page that has `bytes`. If the page is full, sets `more` and
+    /// returns false.
+    fn make_room(&self, page: &mut Page, bytes: &mut u64, size: u64) -> bool {
+        *bytes = bytes.saturating_add(size);
         let is_full =
             page.items.len() as u64 >= u64::from(self.limit) || *bytes > u64::from(self.bytes_max);
         page.more = is_full && !page.items.is_empty();
-        if !page.more {
-            page.items.push(item);
+        !page.more
+    }
+}
+
+/// The sources of a page, and the next item of each.
+struct Merge<'a, V: StateView> {
+    view: &'a V,
+    query: &'a ScanQuery<'a>,
+    span: Span,
+    sources: Vec<Source<V::Cursor>>,
+    heads: BinaryHeap<Head>,
+}
+
+impl<V: StateView> Merge<'_, V> {
+    fn open_group(
+        &mut self,
+        group: GroupId,
+        mut shards: Range<ShardId>,
+        record: GroupRecord,
+    ) -> Result<(), PortError> {
+        if let Some(only) = shard_of_prefix(self.query.prefix).filter(|_| needs_index(&shards)) {
+            shards = shards.start.max(only)..shards.end.min(ShardId(only.0 + 1));
+        } else if needs_index(&shards) && is_indexed(self.view, group, record)? {
+            return self.open(Place::Index(group), record.stamp).map(drop);
         }
+        let mut next = shards.start.0;
+        while next < shards.end.0 {
+            let empty = self.open(Place::Shard(ShardId(next)), record.stamp)?;
+            next += 1;
+            if let Some(empty) = empty.filter(|_| !self.query.listing.reverse) {
+                next = empty
+                    .next_shard()
+                    .map_or(shards.end.0, |shard| next.max(shard.0));
+            }
+        }
+        Ok(())
     }
 
-    /// The next item that has not expired at `now`.
-    fn take(&self, cursor: &mut impl Cursor, now: WallMs) -> Result<Option<Item>, PortError> {
-        let advance = if self.listing.reverse {
-            Cursor::prev
-        } else {
-            Cursor::next
+    /// Adds a source to the merge. Returns it instead if it has no item.
+    fn open(&mut self, place: Place, now: WallMs) -> Result<Option<Source<V::Cursor>>, PortError> {
+        let Some(mut source) = Source::open(self.view, place, now, &self.span) else {
+            return Ok(None);
         };
-        while let Some((stored_key, stored)) = advance(cursor)? {
+        let Some((item, size)) = source.next(self.query)? else {
+            return Ok(Some(source));
+        };
+        self.heads.push(Head {
+            item,
+            size,
+            source: self.sources.len(),
+            reverse: self.query.listing.reverse,
+        });
+        self.sources.push(source);
+        Ok(None)
+    }
+
+    fn fill(mut self, page: &mut Page) -> Result<(), PortError> {
+        let (query, mut bytes) = (self.query, 0);
+        while let Some(head) = self.heads.pop() {
+            let source = &mut self.sources[head.source];
+            let folder = query.listing.folder(query.prefix, &head.item.key);
+            let rest = folder.map(|folder| query.span(Some(folder)));
+            // Several sources may list the same folder.
+            if (page.items.last()).is_none_or(|last| last.key != head.item.key) {
+                if !query.make_room(page, &mut bytes, head.size) {
+                    break;
+                }
+                page.items.push(match source.place {
+                    Place::Index(group) if query.listing.has_values() => {
+                        with_value(self.view, group, head.item)?
+                    }
+                    _ => head.item,
+                });
+            }
+            if let Some(rest) = rest {
+                match Source::open(self.view, source.place, source.now, &rest) {
+                    Some(after_folder) => *source = after_folder,
+                    None => break,
+                }
+            }
+            if let Some((item, size)) = source.next(query)? {
+                self.heads.push(Head { item, size, ..head });
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Completes an item from the index of `group`.
+fn with_value<V: StateView>(view: &V, group: GroupId, item: Item) -> Result<Item, PortError> {
+    let key = data_key(shard_for(group, &item.key), &item.key);
+    let record = view.get(&key)?.unwrap_or_default();
+    let stored = decode_value(&key, &record)?;
+    if stored.version != item.version {
+        return Err(corrupt(&key, &record));
+    }
+    let value = stored.value;
+    Ok(Item { value, ..item })
+}
+
+/// Where clients' keys are stored in byte order.
+#[derive(Clone, Copy)]
+enum Place {
+    Shard(ShardId),
+    Index(GroupId),
+}
+
+/// The keys of a span in one place.
+struct Source<C> {
+    place: Place,
+    /// The length of the place's prefix in stored keys.
+    prefix_len: usize,
+    /// The replicated time of its group.
+    now: WallMs,
+    cursor: C,
+}
+
+impl<C: Cursor> Source<C> {
+    /// `None` if no key can match.
+    fn open<V>(view: &V, place: Place, now: WallMs, span: &Span) -> Option<Self>
+    where
+        V: StateView<Cursor = C>,
+    {
+        let prefix: &[u8] = match place {
+            Place::Shard(shard) => &data_prefix(shard),
+            Place::Index(group) => &index_prefix(group),
+        };
+        let (from, to) = span.after_prefix(prefix)?;
+        Some(Self {
+            place,
+            prefix_len: prefix.len(),
+            now,
+            cursor: view.range(from, to),
+        })
+    }
+
+    /// The next item that has not expired, and its size in a page. An item from an index still
+    /// lacks its value.
+    fn next(&mut self, query: &ScanQuery<'_>) -> Result<Option<(Item, u64)>, PortError> {
+        let listing = query.listing;
+        let advance = if listing.reverse { C::prev } else { C::next };
+        while let Some((stored_key, stored)) = advance(&mut self.cursor)? {
             let stored = decode_value(&stored_key, &stored)?;
-            if stored.is_expired(now) {
+            if stored.is_expired(self.now) {
                 continue;
             }
-            let (mut key, mut value) = (user_key(&stored_key), stored.value);
-            if !self.listing.has_values() {
-                // A copy, since the key may share its buffer with the value.
-                key =
-                    Bytes::copy_from_slice(self.listing.folder(self.prefix, &key).unwrap_or(&key));
-                value = Bytes::new();
-            }
-            let (version, expires_at) = (stored.version, stored.expires_at);
-            return Ok(Some(Item {
-                key,
-                value,
-                version,
-                expires_at,
-            }));
+            let mut item = Item {
+                key: stored_key.slice(self.prefix_len..),
+                value: Bytes::new(),
+                version: stored.version,
+                expires_at: stored.expires_at,
+            };
+            let value_bytes = match self.place {
+                _ if !listing.has_values() => {
+                    // A copy, since the key may share its buffer with the value.
+                    let name = listing.folder(query.prefix, &item.key);
+                    item.key = Bytes::copy_from_slice(name.unwrap_or(&item.key));
+                    0
+                }
+                Place::Index(_) => value_length(&stored_key, &stored.value)?,
+                Place::Shard(_) => {
+                    item.value = stored.value;
+                    item.value.len() as u64
+                }
+            };
+            let size = value_bytes.saturating_add(item.key.len() as u64);
+            return Ok(Some((item, size)));
         }
         Ok(None)
     }
-}
 
-/// The record of `group`; zero if it has applied nothing.
-///
-/// # Errors
-/// Any error of the view; `Corrupt` if the stored bytes are not a valid group record.
-pub(crate) fn group_record<V: StateView>(
-    view: &V,
-    group: GroupId,
-) -> Result<GroupRecord, PortError> {
-    let key = group_key(group);
-    match view.get(&key)? {
-        Some(stored) => decode_group(&key, &stored),
-        None => Ok(GroupRecord::default()),
+    /// After the last item of a shard, in ascending order: the next shard that may have keys.
+    fn next_shard(&self) -> Option<ShardId> {
+        self.cursor.key_after_range().as_deref().and_then(shard_in)
     }
 }
 
-/// The value of `key`, which `group` serves.
-///
-/// # Errors
-/// Any error of the view; `Corrupt` if the stored bytes are not a valid value.
-pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<Answer, PortError> {
-    let stored_key = data_key(shard_for(group, key), key);
-    let Some(stored) = view.get(&stored_key)? else {
-        return Ok(Answer::Absent);
-    };
-    let stored = decode_value(&stored_key, &stored)?;
-    if stored.expires_at.is_some() && stored.is_expired(group_record(view, group)?.stamp) {
-        return Ok(Answer::Absent);
-    }
-    Ok(Answer::Value {
-        value: stored.value,
-        version: stored.version,
-        expires_at: stored.expires_at,
-    })
-}
-
-/// The page that `query` asks for: a merge of its shards, each in order already.
-///
-/// Costs one seek per shard and one step per item. A run of empty shards costs one seek. A folder
-/// costs a seek in each shard that has keys in it.
-///
-/// # Errors
-/// As [`get`].
-pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page, PortError> {
-    let record = group_record(view, query.group)?;
-    let now = record.stamp;
-    let mut page = empty_page(query.group, record.applied.index);
-    let (span, reverse) = (query.span(query.after), query.listing.reverse);
-    let mut cursors = Vec::new();
-    let mut heads = BinaryHeap::new();
-    let mut next = query.shards.start.0;
-    while next < query.shards.end.0
-        && let Some((from, to)) = span.in_shard(next)
-    {
-        let shard = next;
-        next += 1;
-        let mut cursor = view.range(from, to);
-        if let Some(item) = query.take(&mut cursor, now)? {
-            heads.push(Head {
-                item,
-                cursor: cursors.len(),
-                reverse,
-            });
-            cursors.push((shard, cursor));
-        } else if !reverse {
-            match cursor.key_after_range().as_deref().and_then(shard_in) {
-                Some(next_shard) => next = next.max(next_shard.0),
-                None => break,
-            }
-        }
-    }
-
-    let mut bytes = 0;
-    while let Some(head) = heads.pop() {
-        let folder = query.listing.folder(query.prefix, &head.item.key);
-        let rest = folder.map(|folder| query.span(Some(folder)));
-        if page
-            .items
-            .last()
-            .is_none_or(|last| last.key != head.item.key)
-        {
-            query.add(&mut page, &mut bytes, head.item);
-        }
-        if page.more {
-            break;
-        }
-        let (shard, cursor) = &mut cursors[head.cursor];
-        if let Some(rest) = rest {
-            let Some((from, to)) = rest.in_shard(*shard) else {
-                break;
-            };
-            *cursor = view.range(from, to);
-        }
-        if let Some(item) = query.take(cursor, now)? {
-            heads.push(Head { item, ..head });
-        }
-    }
-    Ok(page)
-}
-
-/// Like [`scan`], but returns the items shard by shard. `query.after` applies only to the first
-/// shard.
-///
-/// Costs a seek for each shard that it reaches, and one step per item.
-///
-/// # Errors
-/// As [`get`].
-pub(crate) fn scan_shards<V: StateView>(
-    view: &V,
-    query: &ScanQuery<'_>,
-) -> Result<Page, PortError> {
-    let record = group_record(view, query.group)?;
-    let mut page = empty_page(query.group, record.applied.index);
-    let (mut bytes, mut next, mut after) = (0, query.shards.start.0, query.after);
-    while next < query.shards.end.0 {
-        let shard = next;
-        next += 1;
-        let Some((from, to)) = query.span(after.take()).in_shard(shard) else {
-            continue;
-        };
-        let mut cursor = view.range(from, to);
-        while let Some(item) = query.take(&mut cursor, record.stamp)? {
-            query.add(&mut page, &mut bytes, item);
-            if page.more {
-                return Ok(page);
-            }
-        }
-        match cursor.key_after_range().as_deref().and_then(shard_in) {
-            Some(next_shard) => next = next.max(next_shard.0),
-            None => break,
-        }
-    }
-    Ok(page)
-}
-
-/// A page without items, read when `group` had applied everything up to `applied`.
-fn empty_page(group: GroupId, applied: LogIndex) -> Page {
-    #[cfg(feature = "mutants")]
-    let applied = mutants::cursor_ahead(applied).unwrap_or(applied);
-    Page {
-        cursor: alloc::vec![(group, applied)],
-        ..Page::default()
-    }
-}
-
-/// The next item of a shard.
+/// The next item of a source.
 struct Head {
     item: Item,
-    cursor: usize,
+    size: u64,
+    source: usize,
     reverse: bool,
 }
 

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use norikv_protocol::Bounds;
 use norikv_types::ShardId;
 
-use super::keys::{data_key, successor};
+use super::keys::{data_prefix, successor};
 
 /// The keys at or above `from`, and below `to` if there is one.
 #[derive(Debug, Clone)]
@@ -50,11 +50,16 @@ impl Span {
 
     /// The bounds of its stored keys in `shard`; `None` if no key can match.
     pub(super) fn in_shard(&self, shard: u16) -> Option<(Bytes, Bytes)> {
-        let from = data_key(ShardId(shard), &self.from);
-        let to = match &self.to {
-            Some(to) => data_key(ShardId(shard), to),
-            None => data_key(ShardId(shard + 1), &[]),
-        };
+        self.after_prefix(&data_prefix(ShardId(shard)))
+    }
+
+    /// The bounds of its keys where they are stored after `prefix`; `None` if no key can match.
+    pub(super) fn after_prefix(&self, prefix: &[u8]) -> Option<(Bytes, Bytes)> {
+        let from = Bytes::from([prefix, &self.from].concat());
+        let to = Bytes::from(match &self.to {
+            Some(to) => [prefix, to].concat(),
+            None => successor(prefix)?,
+        });
         (from < to).then_some((from, to))
     }
 }

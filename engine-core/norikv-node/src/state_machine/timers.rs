@@ -14,10 +14,10 @@ use norikv_types::{GroupId, LogIndex, WallMs};
 
 use super::apply::StateMachine;
 use super::keys::{queue_key, queued, removal_key, timer_key};
+use super::lookup::group_record;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::records::{Timer, corrupt, decode_removal, decode_timer, encode_removal, encode_timer};
-use super::scan::group_record;
 use super::view::{Cursor as _, StateView};
 use crate::PortError;
 use crate::command::Outcome;

@@ -36,6 +36,7 @@ mod recover;
 mod released;
 mod restarts;
 mod scan_then_watch;
+mod scans;
 mod shards;
 mod slow_applier;
 mod snapshots;

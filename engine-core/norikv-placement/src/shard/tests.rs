@@ -56,3 +56,13 @@ fn keys_with_one_hash_tag_share_a_shard_and_invalid_tags_are_ignored() {
         assert_eq!(shard_of(key), shard_of_full_key(key), "{key:?}");
     }
 }
+
+#[test]
+fn prefix_has_a_shard_only_if_it_has_a_whole_tag() {
+    let shard = shard_of(b"cart:{user7}:apples");
+    assert_eq!(shard_of_prefix(b"cart:{user7}"), Some(shard));
+    assert_eq!(shard_of_prefix(b"cart:{user7}:{"), Some(shard));
+    for prefix in ["", "cart:", "cart:{user7", "{}", "{}{user7}", "}user7{"] {
+        assert_eq!(shard_of_prefix(prefix.as_bytes()), None, "{prefix}");
+    }
+}

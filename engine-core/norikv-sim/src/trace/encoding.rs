@@ -221,6 +221,7 @@ impl Encode for Query {
             Self::Count { group, walk } => put!(out; 6_u8, group, walk),
             Self::WatchWithExpiries { positions, prefix, limit, bytes_max } => put!(out; 7_u8, positions, prefix, limit, bytes_max),
             Self::Timers { group, from, until, limit } => put!(out; 8_u8, group, from, until, limit),
+            Self::ScanGroups { groups, prefix, listing, after, limit, bytes_max } => put!(out; 9_u8, groups, prefix, listing, after, limit, bytes_max),
             other => unknown(other),
         }
     }

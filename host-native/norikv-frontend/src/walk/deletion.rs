@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use norikv_api::batch::group_of;
 use norikv_api::{Continuation, idempotency};
-use norikv_placement::{SHARD_COUNT, shard_of};
+use norikv_placement::{SHARD_COUNT, shard_of, shard_of_prefix};
 use norikv_protocol::{
     Answer, Call, Consistency, DeleteRange, Failure, Idempotency, Position, Walked,
 };
@@ -92,17 +92,25 @@ impl RangeWalk {
         if page.cursor.is_empty() {
             return Err(unexpected_answer());
         }
-        let group = |key: &[u8]| group_of(shard_of(key), page.cursor.len());
         // An earlier attempt may have emptied a group. Only that group knows how many keys it had.
         let may_be_repeated = deletion.idempotency.key.is_some() && !deletion.prepare;
+        let mut at = Continuation::default();
+        if let Some(shard) = shard_of_prefix(&self.range.prefix) {
+            // The cursor may name only the tag's group, so each shard counts as a group.
+            let (_, index) = page.cursor[group_of(shard, page.cursor.len())];
+            at.up_to = vec![NOTHING; SHARD_COUNT.into()];
+            if page.more || !page.items.is_empty() || may_be_repeated {
+                at.up_to[usize::from(shard.0)] = index;
+            }
+            return Ok(at);
+        }
+        let group = |key: &[u8]| group_of(shard_of(key), page.cursor.len());
+
         let groups: BTreeSet<usize> = if !page.more && !may_be_repeated {
             page.items.iter().map(|item| group(&item.key)).collect()
-        } else if has_tag(&self.range.prefix) {
-            [group(&self.range.prefix)].into()
         } else {
             (0..page.cursor.len()).collect()
         };
-        let mut at = Continuation::default();
         at.up_to = vec![NOTHING; page.cursor.len()];
         for group in groups {
             at.up_to[group] = page.cursor[group].1;
@@ -194,13 +202,6 @@ fn skip_empty_groups(at: &mut Continuation) -> bool {
         at.position = Position::new(shard, None);
     }
     true
-}
-
-/// Whether `prefix` has a whole tag in braces, so that all its keys are in its own shard.
-fn has_tag(prefix: &[u8]) -> bool {
-    let mut tag = prefix.iter().skip_while(|byte| **byte != b'{').skip(1);
-    tag.position(|byte| *byte == b'}')
-        .is_some_and(|len| len > 0)
 }
 
 /// Turns the failure of a step into that of a request whose earlier steps removed `keys` keys.

@@ -14,14 +14,14 @@ use nori_lsm::{CompactionFilter, FilterDecision};
 use norikv_placement::Placement;
 use norikv_types::{GroupId, WallMs};
 
-use crate::state_machine::{data_range, expiry_of, shard_in};
+use crate::state_machine::{data_range, expiry_of, index_range, indexed_group, shard_in};
 
 /// The replicated time of each group's flushed state.
 #[derive(Debug)]
 pub(super) struct ExpiryFilter {
     placement: Placement,
     stamps: BTreeMap<GroupId, AtomicU64>,
-    /// The groups with the ranges of their clients' keys, ascending.
+    /// The groups with the ranges of their clients' keys and of their indexes, ascending.
     ranges: Vec<(GroupId, Range<Bytes>)>,
 }
 
@@ -32,6 +32,7 @@ impl ExpiryFilter {
         let stamps = groups().map(|group| (group, AtomicU64::new(0))).collect();
         let ranges = groups()
             .map(|group| (group, data_range(&placement.shards(group))))
+            .chain(placement.groups().map(|group| (group, index_range(group))))
             .collect();
         Self {
             placement,
@@ -85,6 +86,12 @@ impl ExpiryFilter {
             })
     }
 
+    /// The group of a client's key, in a record or in an index.
+    fn group_of(&self, key: &[u8]) -> Option<GroupId> {
+        let of_record = shard_in(key).map(|shard| self.placement.group_of(shard));
+        of_record.or_else(|| indexed_group(key))
+    }
+
     fn of(&self, group: GroupId) -> Option<&AtomicU64> {
         self.stamps.get(&group)
     }
@@ -92,7 +99,7 @@ impl ExpiryFilter {
 
 impl CompactionFilter for ExpiryFilter {
     fn expires_at(&self, key: &[u8], value: &[u8]) -> Option<WallMs> {
-        shard_in(key).and_then(|_| expiry_of(value))
+        expiry_of(value).filter(|_| self.group_of(key).is_some())
     }
 
     fn expired_until(&self, first: &[u8], last: &[u8]) -> WallMs {
@@ -103,7 +110,7 @@ impl CompactionFilter for ExpiryFilter {
     fn filter(&self, key: &[u8], value: &[u8]) -> FilterDecision {
         let is_expired = || {
             let at = expiry_of(value)?;
-            let stamp = self.of(self.placement.group_of(shard_in(key)?))?;
+            let stamp = self.of(self.group_of(key)?)?;
             Some(at.0 <= stamp.load(Ordering::Acquire))
         };
         match is_expired() {

@@ -86,7 +86,7 @@ impl LsmStaging {
         {
             let belongs = ranges.iter().any(|range| range.contains(&key))
                 && last.as_ref().is_none_or(|last| *last < key);
-            if key == group_key(self.group) {
+            if *key == group_key(self.group) {
                 let record =
                     decode_group(&key, &value).map_err(|error| bad_snapshot(error.detail))?;
                 self.record = Some(record);
@@ -142,16 +142,16 @@ impl Staging for LsmStaging {
         }
         let mut failed = None;
         let ranges = self.inner.ranges(self.group);
-        let replaced = self.inner.lsm.replace_ranges(&ranges, &mut || {
+        let items = &mut || {
             self.spool.pop_item().map_err(|error| {
                 failed = Some(error);
                 // This error only aborts the replacement. The caller gets `failed`.
                 nori_lsm::Error::Stalled
             })
-        });
+        };
+        let replaced = self.inner.replace(&[self.group], ranges, items, record);
         match (replaced, failed) {
-            (Ok(_), None) => {
-                self.inner.replaced(self.group, record);
+            (Ok(()), None) => {
                 self.inner.expiry_filter.flushed(self.group, record.stamp);
                 Ok(())
             }

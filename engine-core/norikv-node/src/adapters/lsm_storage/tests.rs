@@ -410,6 +410,7 @@ fn crash_loses_only_unflushed_writes_and_replay_restores_them() {
 mod damage;
 mod endings;
 mod in_memory;
+mod indexes;
 mod snapshots;
 mod space;
 mod timers;

@@ -126,8 +126,10 @@ pub(crate) enum Client {
     Host(RequestId, CallKind),
     /// Another node that forwarded it.
     Peer { node: NodeId, boot: u64, token: u64 },
-    /// A scan over all groups.
+    /// A scan, which gets a page of some of its groups.
     Scan(ScanId),
+    /// A scan that will read this group together with other local ones.
+    Confirm(ScanId),
     /// Reads of the group that wait for a tick.
     Tick,
     /// A watch of a group that has no replica here.
@@ -163,6 +165,8 @@ pub(crate) enum Stage {
     AwaitsApply(LogIndex),
     /// Being looked up in the storage, or waiting as a watch.
     Reading,
+    /// A scan of several groups waits for their pages.
+    Gathering,
     /// Waits for a tick, which advances the replicated time.
     AwaitsTick,
     /// A change of the replicas or the leader waits for its next step.
@@ -231,6 +235,7 @@ impl PendingRequests {
             | Stage::AwaitsReadIndex
             | Stage::AwaitsApply(_)
             | Stage::Reading
+            | Stage::Gathering
             | Stage::AwaitsTick => {}
             Stage::Changing => {
                 self.changing.remove(&(group, id));

@@ -4,6 +4,8 @@
 //! index is applied here.** A later lookup is also correct: applied entries are committed, and the
 //! read is still pending.
 
+use alloc::boxed::Box;
+
 use norikv_protocol::{Answer, Failure};
 use norikv_types::LogIndex;
 
@@ -70,7 +72,7 @@ impl Requests {
                 prefix: prefix.clone(),
                 after: after.clone(),
                 limit: (*limit).clamp(1, limits.scan_items_max),
-                bytes_max: share_bytes(limits.scan_bytes_max, cx.router.groups()),
+                bytes_max: share_bytes(limits.scan_bytes_max, 1, cx.router.groups()),
             },
             Work::List {
                 prefix,
@@ -84,7 +86,24 @@ impl Requests {
                 listing: listing.clone(),
                 after: after.clone(),
                 limit: (*limit).clamp(1, limits.scan_items_max),
-                bytes_max: share_bytes(limits.scan_bytes_max, cx.router.groups()),
+                bytes_max: share_bytes(limits.scan_bytes_max, 1, cx.router.groups()),
+            },
+            Work::ScanGroups(_) => {
+                self.table.set_stage(id, Stage::Gathering);
+                return Some(Action::Scatter);
+            }
+            Work::Confirm(_) => return Some(Action::Finish(Ok(Answer::Absent))),
+            Work::ReadGroups(scan) => Query::ScanGroups {
+                groups: scan.groups.clone(),
+                prefix: scan.prefix.clone(),
+                listing: Box::new(scan.listing.clone()),
+                after: scan.after.clone(),
+                limit: scan.limit.clamp(1, limits.scan_items_max),
+                bytes_max: share_bytes(
+                    limits.scan_bytes_max,
+                    scan.groups.len(),
+                    cx.router.groups(),
+                ),
             },
             Work::Count { walk, .. } => Query::Count {
                 group,

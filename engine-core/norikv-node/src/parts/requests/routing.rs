@@ -42,8 +42,16 @@ impl Requests {
             // The next leader starts the same request itself.
             return Some(Action::refuse(ErrorKind::NotLeader, ""));
         }
+        let is_local = pending.work.is_local();
+        let elsewhere = |action| {
+            Some(if is_local {
+                Action::refuse(ErrorKind::NotLeader, "")
+            } else {
+                action
+            })
+        };
         let Some(replica) = replica else {
-            return Some(Action::FindReplica);
+            return elsewhere(Action::FindReplica);
         };
         match (pending.work.consistency(), replica.leader()) {
             _ if replicas.awaits_skip(cx, replica.id) => Some(Action::RetryLater),
@@ -60,8 +68,8 @@ impl Requests {
                 }
             }
             (Some(Consistency::Follower), Some(_)) => self.submit(cx, replicas, id),
-            (_, Some(leader)) if leader != cx.config.id => Some(Action::Forward(leader)),
-            _ => Some(Action::Park),
+            (_, Some(leader)) if leader != cx.config.id => elsewhere(Action::Forward(leader)),
+            _ => elsewhere(Action::Park),
         }
     }
 
@@ -148,14 +156,19 @@ impl Requests {
         let consistency = match pending.work {
             Work::Write { .. } => Consistency::Linearizable,
             Work::Change { .. } | Work::Transfer { .. } => return Some(Action::Change),
-            Work::Watch { .. } | Work::WatchWithExpiries { .. } | Work::Timers { .. } => {
+            Work::Watch { .. }
+            | Work::WatchWithExpiries { .. }
+            | Work::Timers { .. }
+            | Work::ScanGroups(_)
+            | Work::ReadGroups(_) => {
                 return Some(Action::Read);
             }
             Work::Get { consistency, .. }
             | Work::Scan { consistency, .. }
             | Work::List { consistency, .. }
             | Work::Count { consistency, .. }
-            | Work::ScanShards { consistency, .. } => consistency,
+            | Work::ScanShards { consistency, .. }
+            | Work::Confirm(consistency) => consistency,
         };
         let mode = match consistency {
             Consistency::Lease if cx.config.raft.lease_reads => raft::ReadMode::Lease,

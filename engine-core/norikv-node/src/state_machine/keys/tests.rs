@@ -8,7 +8,7 @@ fn metadata_ranges_are_disjoint_and_cover_their_groups_keys() {
     let mut keys = BTreeSet::new();
     for group in groups {
         let own = [
-            group_key(group),
+            group_key(group).to_vec().into(),
             slot_key(group, None, 0),
             slot_key(group, None, u32::MAX),
         ];
@@ -37,8 +37,12 @@ fn data_key_lies_only_in_the_range_of_its_shard() {
 
 #[test]
 fn metadata_keys_belong_to_no_shard() {
-    for stored in [group_key(GroupId(2)), slot_key(GroupId(0), None, 9)] {
-        assert_eq!(shard_in(&stored), None);
+    for stored in [
+        &group_key(GroupId(2))[..],
+        &slot_key(GroupId(0), None, 9),
+        &index_prefix(GroupId(2)),
+    ] {
+        assert_eq!(shard_in(stored), None);
     }
     assert_eq!(shard_in(&[2, 1]), None);
 }
@@ -49,9 +53,11 @@ fn the_layout_is_as_written() {
     let slot = slot_key(GroupId(0x0102_0304), None, 0x102);
     assert_eq!(slot, [1, 1, 2, 3, 4, 1, 0, 0, 1, 2].as_slice());
     assert!(slot_ranges(GroupId(0x0102_0304))[0].contains(&slot));
-    assert!(!slot_ranges(GroupId(0x0102_0304))[0].contains(&group_key(GroupId(0x0102_0304))));
+    assert!(!slot_ranges(GroupId(0x0102_0304))[0].contains(&group_key(GroupId(0x0102_0304))[..]));
     let data = data_key(ShardId(0x102), b"k");
     assert_eq!(data, [2, 1, 2, b'k'].as_slice());
+    assert_eq!(index_mark_key(GroupId(7)), [3, 0, 0, 0, 7, 0]);
+    assert_eq!(index_prefix(GroupId(7)), [3, 0, 0, 0, 7, 1]);
 }
 
 #[test]

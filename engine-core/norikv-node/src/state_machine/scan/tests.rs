@@ -4,7 +4,7 @@ use bytes::Bytes;
 use norikv_placement::shard_of;
 use norikv_types::Prng;
 
-use super::super::tests::{MapView, log, put, shards};
+use super::super::tests::{GROUP, MapView, log, put, shards};
 use super::*;
 
 /// A group whose keys are full of `00` and `ff`.
@@ -45,14 +45,13 @@ fn group(seed: u64) -> (MapView, Vec<(Bytes, Bytes)>) {
 fn page(view: &MapView, prefix: &[u8], after: Option<&[u8]>, limit: u32, bytes_max: u32) -> Page {
     let query = ScanQuery {
         listing: &Listing::default(),
-        group: super::super::tests::GROUP,
-        shards: shards(),
+
         prefix,
         after,
         limit,
         bytes_max,
     };
-    scan(view, &query).unwrap()
+    scan(view, [(GROUP, shards())], &query).unwrap()
 }
 
 #[test]
@@ -123,14 +122,13 @@ fn concatenated_shard_pages_are_ordered_by_shard_then_key() {
                     .map_or_else(|| shards().start, |key| shard_of(key));
                 let query = ScanQuery {
                     listing: &Listing::default(),
-                    group: super::super::tests::GROUP,
-                    shards: from..shards().end,
+
                     prefix,
                     after: last.as_deref(),
                     limit: 1 + u32::try_from(prng.below(20)).unwrap(),
                     bytes_max: u32::try_from(prng.below(400)).unwrap(),
                 };
-                let page = scan_shards(&view, &query).unwrap();
+                let page = scan_shards(&view, GROUP, &(from..shards().end), &query).unwrap();
                 assert!(page.items.len() <= query.limit as usize);
                 assert!(!page.more || !page.items.is_empty());
                 found.extend(page.items.into_iter().map(|item| (item.key, item.value)));
@@ -220,21 +218,21 @@ fn empty_page_carries_the_applied_index() {
     let (view, _) = group(5);
     let query = ScanQuery {
         listing: &Listing::default(),
-        group: super::super::tests::GROUP,
-        shards: ShardId(1023)..ShardId(1024),
+
         prefix: b"",
         after: None,
         limit: 10,
         bytes_max: 10,
     };
-    let at = group_record(&view, query.group).unwrap().applied.index;
+    let last_shard = || [(GROUP, ShardId(1023)..ShardId(1024))];
+    let at = group_record(&view, GROUP).unwrap().applied.index;
     let mut expected = Page::default();
-    expected.cursor.push((query.group, at));
-    assert_eq!(scan(&view, &query).as_ref(), Ok(&expected));
+    expected.cursor.push((GROUP, at));
+    assert_eq!(scan(&view, last_shard(), &query).as_ref(), Ok(&expected));
     let nowhere = ScanQuery {
         prefix: b"a",
         after: Some(b"b"),
         ..query
     };
-    assert_eq!(scan(&view, &nowhere), Ok(expected));
+    assert_eq!(scan(&view, last_shard(), &nowhere), Ok(expected));
 }

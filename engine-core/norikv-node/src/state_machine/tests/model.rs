@@ -304,14 +304,12 @@ fn outcomes_and_content_agree_with_a_model() {
         assert_eq!(view, steady, "seed {seed}");
         let query = ScanQuery {
             listing: &norikv_protocol::Listing::default(),
-            group: GROUP,
-            shards: shards(),
             prefix: b"",
             after: None,
             limit: u32::MAX,
             bytes_max: u32::MAX,
         };
-        let found: BTreeMap<_, _> = scan(&view, &query)
+        let found: BTreeMap<_, _> = scan(&view, [(GROUP, shards())], &query)
             .unwrap()
             .items
             .into_iter()

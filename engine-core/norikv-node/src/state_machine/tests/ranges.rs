@@ -152,15 +152,13 @@ fn pages_of_a_listing_show_each_name_once_in_order() {
         while more {
             let after = found.last().map(|key| &key[..]);
             let query = ScanQuery {
-                group: GROUP,
-                shards: shards(),
                 prefix: b"key",
                 listing: &listing,
                 after,
                 limit: 3,
                 bytes_max: 999,
             };
-            let page = scan(&view, &query).unwrap();
+            let page = scan(&view, [(GROUP, shards())], &query).unwrap();
             assert!(
                 page.items
                     .iter()

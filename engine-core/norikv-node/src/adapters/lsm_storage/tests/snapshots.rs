@@ -148,8 +148,8 @@ fn a_snapshot_with_keys_of_another_group_is_refused() {
     assert_bad_snapshot(taken(&[data.start.clone(), data.start.clone()]));
     assert_bad_snapshot(taken(&[data.end]));
     assert_bad_snapshot(taken(&[metadata.end]));
-    assert_bad_snapshot(taken(&[group_key(GROUP)]));
-    assert_bad_snapshot(taken(&[group_key(GroupId(0))]));
+    assert_bad_snapshot(taken(&[group_key(GROUP).to_vec().into()]));
+    assert_bad_snapshot(taken(&[group_key(GroupId(0)).to_vec().into()]));
     assert_bad_snapshot(taken(&[Bytes::new()]));
 }
 

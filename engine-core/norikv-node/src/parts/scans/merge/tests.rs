@@ -86,12 +86,18 @@ fn merge_stops_at_the_last_key_of_an_incomplete_part() {
 
 #[test]
 fn a_group_is_asked_for_its_share_and_never_for_more_than_the_page() {
-    assert_eq!(share(1_000, 1_024), 16);
-    assert_eq!(share(1_000, 8), 266);
-    assert_eq!([share(10, 8), share(1, 1), share(1_000, 1)], [10, 1, 1_000]);
-    assert_eq!(share_bytes(1 << 20, 1_024), 64 << 10);
-    assert_eq!(share_bytes(1 << 20, 8), 1 << 20);
-    assert_eq!(share_bytes(100, 1_024), 100);
+    assert_eq!(share(1_000, 1, 1_024), 16);
+    assert_eq!(share(1_000, 1, 8), 172);
+    assert_eq!(share(1_000, 21, 64), 426);
+    assert_eq!(
+        [share(10, 1, 8), share(1, 1, 1), share(1_000, 8, 8)],
+        [10, 1, 1_000]
+    );
+    assert_eq!(share_bytes(1 << 20, 1, 1_024), 64 << 10);
+    assert_eq!(share_bytes(1 << 20, 1, 8), 1 << 20);
+    assert_eq!(share_bytes(100, 1, 1_024), 100);
+    assert_eq!(share_bytes(1 << 20, 16, 64), 2 << 20);
+    assert_eq!(share_bytes(4 << 20, 64, 64), 8 << 20);
 }
 
 #[test]

@@ -1,0 +1,169 @@
+//! Scans that read the groups of a node together.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use norikv_node::io::Input;
+use norikv_protocol::{Answer, Call, Consistency, Expiry, Failure, Page, Put, Scan, Watch};
+use norikv_types::{GroupId, NodeId, WallMs};
+
+use crate::cluster::Cluster;
+
+/// A cluster of 64 groups with the keys `k/00` to `k/39`.
+fn cluster(nodes: u64, seed: u64) -> Cluster {
+    let mut cluster = Cluster::with_map(nodes, seed, |config| {
+        config.groups = 64;
+        // As in the server. Only then do nodes notice a peer's silence.
+        config.raft.quiesce_after = Some(Duration::from_secs(1));
+    });
+    cluster.run_until(Duration::from_secs(20), "cluster version 3", |cluster| {
+        let mut maps = (1..=nodes).map(|id| cluster.node(NodeId(id)).map());
+        maps.all(|map| map.is_some_and(|map| map.version == 3))
+    });
+    cluster.until_ready();
+    for key in keys() {
+        cluster.put(NodeId(1), &key, &key);
+    }
+    cluster.run_for(Duration::from_millis(300));
+    cluster
+}
+
+fn keys() -> Vec<String> {
+    (0..40).map(|number| format!("k/{number:02}")).collect()
+}
+
+fn scan(prefix: &'static str, limit: u32) -> Scan {
+    Scan::new(prefix.into(), limit, Consistency::Linearizable)
+}
+
+fn page(result: Result<Answer, Failure>) -> Page {
+    match result {
+        Ok(Answer::Page(page)) => page,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn keys_in(page: &Page) -> Vec<Bytes> {
+    page.items.iter().map(|item| item.key.clone()).collect()
+}
+
+fn lookups(cluster: &Cluster) -> u64 {
+    cluster.servers.values().map(|server| server.lookups).sum()
+}
+
+#[test]
+fn each_node_reads_its_groups_with_one_lookup() {
+    let mut cluster = cluster(3, 1);
+    for (consistency, expected) in [
+        (Consistency::Linearizable, 3),
+        (Consistency::Lease, 3),
+        (Consistency::Follower, 1),
+        (Consistency::StaleOk, 1),
+    ] {
+        let before = lookups(&cluster);
+        let call = Call::Scan(Scan::new("k/".into(), 10, consistency));
+        let page = page(cluster.call(NodeId(2), call));
+        assert_eq!(keys_in(&page), keys()[..10], "{consistency:?}");
+        assert!(page.more && page.items.iter().all(|item| item.key == item.value));
+        assert!(
+            page.cursor
+                .iter()
+                .map(|(group, _)| *group)
+                .eq((0..64).map(GroupId))
+        );
+        assert_eq!(lookups(&cluster) - before, expected, "{consistency:?}");
+    }
+}
+
+#[test]
+fn scan_is_whole_while_leaders_change() {
+    for seed in 0..6 {
+        // With five nodes, the asking node lacks some groups, and knows their leaders by hints.
+        let mut cluster = cluster(3 + seed % 2 * 2, seed);
+        let call = || Call::Scan(scan("k/", 100));
+        assert_eq!(keys_in(&page(cluster.call(NodeId(1), call()))), keys());
+        let request = cluster.begin(NodeId(1), call(), Duration::from_secs(10));
+        match seed % 3 {
+            0 => cluster.kill(NodeId(2)),
+            1 => cluster.partition(&[NodeId(2)]),
+            _ => cluster.input(NodeId(1), Input::Leave),
+        }
+        assert_eq!(keys_in(&page(cluster.finish(request))), keys());
+        assert_eq!(keys_in(&page(cluster.call(NodeId(1), call()))), keys());
+    }
+}
+
+#[test]
+fn node_that_is_cut_off_does_not_answer_from_the_groups_that_it_led() {
+    let mut cluster = cluster(3, 2);
+    cluster.partition(&[NodeId(1)]);
+    let request = cluster.begin(
+        NodeId(1),
+        Call::Scan(scan("k/", 100)),
+        Duration::from_secs(20),
+    );
+    cluster.run_for(Duration::from_secs(5));
+    for key in keys() {
+        cluster.put(NodeId(2), &key, "new");
+    }
+    assert!(!cluster.replies.contains_key(&request));
+    // The frames of the partition are lost, so its connections must be new ones.
+    for peer in [2, 3].map(NodeId) {
+        cluster.disconnect(NodeId(1), peer);
+        cluster.connect(NodeId(1), peer);
+    }
+    let page = page(cluster.finish(request));
+    assert_eq!(keys_in(&page), keys());
+    assert!(page.items.iter().all(|item| item.value == "new"));
+}
+
+#[test]
+fn value_whose_time_has_come_is_not_listed() {
+    let mut cluster = cluster(3, 3);
+    for node in (1..=3).map(NodeId) {
+        cluster.input(node, Input::Wall(WallMs(1 << 40)));
+    }
+    cluster.run_for(Duration::from_secs(2));
+    let put = Put::new("k/brief".into(), "v".into()).with_expiry(Expiry::AfterMs(60));
+    cluster.call(NodeId(1), Call::Put(put)).unwrap();
+    // The first sweep comes later, so the group's time has not advanced yet.
+    cluster.run_for(Duration::from_millis(80));
+    let page = page(cluster.call(NodeId(1), Call::Scan(scan("k/", 100))));
+    assert_eq!(keys_in(&page), keys());
+}
+
+#[test]
+fn prefix_with_a_whole_tag_asks_one_group_and_its_cursor_serves_pages_and_watches() {
+    let mut cluster = cluster(3, 4);
+    for key in ["{a}1", "{a}2", "{ab}1"] {
+        cluster.put(NodeId(1), key, "v");
+    }
+    let before = lookups(&cluster);
+    let first = page(cluster.call(NodeId(2), Call::Scan(scan("{a}", 1))));
+    assert_eq!((lookups(&cluster) - before, first.cursor.len()), (1, 1));
+    assert_eq!(keys_in(&first), ["{a}1"]);
+
+    cluster.put(NodeId(1), "{a}0", "v");
+    let next = scan("{a}", 9).with_after(Some("{a}1".into()));
+    let next = page(cluster.call(NodeId(3), Call::Scan(next.with_cursor(first.cursor))));
+    assert_eq!(keys_in(&next), ["{a}2"]);
+    let watch = Call::Watch(Watch::new("{a}".into(), next.cursor, 9));
+    let Ok(Answer::Watched(watched)) = cluster.call(NodeId(3), watch) else {
+        panic!("the watch failed");
+    };
+    assert_eq!(watched.events[0].key, "{a}0");
+
+    let open_tag = page(cluster.call(NodeId(2), Call::Scan(scan("{a", 9))));
+    assert_eq!(keys_in(&open_tag), ["{ab}1", "{a}0", "{a}1", "{a}2"]);
+}
+
+#[test]
+fn scan_does_not_wait_for_a_silent_node() {
+    for seed in 0..16 {
+        let mut cluster = cluster(5, seed);
+        cluster.partition(&[NodeId(2)]);
+        cluster.run_for(Duration::from_millis(40 * seed));
+        let page = page(cluster.call(NodeId(1), Call::Scan(scan("k/", 100))));
+        assert_eq!(keys_in(&page), keys());
+    }
+}
