@@ -31,6 +31,7 @@ use nori_env::{BlockStore, Entropy, IoErrorKind};
 use nori_raft::{Entry, HardState, IndexRange};
 use nori_wal::{Lsn, Wal};
 use norikv_types::{GroupId, LogIndex, Version};
+use smallvec::SmallVec;
 
 use crate::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 use group::{GroupState, Place};
@@ -69,6 +70,9 @@ struct State {
     /// Reused for encoding.
     scratch: Vec<u8>,
 }
+
+/// The records of one batch. With many groups, most batches have very few.
+type Few<T> = SmallVec<[T; 4]>;
 
 /// A batch takes at most 1/`BATCH_DIVISOR` of a segment.
 const BATCH_DIVISOR: u64 = 8;
@@ -132,7 +136,7 @@ impl WalLog {
                 .map(|range| (range.object.to_string(), range.start, range.end))
                 .collect(),
         };
-        let opened_with_table = BTreeSet::from([active_segment(&wal)]);
+        let opened_with_table = BTreeSet::from([wal.active_segment().number]);
         let state = State {
             groups,
             restored,
@@ -239,7 +243,7 @@ impl WalLog {
         } = state;
         *ends_with_table = false;
         scratch.clear();
-        let mut ends = Vec::with_capacity(records.len());
+        let mut ends = Few::with_capacity(records.len());
         for record in records {
             record.encode(scratch);
             ends.push(scratch.len());
@@ -253,17 +257,17 @@ impl WalLog {
             let table = table::encode(rows, *is_partial);
             self.wal.rotate(&table).map_err(port_error)?;
             *table_end = self.wal.end_lsn();
-            opened_with_table.insert(active_segment(&self.wal));
+            opened_with_table.insert(self.wal.active_segment().number);
         }
         let lsn = self.wal.end_lsn();
         let mut start = 0;
-        let mut batch: Vec<&[u8]> = Vec::with_capacity(ends.len());
+        let mut batch: Few<&[u8]> = Few::with_capacity(ends.len());
         for end in ends {
             batch.push(scratch.get(start..end).unwrap_or_default());
             start = end;
         }
         self.wal.stage(&batch).map_err(port_error)?;
-        let segment = active_segment(&self.wal);
+        let segment = self.wal.active_segment().number;
         Ok(Place { segment, lsn })
     }
 
@@ -309,7 +313,7 @@ impl WalLog {
             rewritten.map(|entry| (WalRecordRef::Rewrite { group, entry }, entry.size()));
         let new = entries.iter();
         let new = new.map(|entry| (WalRecordRef::Append { group, entry }, entry.size()));
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let (mut batch, mut bytes) = (Few::new(), 0);
         for (record, size) in heads.map(|head| (head, 0)).chain(rewritten).chain(new) {
             batch.push(record);
             bytes += size;
@@ -326,7 +330,7 @@ impl WalLog {
         &self,
         state: &mut State,
         group: GroupId,
-        batch: &mut Vec<WalRecordRef<'_>>,
+        batch: &mut Few<WalRecordRef<'_>>,
     ) -> Result<(), PortError> {
         if batch.is_empty() {
             return Ok(());
@@ -491,11 +495,6 @@ impl ReplicatedLog for WalLog {
     fn shrink(&self) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
         self.empty_all()
     }
-}
-
-/// The number of the segment that is being written to.
-fn active_segment(wal: &Wal) -> u64 {
-    wal.segments().last().map_or(0, |segment| segment.number)
 }
 
 /// Converts an error of the write-ahead log to a port error.

@@ -377,6 +377,11 @@ impl Wal {
         state.active().capacity.saturating_sub(used)
     }
 
+    /// The segment that is being written.
+    pub fn active_segment(&self) -> SegmentInfo {
+        self.state.lock().active().info()
+    }
+
     /// The segments, oldest first; the last one is being written.
     pub fn segments(&self) -> Vec<SegmentInfo> {
         let state = self.state.lock();

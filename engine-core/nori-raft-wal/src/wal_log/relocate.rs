@@ -13,7 +13,7 @@ use norikv_types::{GroupId, LogIndex};
 
 use super::group::Span;
 use super::record::{Arena, WalRecord, WalRecordRef};
-use super::{WalLog, active_segment, port_error, table};
+use super::{WalLog, port_error, table};
 use crate::{PortError, PortErrorKind};
 
 /// Segments are emptied if at most 1/`RELOCATE_DIVISOR` of them has to be rewritten.
@@ -70,7 +70,9 @@ impl WalLog {
         let table = table::encode(rows, state.is_partial);
         if self.wal.shrink_with(&table).map_err(port_error)? {
             state.table_end = self.wal.end_lsn();
-            state.opened_with_table.insert(active_segment(&self.wal));
+            state
+                .opened_with_table
+                .insert(self.wal.active_segment().number);
         }
         drop(state);
         let mut closed = self.wal.segments();
