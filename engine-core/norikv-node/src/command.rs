@@ -313,9 +313,9 @@ impl Command {
         match body_of(encoded).split_first() {
             _ if encoded.first() != Some(&FORMAT_TRACKED) => 0,
             Some((&PUT, _)) => 1,
-            // There are at most 128 steps, and each takes more than four bytes.
+            // Each step takes more than four bytes, and an edit has more of them than a transaction.
             Some((&(TRANSACTION | EDIT), steps)) => {
-                u32::try_from(steps.len() / 4).unwrap_or(u32::MAX).min(128)
+                u32::try_from((steps.len() / 4).min(EditPlan::STEPS_MAX)).unwrap_or(u32::MAX)
             }
             _ => 0,
         }
@@ -385,14 +385,42 @@ impl Command {
             None => return Err(malformed),
         }
         match postcard::take_from_bytes(body_of(bytes)) {
-            Ok(((operation, idempotency), [])) => Ok(Self {
-                stamp: Self::stamp_of(bytes),
-                operation,
-                idempotency,
-                tenant: tenant_of(bytes),
-                tracked: bytes.first() == Some(&FORMAT_TRACKED),
-            }),
+            Ok(((operation, idempotency), [])) => {
+                Ok(Self::with_head(bytes, operation, idempotency))
+            }
             Ok(_) | Err(_) => Err(malformed),
+        }
+    }
+
+    /// Like [`decode`](Self::decode), but a put shares the memory of `bytes`.
+    pub(crate) fn decode_shared(bytes: &Bytes) -> Result<Self, CommandError> {
+        type Fields<'a> = (&'a [u8], &'a [u8], Expect, Option<u64>, Option<&'a [u8]>);
+        if let Some(&(FORMAT..=FORMAT_TRACKED)) = bytes.first()
+            && let Some(fields) = body_of(bytes).strip_prefix(&[PUT])
+            && let Ok((fields, [])) = postcard::take_from_bytes::<Fields<'_>>(fields)
+        {
+            let (key, value, expect, ttl_ms, idempotency) = fields;
+            let (key, value) = (bytes.slice_ref(key), bytes.slice_ref(value));
+            let operation = Operation::Put {
+                key,
+                value,
+                expect,
+                ttl_ms,
+            };
+            let idempotency = idempotency.map(|key| bytes.slice_ref(key));
+            return Ok(Self::with_head(bytes, operation, idempotency));
+        }
+        Self::decode(bytes)
+    }
+
+    /// A command with the stamp, the tenant and the format of `encoded`.
+    fn with_head(encoded: &[u8], operation: Operation, idempotency: Option<Bytes>) -> Self {
+        Self {
+            stamp: Self::stamp_of(encoded),
+            operation,
+            idempotency,
+            tenant: tenant_of(encoded),
+            tracked: encoded.first() == Some(&FORMAT_TRACKED),
         }
     }
 

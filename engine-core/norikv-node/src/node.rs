@@ -290,7 +290,7 @@ impl Node {
         if self.cx.outbox.is_empty() {
             self.drain_replicas();
         }
-        self.cx.pop_output()
+        self.cx.outbox.pop_front()
     }
 
     /// When the host must feed [`Input::Timeout`]. Valid once all outputs are drained.
@@ -317,6 +317,8 @@ impl Node {
     }
 
     fn handle_timeout(&mut self) {
+        self.cx.trim();
+        self.requests.trim();
         self.replicas.handle_timeout(&mut self.cx);
         for (node, heard) in self.liveness.handle_timeout(&self.cx) {
             self.liveness
@@ -348,15 +350,13 @@ impl Node {
             }
             self.liveness.send_alive(&mut self.cx, &self.map);
         }
-        for (to, lane, frame) in self.cx.frames.take() {
+        self.cx.frames.take(|to, lane, frame| {
             if !self.founding.refuses(to) {
                 self.cx.outbox.push_back(Output::Send { to, lane, frame });
             }
-        }
-        self.cx
-            .metrics
-            .calls
-            .set(i64::try_from(self.requests.table().len()).unwrap_or(i64::MAX));
+        });
+        let calls = i64::try_from(self.requests.table().len()).unwrap_or(i64::MAX);
+        self.cx.metrics.calls.set(calls);
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.

@@ -5,7 +5,7 @@
 //! log hold byte-identical records, sessions included. Values and idempotency keys expire by the
 //! highest stamp of the executed commands, not by a clock of the replica.
 //!
-//! It reads a [`StateView`], any ordered map, and returns [`Changes`](changes::Changes), which the
+//! It reads a [`StateView`], any ordered map, and returns [`Changes`], which the
 //! storage adapter writes in one atomic batch. [`keys`] and [`records`] describe the layout.
 
 mod apply;
@@ -28,6 +28,7 @@ mod view;
 mod walk;
 
 pub(crate) use apply::{Executed, StateMachine};
+pub(crate) use changes::Changes;
 pub(crate) use index::{is_indexed, needs_index, write_index_entry};
 #[cfg(feature = "mutants")]
 pub(crate) use keys::slot_ranges;

@@ -38,6 +38,7 @@ const FRAME_BYTES: usize = 512 << 10;
 
 /// Initial capacity of a frame: the heartbeats of a few groups.
 const FRAME_BYTES_FIRST: usize = 192;
+const COPIED_BYTES_MAX: usize = 16 << 10;
 
 /// Opens every frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -319,7 +320,7 @@ impl Work {
 pub(crate) struct FrameWriter {
     cluster: u64,
     id: NodeId,
-    /// Ascending by peer and lane.
+    /// Ascending by peer and lane. An empty buffer is kept for the next frame.
     open: Vec<((NodeId, Lane), Vec<u8>)>,
     full: Vec<(NodeId, Lane, Bytes)>,
 }
@@ -337,35 +338,54 @@ impl FrameWriter {
     pub(crate) fn push(&mut self, to: NodeId, lane: Lane, item: &Item) {
         let place = (self.open).binary_search_by_key(&(to, lane), |(place, _)| *place);
         let place = place.unwrap_or_else(|place| {
+            self.open.insert(place, ((to, lane), Vec::new()));
+            place
+        });
+        let (_, buffer) = &mut self.open[place];
+        if buffer.is_empty() {
             let envelope = Envelope {
                 protocol: PROTOCOL,
                 cluster: self.cluster,
                 from: self.id,
                 to,
             };
-            let mut buffer = Vec::with_capacity(FRAME_BYTES_FIRST);
-            append(&mut buffer, &envelope);
-            self.open.insert(place, ((to, lane), buffer));
-            place
-        });
-        if let Some((_, buffer)) = self.open.get_mut(place) {
-            append(buffer, item);
-            if buffer.len() >= FRAME_BYTES {
-                let (_, buffer) = self.open.remove(place);
-                self.full.push((to, lane, buffer.into()));
+            buffer.reserve(FRAME_BYTES_FIRST);
+            append(buffer, &envelope);
+        }
+        append(buffer, item);
+        if buffer.len() >= FRAME_BYTES {
+            self.full.push((to, lane, close(buffer)));
+        }
+    }
+
+    /// Passes all frames to `send`. For each peer and lane, they are in the order in which their
+    /// items were pushed.
+    pub(crate) fn take(&mut self, mut send: impl FnMut(NodeId, Lane, Bytes)) {
+        for (to, lane, frame) in self.full.drain(..) {
+            send(to, lane, frame);
+        }
+        for ((to, lane), buffer) in &mut self.open {
+            if !buffer.is_empty() {
+                send(*to, *lane, close(buffer));
             }
         }
     }
 
-    /// Removes and returns all frames. For each peer and lane, they are in the order in which their
-    /// items were pushed.
-    pub(crate) fn take(&mut self) -> Vec<(NodeId, Lane, Bytes)> {
-        let mut frames = core::mem::take(&mut self.full);
-        frames.reserve_exact(self.open.len());
-        let open = self.open.drain(..);
-        frames.extend(open.map(|((to, lane), buffer)| (to, lane, buffer.into())));
-        frames
+    /// Frees the buffers that hold no frame.
+    pub(crate) fn trim(&mut self) {
+        self.open.retain(|(_, buffer)| !buffer.is_empty());
     }
+}
+
+/// Empties `buffer` into a frame. A small frame is copied, which costs less than growing a new
+/// buffer.
+fn close(buffer: &mut Vec<u8>) -> Bytes {
+    if buffer.len() > COPIED_BYTES_MAX {
+        return core::mem::take(buffer).into();
+    }
+    let frame = Bytes::copy_from_slice(buffer);
+    buffer.clear();
+    frame
 }
 
 /// Decodes the items of a frame.

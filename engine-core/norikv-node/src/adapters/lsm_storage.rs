@@ -5,6 +5,7 @@
 //! they are in one memtable and reach the disk in one flush. A crash always leaves the state after
 //! some entry, and the log is replayed from there.
 
+mod apply;
 mod chunk;
 mod errors;
 mod expiry_filter;
@@ -31,7 +32,7 @@ use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectKind};
 use nori_lsm::{
     BATCH_BYTES_MAX, CompactionProgress, DEFAULT_KEYSPACE, Job, JobState, Log, Lsm, PressureLevel,
-    Stats, WriteBatch,
+    Stats,
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
@@ -41,19 +42,20 @@ use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 use crate::command::{Command, Decided};
 use crate::ports::{Query, Storage};
 use crate::state_machine::{
-    self, ANSWER_BYTES_MAX, Executed, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions,
-    StateMachine, StateView as _, VALUE_BYTES_MAX, configuration_key, data_range,
-    decode_configuration, encode_group, group_key, group_record, index_mark_key, index_range,
-    metadata_range, needs_index, reads_only_cached,
+    self, ANSWER_BYTES_MAX, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions, StateMachine,
+    StateView as _, VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration,
+    encode_group, group_key, group_record, index_range, metadata_range, needs_index,
+    reads_only_cached,
 };
 use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
+use self::apply::Spare;
 use self::errors::{from_io, from_lsm};
 use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
 use self::histories::Histories;
 use self::history::Filter;
-use self::indexer::{GroupIndex, IndexState, IndexWriter};
+use self::indexer::GroupIndex;
 use self::lsm_view::LsmView;
 use self::positions::Positions;
 use self::staging::LsmStaging;
@@ -77,6 +79,7 @@ struct Inner {
     expiry_filter: Arc<ExpiryFilter>,
     replicas: BTreeMap<GroupId, GroupMemory>,
     histories: Histories,
+    spare: Mutex<Spare>,
     /// The background work under way.
     job: Mutex<Option<Job>>,
     /// The last compaction that an operator asked for.
@@ -159,6 +162,7 @@ impl LsmStorage {
                 expiry_filter,
                 replicas,
                 histories,
+                spare: Mutex::default(),
                 job: Mutex::new(None),
                 compaction: Mutex::new(None),
             }),
@@ -225,60 +229,6 @@ impl Inner {
             self.histories
                 .update(group, |history| history.reset(record.applied.index));
         }
-        Ok(())
-    }
-
-    /// Executes some of `entries`, at least one, and writes their changes in one batch.
-    fn apply_some<'a>(
-        &self,
-        group: GroupId,
-        entries: &mut impl Iterator<Item = &'a Entry>,
-        decided: &mut Vec<Decided>,
-    ) -> Result<(), PortError> {
-        let replica = self.replica(group);
-        let index = replica.index.state.lock();
-        let view = LsmView::new(&self.lsm);
-        let before = replica.positions.lock().last();
-        #[cfg(feature = "mutants")]
-        let before = mutants::at_local_time(before, &*self.local_clock).unwrap_or(before);
-        let mut sessions = replica.sessions.lock();
-        let mut machine =
-            StateMachine::new(&view, group, self.shards(group), before, &mut sessions);
-        while machine.bytes() < BATCH_BYTES
-            && let Some(entry) = entries.next()
-        {
-            decided.push(machine.execute(entry)?);
-        }
-        if machine.record() == before {
-            return Ok(());
-        }
-        let Executed {
-            changes,
-            record,
-            events,
-            expiries,
-        } = machine.finish();
-        let bytes = usize::try_from(changes.bytes()).unwrap_or(0);
-        let mut batch = WriteBatch::with_capacity(bytes);
-        let mut index_writer = IndexWriter::default();
-        for (key, value) in changes.iter() {
-            match value {
-                Some(value) => batch.put(key, value),
-                None => batch.delete(key),
-            };
-            if *index != IndexState::Unneeded {
-                index_writer.follow(&mut batch, group, (key, value.map(|value| &**value)));
-            }
-        }
-        if *index == IndexState::Complete {
-            batch.put(&index_mark_key(group), &encode_group(record));
-        }
-        let seqno = self.lsm.write(batch).map_err(from_lsm)?;
-        replica.positions.lock().applied(seqno, record);
-        self.histories.update(group, |history| {
-            history.add(events, record.applied.index);
-            history.mark_expiries(expiries);
-        });
         Ok(())
     }
 

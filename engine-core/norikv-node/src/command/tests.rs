@@ -1,7 +1,7 @@
 use std::format;
 use std::vec;
 
-use norikv_protocol::{Check, Compare, Step};
+use norikv_protocol::{Action, Check, Compare, EditStep, Expiry, Step};
 use norikv_types::{LogIndex, Term};
 
 use super::*;
@@ -278,4 +278,24 @@ fn format_5_has_the_documented_bytes() {
     let bytes = [&[5, 2, 1][..], &[0; 23], &[7, 1, 1, b'k', 0]].concat();
     assert_eq!(command.encode(), bytes);
     assert_eq!(Command::decode(&bytes), Ok(command));
+}
+
+#[test]
+fn timers_max_covers_every_step_of_the_largest_edit() {
+    let action = Action::SetExpiry(Expiry::AfterMs(1));
+    let mut plan = EditPlan::default();
+    plan.steps = vec![EditStep::new(key(), action); EditPlan::STEPS_MAX];
+    let edit = Operation::Edit {
+        lead_ms: 0,
+        value_bytes_max: 1,
+        plan,
+    };
+    let command = Command {
+        tracked: true,
+        ..Command::new(edit, None)
+    };
+    assert_eq!(
+        Command::timers_max(&command.encode()) as usize,
+        EditPlan::STEPS_MAX
+    );
 }

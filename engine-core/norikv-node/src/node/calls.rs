@@ -14,7 +14,7 @@ use crate::parts::requests::{Action, Client, NewRequest};
 use crate::parts::scans::ScanEffect;
 use crate::parts::watches::Watch;
 use crate::parts::{calls, limits};
-use crate::wire::Reply;
+
 use crate::{PortError, ReadToken, RequestId};
 
 impl Node {
@@ -106,7 +106,10 @@ impl Node {
                     .changes
                     .advance(cx, replicas, liveness, map, requests, id),
                 Action::Watch => return self.watch_for_peer(id),
-                Action::Scatter => return self.scan_for_peer(id),
+                Action::Scatter => {
+                    let parts = self.scans.start_for_peer(cx, replicas, requests, id);
+                    return self.start_all(parts);
+                }
                 Action::Expire => self.expire(id),
                 Action::Finish(result) => return self.finish(id, result),
             };
@@ -156,27 +159,15 @@ impl Node {
             }
             Client::Peer { node, boot, token } => {
                 let leader = self.replicas.leader_of(group);
-                let reply = Reply {
-                    token,
-                    boot,
-                    leader,
-                    result: result.into(),
-                };
-                self.cx.reply_to_peer(node, reply);
+                self.cx.reply_to_peer(node, (boot, token), leader, result);
             }
             Client::Scan(scan) => {
-                let part = (scan, &pending.work);
-                let effect = self
-                    .scans
-                    .gather(&mut self.cx, &self.replicas, part, result);
-                self.run_scan(effect);
-            }
-            Client::Confirm(scan) => {
                 let (cx, replicas) = (&mut self.cx, &self.replicas);
-                let effect = self
-                    .scans
-                    .handle_confirmed(cx, replicas, (scan, group), result);
-                self.run_scan(effect);
+                match self.scans.advance(cx, replicas, scan, &pending, result) {
+                    Some(ScanEffect::Start(requests)) => self.start_all(requests),
+                    Some(ScanEffect::Finish(id, result)) => self.finish(id, result),
+                    None => {}
+                }
             }
             Client::Tick => {
                 let waiting = self.requests.finish_tick(group);
@@ -197,23 +188,6 @@ impl Node {
                 }
             }
             Client::Internal => {}
-        }
-    }
-
-    fn scan_for_peer(&mut self, id: PendingId) {
-        if let Some(pending) = self.requests.table().get(id) {
-            let parts = self
-                .scans
-                .start_for_peer(&self.cx, &self.replicas, (id, pending));
-            self.start_all(parts);
-        }
-    }
-
-    fn run_scan(&mut self, effect: Option<ScanEffect>) {
-        match effect {
-            Some(ScanEffect::Start(requests)) => self.start_all(requests),
-            Some(ScanEffect::Finish(id, result)) => self.finish(id, result),
-            None => {}
         }
     }
 

@@ -149,7 +149,9 @@ impl Node {
             return;
         };
         self.sweeps.note_applied(cx, replicas, group, &entries);
-        for ((index, term), request) in batch.proposals {
+        while let Some(replica) = self.replicas.get_mut(group)
+            && let Some((Version { term, index }, request)) = replica.pop_applied_proposal()
+        {
             self.advance(request, Action::after_apply(index, term, results));
         }
         self.advance_all(batch.reads, &Action::Read);

@@ -7,7 +7,7 @@ use norikv_types::{GroupId, Mono, WallMs};
 use super::Node;
 use crate::ReadToken;
 use crate::config::NodeConfig;
-use crate::parts::ids::{PendingId, WatchId};
+
 use crate::parts::{readiness, report};
 
 impl Node {
@@ -29,11 +29,7 @@ impl Node {
     /// [`Input::Timeout`](crate::io::Input::Timeout), and then reports the read as failed.
     #[must_use]
     pub fn read_deadline(&self, read: ReadToken) -> Option<Mono> {
-        if WatchId::of(read).is_some() {
-            return None;
-        }
-        let pending = self.requests.table().get(PendingId(read.0));
-        Some(pending.map_or(self.cx.now, |pending| pending.deadline))
+        self.requests.read_deadline(self.cx.now, read)
     }
 
     /// Whether this node can serve. It must be running, and have founded or joined the cluster.

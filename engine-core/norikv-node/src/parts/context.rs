@@ -103,8 +103,20 @@ impl Context {
         self.config.directory.standing == FoundingRole::Undecided
     }
 
-    /// Answers a request that `peer` forwarded.
-    pub(crate) fn reply_to_peer(&mut self, peer: NodeId, reply: Reply) {
+    /// Answers a request that `peer` forwarded, and names the group's `leader`.
+    pub(crate) fn reply_to_peer(
+        &mut self,
+        peer: NodeId,
+        (boot, token): (u64, u64),
+        leader: Option<NodeId>,
+        result: Result<Answer, Failure>,
+    ) {
+        let reply = Reply {
+            token,
+            boot,
+            leader,
+            result: result.into(),
+        };
         self.frames.push(peer, Lane::Forward, &Item::Reply(reply));
     }
 
@@ -116,16 +128,7 @@ impl Context {
         leader: Option<NodeId>,
         failure: Failure,
     ) {
-        let (token, boot, result) = (request.token, request.boot, Err(failure).into());
-        self.reply_to_peer(
-            peer,
-            Reply {
-                token,
-                boot,
-                leader,
-                result,
-            },
-        );
+        self.reply_to_peer(peer, (request.boot, request.token), leader, Err(failure));
     }
 
     /// The groups that hold keys: all but the map's.
@@ -133,12 +136,11 @@ impl Context {
         (0..self.router.groups()).map(GroupId)
     }
 
-    pub(crate) fn pop_output(&mut self) -> Option<Output> {
-        let output = self.outbox.pop_front();
-        if output.is_none() && self.outbox.capacity() > OUTBOX_IDLE_CAPACITY {
-            self.outbox.shrink_to(OUTBOX_IDLE_CAPACITY);
-        }
-        output
+    /// Frees the memory that a burst of outputs needed. Under load the queue grows again, so this
+    /// is for the node's timeouts, not for each drain.
+    pub(crate) fn trim(&mut self) {
+        self.outbox.shrink_to(OUTBOX_IDLE_CAPACITY);
+        self.frames.trim();
     }
 
     /// Sends a Raft message. Log entries are bulk; heartbeats, votes and commits must not wait

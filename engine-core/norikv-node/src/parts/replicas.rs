@@ -9,7 +9,7 @@ mod retention;
 mod skip;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
 use alloc::string::ToString;
 use alloc::sync::Arc;
@@ -41,7 +41,8 @@ pub(crate) struct LocalReplicas {
     /// Raft settings and the configuration that the replicas share.
     common: Arc<raft::Common>,
     /// Groups whose Raft may have outputs.
-    dirty: BTreeSet<GroupId>,
+    /// Ascending. A tree would allocate its nodes again in each pass.
+    dirty: VecDeque<GroupId>,
     deadlines: BTreeSet<(Mono, GroupId)>,
     /// The last known leaders of groups that have no replica here.
     leader_hints: BTreeMap<GroupId, NodeId>,
@@ -56,8 +57,6 @@ pub(crate) struct LocalReplicas {
 /// The consequences of a batch of applied entries.
 #[derive(Debug)]
 pub(crate) struct AppliedBatch {
-    /// The proposals at the batch's indexes.
-    pub(crate) proposals: BTreeMap<(LogIndex, Term), PendingId>,
     /// The reads whose index is now applied.
     pub(crate) reads: Vec<PendingId>,
     /// The batch had a configuration.
@@ -77,7 +76,7 @@ impl LocalReplicas {
         let mut replicas = Self {
             by_group: BTreeMap::new(),
             common: common_of(config, first.map_or(&[], |id| cx.router.replicas(id))),
-            dirty: BTreeSet::new(),
+            dirty: VecDeque::new(),
             deadlines: BTreeSet::new(),
             leader_hints: BTreeMap::new(),
             unflushed_bytes: 0,
@@ -153,7 +152,7 @@ impl LocalReplicas {
     /// Stops a replica, and returns it.
     pub(crate) fn remove(&mut self, cx: &Context, group: GroupId) -> Option<Box<LocalReplica>> {
         let replica = self.by_group.remove(&group)?;
-        self.dirty.remove(&group);
+        self.dirty.retain(|dirty| *dirty != group);
         self.deadlines.remove(&(replica.deadline, group));
         self.unflushed_bytes -= replica.unflushed_bytes;
         if replica.asleep {
@@ -201,7 +200,7 @@ impl LocalReplicas {
     /// A group's Raft, for a change. It is drained afterwards.
     pub(crate) fn raft_mut(&mut self, group: GroupId) -> Option<&mut raft::Replica> {
         let replica = self.by_group.get_mut(&group)?;
-        self.dirty.insert(group);
+        insert_sorted(&mut self.dirty, group);
         Some(&mut replica.raft)
     }
 
@@ -219,7 +218,7 @@ impl LocalReplicas {
 
     /// Takes the next group whose Raft may have outputs.
     pub(crate) fn pop_dirty(&mut self) -> Option<GroupId> {
-        self.dirty.pop_first()
+        self.dirty.pop_front()
     }
 
     pub(crate) fn poll_output(&mut self, group: GroupId) -> Option<raft::Output> {
@@ -324,7 +323,6 @@ impl LocalReplicas {
         replica.applied = version;
         let (is_reconfigured, is_removed) = replica.apply_configurations(cx.config.id);
         let batch = AppliedBatch {
-            proposals: replica.take_proposals(version.index),
             reads: replica.take_ready_reads(),
             is_reconfigured,
             is_removed,
@@ -356,7 +354,7 @@ impl LocalReplicas {
         replica.restore_time(time, cx.now);
         replica.note_snapshot(at.index, is_member);
         replica.applied = at;
-        let proposals = replica.take_proposals(at.index).into_values().collect();
+        let proposals = core::iter::from_fn(|| Some(replica.pop_applied_proposal()?.1)).collect();
         let reads = replica.take_ready_reads();
         self.count_unflushed(group);
         (proposals, reads)
@@ -430,7 +428,7 @@ impl LocalReplicas {
     fn insert(&mut self, cx: &mut Context, replica: LocalReplica) {
         cx.metrics
             .starts_at(replica.id, replica.raft.commit_index());
-        self.dirty.insert(replica.id);
+        insert_sorted(&mut self.dirty, replica.id);
         self.by_group.insert(replica.id, replica.into());
     }
 
@@ -491,5 +489,11 @@ fn empty_state() -> raft::Restored {
     raft::Restored {
         fresh: false,
         ..raft::Restored::fresh()
+    }
+}
+
+fn insert_sorted(groups: &mut VecDeque<GroupId>, group: GroupId) {
+    if let Err(place) = groups.binary_search(&group) {
+        groups.insert(place, group);
     }
 }

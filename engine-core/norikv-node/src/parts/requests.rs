@@ -8,6 +8,7 @@
 //! | file | concern |
 //! |---|---|
 //! | `pending` | the table of requests, by deadline and by stage |
+//! | `by_number` | the map in which that table holds them |
 //! | `routing` | serves a request here, or picks the node that does |
 //! | `forwarding` | requests that are sent to peers, and those that come from them |
 //! | `relays` | reaches a leader through another node |
@@ -15,6 +16,7 @@
 //! | `ticks` | reads that wait for their group's time to advance |
 //! | `outcome` | turns the result of an applied entry into an answer |
 
+mod by_number;
 mod forwarding;
 mod outcome;
 mod pending;
@@ -322,6 +324,11 @@ impl Requests {
 
     pub(crate) fn check_again(&mut self, id: PendingId, at: Mono) {
         self.table.set_timer(at, id);
+    }
+
+    /// Frees the memory of a burst.
+    pub(crate) fn trim(&mut self) {
+        self.table.trim();
     }
 
     pub(crate) const fn table(&self) -> &PendingRequests {

@@ -31,7 +31,7 @@ use super::context::metrics::CallKind;
 use super::ids::{PendingId, ScanId};
 use super::limits::{PARTS_PER_PAGE, group_of_prefix, share_bytes};
 use super::replicas::LocalReplicas;
-use super::requests::{Client, NewRequest, PendingRequest};
+use super::requests::{Client, NewRequest, PendingRequest, Requests};
 use crate::RequestId;
 use crate::wire::{GroupsScan, Work};
 
@@ -120,9 +120,16 @@ impl Scans {
         &mut self,
         cx: &Context,
         replicas: &LocalReplicas,
-        (id, pending): (PendingId, &PendingRequest),
+        requests: &Requests,
+        id: PendingId,
     ) -> Vec<NewRequest> {
-        let Work::ScanGroups(query) = &pending.work else {
+        let Some(
+            pending @ PendingRequest {
+                work: Work::ScanGroups(query),
+                ..
+            },
+        ) = requests.table().get(id)
+        else {
             return Vec::new();
         };
         let (count, limits) = (query.groups.len(), &cx.config.limits);
@@ -133,9 +140,24 @@ impl Scans {
         scan.scatter(cx, replicas, |node| node == cx.config.id)
     }
 
+    /// Takes the result of one of a scan's requests.
+    pub(crate) fn advance(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: ScanId,
+        request: &PendingRequest,
+        result: Result<Answer, Failure>,
+    ) -> Option<ScanEffect> {
+        match &request.work {
+            Work::Confirm(_) => self.handle_confirmed(cx, replicas, (id, request.group), result),
+            work => self.gather(cx, replicas, (id, work), result),
+        }
+    }
+
     /// Notes that a local group is confirmed, or is not served here after all. Reads the local
     /// groups after the last one.
-    pub(crate) fn handle_confirmed(
+    fn handle_confirmed(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
@@ -162,7 +184,7 @@ impl Scans {
 
     /// Collects the page that `work` asked for, and ends the scan after the last one. The first
     /// failure fails the scan.
-    pub(crate) fn gather(
+    fn gather(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
@@ -262,7 +284,7 @@ impl ScatterGather {
                 requests.extend(groups.into_iter().map(|group| self.ask_one(group)));
             } else if node == Some(cx.config.id) {
                 self.unconfirmed = groups.len();
-                let (work, client) = (Work::Confirm(consistency), Client::Confirm(self.id));
+                let (work, client) = (Work::Confirm(consistency), Client::Scan(self.id));
                 let confirm = |group| NewRequest::new(group, work.clone(), client, self.deadline);
                 requests.extend(groups.into_iter().map(confirm));
             } else {

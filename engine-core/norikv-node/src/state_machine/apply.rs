@@ -17,7 +17,7 @@ use crate::PortError;
 use crate::command::{Command, Decided, Operation, Outcome};
 
 use super::changes::Changes;
-use super::records::{GroupRecord, Session, encode_configuration, encode_group};
+use super::records::{GroupRecord, Session, encode_configuration, write_group};
 use super::sessions::Sessions;
 use super::view::StateView;
 use super::{IDEMPOTENCY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX, keys};
@@ -79,6 +79,16 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         }
     }
 
+    /// Works in the memory of an earlier machine's `changes` and `events`, which are empty.
+    pub(crate) fn reusing(mut self, changes: Changes, events: Vec<WatchEvent>) -> Self {
+        assert!(
+            changes.bytes() == 0 && events.is_empty(),
+            "a machine starts without changes"
+        );
+        (self.changes, self.events) = (changes, events);
+        self
+    }
+
     /// Executes `entry`, or skips it when it was executed before.
     ///
     /// # Errors
@@ -111,7 +121,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         *applied = version;
         let outcome = match &entry.payload {
             Payload::Noop | Payload::Elided => Outcome::Noop,
-            Payload::Command(bytes) => match Command::decode(bytes) {
+            Payload::Command(bytes) => match Command::decode_shared(bytes) {
                 Ok(command) if self.fits(&command) => self.command(command, bytes)?,
                 Ok(_) | Err(_) => Outcome::Malformed,
             },
@@ -136,10 +146,10 @@ impl<'a, V: StateView> StateMachine<'a, V> {
 
     /// Everything that changed, the group's record included.
     pub(crate) fn finish(mut self) -> Executed {
-        self.changes.put(
-            Bytes::copy_from_slice(&keys::group_key(self.group)),
-            encode_group(self.record),
-        );
+        let record = self.record;
+        (self.changes).put_with(&[&keys::group_key(self.group)], |out| {
+            write_group(record, out);
+        });
         Executed {
             changes: self.changes,
             record: self.record,

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeMap;
 use core::iter;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 
 use super::view::{Cursor as _, StateView};
 use crate::PortError;
@@ -16,6 +16,8 @@ use crate::PortError;
 pub(crate) struct Changes {
     by_key: BTreeMap<Bytes, Option<Bytes>>,
     bytes: u64,
+    /// Keys and values are cut from this buffer. It is used again once they are all dropped.
+    buffer: BytesMut,
 }
 
 impl Changes {
@@ -23,6 +25,30 @@ impl Changes {
     pub(crate) fn put(&mut self, key: Bytes, value: Bytes) {
         self.bytes += (key.len() + value.len()) as u64 + CHANGE_BYTES;
         self.by_key.insert(key, Some(value));
+    }
+
+    /// Sets the key that consists of `parts` to the value that `write` appends.
+    pub(crate) fn put_with(&mut self, parts: &[&[u8]], write: impl FnOnce(&mut BytesMut)) {
+        if !self.buffer.try_reclaim(ROOM_BYTES_MIN) {
+            self.buffer = BytesMut::with_capacity(BUFFER_BYTES);
+        }
+        parts
+            .iter()
+            .for_each(|part| self.buffer.extend_from_slice(part));
+        let key = self.buffer.split().freeze();
+        write(&mut self.buffer);
+        let value = self.buffer.split().freeze();
+        self.put(key, value);
+    }
+
+    /// Drops all changes, and keeps the memory of a few.
+    pub(crate) fn clear(&mut self) {
+        if self.bytes > BUFFER_BYTES as u64 {
+            *self = Self::default();
+        }
+        // Unlike `clear`, this keeps the map's root.
+        while self.by_key.pop_last().is_some() {}
+        self.bytes = 0;
     }
 
     /// Removes `key`.
@@ -79,3 +105,6 @@ impl Changes {
 
 /// An upper bound on the overhead of one change in a batch.
 const CHANGE_BYTES: u64 = 16;
+const BUFFER_BYTES: usize = 4 << 10;
+/// Most records fit into this. For a larger one the buffer grows.
+const ROOM_BYTES_MIN: usize = 1 << 10;

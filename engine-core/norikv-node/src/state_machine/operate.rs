@@ -21,7 +21,7 @@ use crate::command::{Operation, Outcome};
 use super::ANSWER_BYTES_MAX;
 use super::apply::StateMachine;
 use super::keys;
-use super::records::{StoredValue, decode_value, encode_removal, encode_value};
+use super::records::{StoredValue, decode_value, encode_removal, write_value};
 use super::view::StateView;
 
 impl<V: StateView> StateMachine<'_, V> {
@@ -112,9 +112,12 @@ impl<V: StateView> StateMachine<'_, V> {
         if let Some(at) = expires_at {
             self.set_timer(&key, at)?;
         }
-        let stored = encode_value(self.record.applied, expires_at, &value);
-        self.changes
-            .put(keys::data_key(shard_for(self.group, &key), &key), stored);
+        let (prefix, version) = (
+            keys::data_prefix(shard_for(self.group, &key)),
+            self.record.applied,
+        );
+        let write = |out: &mut _| write_value(version, expires_at, &value, out);
+        self.changes.put_with(&[&prefix, &key], write);
         self.add_event(key, Change::Put { value, expires_at });
         Ok(())
     }

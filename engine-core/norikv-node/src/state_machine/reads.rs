@@ -22,7 +22,7 @@ pub(crate) fn reads_only_cached(
     let Payload::Command(bytes) = &entry.payload else {
         return true;
     };
-    let Ok(command) = Command::decode(bytes) else {
+    let Ok(command) = Command::decode_shared(bytes) else {
         return true;
     };
     if let Some(idempotency_key) = &command.idempotency {
@@ -42,10 +42,12 @@ pub(crate) fn reads_only_cached(
         return false;
     }
     let operation = &command.operation;
+    // An increment keeps the expiry of its value, and so its timer.
+    let reads_timer = operation.may_remove() || matches!(operation, Operation::Increment { .. });
     let has_value = |key: &Bytes| is_cached(&data_key(shard_for(group, key), key));
     let has_timer = |key: &Bytes| is_cached(&timer_key(group, key));
     (is_blind(operation) || operation.keys().all(has_value))
-        && (!operation.may_remove() || operation.keys().all(has_timer))
+        && (!reads_timer || operation.keys().all(has_timer))
 }
 
 /// Whether `operation` writes without reading a value.
@@ -63,3 +65,6 @@ fn is_blind(operation: &Operation) -> bool {
         Operation::Tick => true,
     }
 }
+
+#[cfg(test)]
+mod tests;

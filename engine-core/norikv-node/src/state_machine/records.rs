@@ -23,7 +23,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use nori_raft::Configuration;
 use norikv_types::{LogIndex, Version, WallMs};
 use serde::de::DeserializeOwned;
@@ -83,21 +83,19 @@ impl StoredValue {
     }
 }
 
-/// A client's value with the version of the write that stored it, and when it expires.
-pub(crate) fn encode_value(version: Version, expires_at: Option<WallMs>, value: &[u8]) -> Bytes {
-    let mut bytes = Vec::with_capacity(1 + 3 * VARINT_BYTES_MAX + value.len());
-    let mut bytes = match expires_at {
-        None => {
-            bytes.push(VALUE);
-            extend(bytes, &version)
-        }
-        Some(at) => {
-            bytes.push(EXPIRING);
-            extend(bytes, &(version, at))
-        }
-    };
-    bytes.extend_from_slice(value);
-    bytes.into()
+/// Appends a client's value with the version of the write that stored it, and when it expires.
+pub(crate) fn write_value(
+    version: Version,
+    expires_at: Option<WallMs>,
+    value: &[u8],
+    out: &mut BytesMut,
+) {
+    out.reserve(HEAD_BYTES_MAX + value.len());
+    match expires_at {
+        None => write_head(VALUE, &version, out),
+        Some(at) => write_head(EXPIRING, &(version, at), out),
+    }
+    out.extend_from_slice(value);
 }
 
 /// What is stored under a client's `key`.
@@ -143,6 +141,11 @@ pub(crate) fn expiry_of(stored: &[u8]) -> Option<WallMs> {
 /// The group's record.
 pub(crate) fn encode_group(record: GroupRecord) -> Bytes {
     encode(GROUP, &record)
+}
+
+/// Appends the group's record.
+pub(crate) fn write_group(record: GroupRecord, out: &mut BytesMut) {
+    write_head(GROUP, &record, out);
 }
 
 /// The group's record that is stored under `key`.
@@ -221,13 +224,18 @@ pub(crate) fn decode_timer(key: &[u8], stored: &Bytes) -> Result<Timer, PortErro
 fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
     let mut bytes = Vec::with_capacity(1 + 6 * VARINT_BYTES_MAX);
     bytes.push(kind);
-    extend(bytes, content).into()
+    match postcard::to_extend(content, bytes) {
+        Ok(bytes) => bytes.into(),
+        Err(error) => unreachable!("a growing buffer takes every record: {error}"),
+    }
 }
 
-fn extend<T: Serialize>(bytes: Vec<u8>, content: &T) -> Vec<u8> {
-    match postcard::to_extend(content, bytes) {
-        Ok(bytes) => bytes,
-        Err(error) => unreachable!("a growing buffer takes every record: {error}"),
+/// Appends `kind` and at most three numbers.
+fn write_head<T: Serialize>(kind: u8, numbers: &T, out: &mut BytesMut) {
+    let mut head = [0; HEAD_BYTES_MAX];
+    match postcard::to_slice(&(kind, numbers), &mut head) {
+        Ok(head) => out.extend_from_slice(head),
+        Err(error) => unreachable!("a head has at most three numbers: {error}"),
     }
 }
 
@@ -283,6 +291,7 @@ const REMOVAL: u8 = 7;
 const TIMER: u8 = 8;
 /// Longest varint of 64 bits.
 const VARINT_BYTES_MAX: usize = 10;
+const HEAD_BYTES_MAX: usize = 1 + 3 * VARINT_BYTES_MAX;
 
 #[cfg(test)]
 mod tests;

@@ -9,7 +9,6 @@ use norikv_placement::{Placement, shard_of};
 use norikv_protocol::{Answer, Check, Compare, Expect, Step, StepAnswer, Transaction};
 use norikv_types::{GroupId, LogIndex, Mutant, NodeId, Prng, ShardId, Term, Version, WallMs};
 
-use super::changes::Changes;
 use super::sessions::SESSION_AGE_MS;
 use super::*;
 use crate::command::{Command, Decided, Operation, Outcome};

@@ -32,13 +32,19 @@ fn frame() -> Bytes {
     let mut writer = FrameWriter::new(77, NodeId(1));
     writer.push(NodeId(2), Lane::Append, &item(b"one"));
     writer.push(NodeId(2), Lane::Append, &item(b"two"));
-    let mut frames = writer.take();
+    let mut frames = frames_of(&mut writer);
     assert_eq!(frames.len(), 1, "one frame a peer and lane");
     frames.remove(0).2
 }
 
 fn open(bytes: &[u8]) -> Result<FrameReader<'_>, FrameRefusal> {
     FrameReader::open(bytes, 77, NodeId(1), NodeId(2))
+}
+
+fn frames_of(writer: &mut FrameWriter) -> Vec<(NodeId, Lane, Bytes)> {
+    let mut frames = Vec::new();
+    writer.take(|to, lane, frame| frames.push((to, lane, frame)));
+    frames
 }
 
 #[test]
@@ -86,7 +92,7 @@ fn writer_starts_a_new_frame_at_the_size_limit() {
     for _ in 0..count {
         writer.push(NodeId(2), Lane::Snapshot, &big);
     }
-    let frames = writer.take();
+    let frames = frames_of(&mut writer);
     assert!(frames.len() > 1);
     let mut total = 0;
     for (_, _, bytes) in &frames {
@@ -124,7 +130,7 @@ fn the_layout_of_protocol_1_is_as_written_in_docs() {
         at_least: LogIndex(20),
     });
     writer.push(NodeId(2), Lane::Snapshot, &fetch);
-    let frames = writer.take();
+    let frames = frames_of(&mut writer);
     assert_eq!(
         frames[0].2[..],
         [

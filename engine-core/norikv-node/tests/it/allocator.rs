@@ -1,4 +1,4 @@
-//! Counts the bytes of heap that a thread holds.
+//! Counts the allocations of a thread, and the bytes of heap that it holds.
 #![expect(
     unsafe_code,
     reason = "an allocator is unsafe by its nature; this one only counts"
@@ -9,6 +9,7 @@ use std::cell::Cell;
 
 thread_local! {
     static LIVE: Cell<i64> = const { Cell::new(0) };
+        static CALLS: Cell<u64> = const { Cell::new(0) };
     /// The most bytes that were held since [`peak`] began.
     static PEAK: Cell<i64> = const { Cell::new(0) };
 }
@@ -21,6 +22,11 @@ static COUNTING: Counting = Counting;
 /// Bytes that this thread has allocated, less those that it has freed.
 pub(crate) fn live() -> i64 {
     LIVE.get()
+}
+
+/// The number of allocations that this thread has made.
+pub(crate) fn calls() -> u64 {
+    CALLS.get()
 }
 
 /// Runs `work`; returns the most bytes that this thread held meanwhile in addition.
@@ -50,6 +56,7 @@ fn bytes(layout: Layout) -> i64 {
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(bytes(layout));
+        let _ended = CALLS.try_with(|calls| calls.set(calls.get() + 1));
         // SAFETY: the caller's promises are passed on.
         unsafe { System.alloc(layout) }
     }

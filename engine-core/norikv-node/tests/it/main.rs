@@ -10,6 +10,7 @@ mod cluster;
 mod memory;
 
 mod access;
+mod allocations;
 mod allocator;
 mod beginning;
 mod calls;

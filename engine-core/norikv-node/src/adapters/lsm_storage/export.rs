@@ -34,7 +34,7 @@ impl LsmExport {
     /// Creates an export of the `ranges` of `group` in `view`. `record` is the group's record in
     /// that view.
     pub(super) fn new(
-        view: &LsmView,
+        view: &LsmView<'_>,
         group: GroupId,
         record: GroupRecord,
         ranges: [Range<Bytes>; 2],

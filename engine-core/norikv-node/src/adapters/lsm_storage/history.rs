@@ -74,7 +74,7 @@ impl History {
     }
 
     /// Adds the events of the entries up to `applied`.
-    pub(super) fn add(&mut self, events: Vec<WatchEvent>, applied: LogIndex) {
+    pub(super) fn add(&mut self, events: impl IntoIterator<Item = WatchEvent>, applied: LogIndex) {
         for event in events {
             if self
                 .events

@@ -68,7 +68,7 @@ struct Step {
 impl GroupIndex {
     /// The index in `view`, where the group has `record`.
     pub(super) fn open(
-        view: &LsmView,
+        view: &LsmView<'_>,
         (group, shards): (GroupId, &Range<ShardId>),
         record: GroupRecord,
     ) -> Result<Self, PortError> {

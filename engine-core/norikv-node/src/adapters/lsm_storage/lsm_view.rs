@@ -12,9 +12,10 @@ use super::errors::from_lsm;
 
 /// An LSM and one of its snapshots.
 #[derive(Debug)]
-pub(super) struct LsmView {
-    lsm: Lsm,
-    snapshot: Snapshot,
+pub(super) struct LsmView<'a> {
+    lsm: &'a Lsm,
+    /// `None`: each read sees the newest state.
+    snapshot: Option<Snapshot>,
     /// Whether `get` may read the disk. If not, it fails instead.
     reads_disk: bool,
 }
@@ -22,18 +23,26 @@ pub(super) struct LsmView {
 /// A cursor over a range of a snapshot.
 pub(super) struct LsmCursor(Iter);
 
-impl LsmView {
+impl<'a> LsmView<'a> {
     /// The store as it is now.
-    pub(super) fn new(lsm: &Lsm) -> Self {
+    pub(super) fn new(lsm: &'a Lsm) -> Self {
         Self {
-            lsm: lsm.clone(),
-            snapshot: lsm.snapshot(),
+            snapshot: Some(lsm.snapshot()),
+            ..Self::of_writer(lsm)
+        }
+    }
+
+    /// A view for the only writer of the keys that it reads, which needs no snapshot.
+    pub(super) const fn of_writer(lsm: &'a Lsm) -> Self {
+        Self {
+            lsm,
+            snapshot: None,
             reads_disk: true,
         }
     }
 
     /// A view of the current state that serves only point lookups from memory.
-    pub(super) fn cached(lsm: &Lsm) -> Self {
+    pub(super) fn cached(lsm: &'a Lsm) -> Self {
         Self {
             reads_disk: false,
             ..Self::new(lsm)
@@ -41,18 +50,25 @@ impl LsmView {
     }
 }
 
-impl StateView for LsmView {
+impl StateView for LsmView<'_> {
     type Cursor = LsmCursor;
 
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, PortError> {
         if !self.reads_disk && !self.lsm.is_cached(key) {
             return Err(PortError::new(PortErrorKind::Other, "not in memory"));
         }
-        self.lsm.get_at(key, &self.snapshot).map_err(from_lsm)
+        match &self.snapshot {
+            Some(snapshot) => self.lsm.get_at(key, snapshot),
+            None => self.lsm.get(key),
+        }
+        .map_err(from_lsm)
     }
 
     fn range(&self, from: Bytes, to: Bytes) -> LsmCursor {
-        LsmCursor(self.lsm.iter(from..to, &self.snapshot))
+        LsmCursor(match &self.snapshot {
+            Some(snapshot) => self.lsm.iter(from..to, snapshot),
+            None => self.lsm.iter(from..to, &self.lsm.snapshot()),
+        })
     }
 }
 

@@ -207,17 +207,11 @@ impl LocalReplica {
             .collect()
     }
 
-    /// Removes and returns the proposals at or below `index`.
-    pub(super) fn take_proposals(
-        &mut self,
-        index: LogIndex,
-    ) -> BTreeMap<(LogIndex, Term), PendingId> {
-        let next = (index.next(), Term(0));
-        let rest = match self.proposals.last_key_value() {
-            Some((last, _)) if *last >= next => self.proposals.split_off(&next),
-            _ => BTreeMap::new(),
-        };
-        core::mem::replace(&mut self.proposals, rest)
+    /// Removes and returns the first proposal whose index is applied.
+    pub(crate) fn pop_applied_proposal(&mut self) -> Option<(Version, PendingId)> {
+        let first = self.proposals.first_entry()?;
+        let (index, term) = *first.key();
+        (index <= self.applied.index).then(|| (Version { term, index }, first.remove()))
     }
 
     /// The members and the leader of its group.

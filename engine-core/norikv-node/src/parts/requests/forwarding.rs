@@ -3,7 +3,7 @@
 //! **Invariant: a request is carried out at most once between two restarts of this node**, however
 //! often its frame arrives.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use core::time::Duration;
 
@@ -31,7 +31,8 @@ pub(crate) struct SeenRequests {
 struct Window {
     /// Tokens at or below this one were seen already, or are too old to check.
     floor: u64,
-    tokens: BTreeSet<u64>,
+    /// Ascending. Tokens nearly always arrive in that order.
+    tokens: VecDeque<u64>,
 }
 
 impl SeenRequests {
@@ -46,11 +47,17 @@ impl SeenRequests {
             }
         }
         let window = self.windows.entry((from, boot)).or_default();
-        if token <= window.floor || !window.tokens.insert(token) {
+        let tokens = &mut window.tokens;
+        let place = match tokens.back() {
+            Some(newest) if *newest >= token => tokens.binary_search(&token).err(),
+            _ => Some(tokens.len()),
+        };
+        let Some(place) = place.filter(|_| token > window.floor) else {
             return false;
-        }
-        if window.tokens.len() > TOKENS_MAX
-            && let Some(lowest) = window.tokens.pop_first()
+        };
+        tokens.insert(place, token);
+        if tokens.len() > TOKENS_MAX
+            && let Some(lowest) = tokens.pop_front()
         {
             window.floor = lowest;
         }

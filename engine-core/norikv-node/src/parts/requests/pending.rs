@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 
 use super::NewRequest;
+use super::by_number::ByNumber;
 use crate::parts::context::Context;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{MapTaskId, PendingId, ScanId, WatchId};
@@ -126,10 +127,8 @@ pub(crate) enum Client {
     Host(RequestId, CallKind),
     /// Another node that forwarded it.
     Peer { node: NodeId, boot: u64, token: u64 },
-    /// A scan, which gets a page of some of its groups.
+    /// A scan, which gets a page or a confirmation of some of its groups.
     Scan(ScanId),
-    /// A scan that will read this group together with other local ones.
-    Confirm(ScanId),
     /// Reads of the group that wait for a tick.
     Tick,
     /// A watch of a group that has no replica here.
@@ -179,11 +178,11 @@ pub(crate) enum Stage {
 #[derive(Debug, Default)]
 pub(crate) struct PendingRequests {
     next: u64,
-    by_id: BTreeMap<PendingId, PendingRequest>,
+    by_id: ByNumber<PendingRequest>,
     deadlines: BTreeSet<(Mono, PendingId)>,
     /// When to check a request again.
     timers: BTreeSet<(Mono, PendingId)>,
-    tokens: BTreeMap<u64, PendingId>,
+    tokens: ByNumber<PendingId>,
     next_token: u64,
     parked: BTreeSet<(GroupId, PendingId)>,
     forwarded: BTreeSet<(GroupId, PendingId)>,
@@ -201,21 +200,21 @@ impl PendingRequests {
         self.next += 1;
         let id = PendingId(self.next);
         self.deadlines.insert((pending.deadline, id));
-        self.by_id.insert(id, pending);
+        self.by_id.insert(id.0, pending);
         id
     }
 
     pub(crate) fn get(&self, id: PendingId) -> Option<&PendingRequest> {
-        self.by_id.get(&id)
+        self.by_id.get(id.0)
     }
 
     pub(crate) fn get_mut(&mut self, id: PendingId) -> Option<&mut PendingRequest> {
-        self.by_id.get_mut(&id)
+        self.by_id.get_mut(id.0)
     }
 
     /// Sets the stage of a request and updates the indexes by stage.
     pub(super) fn set_stage(&mut self, id: PendingId, stage: Stage) {
-        let Some(pending) = self.by_id.get_mut(&id) else {
+        let Some(pending) = self.by_id.get_mut(id.0) else {
             return;
         };
         let group = pending.group;
@@ -225,7 +224,7 @@ impl PendingRequests {
                 self.parked.remove(&(group, id));
             }
             Stage::Forwarded { token, .. } => {
-                self.tokens.remove(&token);
+                self.tokens.remove(token);
                 self.forwarded.remove(&(group, id));
             }
             Stage::New
@@ -265,15 +264,20 @@ impl PendingRequests {
     }
 
     pub(super) fn by_token(&self, token: u64) -> Option<PendingId> {
-        self.tokens.get(&token).copied()
+        self.tokens.get(token).copied()
     }
 
     pub(crate) fn remove(&mut self, id: PendingId) -> Option<PendingRequest> {
         self.set_stage(id, Stage::New);
         self.progress.remove(&id);
-        let pending = self.by_id.remove(&id)?;
+        let pending = self.by_id.remove(id.0)?;
         self.deadlines.remove(&(pending.deadline, id));
         Some(pending)
+    }
+
+    pub(super) fn trim(&mut self) {
+        self.by_id.trim();
+        self.tokens.trim();
     }
 
     /// Schedules a check of the request at `at`.
@@ -325,9 +329,10 @@ impl PendingRequests {
 
     /// Whether an internal request with the same work is pending.
     pub(crate) fn has_internal(&self, group: GroupId, work: &Work) -> bool {
-        self.by_id.values().any(|pending| {
+        let is_same = |pending: &PendingRequest| {
             pending.client == Client::Internal && pending.group == group && pending.work == *work
-        })
+        };
+        self.ids_where(is_same).next().is_some()
     }
 
     /// Whether a client's change that is under way here adds one of the nodes.
@@ -337,7 +342,7 @@ impl PendingRequests {
             _ => false,
         };
         let changing = self.changing(group);
-        let mut changing = changing.iter().filter_map(|id| self.by_id.get(id));
+        let mut changing = changing.iter().filter_map(|id| self.get(*id));
         changing.any(|pending| pending.client != Client::Internal && adds(pending))
     }
 
@@ -347,11 +352,7 @@ impl PendingRequests {
             pending.group == group
                 && !matches!(pending.stage, Stage::Forwarded { .. } | Stage::Reading)
         };
-        self.by_id
-            .iter()
-            .filter(|(_, pending)| here(pending))
-            .map(|(id, _)| *id)
-            .collect()
+        self.ids_where(here).collect()
     }
 
     /// The tokens of the lookups under way in a group.
@@ -360,8 +361,9 @@ impl PendingRequests {
             let watches = pending.work.is_watch();
             pending.group == group && pending.stage == Stage::Reading && !watches
         };
-        let lookups = self.by_id.iter().filter(|(_, pending)| is_lookup(pending));
-        lookups.map(|(id, _)| ReadToken(id.0)).collect()
+        self.ids_where(is_lookup)
+            .map(|id| ReadToken(id.0))
+            .collect()
     }
 
     /// Requests of a group that were forwarded to a node other than `leader`, and may be sent to
@@ -380,19 +382,23 @@ impl PendingRequests {
 
     /// Requests that were forwarded to `node`.
     pub(crate) fn forwarded_to(&self, node: NodeId) -> Vec<PendingId> {
-        self.tokens
-            .values()
-            .copied()
-            .filter(|id| {
-                self.by_id.get(id).is_some_and(
-                    |pending| matches!(pending.stage, Stage::Forwarded { to, .. } if to == node),
-                )
-            })
-            .collect()
+        let is_there = |id: &PendingId| {
+            let stage = self.get(*id).map(|pending| pending.stage);
+            matches!(stage, Some(Stage::Forwarded { to, .. }) if to == node)
+        };
+        self.tokens.select(is_there).map(|(_, id)| *id).collect()
     }
 
     pub(crate) fn ids(&self) -> Vec<PendingId> {
-        self.by_id.keys().copied().collect()
+        self.ids_where(|_| true).collect()
+    }
+
+    /// Ascending.
+    fn ids_where(
+        &self,
+        is_wanted: impl Fn(&PendingRequest) -> bool,
+    ) -> impl Iterator<Item = PendingId> {
+        self.by_id.select(is_wanted).map(|(id, _)| PendingId(*id))
     }
 
     /// Requests that were forwarded to `node`, and are safe to repeat.

@@ -7,14 +7,14 @@
 use alloc::boxed::Box;
 
 use norikv_protocol::{Answer, Failure};
-use norikv_types::LogIndex;
+use norikv_types::{LogIndex, Mono};
 
 use super::pending::Stage;
 use super::{Action, Requests};
 use crate::ReadToken;
 use crate::io::Output;
 use crate::parts::context::Context;
-use crate::parts::ids::PendingId;
+use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::limits::share_bytes;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
@@ -144,6 +144,15 @@ impl Requests {
         let read = ReadToken(id.0);
         cx.outbox.push_back(Output::Read { read, query });
         None
+    }
+
+    /// When the request behind a lookup times out; `None` for the lookup of a watch.
+    pub(crate) fn read_deadline(&self, now: Mono, read: ReadToken) -> Option<Mono> {
+        if WatchId::of(read).is_some() {
+            return None;
+        }
+        let pending = self.table.get(PendingId(read.0));
+        Some(pending.map_or(now, |pending| pending.deadline))
     }
 
     /// Ends a read with the `result` of its lookup, or dispatches a write with its growth.

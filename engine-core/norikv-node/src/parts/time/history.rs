@@ -113,8 +113,9 @@ impl Samples {
         let mut last = 0;
         for next in 1..self.0.len() {
             let sample = self.0[next];
-            let apart = |before: Sample| sample.at.since(before.at) * 8;
-            if last == 0 || apart(self.0[last - 1]) >= now.since(sample.at) {
+            let nanos = |from: Mono, to: Mono| to.as_nanos().saturating_sub(from.as_nanos());
+            let apart = |before: Sample| nanos(before.at, sample.at).saturating_mul(8);
+            if last == 0 || apart(self.0[last - 1]) >= nanos(sample.at, now) {
                 last += 1;
             }
             self.0[last] = sample;

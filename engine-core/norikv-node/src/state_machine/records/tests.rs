@@ -51,6 +51,12 @@ fn sessions() -> Vec<Session> {
     outcomes.into_iter().map(session).collect()
 }
 
+fn encode_value(version: Version, expires_at: Option<WallMs>, value: &[u8]) -> Bytes {
+    let mut bytes = BytesMut::new();
+    write_value(version, expires_at, value, &mut bytes);
+    bytes.freeze()
+}
+
 #[test]
 fn the_layout_is_as_written() {
     let value = encode_value(VERSION, None, b"hello");

@@ -37,7 +37,7 @@ fn events_come_once_and_in_order_for_any_page_size() {
         // Every third entry changes three keys at once.
         let keys = 1 + 2 * u64::from(index % 3 == 0);
         let events = (0..keys).map(|key| event(index, &key.to_string()));
-        history.add(events.collect(), LogIndex(index));
+        history.add(events, LogIndex(index));
     }
     for limit in [1, 2, 3, 7, 1_000] {
         let (mut after, mut all) = (LogIndex(4), Vec::new());

@@ -1,6 +1,7 @@
 //! The index lists what the shards hold, however the records came to be there.
 
 use super::*;
+use crate::adapters::lsm_storage::indexer::IndexState;
 use crate::state_machine::{index_prefix, is_indexed};
 
 impl Replica {

@@ -21,3 +21,10 @@ fn request_older_than_the_window_counts_as_duplicate() {
     assert!(!seen.record_if_new(NodeId(2), 7, last));
     assert!(seen.record_if_new(NodeId(2), 7, last + 1));
 }
+
+#[test]
+fn request_that_was_overtaken_is_new_once() {
+    let mut seen = SeenRequests::default();
+    let is_new = [5, 2, 3, 2, 5, 3].map(|token| seen.record_if_new(NodeId(2), 7, token));
+    assert_eq!(is_new, [true, true, true, false, false, false]);
+}

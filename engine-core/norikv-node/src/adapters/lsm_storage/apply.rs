@@ -1,0 +1,102 @@
+//! Executes entries, and writes their changes, the index and the group's record in one batch.
+
+use alloc::vec::Vec;
+
+use nori_lsm::WriteBatch;
+use nori_raft::Entry;
+use norikv_protocol::WatchEvent;
+use norikv_types::GroupId;
+
+use super::errors::from_lsm;
+use super::indexer::{IndexState, IndexWriter};
+use super::lsm_view::LsmView;
+#[cfg(feature = "mutants")]
+use super::mutants;
+use super::{BATCH_BYTES, Inner};
+use crate::PortError;
+use crate::command::Decided;
+use crate::state_machine::{Changes, Executed, StateMachine, group_key, index_mark_key};
+
+/// The memory of the last apply, for the next one. With many groups, most applies have one entry.
+#[derive(Debug, Default)]
+pub(super) struct Spare {
+    changes: Changes,
+    events: Vec<WatchEvent>,
+    index_writer: IndexWriter,
+}
+
+impl Inner {
+    /// Executes some of `entries`, at least one, and writes their changes in one batch.
+    pub(super) fn apply_some<'a>(
+        &self,
+        group: GroupId,
+        entries: &mut impl Iterator<Item = &'a Entry>,
+        decided: &mut Vec<Decided>,
+    ) -> Result<(), PortError> {
+        let replica = self.replica(group);
+        let index = replica.index.state.lock();
+        let view = LsmView::of_writer(&self.lsm);
+        let before = replica.positions.lock().last();
+        #[cfg(feature = "mutants")]
+        let before = mutants::at_local_time(before, &*self.local_clock).unwrap_or(before);
+        let mut sessions = replica.sessions.lock();
+        let Spare {
+            changes,
+            events,
+            mut index_writer,
+        } = core::mem::take(&mut *self.spare.lock());
+        let mut machine =
+            StateMachine::new(&view, group, self.shards(group), before, &mut sessions)
+                .reusing(changes, events);
+        while machine.bytes() < BATCH_BYTES
+            && let Some(entry) = entries.next()
+        {
+            decided.push(machine.execute(entry)?);
+        }
+        if machine.record() == before {
+            return Ok(());
+        }
+        let Executed {
+            mut changes,
+            record,
+            mut events,
+            expiries,
+        } = machine.finish();
+
+        // The index takes at most as many bytes again.
+        let bytes = usize::try_from(changes.bytes()).unwrap_or(0);
+        let mut batch = WriteBatch::with_capacity(bytes + bytes.min(64 << 10));
+        for (key, value) in changes.iter() {
+            let value = value.map(|value| &**value);
+            match value {
+                Some(value) => batch.put(key, value),
+                None => batch.delete(key),
+            };
+            if *index != IndexState::Unneeded {
+                index_writer.follow(&mut batch, group, (key, value));
+            }
+        }
+        if *index == IndexState::Complete
+            && let Some(Some(record)) = changes.of(&group_key(group))
+        {
+            batch.put(&index_mark_key(group), record);
+        }
+        let seqno = self.lsm.write(batch).map_err(from_lsm)?;
+        replica.positions.lock().applied(seqno, record);
+        self.histories.update(group, |history| {
+            history.add(events.drain(..), record.applied.index);
+            history.mark_expiries(expiries);
+        });
+
+        changes.clear();
+        events.shrink_to(SPARE_EVENTS_MAX);
+        *self.spare.lock() = Spare {
+            changes,
+            events,
+            index_writer,
+        };
+        Ok(())
+    }
+}
+
+const SPARE_EVENTS_MAX: usize = 128;
