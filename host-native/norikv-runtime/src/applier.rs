@@ -53,20 +53,18 @@ impl ApplyScheduler {
         }
     }
 
-    /// Applies `task` and returns its results, or passes it to the apply thread and returns no
-    /// results.
-    pub(crate) fn run(&mut self, task: ApplyTask) -> Vec<Input> {
+    /// Applies `task` and adds its results to `inputs`, or passes it to the apply thread.
+    pub(crate) fn run(&mut self, task: ApplyTask, inputs: &mut Vec<Input>) {
         let bytes: u64 = task.entries.iter().map(Entry::size).sum();
         if self.outstanding == 0
             && bytes <= self.budget_bytes
             && (self.applier.storage).applies_in_memory(task.group, &task.entries)
         {
             self.budget_bytes -= bytes;
-            return self.applier.run(&task);
+            return self.applier.run(&task, inputs);
         }
         self.outstanding += 1;
         submit(&self.thread, task);
-        Vec::new()
     }
 
     /// Records that the apply thread has delivered the results of one task.
@@ -99,14 +97,16 @@ impl Applier {
     /// The main loop of the apply thread.
     pub(crate) fn serve(&self, tasks: &Receiver<ApplyTask>, inbox: &Inbox) {
         for task in tasks {
-            inbox.put(Message::Applied(self.run(&task)));
+            let mut inputs = Vec::new();
+            self.run(&task, &mut inputs);
+            inbox.put(Message::Applied(inputs));
         }
     }
 
-    fn run(&self, task: &ApplyTask) -> Vec<Input> {
+    fn run(&self, task: &ApplyTask, inputs: &mut Vec<Input>) {
         let (worker, jobs_due) = &mut *self.worker.lock();
         let start = self.clock.now();
-        let mut inputs: Vec<Input> = worker.run(task).into_iter().collect();
+        inputs.extend(worker.run(task));
         if let Some(traces) = &self.shared.traces {
             let entries = (task.group, &*task.entries);
             traces.note(StepKind::Apply, entries, (start, self.clock.now()));
@@ -116,7 +116,6 @@ impl Applier {
             *jobs_due = start + JOBS_INTERVAL;
             self.jobs.wake();
         }
-        inputs
     }
 }
 

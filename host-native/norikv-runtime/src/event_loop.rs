@@ -4,7 +4,6 @@
 //! founding or a new map is stored. It does work itself only if that needs no disk. `now` is read
 //! for each input, not once per turn, so that a lease is never checked against an outdated time.
 
-use std::collections::BTreeMap;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +18,7 @@ use norikv_node::{Directory, Event, Lane, RequestId};
 use norikv_placement::ClusterMap;
 use norikv_transport_quic::{Inbound, Refusal, SendError};
 use norikv_types::{Mono, NodeId};
+use slab::Slab;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::{Instant, Sleep, sleep};
@@ -47,9 +47,8 @@ pub(crate) struct EventLoop {
     pub(crate) shared: Arc<Shared>,
     /// Traces of writes, if enabled.
     pub(crate) traces: Option<Proposals>,
-    /// Reply channels of unanswered calls.
-    pub(crate) waiting: BTreeMap<RequestId, Reply>,
-    pub(crate) next_request: u64,
+    /// Reply channels of unanswered calls. A call's slot is its [`RequestId`].
+    pub(crate) waiting: Slab<Reply>,
     /// When to pass the time of day to the node again.
     pub(crate) wall_due: Mono,
     /// When this process first had a connection to a peer.
@@ -157,9 +156,7 @@ impl EventLoop {
                     let waited = self.clock.now().since(queued_at).as_millis();
                     *age_ms = age_ms.saturating_add(u64::try_from(waited).unwrap_or(u64::MAX));
                 }
-                let request = RequestId(self.next_request);
-                self.next_request += 1;
-                self.waiting.insert(request, reply);
+                let request = RequestId(self.waiting.insert(reply) as u64);
                 self.feed(Input::Call {
                     request,
                     call,
@@ -182,7 +179,7 @@ impl EventLoop {
         Turn::Continue
     }
 
-    fn handle_results(&mut self, inputs: Vec<Input>) {
+    fn handle_results(&mut self, inputs: impl IntoIterator<Item = Input>) {
         for input in inputs {
             match &input {
                 Input::LogFailed(error) => tracing::error!(%error, "the log failed"),
@@ -276,8 +273,9 @@ impl EventLoop {
                 }
                 return self.flush();
             }
-            let results = core::mem::take(&mut self.out.results);
-            self.handle_results(results);
+            let mut results = core::mem::take(&mut self.out.results);
+            self.handle_results(results.drain(..));
+            self.out.results = results;
         }
     }
 
@@ -294,7 +292,7 @@ impl EventLoop {
                 if let Some(traces) = &self.traces {
                     traces.committed(task.group, &task.entries, self.clock.now());
                 }
-                self.out.results.extend(self.queues.applies.run(task));
+                self.queues.applies.run(task, &mut self.out.results);
             }
             Task::Read(task) => {
                 let deadline = |read| self.node.read_deadline(read);
@@ -310,7 +308,8 @@ impl EventLoop {
                 }
             }
             Task::Reply { request, result } => {
-                if let Some(reply) = self.waiting.remove(&request) {
+                let slot = usize::try_from(request.0).unwrap_or(usize::MAX);
+                if let Some(reply) = self.waiting.try_remove(slot) {
                     // The caller may have gone away.
                     let _gone = reply.send(result);
                 }
@@ -353,7 +352,9 @@ impl EventLoop {
     /// slower.
     fn flush(&mut self) {
         if !self.out.log.is_empty() {
-            self.queues.log(core::mem::take(&mut self.out.log));
+            // The next turn will have about as many.
+            let next = Vec::with_capacity(self.out.log.len());
+            self.queues.log(core::mem::replace(&mut self.out.log, next));
         }
         for (to, lane, frame) in self.out.frames.drain(..) {
             match self.transport.send(to, lane, frame) {

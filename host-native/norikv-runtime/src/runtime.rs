@@ -2,7 +2,7 @@
 
 use core::fmt;
 use core::time::Duration;
-use std::collections::BTreeMap;
+
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
@@ -15,6 +15,7 @@ use norikv_node::node::Node;
 use norikv_node::ports::Storage;
 use norikv_node::{Maintenance, Membership, PortErrorKind, Router};
 use norikv_types::Mono;
+use slab::Slab;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::event_loop::{EventLoop, TurnOutputs};
@@ -113,8 +114,7 @@ impl Runtime {
             transport,
             traces: shared.traces.clone().map(Proposals::new),
             shared: Arc::clone(&shared),
-            waiting: BTreeMap::new(),
-            next_request: 1,
+            waiting: Slab::new(),
             wall_due: Mono::ZERO,
             first_connected: None,
             out: TurnOutputs::default(),

@@ -5,6 +5,7 @@
 //! stream, that of the control lane, carries the node's introduction before any frame.
 
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use tokio::sync::{Semaphore, watch};
 use crate::credentials::{ALPN_WITH_INTRODUCTION, certificate_is_for};
 use crate::lane;
 use crate::peer::{ConnectionState, LINGER, Peer, close};
-use crate::queue::LENGTH_SIZE;
+use crate::queue::{Batch, LENGTH_SIZE};
 use crate::transport::Shared;
 use crate::{Credit, DownReason, Hello, Inbound, Lane, Refusal};
 
@@ -402,20 +403,21 @@ async fn write_lane(
     mut stream: SendStream,
     mut stop: watch::Receiver<bool>,
 ) {
-    let queue = peer.queue(lane);
+    let (queue, mut batch) = (peer.queue(lane), Batch::default());
+    let mut stopped = pin!(stream.stopped());
     loop {
         if *stop.borrow() {
             break;
         }
-        let mut chunks = queue.take(BATCH_BYTES);
+        let chunks = queue.take(BATCH_BYTES, &mut batch);
         if chunks.is_empty() {
             tokio::select! {
                 biased;
                 _ = stop.changed() => break,
                 () = queue.changed() => {}
-                _ = stream.stopped() => break,
+                _ = &mut stopped => break,
             }
-        } else if stream.write_all_chunks(&mut chunks).await.is_err() {
+        } else if stream.write_all_chunks(chunks).await.is_err() {
             break;
         }
     }

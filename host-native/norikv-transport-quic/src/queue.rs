@@ -26,6 +26,23 @@ struct Waiting {
     bytes: usize,
 }
 
+/// The memory for what a consumer takes from its queue. One buffer serves many batches.
+#[derive(Debug)]
+pub(crate) struct Batch {
+    chunks: Vec<Bytes>,
+    small: BytesMut,
+}
+
+impl Default for Batch {
+    fn default() -> Self {
+        Self {
+            chunks: Vec::new(),
+            // A buffer that is used up is replaced by one of the same size.
+            small: BytesMut::with_capacity(COPY_MAX),
+        }
+    }
+}
+
 /// The queue is full and does not drop old frames to make room.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Full;
@@ -65,11 +82,11 @@ impl LaneQueue {
     }
 
     /// Dequeues frames until their total size reaches `bytes_max`, and prefixes each frame with its
-    /// length. Small frames are copied into one buffer to save writes. The result is empty if the
+    /// length. Small frames are copied into one buffer to save writes. The batch is empty if the
     /// queue is empty.
-    pub(crate) fn take(&self, bytes_max: usize) -> Vec<Bytes> {
-        let mut chunks = Vec::new();
-        let mut small = BytesMut::new();
+    pub(crate) fn take<'a>(&self, bytes_max: usize, batch: &'a mut Batch) -> &'a mut [Bytes] {
+        let Batch { chunks, small } = batch;
+        chunks.clear();
         let mut taken = 0;
         let mut waiting = self.waiting.lock();
         while taken < bytes_max {
@@ -89,7 +106,7 @@ impl LaneQueue {
         }
         drop(waiting);
         if !small.is_empty() {
-            chunks.push(small.freeze());
+            chunks.push(small.split().freeze());
         }
         chunks
     }

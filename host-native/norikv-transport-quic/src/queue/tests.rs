@@ -11,17 +11,21 @@ fn flat(chunks: &[Bytes]) -> Vec<u8> {
         .collect()
 }
 
+fn take(queue: &LaneQueue, bytes_max: usize) -> Vec<Bytes> {
+    queue.take(bytes_max, &mut Batch::default()).to_vec()
+}
+
 #[test]
 fn small_frames_are_length_prefixed_and_coalesced_into_one_chunk() {
     let queue = LaneQueue::new(8, 1 << 20, true);
     queue.push(frame(1, 2)).expect("room");
     queue.push(frame(2, 0)).expect("room");
     queue.push(frame(3, 1)).expect("room");
-    let chunks = queue.take(usize::MAX);
+    let chunks = take(&queue, usize::MAX);
     assert_eq!(chunks.len(), 1);
     assert_eq!(flat(&chunks), [2, 0, 0, 0, 1, 1, 0, 0, 0, 0, 1, 0, 0, 0, 3]);
     assert_eq!(queue.bytes(), 0);
-    assert!(queue.take(usize::MAX).is_empty());
+    assert!(take(&queue, usize::MAX).is_empty());
 }
 
 #[test]
@@ -31,7 +35,7 @@ fn large_frames_are_not_copied_and_stay_in_order() {
     queue.push(frame(1, 1)).expect("room");
     queue.push(large.clone()).expect("room");
     queue.push(frame(2, 1)).expect("room");
-    let chunks = queue.take(usize::MAX);
+    let chunks = take(&queue, usize::MAX);
     assert_eq!(chunks.len(), 3);
     assert_eq!(chunks[1].as_ptr(), large.as_ptr());
     assert_eq!(flat(&chunks[..1]), [1, 0, 0, 0, 1, 1, 64, 0, 0]);
@@ -45,7 +49,7 @@ fn full_lossy_queue_drops_the_oldest_frame() {
         queue.push(frame(byte, 1)).expect("never refuses");
     }
     assert_eq!(
-        flat(&queue.take(usize::MAX)),
+        flat(&take(&queue, usize::MAX)),
         [1, 0, 0, 0, 3, 1, 0, 0, 0, 4]
     );
     assert_eq!(queue.dropped(), 2);
@@ -74,6 +78,6 @@ fn batch_ends_with_the_frame_that_reaches_the_limit() {
     for _ in 0..10 {
         queue.push(frame(1, 96)).expect("room");
     }
-    assert_eq!(flat(&queue.take(250)).len(), 300);
-    assert_eq!(flat(&queue.take(usize::MAX)).len(), 700);
+    assert_eq!(flat(&take(&queue, 250)).len(), 300);
+    assert_eq!(flat(&take(&queue, usize::MAX)).len(), 700);
 }
