@@ -1,11 +1,16 @@
 //! Versions as HTTP entity tags: `"<term>-<index>"`, always strong.
 
+use std::fmt::Write as _;
+
 use norikv_types::{LogIndex, Term, Version};
 
 /// Formats `version` as an entity tag, including the quotes.
 #[must_use]
 pub fn format(version: Version) -> String {
-    format!("\"{version}\"")
+    // `format!` would start with too little room, and grow twice.
+    let mut tag = String::with_capacity(24);
+    let _infallible = write!(tag, "\"{version}\"");
+    tag
 }
 
 /// Parses an entity tag into a version.

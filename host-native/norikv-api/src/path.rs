@@ -1,5 +1,7 @@
 //! Percent-encoding of keys in request paths, so that a key can contain arbitrary bytes.
 
+use std::borrow::Cow;
+
 use bytes::Bytes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encode};
 
@@ -43,9 +45,9 @@ pub fn decode(text: &str) -> Result<Bytes, String> {
         }
         rest = &rest[at + 3..];
     }
-    Ok(Bytes::from(
-        percent_decode(text.as_bytes()).collect::<Vec<u8>>(),
-    ))
+    Ok(Cow::from(percent_decode(text.as_bytes()))
+        .into_owned()
+        .into())
 }
 
 #[cfg(test)]

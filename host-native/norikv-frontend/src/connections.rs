@@ -33,8 +33,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::middleware::from_fn;
-use axum::{Extension, Router};
+use axum::Router;
 use hyper_util::service::TowerToHyperService;
 use nori_observe::{Counter, Gauge, Meter};
 use socket2::{SockRef, TcpKeepalive};
@@ -42,8 +41,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::budget::NodeBudget;
-use crate::watch::Stopping;
-use crate::{Budget, Service};
+
+use crate::{Budget, DirectRoutes, Service};
 use http::HttpConnection;
 pub use limits::ConnectionLimits;
 use lingering::Unread;
@@ -75,6 +74,7 @@ pub async fn serve(
         budget: NodeBudget::new(limits, Gauge::default(), Counter::default()),
         tls: None,
         operators: Operators::default(),
+        direct: None,
         open: Gauge::default(),
         refused: Counter::default(),
     };
@@ -88,11 +88,12 @@ pub struct Connections {
     budget: Arc<NodeBudget>,
     tls: Option<Certificate>,
     operators: Operators,
+    direct: Option<DirectRoutes>,
     open: Gauge,
     refused: Counter,
 }
 
-type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+pub(crate) type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// A guard for one open connection. Dropping it decrements the connection count.
 struct ConnectionGuard(Gauge);
@@ -118,6 +119,7 @@ impl Connections {
             budget: NodeBudget::new(limits, held, evictions),
             tls: None,
             operators: Operators::default(),
+            direct: None,
             open: meter.gauge(
                 "norikv_connections",
                 "Connections of clients that are open.",
@@ -136,6 +138,13 @@ impl Connections {
     pub fn with_tls(self, certificate: Certificate) -> Self {
         let tls = Some(certificate);
         Self { tls, ..self }
+    }
+
+    /// Serves `routes` before the router is asked. Layers around the router do not see them.
+    #[must_use]
+    pub fn with_direct(self, routes: DirectRoutes) -> Self {
+        let direct = Some(routes);
+        Self { direct, ..self }
     }
 
     /// Keeps a few connections above the limit for the admins of `service`, to observe and change
@@ -185,9 +194,6 @@ impl Connections {
     ) -> io::Result<()> {
         // Watches never end by themselves, so they are told to stop.
         let (stopping, stopped) = watch::channel(false);
-        let router = router
-            .layer(Extension(Stopping(stopped.clone())))
-            .layer(from_fn(host::check));
         let all_ended = watch::Sender::new(());
         let overflow = Overflow::new(self.limits, self.operators, self.refused);
         let mut failures = LogThrottle::default();
@@ -205,6 +211,7 @@ impl Connections {
             };
             let connection = HttpConnection {
                 routes: TowerToHyperService::new(router.clone()),
+                direct: self.direct.clone(),
                 limits: self.limits,
                 tls: self.tls.clone(),
                 stopped: stopped.clone(),

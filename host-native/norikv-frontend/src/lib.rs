@@ -28,7 +28,7 @@ pub use connections::{
     Visitor, serve,
 };
 pub use guarded::Guarded;
-pub use port::{Api, ErrorFormat, Port, refuse_operators};
+pub use port::{Api, DirectApi, DirectRoutes, ErrorFormat, Port, refuse_operators};
 pub use service::Service;
 pub use walk::{Deletion, Progress, RangeWalk};
 pub use watch::{Pages, Stopping};

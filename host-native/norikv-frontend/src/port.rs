@@ -1,6 +1,9 @@
 //! Puts several APIs on the HTTP port, behind the checks that every request passes.
 //!
-//! **Invariant: no route is reachable without these checks**: origin, TLS, token and rate.
+//! **Invariant: no route is reachable without these checks**: origin, TLS, token and rate. They are
+//! one function, [`Checks::guard`], which the router and the [direct routes](DirectApi) both call.
+
+mod direct;
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,6 +20,8 @@ use norikv_types::ErrorKind;
 
 use crate::connections::Plaintext;
 use crate::{Caller, Guarded, Service, Visitor, access, audit, origin, reply};
+
+pub use self::direct::{DirectApi, DirectRoutes};
 
 /// A protocol on the HTTP port.
 pub trait Api: Send + Sync + fmt::Debug + 'static {
@@ -92,13 +97,17 @@ impl<S: Service> Port<S> {
 
     /// All routes, behind the checks. [`Connections`](crate::Connections) serves them.
     pub fn router(&self) -> Router {
-        let checks = Arc::new(Checks {
-            service: Arc::clone(&self.service),
-            apis: self.apis.clone(),
-        });
+        let checks = Arc::new(self.checks());
         (self.routes.clone())
             .layer(from_fn_with_state(checks, check_request::<S>))
             .with_state(Arc::clone(&self.service))
+    }
+
+    fn checks(&self) -> Checks<S> {
+        Checks {
+            service: Arc::clone(&self.service),
+            apis: self.apis.clone(),
+        }
     }
 }
 
@@ -128,7 +137,7 @@ async fn check_client(
     }
 }
 
-/// What [`check_request`] needs of a port.
+/// What the checks need of a port.
 struct Checks<S> {
     service: Arc<S>,
     apis: Vec<&'static dyn Api>,
@@ -136,68 +145,85 @@ struct Checks<S> {
 
 async fn check_request<S: Service>(
     State(checks): State<Arc<Checks<S>>>,
-    mut request: Request,
+    request: Request,
     next: Next,
 ) -> Response<Body> {
-    let Checks { service, apis } = &*checks;
-    let refused = origin::refusal(request.method(), request.headers(), service.names());
-    let format = error_format(apis, request.headers());
-    let caller = Caller::of(request.headers());
-    let path = request.uri().path();
-    let is_file = apis.iter().any(|api| api.is_public_file(path));
-    let is_open = is_file || apis.iter().any(|api| api.is_health_check(path));
-    let known = if is_file {
-        access::check_tls(&service.access(), request.extensions().get())
-    } else if is_open {
-        Ok(())
-    } else {
-        let (access, plaintext) = (service.access(), request.extensions().get::<Plaintext>());
-        (access::check_tls(&access, plaintext)).and_then(|()| {
-            if apis.iter().any(|api| api.is_for_joining(path)) {
-                caller.identify(&access, service.cluster_time()).map(drop)
-            } else {
-                caller.admit(&access, service.cluster_time()).map(drop)
-            }
-        })
+    let visitor = request.extensions().get::<Arc<Visitor>>().cloned();
+    let plaintext = request.extensions().get::<Plaintext>().copied();
+    let route = |mut request: Request, guarded: Guarded<S>| {
+        request.extensions_mut().insert(guarded.caller);
+        next.run(request)
     };
-    if let Err(refusal) = &known {
-        let visitor = request.extensions().get::<Arc<Visitor>>();
-        audit::refused(&caller, visitor.map(Arc::as_ref), refusal);
-    }
-    if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
-        match &known {
-            Err(failure) if failure.kind == ErrorKind::Unauthenticated => {
-                // An unread body would pile up in HTTP/2's buffers during the wait.
-                *request.body_mut() = Body::empty();
-                visitor.refused().await;
-            }
-            Ok(()) if !is_open => visitor.welcome(),
-            _ => {}
-        }
-    }
-    request.extensions_mut().insert(caller);
-    let is_counted = service.rate_limit().is_some() && !is_open && refused.is_none();
-    let known = known.and_then(|()| {
-        if is_counted {
-            Guarded::for_request(Arc::clone(service), request.extensions()).count_request()
-        } else {
+    checks.guard(request, (visitor, plaintext), route).await
+}
+
+impl<S: Service> Checks<S> {
+    /// Passes a request from this connection on to `route`, unless a check refuses it.
+    async fn guard<F: Future<Output = Response<Body>>>(
+        &self,
+        mut request: Request,
+        (visitor, plaintext): (Option<Arc<Visitor>>, Option<Plaintext>),
+        route: impl FnOnce(Request, Guarded<S>) -> F,
+    ) -> Response<Body> {
+        let Self { service, apis } = self;
+        let refused = origin::refusal(request.method(), request.headers(), service.names());
+        let format = error_format(apis, request.headers());
+        let caller = Caller::of(request.headers());
+        let path = request.uri().path();
+        let is_file = apis.iter().any(|api| api.is_public_file(path));
+        let is_open = is_file || apis.iter().any(|api| api.is_health_check(path));
+        let known = if is_file {
+            access::check_tls(&service.access(), plaintext.as_ref())
+        } else if is_open {
             Ok(())
+        } else {
+            let access = service.access();
+            (access::check_tls(&access, plaintext.as_ref())).and_then(|()| {
+                if apis.iter().any(|api| api.is_for_joining(path)) {
+                    caller.identify(&access, service.cluster_time()).map(drop)
+                } else {
+                    caller.admit(&access, service.cluster_time()).map(drop)
+                }
+            })
+        };
+        if let Err(refusal) = &known {
+            audit::refused(&caller, visitor.as_deref(), refusal);
         }
-    });
-    let mut response = match (refused, known) {
-        (Some(refused), _) => refused,
-        (None, Err(failure)) => reply::of_error(&ErrorBody::from(&failure)),
-        (None, Ok(())) => next.run(request).await,
-    };
-    if let Some(format) = format.filter(|_| response.status() != StatusCode::OK) {
-        response = reformat(response, format).await;
+        if let Some(visitor) = &visitor {
+            match &known {
+                Err(failure) if failure.kind == ErrorKind::Unauthenticated => {
+                    // An unread body would pile up in HTTP/2's buffers during the wait.
+                    *request.body_mut() = Body::empty();
+                    visitor.refused().await;
+                }
+                Ok(()) if !is_open => visitor.welcome(),
+                _ => {}
+            }
+        }
+        let guarded = Guarded::new(Arc::clone(service), caller).visited_by(visitor.as_ref());
+        let is_counted = service.rate_limit().is_some() && !is_open && refused.is_none();
+        let known = known.and_then(|()| {
+            if is_counted {
+                guarded.count_request()
+            } else {
+                Ok(())
+            }
+        });
+        let mut response = match (refused, known) {
+            (Some(refused), _) => refused,
+            (None, Err(failure)) => reply::of_error(&ErrorBody::from(&failure)),
+            (None, Ok(())) => route(request, guarded).await,
+        };
+        if let Some(format) = format.filter(|_| response.status() != StatusCode::OK) {
+            response = reformat(response, format).await;
+        }
+        // Without this header, a cache may serve a stored response for as long as it likes (RFC 9111
+        // §4.2.2). With the header, a cache may store a value but must revalidate it on each use. If
+        // the value is unchanged, the cache gets a 304 without a body.
+        let cached = response.headers_mut().entry(CACHE_CONTROL);
+        cached.or_insert(HeaderValue::from_static("no-cache"));
+        response
     }
-    // Without this header, a cache may serve a stored response for as long as it likes (RFC 9111
-    // §4.2.2). With the header, a cache may store a value but must revalidate it on each use. If
-    // the value is unchanged, the cache gets a 304 without a body.
-    let cached = response.headers_mut().entry(CACHE_CONTROL);
-    cached.or_insert(HeaderValue::from_static("no-cache"));
-    response
 }
 
 fn error_format(apis: &[&dyn Api], headers: &HeaderMap) -> Option<ErrorFormat> {

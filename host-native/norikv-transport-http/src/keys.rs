@@ -71,14 +71,13 @@ async fn write_call(request: Request, conditions: &Conditions) -> Result<(Call, 
     Ok((Call::Put(put), query))
 }
 
-pub(crate) async fn read<S: Service>(
-    service: Guarded<S>,
-    headers: HeaderMap,
-    uri: Uri,
-) -> Response<Body> {
+pub(crate) async fn read<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
     // A malformed condition does not prevent a read.
-    let conditions = Conditions::of(&headers).unwrap_or_default();
-    match read_call(&uri) {
+    let conditions = Conditions::of(request.headers()).unwrap_or_default();
+    let call = read_call(request.uri());
+    // The head shares the connection's buffer, which can then take the next request.
+    drop(request);
+    match call {
         Ok((call, timeout)) => conditions.of_read(&service, service.call(call, timeout).await),
         Err(refused) => *refused,
     }

@@ -22,8 +22,11 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
             },
         ),
         Ok(Answer::Value { value, version, .. }) => {
+            let is_large = value.len() > COUNTED_TWICE_BYTES_MAX;
             let mut response = Response::new(Body::from(value));
-            response.extensions_mut().insert(Charged::default());
+            if is_large {
+                response.extensions_mut().insert(Charged::default());
+            }
             let headers = response.headers_mut();
             headers.insert(
                 CONTENT_TYPE,
@@ -65,7 +68,8 @@ pub(crate) fn of_page<L: serde::Serialize>(
     page: &Page,
     encode: impl Fn(&Item) -> L,
 ) -> Response<Body> {
-    let mut lines = Vec::new();
+    let bytes = |item: &Item| item.key.len() + item.value.len() + LINE_BYTES;
+    let mut lines = Vec::with_capacity(page.items.iter().map(bytes).sum());
     for item in &page.items {
         if serde_json::to_writer(&mut lines, &encode(item)).is_ok() {
             lines.push(b'\n');
@@ -84,3 +88,9 @@ pub(crate) fn of_page<L: serde::Serialize>(
     }
     response
 }
+
+/// The usual size of a line, besides its key and value.
+const LINE_BYTES: usize = 64;
+/// A value up to this size counts twice against the budget. The mark that prevents it would take
+/// three allocations.
+const COUNTED_TWICE_BYTES_MAX: usize = 1 << 10;

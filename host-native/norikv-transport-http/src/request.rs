@@ -1,9 +1,10 @@
 //! Reads the parts of a request that several routes have: key, idempotency key and body.
 
+use axum::BoxError;
 use axum::body::{Body, HttpBody};
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use bytes::Bytes;
-use http_body_util::{BodyExt, Collected, LengthLimitError, Limited};
+use bytes::{Buf, Bytes};
+use http_body_util::{BodyExt, LengthLimitError, Limited};
 use norikv_api::{IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, path};
 use norikv_frontend::Stalled;
 use norikv_protocol::Idempotency;
@@ -62,17 +63,32 @@ pub(crate) async fn read_body(body: Body) -> Result<Bytes, Refused> {
     if body.size_hint().lower() > REQUEST_BYTES_MAX as u64 {
         return Err(too_large());
     }
-    let read = Limited::new(body, REQUEST_BYTES_MAX).collect().await;
-    read.map(Collected::to_bytes).map_err(|why| {
-        if why.is::<LengthLimitError>() {
-            too_large()
-        } else if let Some(failure) = Stalled::failure(&*why) {
-            let response = reply::of_result(Err(failure));
-            Box::new(reply::with_status(response, StatusCode::REQUEST_TIMEOUT))
-        } else {
-            invalid(format!("the body did not arrive whole: {why}"))
-        }
-    })
+    collect(Limited::new(body, REQUEST_BYTES_MAX))
+        .await
+        .map_err(|why| {
+            if why.is::<LengthLimitError>() {
+                too_large()
+            } else if let Some(failure) = Stalled::failure(&*why) {
+                let response = reply::of_result(Err(failure));
+                Box::new(reply::with_status(response, StatusCode::REQUEST_TIMEOUT))
+            } else {
+                invalid(format!("the body did not arrive whole: {why}"))
+            }
+        })
+}
+
+/// The data of `body`. Most bodies come in one frame, which needs no copy.
+async fn collect(mut body: Limited<Body>) -> Result<Bytes, BoxError> {
+    let first = body.frame().await.transpose()?;
+    let first = first
+        .and_then(|frame| frame.into_data().ok())
+        .unwrap_or_default();
+    let mut rest = body.collect().await?.aggregate();
+    if !rest.has_remaining() {
+        return Ok(first);
+    }
+    let len = first.len() + rest.remaining();
+    Ok(first.chain(&mut rest).copy_to_bytes(len))
 }
 
 pub(crate) fn invalid(why: String) -> Refused {

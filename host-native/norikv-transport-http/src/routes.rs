@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{Response, StatusCode, Uri};
+use axum::http::{Method, Response, StatusCode, Uri};
 use axum::routing::{get, post, put};
-use norikv_frontend::{Api, Service};
+use norikv_frontend::{Api, DirectApi, Guarded, Service};
 use norikv_types::ErrorKind;
 
 use crate::transactions::{increment, transact};
@@ -71,6 +71,19 @@ impl Api for Http {
         let path = request.uri().path();
         matches!(path, "/metrics" | "/metrics/cluster" | "/admin/tokens")
             || path.starts_with("/admin/") && !request.method().is_safe()
+    }
+}
+
+impl DirectApi for Http {
+    fn is_direct(&self, method: &Method, path: &str) -> bool {
+        matches!(*method, Method::GET | Method::PUT | Method::DELETE) && path.starts_with("/kv/")
+    }
+
+    async fn serve<S: Service>(&self, service: Guarded<S>, request: Request) -> Response<Body> {
+        match *request.method() {
+            Method::GET => keys::read(service, request).await,
+            _ => keys::write(service, request).await,
+        }
     }
 }
 

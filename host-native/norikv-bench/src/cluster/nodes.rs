@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use nori_env::{Entropy, OsEntropy};
-use norikv_frontend::{Port, Service, serve};
+use norikv_frontend::{ConnectionLimits, Connections, Port, Service};
 use norikv_node::config::NodeConfig;
 use norikv_placement::MapChange;
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
@@ -183,9 +183,12 @@ impl Running {
         let runtime = Runtime::compose(settings, Ports::new(quic))
             .with_context(|| format!("{id} cannot start"))?;
         let service = Arc::new(NodeService(runtime.handle().clone()));
-        let routes = Port::new(service).with(&Http).with(&Grpc).router();
+        let port = Port::new(service).with(&Http).with(&Grpc);
+        let limits = ConnectionLimits::of_open_files(u64::MAX);
+        let connections = Connections::new(limits, runtime.handle().metrics())?;
+        let connections = connections.with_direct(port.direct(&Http));
         let (stop, mut stopping) = watch::channel(false);
-        let server = http.spawn(serve(listener, routes, async move {
+        let server = http.spawn(connections.serve(listener, port.router(), async move {
             let _sender_gone = stopping.wait_for(|stop| *stop).await;
         }));
         Ok(Self {

@@ -128,3 +128,20 @@ fn replicas_move_while_clients_are_measured_and_no_call_fails() {
         assert!(figures.iter().all(|figure| figure.failed == 0));
     }
 }
+
+#[test]
+fn allocations_are_counted_for_gets_and_puts() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_norikv-bench"));
+    command.args(["allocations", "--clients=4", "--groups=4", "--seconds=0.2"]);
+    let output = command.output().expect("the program runs");
+    assert!(output.status.success(), "{output:?}");
+    let text = String::from_utf8(output.stdout).expect("text");
+    for operation in ["get", "put"] {
+        let row = format!("| {operation} | 4 | ");
+        let count = text
+            .lines()
+            .find_map(|line| line.strip_prefix(&row)?.strip_suffix(" |"));
+        let count = count.and_then(|count| count.parse::<f64>().ok());
+        assert!(count > Some(1.0), "{text}");
+    }
+}

@@ -34,17 +34,10 @@ enum Mode {
 }
 
 impl<B: HttpBody> ChargedBody<B> {
-    /// Counts the body of `request` in the returned charge, which is also one of its extensions.
-    pub(crate) fn request(
-        mut request: Request<B>,
-        budget: &Budget,
-    ) -> (Request<Self>, Option<Arc<Charge>>) {
-        let has_body = !request.body().is_end_stream();
-        let charge = has_body.then(|| Arc::new(budget.charge_request(0)));
-        if let Some(charge) = &charge {
-            request.extensions_mut().insert(Arc::clone(charge));
-        }
-        let mode = charge.clone().map_or(Mode::Uncounted, Mode::Request);
+    /// Counts the body of `request` in the returned charge.
+    pub(crate) fn request(request: Request<B>, budget: &Budget) -> (Request<Self>, Arc<Charge>) {
+        let charge = Arc::new(budget.charge_request(0));
+        let mode = Mode::Request(Arc::clone(&charge));
         (request.map(|body| Self { body, mode }), charge)
     }
 

@@ -8,7 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::Router;
 use axum::body::Body;
-use hyper::body::Incoming;
+use futures::FutureExt as _;
+use hyper::body::{Body as _, Incoming};
 use hyper::service::{Service as _, service_fn};
 use hyper::{Request, Response, Version};
 use hyper_util::rt::TokioIo;
@@ -22,12 +23,15 @@ use super::lingering::Unread;
 use super::overflow::Excess;
 use super::tls::{self, Certificate, Plaintext, Stream};
 use super::upload::Upload;
-use super::{ConnectionLimits, Visitor, settings};
+use super::{ConnectionLimits, Visitor, host, settings};
+use crate::DirectRoutes;
 use crate::budget::ChargedBody;
+use crate::watch::Stopping;
 
 /// A connection that was accepted.
 pub(super) struct HttpConnection {
     pub(super) routes: TowerToHyperService<Router>,
+    pub(super) direct: Option<DirectRoutes>,
     pub(super) limits: ConnectionLimits,
     pub(super) tls: Option<Certificate>,
     pub(super) stopped: watch::Receiver<bool>,
@@ -72,14 +76,11 @@ impl HttpConnection {
 
     async fn serve_requests(&self, stream: Stream) {
         let is_plaintext = self.tls.is_some() && matches!(stream, Either::Left(_));
+        let plaintext = is_plaintext.then_some(Plaintext);
         let requests = AtomicU64::new(0);
-        let service = service_fn(|mut request: Request<Incoming>| {
+        let service = service_fn(|request: Request<Incoming>| {
             requests.fetch_add(1, Ordering::Relaxed);
-            request.extensions_mut().insert(Arc::clone(&self.visitor));
-            if is_plaintext {
-                request.extensions_mut().insert(Plaintext);
-            }
-            self.answer(request)
+            self.answer(request, plaintext)
         });
         let mut server = settings::server(self.limits);
         server.http1().keep_alive(self.excess.is_none());
@@ -114,22 +115,45 @@ impl HttpConnection {
     fn answer(
         &self,
         request: Request<Incoming>,
+        plaintext: Option<Plaintext>,
     ) -> impl Future<Output = Result<Response<ChargedBody<Body>>, Infallible>> + Send + use<> {
         // An HTTP/2 stream can end while its connection stays open.
         let unread = (request.version() != Version::HTTP_2).then(|| self.unread.clone());
         let request = unread.clone().unwrap_or_default().track(request);
         let budget = self.visitor.budget().clone();
         let head = budget.charge_request(head_bytes(&request));
-        let (request, turn) = Upload::pace(request, &budget, self.limits.stalled_upload);
-        let (request, body) = ChargedBody::request(request, &budget);
+        let (mut request, upload) = if request.body().is_end_stream() {
+            (request.map(|_| Body::empty()), None)
+        } else {
+            let (request, turn) = Upload::pace(request, &budget, self.limits.stalled_upload);
+            let (request, charge) = ChargedBody::request(request, &budget);
+            (request.map(Body::new), Some((charge, turn)))
+        };
         let refusal = self.excess.as_ref().and_then(|it| it.refusal(&request));
-        let answer = match refusal {
-            Some(refusal) => Either::Left(std::future::ready(Ok(refusal))),
-            None => Either::Right(self.routes.call(request)),
+        let refusal = refusal.or_else(|| host::refusal(&mut request));
+        let visitor = Arc::clone(&self.visitor);
+        let answer = match (refusal, &self.direct) {
+            (Some(refusal), _) => Either::Left(std::future::ready(refusal).boxed().map(Ok)),
+            (None, Some(direct)) if direct.takes(&request) => {
+                Either::Left(direct.serve(request, visitor, plaintext).map(Ok))
+            }
+            (None, _) => {
+                let extensions = request.extensions_mut();
+                extensions.insert(visitor);
+                extensions.insert(Stopping(self.stopped.clone()));
+                if let Some(plaintext) = plaintext {
+                    extensions.insert(plaintext);
+                }
+                if let Some((charge, _)) = &upload {
+                    extensions.insert(Arc::clone(charge));
+                }
+                // Boxed, so that the other requests do not move a future of this size.
+                Either::Right(Box::pin(self.routes.call(request)))
+            }
         };
         async move {
             let mut answer = answer.await?;
-            drop((head, body, turn));
+            drop((head, upload));
             if let Some(unread) = unread {
                 unread.close_if_unread(&mut answer);
             }

@@ -8,14 +8,17 @@ use axum::routing::{get, put};
 use futures::future::join_all;
 use nori_observe::Meter;
 use norikv_api::ErrorBody;
-use norikv_frontend::{ConnectionLimits, Connections, Service};
+use norikv_frontend::{ConnectionLimits, Connections, DirectRoutes, Port, Service};
+use norikv_protocol::Answer;
+use norikv_transport_grpc::Grpc;
+use norikv_transport_http::Http;
 use norikv_types::{Applied, ErrorKind};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Notify, oneshot};
 
 use crate::access::{bearer, closed};
-use crate::router;
+use crate::{VERSION, recorder, router, written};
 
 const GET: &str = "GET / HTTP/1.1\r\nhost: x\r\n\r\n";
 
@@ -28,9 +31,20 @@ pub(crate) struct Server {
 
 impl Server {
     pub(crate) async fn start(limits: ConnectionLimits, router: Router) -> Self {
+        Self::start_with(limits, router, None).await
+    }
+
+    async fn start_with(
+        limits: ConnectionLimits,
+        router: Router,
+        direct: Option<DirectRoutes>,
+    ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (address, meter) = (listener.local_addr().unwrap(), Meter::new());
         let connections = Connections::new(limits, &meter).unwrap();
+        let connections = direct
+            .into_iter()
+            .fold(connections, Connections::with_direct);
         let (stop, stopped) = oneshot::channel::<()>();
         tokio::spawn(connections.serve(listener, router, async move {
             let _dropped = stopped.await;
@@ -45,7 +59,8 @@ impl Server {
     /// The server of a node that answers as `service` does.
     pub(crate) async fn of<S: Service>(service: &Arc<S>) -> Self {
         let limits = ConnectionLimits::of_open_files(u64::MAX);
-        Self::start(limits, router(Arc::clone(service))).await
+        let port = Port::new(Arc::clone(service)).with(&Http).with(&Grpc);
+        Self::start_with(limits, port.router(), Some(port.direct(&Http))).await
     }
 
     /// What the server answers to these bytes, until it closes the connection.
@@ -170,4 +185,62 @@ async fn failed_authentication_throttles_only_unauthenticated_clients() {
     let all_took = started.elapsed();
     assert!(all_took >= Duration::from_secs(1), "{all_took:?}");
     assert!(took < all_took, "{took:?}, {all_took:?}");
+}
+
+#[tokio::test]
+async fn direct_routes_answer_as_the_router_does() {
+    let value = Answer::Value {
+        value: "v".into(),
+        version: VERSION,
+        expires_at: None,
+    };
+    let targets = [
+        "/kv/a",
+        "/kv/",
+        "/kv/?key=a",
+        "/kv/a/b%FF",
+        "/kv/%",
+        "/kv/a?ttl=x",
+        "/kv/a?no=1",
+    ];
+    let headers = [
+        "",
+        "if-none-match: *\r\n",
+        "origin: http://other.example\r\n",
+    ];
+    let without_date = |answer: String| {
+        let lines = answer.lines().filter(|line| !line.starts_with("date:"));
+        let mut lines: Vec<_> = lines.map(str::to_owned).collect();
+        lines.sort();
+        lines
+    };
+    for (method, answer) in [
+        ("GET", Ok(value)),
+        ("PUT", written()),
+        ("DELETE", written()),
+    ] {
+        let (direct, routed) = (recorder(answer.clone()), recorder(answer));
+        let limits = ConnectionLimits::of_open_files(u64::MAX);
+        let servers = (
+            Server::of(&direct).await,
+            Server::start(limits, router(Arc::clone(&routed))).await,
+        );
+        for (target, header) in targets
+            .iter()
+            .flat_map(|it| headers.map(|header| (it, header)))
+        {
+            let request = format!(
+                "{method} {target} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n{header}\r\n"
+            );
+            let answers = (servers.0.ask(&request).await, servers.1.ask(&request).await);
+            assert_eq!(
+                without_date(answers.0),
+                without_date(answers.1),
+                "{request}"
+            );
+        }
+        let calls = direct.asked.lock().unwrap().clone();
+        assert!(!calls.is_empty());
+        assert_eq!(calls, *routed.asked.lock().unwrap());
+    }
 }

@@ -174,6 +174,11 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let port = port.with(&Http).with(&Grpc).with(&Ui).with(&TokenRecovery);
     let mut routes = port.router();
     let (last_connections, last_routes) = (connections.clone(), routes.clone());
+    // Traces begin in a layer of the router.
+    let connections = match telemetry {
+        Some(_) => connections,
+        None => connections.with_direct(port.direct(&Http)),
+    };
     let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
         routes = Telemetry::layer(core::mem::take(&mut routes));
         tokio::spawn(telemetry.push(exporter, handle.clone(), stopped()))
