@@ -1,6 +1,6 @@
 //! Writes the records of a cluster, in byte order of their keys.
 
-use std::io::{BufWriter, Write};
+use std::io::Write;
 
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
@@ -28,19 +28,28 @@ impl Export<'_> {
         let prefix = self.prefix;
         let format = self.format;
         let mut out: Option<Box<dyn Write + Send>> = None;
-        let mut after: Option<Bytes> = None;
-        let mut lines = Vec::new();
+        let fetch = |after: Option<Bytes>| {
+            let (client, prefix) = (client.clone(), prefix.to_vec());
+            tokio::spawn(async move {
+                let page = client.scan(&prefix, after.as_deref(), PAGE, Consistency::Linearizable);
+                page.await
+            })
+        };
+        let mut next = Some(fetch(None));
+        let (mut after, mut lines) = (None, Vec::new());
         let mut omitted_expiries = 0;
-        loop {
-            let page = client
-                .scan(prefix, after.as_deref(), PAGE, Consistency::Linearizable)
-                .await?;
+        while let Some(page) = next {
+            let page = page.await??;
+            // The cluster reads the next page while this one is written.
+            let last = page.items.last().map(|item| item.key.clone());
+            after = last.or(after);
+            next = page.more.then(|| fetch(after.clone()));
             lines.clear();
             let count = page.items.len() as u64;
             for item in page.items {
                 omitted_expiries +=
                     u64::from(item.expires_at.is_some() && !format.supports_expiry());
-                after = Some(item.key.clone());
+
                 let record = Record {
                     key: if self.strips_prefix {
                         without_prefix(prefix, &item.key)?
@@ -59,16 +68,12 @@ impl Export<'_> {
                 Some(out) => out,
                 None => out.insert(open()?),
             };
-            let mut writer = BufWriter::new(out);
-            writer
-                .write_all(&lines)
-                .and_then(|()| writer.flush())
+            out.write_all(&lines)
+                .and_then(|()| out.flush())
                 .context("writing the export")?;
             progress(count);
-            if !page.more {
-                return Ok(omitted_expiries);
-            }
         }
+        Ok(omitted_expiries)
     }
 }
 

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use norikv_api::{CURSOR, ItemBody, KeyBody, WATCH_CURSOR, cursor};
 use norikv_protocol::{Consistency, Item, Listing, Page, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
+use serde::de::DeserializeOwned;
 
 use super::query::{flag, parameter, range_query};
 use super::{Call, Client, Watch, foreign};
@@ -78,14 +79,12 @@ impl Client {
         query += &flag("keys_only", listing.keys_only);
         query += &flag("reverse", listing.reverse);
         let (endpoint, answer) = self.call(&Call::get(query)).await?;
-        let lines = answer
-            .body
-            .split(|byte| *byte == b'\n')
-            .filter(|line| !line.is_empty());
-        let items = lines
-            .map(|line| parse_item(line, listing))
-            .collect::<Result<_, _>>()
-            .map_err(|why| foreign(&endpoint, why))?;
+        let items = if listing.has_values() {
+            parse_lines(&answer.body, ItemBody::into_item)
+        } else {
+            parse_lines(&answer.body, KeyBody::into_item)
+        };
+        let items = items.map_err(|why| foreign(&endpoint, why))?;
         let cursor = answer.headers.get(WATCH_CURSOR);
         let cursor = cursor.and_then(|text| text.to_str().ok());
         let cursor = cursor.ok_or_else(|| "a scan page without a watch cursor".to_owned());
@@ -99,13 +98,14 @@ impl Client {
     }
 }
 
-fn parse_item(line: &[u8], listing: &Listing) -> Result<Item, String> {
-    let item = if listing.has_values() {
-        serde_json::from_slice(line).map(ItemBody::into_item)
-    } else {
-        serde_json::from_slice(line).map(KeyBody::into_item)
-    };
-    item.map_err(|why| why.to_string())?
+fn parse_lines<L: DeserializeOwned>(
+    body: &[u8],
+    into_item: fn(L) -> Result<Item, String>,
+) -> Result<Vec<Item>, String> {
+    let lines = serde_json::Deserializer::from_slice(body).into_iter();
+    lines
+        .map(|line| into_item(line.map_err(|why| why.to_string())?))
+        .collect()
 }
 
 impl Scan {

@@ -2,18 +2,38 @@
 
 /// Appends `bytes` so that the result holds no tab, no line break and only UTF-8.
 pub(super) fn escape(bytes: &[u8], out: &mut Vec<u8>) {
+    // This check is many times faster than `utf8_chunks`.
+    if str::from_utf8(bytes).is_ok() {
+        return escape_text(bytes, out);
+    }
     for chunk in bytes.utf8_chunks() {
-        for character in chunk.valid().chars() {
-            match character {
-                '\t' => out.extend_from_slice(b"\\t"),
-                '\n' => out.extend_from_slice(b"\\n"),
-                '\\' => out.extend_from_slice(b"\\\\"),
-                control if control.is_ascii_control() => hex(control as u8, out),
-                other => out.extend_from_slice(other.encode_utf8(&mut [0; 4]).as_bytes()),
-            }
-        }
+        escape_text(chunk.valid().as_bytes(), out);
         for byte in chunk.invalid() {
             hex(*byte, out);
+        }
+    }
+}
+
+/// Escapes valid UTF-8. Most blocks need no escape, and are copied whole.
+fn escape_text(text: &[u8], out: &mut Vec<u8>) {
+    let is_special = |byte: u8| byte == b'\\' || byte.is_ascii_control();
+    for block in text.chunks(64) {
+        // Without an early exit, the compiler checks many bytes at once.
+        if !block
+            .iter()
+            .fold(false, |any, byte| any | is_special(*byte))
+        {
+            out.extend_from_slice(block);
+            continue;
+        }
+        for &byte in block {
+            match byte {
+                b'\t' => out.extend_from_slice(b"\\t"),
+                b'\n' => out.extend_from_slice(b"\\n"),
+                b'\\' => out.extend_from_slice(b"\\\\"),
+                control if control.is_ascii_control() => hex(control, out),
+                other => out.push(other),
+            }
         }
     }
 }

@@ -78,8 +78,7 @@ fn write_line(
         value_b64,
         expires_at_ms,
     };
-    let text = serde_json::to_vec(&line).map_err(|why| why.to_string())?;
-    out.extend_from_slice(&text);
+    serde_json::to_writer(&mut *out, &line).map_err(|why| why.to_string())?;
     out.push(b'\n');
     Ok(())
 }
