@@ -31,6 +31,9 @@ use clap::{CommandFactory, Parser};
 
 use cli::Cli;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let mut cli = parse_arguments();
     if let Err(why) = cli.decode_keys() {
