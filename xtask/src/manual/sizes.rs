@@ -16,6 +16,10 @@ const SIZES: &[(&str, &str)] = &[
         "--quick --systems http --workloads put --clients 1 --groups 2 --no-syncs",
     ),
     (
+        "norikv-bench allocations",
+        "--seconds 0.1 --clients 2 --groups 2",
+    ),
+    (
         "norikv-bench compare",
         "--rounds 2 --seconds 0.05 --clients 2 --groups 2 --keys 1000",
     ),
