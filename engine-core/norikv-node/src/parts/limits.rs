@@ -61,10 +61,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
         Call::ScanShards(scan) => check_shard(scan.shard)?,
         Call::Admin(_) | Call::Map | Call::ChangeMap(_) => {}
         Call::Scan(Scan {
-            prefix,
-            cursor,
-            listing,
-            ..
+            cursor, listing, ..
         }) => {
             if let Some(delimiter) = &listing.delimiter {
                 if delimiter.is_empty() {
@@ -82,8 +79,8 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
             check_cursor(cx, cursor)?;
             let groups = cx.router.groups();
             let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
-            let is_of_tag = group_of_prefix(cx, prefix).is_some_and(|own| named == [own].into());
-            if !named.is_empty() && named.len() as u64 != u64::from(groups) && !is_of_tag {
+
+            if !named.is_empty() && named.len() as u64 != u64::from(groups) {
                 let named = named.len();
                 let message =
                     format!("the cursor of the page before names {named} of {groups} groups");

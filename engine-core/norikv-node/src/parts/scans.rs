@@ -92,7 +92,7 @@ impl Scans {
         version: u16,
         (request, call, deadline): (RequestId, Scan, Mono),
     ) -> Vec<NewRequest> {
-        // Older members know neither requests for several groups nor cursors of one group.
+        // Older members know neither requests for several groups nor unknown positions.
         let is_batched = version >= BATCHED_VERSION_MIN;
         let query = GroupsScan {
             groups: match group_of_prefix(cx, &call.prefix).filter(|_| is_batched) {
@@ -169,7 +169,7 @@ impl Scans {
         match (result, replicas.get(group)) {
             (Ok(_), Some(replica)) => scan.confirmed.push((group, replica.applied.index)),
             (Err(failure), _) if failure.kind != ErrorKind::NotLeader => {
-                return self.end(cx, id, Err(failure));
+                return self.end(cx, replicas, id, Err(failure));
             }
             _ => requests.push(scan.ask_one(group)),
         }
@@ -209,7 +209,7 @@ impl Scans {
             )),
             (Err(failure), _) => Err(failure),
         };
-        self.end(cx, id, result)
+        self.end(cx, replicas, id, result)
     }
 
     fn insert(
@@ -238,6 +238,7 @@ impl Scans {
     fn end(
         &mut self,
         cx: &mut Context,
+        replicas: &LocalReplicas,
         id: ScanId,
         mut result: Result<Page, Failure>,
     ) -> Option<ScanEffect> {
@@ -249,6 +250,9 @@ impl Scans {
                 cursor,
             } => {
                 if let Ok(page) = &mut result {
+                    if let [read] = page.cursor[..] {
+                        page.cursor = cursor_of_all_groups(cx, replicas, read);
+                    }
                     lower(&mut page.cursor, &cursor);
                 }
                 cx.reply_to_host(request, CallKind::Scan, started, result.map(Answer::Page));
@@ -394,6 +398,21 @@ impl ScatterGather {
         self.parts.push(page);
         None
     }
+}
+
+/// The cursor of a page that has `read` only one group. A watch of a wider prefix must miss no
+/// change of the others, so they get the positions of their local replicas, or 0 without one.
+fn cursor_of_all_groups(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    read: (GroupId, LogIndex),
+) -> Vec<(GroupId, LogIndex)> {
+    let position = |group| match replicas.get(group) {
+        _ if group == read.0 => read,
+        Some(replica) => (group, replica.applied.index),
+        None => (group, LogIndex(0)),
+    };
+    cx.data_groups().map(position).collect()
 }
 
 /// Bounds the seeks of one page of a tree.

@@ -30,6 +30,7 @@ use self::interest::Interest;
 use super::context::Context;
 use super::context::metrics::CallKind;
 use super::ids::{PendingId, WatchId};
+use super::limits::group_of_prefix;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::replicas::LocalReplicas;
@@ -414,9 +415,13 @@ impl Watch {
         call: norikv_protocol::Watch,
     ) -> Self {
         let groups = (0..cx.router.groups()).map(|group| (GroupId(group), None));
+        // The scan of a tag may not know the positions of other groups, which have none of its keys.
+        let own = group_of_prefix(cx, &call.prefix);
+        let is_known = |group, index| index > LogIndex(0) || own.is_none_or(|own| own == group);
         let known = call
             .cursor
             .iter()
+            .filter(|(group, index)| is_known(*group, *index))
             .map(|(group, index)| (*group, Some(*index)));
         let mut positions: BTreeMap<_, _> = groups.collect();
         positions.extend(known);

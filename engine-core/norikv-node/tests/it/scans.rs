@@ -1,11 +1,12 @@
 //! Scans that read the groups of a node together.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
 use norikv_node::io::Input;
 use norikv_protocol::{Answer, Call, Consistency, Expiry, Failure, Page, Put, Scan, Watch};
-use norikv_types::{GroupId, NodeId, WallMs};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId, WallMs};
 
 use crate::cluster::Cluster;
 
@@ -140,7 +141,7 @@ fn prefix_with_a_whole_tag_asks_one_group_and_its_cursor_serves_pages_and_watche
     }
     let before = lookups(&cluster);
     let first = page(cluster.call(NodeId(2), Call::Scan(scan("{a}", 1))));
-    assert_eq!((lookups(&cluster) - before, first.cursor.len()), (1, 1));
+    assert_eq!((lookups(&cluster) - before, first.cursor.len()), (1, 64));
     assert_eq!(keys_in(&first), ["{a}1"]);
 
     cluster.put(NodeId(1), "{a}0", "v");
@@ -165,5 +166,38 @@ fn scan_does_not_wait_for_a_silent_node() {
         cluster.run_for(Duration::from_millis(40 * seed));
         let page = page(cluster.call(NodeId(1), Call::Scan(scan("k/", 100))));
         assert_eq!(keys_in(&page), keys());
+    }
+}
+
+#[test]
+fn cursor_of_a_tag_misses_no_change_of_a_wider_prefix() {
+    // With five nodes, the scanning node has no replica of some groups.
+    for nodes in [3, 5] {
+        let mut cluster = cluster(nodes, 5);
+        let cursor = page(cluster.call(NodeId(1), Call::Scan(scan("cart{0}", 9)))).cursor;
+        let keys: BTreeSet<String> = (0..20).map(|tag| format!("cart{{{tag}}}")).collect();
+        for key in &keys {
+            cluster.put(NodeId(1), key, "v");
+        }
+        let mut watch = |prefix: &'static str, count| {
+            let (mut cursor, mut seen) = (cursor.clone(), BTreeSet::new());
+            while seen.len() < count {
+                let call = Call::Watch(Watch::new(prefix.into(), cursor, 100));
+                let Answer::Watched(page) = cluster.call(NodeId(1), call)? else {
+                    panic!("no page");
+                };
+                assert!(
+                    cluster.now < Mono::ZERO + Duration::from_secs(60),
+                    "only {seen:?}"
+                );
+                seen.extend(page.events.into_iter().map(|event| event.key));
+                cursor = page.cursor;
+            }
+            Ok::<_, Failure>(())
+        };
+        watch("cart{0}", 1).unwrap();
+        if let Err(failure) = watch("cart", keys.len()) {
+            assert_eq!((nodes, failure.kind), (5, ErrorKind::Compacted));
+        }
     }
 }

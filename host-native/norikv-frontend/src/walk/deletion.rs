@@ -92,25 +92,17 @@ impl RangeWalk {
         if page.cursor.is_empty() {
             return Err(unexpected_answer());
         }
+        let group = |key: &[u8]| group_of(shard_of(key), page.cursor.len());
         // An earlier attempt may have emptied a group. Only that group knows how many keys it had.
         let may_be_repeated = deletion.idempotency.key.is_some() && !deletion.prepare;
-        let mut at = Continuation::default();
-        if let Some(shard) = shard_of_prefix(&self.range.prefix) {
-            // The cursor may name only the tag's group, so each shard counts as a group.
-            let (_, index) = page.cursor[group_of(shard, page.cursor.len())];
-            at.up_to = vec![NOTHING; SHARD_COUNT.into()];
-            if page.more || !page.items.is_empty() || may_be_repeated {
-                at.up_to[usize::from(shard.0)] = index;
-            }
-            return Ok(at);
-        }
-        let group = |key: &[u8]| group_of(shard_of(key), page.cursor.len());
-
         let groups: BTreeSet<usize> = if !page.more && !may_be_repeated {
             page.items.iter().map(|item| group(&item.key)).collect()
+        } else if shard_of_prefix(&self.range.prefix).is_some() {
+            [group(&self.range.prefix)].into()
         } else {
             (0..page.cursor.len()).collect()
         };
+        let mut at = Continuation::default();
         at.up_to = vec![NOTHING; page.cursor.len()];
         for group in groups {
             at.up_to[group] = page.cursor[group].1;
