@@ -16,6 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use axum::BoxError;
 use axum::body::{Body, Bytes, HttpBody};
 use axum::http::header::CONNECTION;
 use axum::http::{HeaderValue, Request, Response, Version};
@@ -33,8 +34,8 @@ pub(super) struct Unread(Arc<AtomicBool>);
 pub(super) struct TrackedBody {
     /// `Some` until this is dropped.
     body: Option<Incoming>,
-    /// Whether the rest of the body is read in the background after a drop.
-    drain_on_drop: bool,
+    /// The rest of such a body is read in the background after a drop.
+    is_http2: bool,
     unread: Unread,
 }
 
@@ -53,12 +54,12 @@ impl Unread {
 
     /// Wraps the body of `request`, so that reading it to its end is recorded here.
     pub(super) fn track(&self, request: Request<Incoming>) -> Request<TrackedBody> {
-        let drain_on_drop = request.version() == Version::HTTP_2;
+        let is_http2 = request.version() == Version::HTTP_2;
         request.map(|body| {
             self.0.store(!body.is_end_stream(), Ordering::Relaxed);
             TrackedBody {
                 body: Some(body),
-                drain_on_drop,
+                is_http2,
                 unread: self.clone(),
             }
         })
@@ -87,20 +88,24 @@ impl Lingering {
 
 impl HttpBody for TrackedBody {
     type Data = Bytes;
-    type Error = hyper::Error;
+    type Error = BoxError;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, hyper::Error>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
         let frame = match &mut self.body {
             Some(body) => ready!(Pin::new(body).poll_frame(cx)),
             None => None,
         };
         if frame.is_none() {
+            // hyper reports a reset with the code NO_ERROR as the end of the body.
+            if self.is_http2 && !self.is_end_stream() {
+                return Poll::Ready(Some(Err("the client reset the stream".into())));
+            }
             self.unread.0.store(false, Ordering::Relaxed);
         }
-        Poll::Ready(frame)
+        Poll::Ready(frame.map(|frame| frame.map_err(BoxError::from)))
     }
 
     fn is_end_stream(&self) -> bool {
@@ -116,7 +121,7 @@ impl HttpBody for TrackedBody {
 impl Drop for TrackedBody {
     fn drop(&mut self) {
         let body = self.body.take().filter(|body| !body.is_end_stream());
-        let Some(mut body) = body.filter(|_| self.drain_on_drop) else {
+        let Some(mut body) = body.filter(|_| self.is_http2) else {
             return;
         };
         tokio::spawn(tokio::time::timeout(LINGER_TIMEOUT, async move {

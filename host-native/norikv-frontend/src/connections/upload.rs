@@ -129,7 +129,7 @@ impl<B: HttpBody> Upload<B> {
     }
 }
 
-impl<B: HttpBody<Data = Bytes, Error = hyper::Error> + Unpin> HttpBody for Upload<B> {
+impl<B: HttpBody<Data = Bytes, Error = BoxError> + Unpin> HttpBody for Upload<B> {
     type Data = Bytes;
     type Error = BoxError;
 

@@ -14,6 +14,7 @@ use hyper::client::conn::http2::{self, SendRequest};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use norikv_frontend::ConnectionLimits;
+use norikv_protocol::{Call, Put};
 use tokio::task::JoinHandle;
 
 use crate::connections::Server;
@@ -93,4 +94,26 @@ async fn idle_connection_finishes_in_flight_requests_and_closes() {
     let body = answer.into_body().collect().await.unwrap().to_bytes();
     assert_eq!(body, "at last");
     ended.await.unwrap();
+}
+
+#[tokio::test]
+async fn put_that_is_reset_before_its_end_writes_nothing() {
+    let service = recorder(written());
+    let server = Server::of(&service).await;
+    let (mut sender, connection) = h2::client::handshake(server.connect().await).await.unwrap();
+    tokio::spawn(connection);
+    let put = || Request::put("http://127.0.0.1/kv/k").body(()).unwrap();
+    for reason in [h2::Reason::NO_ERROR, h2::Reason::CANCEL] {
+        let (_response, mut body) = sender.send_request(put(), false).unwrap();
+        body.send_data("a part".into(), false).unwrap();
+        // The handler must be waiting for the rest.
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        body.send_reset(reason);
+    }
+    let (response, mut body) = sender.send_request(put(), false).unwrap();
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    body.send_data("whole".into(), true).unwrap();
+    assert_eq!(response.await.unwrap().status(), StatusCode::OK);
+    let whole = Call::Put(Put::new("k".into(), "whole".into()));
+    assert_eq!(*service.asked.lock().unwrap(), [whole]);
 }
