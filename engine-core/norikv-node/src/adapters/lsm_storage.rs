@@ -18,6 +18,7 @@ mod lsm_view;
 mod mutants;
 mod origin;
 mod positions;
+mod query;
 mod spool;
 mod staging;
 
@@ -36,16 +37,15 @@ use nori_lsm::{
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
-use norikv_protocol::{Answer, Listing};
+use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
-use crate::command::{Command, Decided};
+use crate::command::Decided;
 use crate::ports::{Query, Storage};
 use crate::state_machine::{
-    self, ANSWER_BYTES_MAX, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions, StateMachine,
-    StateView as _, VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration,
-    encode_group, group_key, group_record, index_range, metadata_range, needs_index,
-    reads_only_cached,
+    self, ANSWER_BYTES_MAX, GroupRecord, KEY_BYTES_MAX, Sessions, StateView as _, VALUE_BYTES_MAX,
+    configuration_key, data_range, decode_configuration, encode_group, group_key, group_record,
+    index_range, metadata_range, needs_index, reads_only_cached,
 };
 use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
@@ -54,7 +54,6 @@ use self::errors::{from_io, from_lsm};
 use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
 use self::histories::Histories;
-use self::history::Filter;
 use self::indexer::GroupIndex;
 use self::lsm_view::LsmView;
 use self::positions::Positions;
@@ -231,34 +230,6 @@ impl Inner {
         }
         Ok(())
     }
-
-    /// See [`Query::Growth`].
-    fn growth(
-        &self,
-        group: GroupId,
-        command: &[u8],
-        since: Option<WallMs>,
-    ) -> Result<Answer, PortError> {
-        let nothing = Answer::Growth {
-            added_bytes: 0,
-            written_bytes: 0,
-        };
-        let Ok(command) = Command::decode(command) else {
-            return Ok(nothing);
-        };
-        // Applies hold this lock, so the view agrees with the sessions.
-        let mut sessions = self.replica(group).sessions.lock();
-        let view = LsmView::new(&self.lsm);
-        let record = self.replica(group).positions.lock().last();
-        let machine = StateMachine::new(&view, group, self.shards(group), record, &mut sessions);
-        if machine.may_repeat(&command, since)? {
-            return Ok(nothing);
-        }
-        // Applies must not wait while values are read from the disk.
-        drop(sessions);
-        let unused = &mut Sessions::new(1);
-        StateMachine::new(&view, group, self.shards(group), record, unused).growth(command)
-    }
 }
 
 /// The key and the value under which `group` stores `record`.
@@ -314,111 +285,7 @@ impl Storage for LsmStorage {
     }
 
     fn query(&self, query: &Query) -> Result<Answer, PortError> {
-        let view = LsmView::new(&self.inner.lsm);
-        match query {
-            Query::Get { group, key } => state_machine::get(&view, *group, key),
-            Query::Scan {
-                group,
-                prefix,
-                after,
-                limit,
-                bytes_max,
-            }
-            | Query::List {
-                group,
-                prefix,
-                after,
-                limit,
-                bytes_max,
-                ..
-            } => {
-                let listing = match query {
-                    Query::List { listing, .. } => listing,
-                    _ => &Listing::default(),
-                };
-                let query = ScanQuery {
-                    listing,
-                    prefix,
-                    after: after.as_deref(),
-                    limit: *limit,
-                    bytes_max: *bytes_max,
-                };
-                state_machine::scan(&view, [(*group, self.inner.shards(*group))], &query)
-                    .map(Answer::Page)
-            }
-            Query::ScanGroups {
-                groups,
-                prefix,
-                listing,
-                after,
-                limit,
-                bytes_max,
-            } => {
-                let query = ScanQuery {
-                    listing,
-                    prefix,
-                    after: after.as_deref(),
-                    limit: *limit,
-                    bytes_max: *bytes_max,
-                };
-                let groups = groups
-                    .iter()
-                    .map(|group| (*group, self.inner.shards(*group)));
-                state_machine::scan(&view, groups, &query).map(Answer::Page)
-            }
-            Query::ScanShards {
-                group,
-                shard,
-                prefix,
-                after,
-                limit,
-                bytes_max,
-            } => {
-                let query = ScanQuery {
-                    listing: &Listing::default(),
-
-                    prefix,
-                    after: after.as_deref(),
-                    limit: *limit,
-                    bytes_max: *bytes_max,
-                };
-                let shards = *shard..self.inner.shards(*group).end;
-                state_machine::scan_shards(&view, *group, &shards, &query).map(Answer::Page)
-            }
-            Query::Count { group, walk } => {
-                state_machine::count(&view, *group, self.inner.shards(*group).end, walk)
-            }
-            Query::Watch {
-                positions,
-                prefix,
-                limit,
-                bytes_max,
-            }
-            | Query::WatchWithExpiries {
-                positions,
-                prefix,
-                limit,
-                bytes_max,
-            } => {
-                let expiries = matches!(query, Query::WatchWithExpiries { .. });
-                let filter = Filter { prefix, expiries };
-                Ok(self
-                    .inner
-                    .histories
-                    .watch(positions, filter, *limit, *bytes_max))
-            }
-            Query::Timers {
-                group,
-                from,
-                until,
-                limit,
-            } => state_machine::due_timers(&view, *group, from, *until, *limit),
-            Query::Growth {
-                group,
-                command,
-                since,
-            } => self.inner.growth(*group, command, *since),
-        }
+        self.inner.query(query)
     }
 
     fn applies_in_memory(&self, group: GroupId, entries: &[Entry]) -> bool {

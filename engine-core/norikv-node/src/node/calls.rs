@@ -14,7 +14,6 @@ use crate::parts::requests::{Action, Client, NewRequest};
 use crate::parts::scans::ScanEffect;
 use crate::parts::watches::Watch;
 use crate::parts::{calls, limits};
-
 use crate::{PortError, ReadToken, RequestId};
 
 impl Node {

@@ -7,7 +7,6 @@ use norikv_types::{GroupId, Mono, WallMs};
 use super::Node;
 use crate::ReadToken;
 use crate::config::NodeConfig;
-
 use crate::parts::{readiness, report};
 
 impl Node {

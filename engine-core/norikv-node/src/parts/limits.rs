@@ -79,7 +79,6 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
             check_cursor(cx, cursor)?;
             let groups = cx.router.groups();
             let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
-
             if !named.is_empty() && named.len() as u64 != u64::from(groups) {
                 let named = named.len();
                 let message =

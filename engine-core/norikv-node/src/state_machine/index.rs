@@ -20,7 +20,7 @@ use bytes::Bytes;
 use norikv_types::{GroupId, ShardId, varint};
 
 use super::keys::index_mark_key;
-use super::records::{GroupRecord, corrupt, decode_group, value_in};
+use super::records::{GroupRecord, corrupt, decode_group, split_value};
 use super::view::StateView;
 use crate::PortError;
 
@@ -46,7 +46,7 @@ pub(crate) fn is_indexed<V: StateView>(
 /// Appends the entry for the `record` of a client's key to `out`. The entry of a malformed record
 /// is malformed too, so that scans report it.
 pub(crate) fn write_index_entry(record: &[u8], out: &mut Vec<u8>) {
-    if let Some(value) = value_in(record) {
+    if let Some((_, _, value)) = split_value(record) {
         out.extend_from_slice(&record[..record.len() - value.len()]);
         varint::put(out, value.len() as u64);
     }

@@ -33,7 +33,7 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
     let Some(stored) = view.get(&stored_key)? else {
         return Ok(Answer::Absent);
     };
-    let stored = decode_value(&stored_key, &stored)?;
+    let stored = decode_value(&stored_key, stored)?;
     if stored.expires_at.is_some() && stored.is_expired(group_record(view, group)?.stamp) {
         return Ok(Answer::Absent);
     }

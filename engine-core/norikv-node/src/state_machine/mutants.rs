@@ -47,7 +47,7 @@ pub(super) fn value_before_batch<V: StateView>(
 ) -> Result<Option<StoredValue>, PortError> {
     let key = data_key(shard_for(machine.group, key), key);
     let stored = machine.view.get(&key)?;
-    stored.map(|stored| decode_value(&key, &stored)).transpose()
+    stored.map(|stored| decode_value(&key, stored)).transpose()
 }
 
 /// Executes the last applied entry again if it comes again.

@@ -67,7 +67,7 @@ impl<V: StateView> StateMachine<'_, V> {
         let Some(stored) = self.lookup(&key)? else {
             return Ok(None);
         };
-        let value = decode_value(&key, &stored)?;
+        let value = decode_value(&key, stored)?;
         Ok(Some(value).filter(|value| !value.is_expired(self.record.stamp)))
     }
 

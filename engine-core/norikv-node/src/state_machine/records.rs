@@ -23,7 +23,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf as _, Bytes, BytesMut};
 use nori_raft::Configuration;
 use norikv_types::{LogIndex, Version, WallMs};
 use serde::de::DeserializeOwned;
@@ -102,45 +102,41 @@ pub(crate) fn write_value(
 ///
 /// # Errors
 /// `Corrupt` when the bytes are not a valid record of this kind.
-pub(crate) fn decode_value(key: &[u8], stored: &Bytes) -> Result<StoredValue, PortError> {
-    let (version, expires_at, rest) = match stored.first() {
-        Some(&EXPIRING) => {
-            let ((version, at), rest) = split::<(Version, WallMs)>(EXPIRING, key, stored)?;
-            (version, Some(at), rest)
-        }
-        _ => {
-            let (version, rest) = split(VALUE, key, stored)?;
-            (version, None, rest)
-        }
-    };
+pub(crate) fn decode_value(key: &[u8], mut stored: Bytes) -> Result<StoredValue, PortError> {
+    let (version, expires_at, value) = split_value(&stored).ok_or_else(|| corrupt(key, &stored))?;
+    // Unlike a slice, this does not allocate to share the buffer.
+    stored.advance(stored.len() - value.len());
     Ok(StoredValue {
         version,
         expires_at,
-        value: stored.slice(stored.len() - rest..),
+        value: stored,
     })
 }
 
-/// The client's bytes in a stored record; `None` if it is no record of a client's key.
-pub(super) fn value_in(stored: &[u8]) -> Option<&[u8]> {
-    match stored.split_first()? {
-        (&VALUE, body) => Some(postcard::take_from_bytes::<Version>(body).ok()?.1),
-        (&EXPIRING, body) => Some(postcard::take_from_bytes::<(Version, WallMs)>(body).ok()?.1),
-        _ => None,
+/// The version, the expiry and the client's bytes in a stored record; `None` if it is no record of
+/// a client's key.
+pub(super) fn split_value(stored: &[u8]) -> Option<(Version, Option<WallMs>, &[u8])> {
+    let (&kind @ (VALUE | EXPIRING), body) = stored.split_first()? else {
+        return None;
+    };
+    let (version, rest) = postcard::take_from_bytes(body).ok()?;
+    if kind == VALUE {
+        return Some((version, None, rest));
     }
+    let (at, value) = postcard::take_from_bytes(rest).ok()?;
+    Some((version, Some(at), value))
 }
 
 /// When the value in a stored record expires, if it does.
 pub(crate) fn expiry_of(stored: &[u8]) -> Option<WallMs> {
-    let (&EXPIRING, body) = stored.split_first()? else {
-        return None;
-    };
-    let ((_, at), _) = postcard::take_from_bytes::<(Version, WallMs)>(body).ok()?;
-    Some(at)
+    split_value(stored)?.1
 }
 
 /// The group's record.
 pub(crate) fn encode_group(record: GroupRecord) -> Bytes {
-    encode(GROUP, &record)
+    let mut bytes = BytesMut::new();
+    write_group(record, &mut bytes);
+    bytes.freeze()
 }
 
 /// Appends the group's record.
@@ -239,24 +235,10 @@ fn write_head<T: Serialize>(kind: u8, numbers: &T, out: &mut BytesMut) {
     }
 }
 
-/// The record at the front of `stored`, and how many bytes follow it.
-fn split<T: DeserializeOwned>(
-    kind: u8,
-    key: &[u8],
-    stored: &Bytes,
-) -> Result<(T, usize), PortError> {
-    let Some((_, body)) = stored.split_first().filter(|(first, _)| **first == kind) else {
-        return Err(corrupt(key, stored));
-    };
-    match postcard::take_from_bytes(body) {
-        Ok((content, rest)) => Ok((content, rest.len())),
-        Err(_) => Err(corrupt(key, stored)),
-    }
-}
-
-fn decode_exact<T: DeserializeOwned>(kind: u8, key: &[u8], stored: &Bytes) -> Result<T, PortError> {
-    match split(kind, key, stored)? {
-        (content, 0) => Ok(content),
+fn decode_exact<T: DeserializeOwned>(kind: u8, key: &[u8], stored: &[u8]) -> Result<T, PortError> {
+    let body = stored.strip_prefix(&[kind]);
+    match body.map(postcard::take_from_bytes) {
+        Some(Ok((content, []))) => Ok(content),
         _ => Err(corrupt(key, stored)),
     }
 }

@@ -228,9 +228,9 @@ impl<V: StateView> Merge<'_, V> {
 fn with_value<V: StateView>(view: &V, group: GroupId, item: Item) -> Result<Item, PortError> {
     let key = data_key(shard_for(group, &item.key), &item.key);
     let record = view.get(&key)?.unwrap_or_default();
-    let stored = decode_value(&key, &record)?;
+    let stored = decode_value(&key, record)?;
     if stored.version != item.version {
-        return Err(corrupt(&key, &record));
+        return Err(corrupt(&key, &stored.value));
     }
     let value = stored.value;
     Ok(Item { value, ..item })
@@ -278,7 +278,7 @@ impl<C: Cursor> Source<C> {
         let listing = query.listing;
         let advance = if listing.reverse { C::prev } else { C::next };
         while let Some((stored_key, stored)) = advance(&mut self.cursor)? {
-            let stored = decode_value(&stored_key, &stored)?;
+            let stored = decode_value(&stored_key, stored)?;
             if stored.is_expired(self.now) {
                 continue;
             }

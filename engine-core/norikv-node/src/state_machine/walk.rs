@@ -81,7 +81,7 @@ fn step<V: StateView>(
         };
         for record in changes.over(view, from, to) {
             let (stored_key, stored) = record?;
-            let stored = decode_value(&stored_key, &stored)?;
+            let stored = decode_value(&stored_key, stored)?;
             if stored.is_expired(now) {
                 continue;
             }

@@ -40,6 +40,10 @@ impl<T> ByNumber<T> {
         self.0.len()
     }
 
+    pub(super) fn any(&self, is_wanted: impl Fn(&T) -> bool) -> bool {
+        self.0.iter().any(|(_, value)| is_wanted(value))
+    }
+
     /// The entries that `is_wanted` selects, ascending by number.
     pub(super) fn select(&self, is_wanted: impl Fn(&T) -> bool) -> impl Iterator<Item = &(u64, T)> {
         let mut wanted = Vec::from_iter(self.0.iter().filter(|(_, value)| is_wanted(value)));

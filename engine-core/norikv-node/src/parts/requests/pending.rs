@@ -332,7 +332,7 @@ impl PendingRequests {
         let is_same = |pending: &PendingRequest| {
             pending.client == Client::Internal && pending.group == group && pending.work == *work
         };
-        self.ids_where(is_same).next().is_some()
+        self.by_id.any(is_same)
     }
 
     /// Whether a client's change that is under way here adds one of the nodes.

@@ -87,7 +87,7 @@ fn records_round_trip() {
                 expires_at,
                 value: Bytes::copy_from_slice(value),
             };
-            assert_eq!(decode_value(b"k", &stored), Ok(expected));
+            assert_eq!(decode_value(b"k", stored.clone()), Ok(expected));
             assert_eq!(expiry_of(&stored), expires_at);
         }
     }
@@ -118,8 +118,8 @@ fn a_truncated_or_longer_record_is_refused_with_its_key() {
     let expiring = encode_value(VERSION, Some(WallMs(300)), b"");
     for len in 0..group.len() {
         assert!(decode_group(b"k", &group.slice(..len)).is_err());
-        assert!(decode_value(b"k", &group.slice(..len)).is_err());
-        assert!(decode_value(b"k", &expiring.slice(..len)).is_err());
+        assert!(decode_value(b"k", group.slice(..len)).is_err());
+        assert!(decode_value(b"k", expiring.slice(..len)).is_err());
         assert_eq!(expiry_of(&expiring.slice(..len)), None);
     }
 }
@@ -142,7 +142,7 @@ fn flipped_bit_neither_panics_nor_changes_the_record_kind() {
             flipped[bit / 8] ^= 1 << (bit % 8);
             let flipped = Bytes::from(flipped);
             let results = [
-                decode_value(b"k", &flipped).is_ok(),
+                decode_value(b"k", flipped.clone()).is_ok(),
                 decode_group(b"k", &flipped).is_ok(),
                 decode_session(b"k", &flipped).is_ok(),
             ];

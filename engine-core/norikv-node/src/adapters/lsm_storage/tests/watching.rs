@@ -1,5 +1,6 @@
 //! The events that watchers get of applied entries.
 
+use crate::adapters::lsm_storage::history::Filter;
 use norikv_protocol::{Change, WatchEvent};
 
 use super::*;

@@ -1,0 +1,136 @@
+//! Answers queries, each from one view of the LSM.
+
+use bytes::Bytes;
+use norikv_protocol::{Answer, Listing};
+use norikv_types::{GroupId, WallMs};
+
+use super::Inner;
+use super::history::Filter;
+use super::lsm_view::LsmView;
+use crate::PortError;
+use crate::command::Command;
+use crate::ports::Query;
+use crate::state_machine::{self, ScanQuery, Sessions, StateMachine};
+
+impl Inner {
+    pub(super) fn query(&self, query: &Query) -> Result<Answer, PortError> {
+        let view = LsmView::new(&self.lsm);
+        let all = &Listing::default();
+        let scan = |groups: &[GroupId], query| {
+            let groups = groups.iter().map(|group| (*group, self.shards(*group)));
+            state_machine::scan(&view, groups, &query).map(Answer::Page)
+        };
+        match query {
+            Query::Get { group, key } => state_machine::get(&view, *group, key),
+            Query::Scan {
+                group,
+                prefix,
+                after,
+                limit,
+                bytes_max,
+            } => scan(&[*group], page(prefix, all, after, *limit, *bytes_max)),
+            Query::List {
+                group,
+                prefix,
+                listing,
+                after,
+                limit,
+                bytes_max,
+            } => scan(&[*group], page(prefix, listing, after, *limit, *bytes_max)),
+            Query::ScanGroups {
+                groups,
+                prefix,
+                listing,
+                after,
+                limit,
+                bytes_max,
+            } => scan(groups, page(prefix, listing, after, *limit, *bytes_max)),
+            Query::ScanShards {
+                group,
+                shard,
+                prefix,
+                after,
+                limit,
+                bytes_max,
+            } => {
+                let query = page(prefix, all, after, *limit, *bytes_max);
+                let shards = *shard..self.shards(*group).end;
+                state_machine::scan_shards(&view, *group, &shards, &query).map(Answer::Page)
+            }
+            Query::Count { group, walk } => {
+                state_machine::count(&view, *group, self.shards(*group).end, walk)
+            }
+            Query::Watch {
+                positions,
+                prefix,
+                limit,
+                bytes_max,
+            }
+            | Query::WatchWithExpiries {
+                positions,
+                prefix,
+                limit,
+                bytes_max,
+            } => {
+                let expiries = matches!(query, Query::WatchWithExpiries { .. });
+                let filter = Filter { prefix, expiries };
+                Ok(self.histories.watch(positions, filter, *limit, *bytes_max))
+            }
+            Query::Timers {
+                group,
+                from,
+                until,
+                limit,
+            } => state_machine::due_timers(&view, *group, from, *until, *limit),
+            Query::Growth {
+                group,
+                command,
+                since,
+            } => self.growth(*group, command, *since),
+        }
+    }
+
+    /// See [`Query::Growth`].
+    fn growth(
+        &self,
+        group: GroupId,
+        command: &[u8],
+        since: Option<WallMs>,
+    ) -> Result<Answer, PortError> {
+        let nothing = Answer::Growth {
+            added_bytes: 0,
+            written_bytes: 0,
+        };
+        let Ok(command) = Command::decode(command) else {
+            return Ok(nothing);
+        };
+        // Applies hold this lock, so the view agrees with the sessions.
+        let mut sessions = self.replica(group).sessions.lock();
+        let view = LsmView::new(&self.lsm);
+        let record = self.replica(group).positions.lock().last();
+        let machine = StateMachine::new(&view, group, self.shards(group), record, &mut sessions);
+        if machine.may_repeat(&command, since)? {
+            return Ok(nothing);
+        }
+        // Applies must not wait while values are read from the disk.
+        drop(sessions);
+        let unused = &mut Sessions::new(1);
+        StateMachine::new(&view, group, self.shards(group), record, unused).growth(command)
+    }
+}
+
+fn page<'a>(
+    prefix: &'a [u8],
+    listing: &'a Listing,
+    after: &'a Option<Bytes>,
+    limit: u32,
+    bytes_max: u32,
+) -> ScanQuery<'a> {
+    ScanQuery {
+        prefix,
+        listing,
+        after: after.as_deref(),
+        limit,
+        bytes_max,
+    }
+}
