@@ -105,15 +105,25 @@ async fn put_that_is_reset_before_its_end_writes_nothing() {
     let put = || Request::put("http://127.0.0.1/kv/k").body(()).unwrap();
     for reason in [h2::Reason::NO_ERROR, h2::Reason::CANCEL] {
         let (_response, mut body) = sender.send_request(put(), false).unwrap();
-        body.send_data("a part".into(), false).unwrap();
-        // The handler must be waiting for the rest.
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        send_until_read(&mut body).await;
         body.send_reset(reason);
     }
     let (response, mut body) = sender.send_request(put(), false).unwrap();
-    tokio::time::sleep(Duration::from_millis(50)).await;
-    body.send_data("whole".into(), true).unwrap();
+    let part = send_until_read(&mut body).await;
+    body.send_data(Bytes::new(), true).unwrap();
     assert_eq!(response.await.unwrap().status(), StatusCode::OK);
-    let whole = Call::Put(Put::new("k".into(), "whole".into()));
-    assert_eq!(*service.asked.lock().unwrap(), [whole]);
+    let whole = Call::Put(Put::new("k".into(), part));
+    assert!(*service.asked.lock().unwrap() == [whole]);
+}
+
+/// Sends more than a stream's window. The window opens again only when a handler reads the body.
+async fn send_until_read(body: &mut h2::SendStream<Bytes>) -> Bytes {
+    let part = Bytes::from(vec![7; 200 << 10]);
+    body.send_data(part.clone(), false).unwrap();
+    body.reserve_capacity(1);
+    while body.capacity() == 0 {
+        let granted = std::future::poll_fn(|cx| body.poll_capacity(cx)).await;
+        granted.unwrap().unwrap();
+    }
+    part
 }
