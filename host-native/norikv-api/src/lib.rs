@@ -21,6 +21,7 @@ mod hashed_token;
 mod health;
 mod host_port;
 pub mod idempotency;
+pub mod items;
 mod map;
 pub mod path;
 mod range;

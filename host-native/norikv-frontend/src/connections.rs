@@ -41,7 +41,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::budget::NodeBudget;
-
 use crate::{Budget, DirectRoutes, Service};
 use http::HttpConnection;
 pub use limits::ConnectionLimits;

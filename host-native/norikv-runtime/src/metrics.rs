@@ -74,7 +74,7 @@ impl HostMetrics {
                 "Groups whose index this node has yet to build. Their scans are slower until then.",
                 &[],
             )),
-loop_inputs: required(meter.histogram(
+            loop_inputs: required(meter.histogram(
                 "norikv_loop_inputs",
                 "Number of inputs processed in one turn of the event loop.",
                 &[],

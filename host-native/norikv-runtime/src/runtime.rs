@@ -2,7 +2,6 @@
 
 use core::fmt;
 use core::time::Duration;
-
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 

@@ -49,7 +49,6 @@ impl Export<'_> {
             for item in page.items {
                 omitted_expiries +=
                     u64::from(item.expires_at.is_some() && !format.supports_expiry());
-
                 let record = Record {
                     key: if self.strips_prefix {
                         without_prefix(prefix, &item.key)?

@@ -74,10 +74,7 @@ async fn write_call(request: Request, conditions: &Conditions) -> Result<(Call, 
 pub(crate) async fn read<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
     // A malformed condition does not prevent a read.
     let conditions = Conditions::of(request.headers()).unwrap_or_default();
-    let call = read_call(request.uri());
-    // The head shares the connection's buffer, which can then take the next request.
-    drop(request);
-    match call {
+    match read_call(request.uri()) {
         Ok((call, timeout)) => conditions.of_read(&service, service.call(call, timeout).await),
         Err(refused) => *refused,
     }

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use axum::body::Body;
+use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use norikv_api::{ItemBody, KeyBody, KeyCountBody, RangeDeletedBody};
+use norikv_api::{ItemBody, KeyBody, KeyCountBody, RangeDeletedBody, items};
 use norikv_frontend::{Deletion, Guarded, RangeWalk, Service};
 use norikv_protocol::{Answer, Call, Consistency, Scan};
 
@@ -13,15 +14,23 @@ use crate::request::{Refused, idempotency, invalid};
 use crate::{preconditions, reply};
 
 /// `GET /kv`.
-pub(crate) async fn scan<S: Service>(service: Guarded<S>, uri: Uri) -> Response<Body> {
+pub(crate) async fn scan<S: Service>(
+    service: Guarded<S>,
+    headers: HeaderMap,
+    uri: Uri,
+) -> Response<Body> {
     let (scan, timeout) = match parse_scan(&uri) {
         Ok(parsed) => parsed,
         Err(why) => return *invalid(why),
     };
     let (prefix, listing) = (scan.prefix.clone(), scan.listing.clone());
+    let wants_binary = (headers.get(ACCEPT)).is_some_and(|accept| accept == items::MEDIA_TYPE);
     match service.call(Call::Scan(scan), timeout).await {
-        Ok(Answer::Page(page)) if listing.has_values() => reply::of_page(&page, ItemBody::of),
-        Ok(Answer::Page(page)) => reply::of_page(&page, |item| {
+        Ok(Answer::Page(page)) if listing.has_values() && wants_binary => {
+            reply::of_page(&page, items::MEDIA_TYPE, items::encode(&page.items))
+        }
+        Ok(Answer::Page(page)) if listing.has_values() => reply::of_lines(&page, ItemBody::of),
+        Ok(Answer::Page(page)) => reply::of_lines(&page, |item| {
             KeyBody::of(item, listing.folder(&prefix, &item.key).is_some())
         }),
         other => reply::of_result(other),

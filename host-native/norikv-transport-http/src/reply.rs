@@ -1,16 +1,18 @@
 //! Converts the node's answers and failures into HTTP responses.
 
+use std::io::{Cursor, Write as _};
+
 use axum::body::Body;
-use axum::http::header::{CONTENT_TYPE, ETAG};
+use axum::http::header::{CONTENT_TYPE, ETAG, VARY};
 use axum::http::{HeaderValue, Response, StatusCode};
 use norikv_api::{
     CURSOR, CountedBody, ErrorBody, NDJSON, ReplicasBody, ResultBody, TransactedBody, WATCH_CURSOR,
-    WrittenBody, cursor, etag, path,
+    WrittenBody, cursor, path,
 };
 use norikv_frontend::Charged;
 pub(crate) use norikv_frontend::reply::{json, now, of_error, refused, with_status};
 use norikv_protocol::{Answer, Failure, Item, Page};
-use norikv_types::ErrorKind;
+use norikv_types::{ErrorKind, Version};
 
 /// The response to a call.
 pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
@@ -32,9 +34,7 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
                 CONTENT_TYPE,
                 HeaderValue::from_static("application/octet-stream"),
             );
-            if let Ok(tag) = HeaderValue::from_str(&etag::format(version)) {
-                headers.insert(ETAG, tag);
-            }
+            headers.extend(entity_tag(version).map(|tag| (ETAG, tag)));
             response
         }
         Ok(Answer::Absent) => refused(ErrorKind::NotFound, "no such key"),
@@ -63,8 +63,16 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
     }
 }
 
-/// The response with a page of a scan. `encode` makes the line of an item.
-pub(crate) fn of_page<L: serde::Serialize>(
+/// As [`etag::format`](norikv_api::etag::format), with one allocation.
+fn entity_tag(version: Version) -> Option<HeaderValue> {
+    let mut tag = Cursor::new([0; 48]);
+    write!(tag, "\"{version}\"").ok()?;
+    let len = usize::try_from(tag.position()).ok()?;
+    HeaderValue::from_bytes(&tag.get_ref()[..len]).ok()
+}
+
+/// The response with a page of a scan in NDJSON. `encode` makes the line of an item.
+pub(crate) fn of_lines<L: serde::Serialize>(
     page: &Page,
     encode: impl Fn(&Item) -> L,
 ) -> Response<Body> {
@@ -75,9 +83,15 @@ pub(crate) fn of_page<L: serde::Serialize>(
             lines.push(b'\n');
         }
     }
-    let mut response = Response::new(Body::from(lines));
+    of_page(page, NDJSON, lines)
+}
+
+/// The response with a page of a scan, whose items are encoded in `body`.
+pub(crate) fn of_page(page: &Page, media_type: &'static str, body: Vec<u8>) -> Response<Body> {
+    let mut response = Response::new(Body::from(body));
     let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(NDJSON));
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
+    headers.insert(VARY, HeaderValue::from_static("accept"));
     let next = page.items.last().filter(|_| page.more);
     if let Some(cursor) = next.and_then(|item| HeaderValue::from_str(&path::encode(&item.key)).ok())
     {

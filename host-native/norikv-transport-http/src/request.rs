@@ -77,7 +77,7 @@ pub(crate) async fn read_body(body: Body) -> Result<Bytes, Refused> {
         })
 }
 
-/// The data of `body`. Most bodies come in one frame, which needs no copy.
+/// The data of `body`. Most bodies come in one frame, which needs no list of frames.
 async fn collect(mut body: Limited<Body>) -> Result<Bytes, BoxError> {
     let first = body.frame().await.transpose()?;
     let first = first

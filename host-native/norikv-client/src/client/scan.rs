@@ -6,7 +6,7 @@
 //! until it has advanced past them.
 
 use bytes::Bytes;
-use norikv_api::{CURSOR, ItemBody, KeyBody, WATCH_CURSOR, cursor};
+use norikv_api::{CURSOR, ItemBody, KeyBody, WATCH_CURSOR, cursor, items};
 use norikv_protocol::{Consistency, Item, Listing, Page, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
 use serde::de::DeserializeOwned;
@@ -78,8 +78,13 @@ impl Client {
         query += &parameter("delimiter", listing.delimiter.as_deref());
         query += &flag("keys_only", listing.keys_only);
         query += &flag("reverse", listing.reverse);
-        let (endpoint, answer) = self.call(&Call::get(query)).await?;
-        let items = if listing.has_values() {
+        let mut call = Call::get(query);
+        call.headers.push(("accept", items::MEDIA_TYPE.to_owned()));
+        let (endpoint, answer) = self.call(&call).await?;
+        let media_type = answer.headers.get("content-type");
+        let items = if media_type.is_some_and(|it| it == items::MEDIA_TYPE) {
+            items::decode(answer.body)
+        } else if listing.has_values() {
             parse_lines(&answer.body, ItemBody::into_item)
         } else {
             parse_lines(&answer.body, KeyBody::into_item)

@@ -1,7 +1,7 @@
 //! Routes that are served without the router.
 //!
-//! The router boxes a request's future at each layer, and passes values on in boxed extensions. For a
-//! get, that is a third of the work.
+//! The router boxes a request's future at each layer, and passes values on in boxed extensions. The
+//! busiest routes save these allocations.
 
 use std::fmt;
 use std::panic::{RefUnwindSafe, UnwindSafe};

@@ -1,0 +1,33 @@
+use super::*;
+
+fn item(value: &'static [u8], expires_at: Option<u64>) -> Item {
+    Item {
+        key: Bytes::from_static(b"k\xff"),
+        value: Bytes::from_static(value),
+        version: Version {
+            term: Term(3),
+            index: LogIndex(300),
+        },
+        expires_at: expires_at.map(WallMs),
+    }
+}
+
+#[test]
+fn items_have_the_documented_bytes_and_decode_again() {
+    let items = [item(b"v", None), item(b"", Some(5))];
+    let body = encode(&items);
+    assert_eq!(
+        body,
+        b"\x02\x01\x03\xac\x02\x00k\xffv\x02\x00\x03\xac\x02\x05k\xff"
+    );
+    assert_eq!(decode(body.into()).unwrap(), items);
+}
+
+#[test]
+fn cut_item_is_an_error() {
+    let body = Bytes::from(encode(&[item(b"value", Some(u64::MAX))]));
+    for len in 1..body.len() {
+        let why = decode(body.slice(..len)).unwrap_err();
+        assert_eq!(why, "item 1 of the page is cut");
+    }
+}
