@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# Builds `norikv` with link-time and profile-guided optimisation, and prints the binary's path.
+#   host-native/norikv-bench/optimize.sh [COMMAND...]
+# COMMAND adds a load of your own to the profile. It finds the cluster in NORIKV_ENDPOINTS and REDIS_PORT.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+folder=$(mktemp -d)
+trap 'jobs -p | xargs -r kill; wait; rm -rf "$folder"' EXIT
+
+rustup component add llvm-tools >&2
+host=$(rustc --print host-tuple)
+profdata=$(rustc --print target-libdir)/../bin/llvm-profdata
+norikv=${CARGO_TARGET_DIR:-$PWD/target}/$host/production/norikv
+
+# With `--target`, the flags do not reach build scripts and macros.
+build() { RUSTFLAGS="${RUSTFLAGS:-} $1" cargo build --profile production --target "$host" --bin norikv; }
+
+# Sends requests for the URL patterns of curl over 64 connections.
+requests() { curl --no-progress-meter --fail --noproxy '*' --parallel --parallel-immediate --parallel-max 64 "$@" >/dev/null; }
+
+load() {
+    local value node
+    value=$(printf '%0256d' 1)
+    for node in ${NORIKV_ENDPOINTS//,/ }; do
+        requests -X PUT -d "$value" "$node/kv/key:${node##*:}:[10000-29999]"
+        requests "$node/kv/key:${node##*:}:[10000-29999]"
+        requests "$node/kv?limit=10&cursor=key:${node##*:}:[1000-1499]"
+    done
+    "$norikv" export >"$folder/keys.tsv"
+    "$norikv" import "$folder/keys.tsv" --format tsv >&2
+    if (($# > 0)); then "$@" >&2; fi
+}
+
+build "-Cprofile-generate=$folder/profiles"
+export REDIS_PORT=${REDIS_PORT:-16379} NORIKV_DATA_DIR=$folder/data
+LLVM_PROFILE_FILE=$folder/profiles/%p.profraw \
+    "$norikv" dev --groups 64 --redis "$REDIS_PORT" --output json >"$folder/out" &
+cluster=$!
+until grep -qs '"ready":true' "$folder/out"; do kill -0 $cluster; sleep 0.1; done
+NORIKV_ENDPOINTS=$(sed -n 's/.*"http":"\([^"]*\)".*/\1/p' "$folder/out" | paste -sd,)
+export NORIKV_ENDPOINTS
+load "$@"
+# A process writes its profile when it exits.
+kill $cluster
+wait $cluster || true
+
+"$profdata" merge -o "$folder/merged.profdata" "$folder/profiles"
+build "-Cprofile-use=$folder/merged.profdata"
+echo "$norikv"
