@@ -209,7 +209,14 @@ async fn scan_returns_one_line_per_item_and_the_next_cursor() {
         more: true,
         cursor: vec![(GroupId(0), LogIndex(5)), (GroupId(1), LogIndex(300))],
     };
-    let service = recorder(Ok(Answer::Page(page)));
+    let service = recorder(Ok(Answer::Page(page.clone())));
+    let binary = Request::get("/kv").header("accept", norikv_api::items::MEDIA_TYPE);
+    let response = ask(&service, binary.body(Body::empty()).unwrap()).await;
+    assert_eq!(response.headers()[CURSOR], "b%FE");
+    assert_eq!(response.headers()["vary"], "accept");
+    let body = response.into_body().collect().await.unwrap().to_bytes();
+    assert_eq!(norikv_api::items::decode(body), Ok(page.items));
+
     let request = Request::get("/kv?prefix=&limit=2")
         .body(Body::empty())
         .unwrap();
