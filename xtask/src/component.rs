@@ -15,7 +15,7 @@ use xshell::{Shell, cmd};
 use crate::tools;
 
 /// The components: their names, and the package and the features from which they are built.
-pub(crate) const COMPONENTS: [(&str, &str, &str); 10] = [
+pub(crate) const COMPONENTS: [(&str, &str, &str); 11] = [
     ("norikv_store", ENGINE, "store"),
     ("norikv_store_fs", ENGINE, "store,filesystem"),
     ("norikv_store_spin", ENGINE, "store,filesystem,spin"),
@@ -26,10 +26,13 @@ pub(crate) const COMPONENTS: [(&str, &str, &str); 10] = [
     ("spin", APPLICATIONS, "spin"),
     ("command", APPLICATIONS, "command"),
     ("faults", APPLICATIONS, "faults"),
+    ("settings", APPLICATIONS, "settings"),
 ];
 const ENGINE: &str = "norikv-component";
 /// For `norikv-edge`.
 const APPLICATIONS: &str = "norikv-edge-guests";
+/// The workspace of the applications that use Spin's SDKs.
+pub(crate) const SPIN_SDK: &str = "host-wasm/norikv-edge-guests/spin-sdk";
 
 /// Builds every component; returns their paths.
 pub(crate) fn build(shell: &Shell) -> Result<Vec<PathBuf>> {
@@ -40,7 +43,26 @@ pub(crate) fn build(shell: &Shell) -> Result<Vec<PathBuf>> {
         built.push(write(shell, name, &component)?);
     }
     built.push(write(shell, "norikv_load_store", &compose(shell)?)?);
+    let folder = for_spin(shell, &["build"])?;
+    for name in ["spin_sdk5", "spin_sdk7"] {
+        let component = shell.read_binary_file(folder.join(format!("{name}.wasm")))?;
+        built.push(write(shell, name, &component)?);
+    }
     Ok(built)
+}
+
+/// Runs a command of cargo in [`SPIN_SDK`], as Spin's users do. Returns the folder of its output.
+pub(crate) fn for_spin(shell: &Shell, command: &[&str]) -> Result<PathBuf> {
+    const TARGET: &str = "wasm32-wasip2";
+    tools::ensure_targets(shell, &[TARGET])?;
+    let folder = tools::target_dir(shell).join("spin-sdk");
+    let (_dir, (name, rest)) = (shell.push_dir(SPIN_SDK), command.split_at(1));
+    cmd!(
+        shell,
+        "cargo {name...} --locked --release --target {TARGET} --target-dir {folder} {rest...}"
+    )
+    .run()?;
+    Ok(folder.join(TARGET).join("release"))
 }
 
 /// Builds the component called `name`; returns its path.

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 
+use crate::origin::Origin;
+
 /// Runs WebAssembly components that keep their data in NoriKV.
 #[derive(Debug, Parser)]
 #[command(
@@ -44,7 +46,7 @@ pub(crate) enum Command {
 
 #[derive(Debug, Args)]
 pub(crate) struct Serve {
-    /// The application: a component that exports `wasi:http/incoming-handler`.
+    /// The application: a component that exports the HTTP handler of WASI 0.2 or 0.3.
     pub(crate) component: PathBuf,
     /// Where to listen.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
@@ -52,6 +54,12 @@ pub(crate) struct Serve {
     /// Maximum number of requests handled concurrently; further requests wait.
     #[arg(long, value_name = "NUMBER", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(crate) instances: u32,
+    /// Take the scheme and the host from X-Forwarded-Proto and X-Forwarded-Host. Only the proxy
+    /// should be able to connect then.
+    #[arg(long)]
+    pub(crate) behind_proxy: bool,
+    #[command(flatten)]
+    pub(crate) application: ApplicationArgs,
     #[command(flatten)]
     pub(crate) buckets: BucketArgs,
     #[command(flatten)]
@@ -66,9 +74,32 @@ pub(crate) struct Run {
     #[arg(trailing_var_arg = true)]
     pub(crate) arguments: Vec<String>,
     #[command(flatten)]
+    pub(crate) application: ApplicationArgs,
+    #[command(flatten)]
     pub(crate) buckets: BucketArgs,
     #[command(flatten)]
     pub(crate) limits: LimitArgs,
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "The application")]
+pub(crate) struct ApplicationArgs {
+    /// Set an environment variable; without a value, pass on this process's own. May be repeated.
+    #[arg(long, value_name = "NAME[=VALUE]", value_parser = environment_variable)]
+    pub(crate) env: Vec<(String, String)>,
+    /// Set a variable of Spin and of `wasi:config`; NAME=@FILE reads it from a file. May be
+    /// repeated [default: those in SPIN_VARIABLE_NAME]
+    #[arg(long = "variable", value_name = "NAME=VALUE", value_parser = pair)]
+    pub(crate) variables: Vec<(String, String)>,
+    /// Allow HTTP requests to this origin, such as `https://*.example.com`. May be repeated.
+    #[arg(long, value_name = "ORIGIN")]
+    pub(crate) allow_outbound: Vec<Origin>,
+    /// Keep compiled code in DIR/norikv-edge [default: XDG_CACHE_HOME, or ~/.cache]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) cache: Option<PathBuf>,
+    /// Compile at each start.
+    #[arg(long, conflicts_with = "cache")]
+    pub(crate) no_cache: bool,
 }
 
 /// Where the buckets of `wasi:keyvalue` are stored. They are in memory unless one of the first
@@ -121,6 +152,21 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
             .map_err(|_bad| format!("{part:?} is not a valid seed"))
     };
     Ok(number(first)?..number(last)?.saturating_add(1))
+}
+
+fn pair(text: &str) -> Result<(String, String), &'static str> {
+    let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
+    let (name, value) = pair.ok_or("write NAME=VALUE")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+fn environment_variable(text: &str) -> Result<(String, String), &'static str> {
+    if text.contains('=') {
+        return pair(text);
+    }
+    let value =
+        std::env::var(text).or(Err("this process has no such variable, or it is not text"))?;
+    Ok((text.to_owned(), value))
 }
 
 fn seconds(text: &str) -> Result<Duration, String> {

@@ -1,16 +1,21 @@
 //! The state of an instance, and its limits.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{Request, Response};
+use http_body_util::BodyExt;
 use norikv_edge::{Buckets, KeyValue};
 use wasmtime::component::ResourceTable;
 use wasmtime::{Engine, ResourceLimiter, Store, Trap, WasmBacktrace};
-use wasmtime_wasi::{WasiCtx, WasiCtxView, WasiView};
+use wasmtime_wasi::{WasiCtx, WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{
     Error as HttpError, RequestOptions, WasiBody, WasiHttpCtx, WasiHttpCtxView, WasiHttpHooks,
-    WasiHttpView,
+    WasiHttpView, default_send_request,
 };
+
+use crate::origin::Origin;
+use crate::variables::Variables;
 
 /// The limits of one instance.
 #[derive(Debug, Clone, Copy)]
@@ -22,12 +27,20 @@ pub(crate) struct Limits {
     pub(crate) time: Duration,
 }
 
+/// What all instances of an application get.
+pub(crate) struct Grants {
+    pub(crate) buckets: Buckets,
+    pub(crate) environment: Vec<(String, String)>,
+    pub(crate) variables: Variables,
+    pub(crate) outbound: Vec<Origin>,
+}
+
 /// The data of an instance's store.
 pub(crate) struct Guest {
-    buckets: Buckets,
+    grants: Arc<Grants>,
     wasi: WasiCtx,
     http: WasiHttpCtx,
-    outgoing: NoOutgoing,
+    outgoing: Outgoing,
     table: ResourceTable,
     memory: Memory,
 }
@@ -50,8 +63,8 @@ struct Memory {
     was_refused: bool,
 }
 
-/// Denies all outgoing HTTP requests. Applications may only answer requests.
-struct NoOutgoing;
+/// Sends the HTTP requests that the grants allow.
+struct Outgoing(Arc<Grants>);
 
 type Sent = Result<(Response<WasiBody>, Received), HttpError>;
 type Received = Box<dyn Future<Output = Result<(), HttpError>> + Send>;
@@ -60,15 +73,15 @@ impl Guest {
     /// Creates the store of a new instance.
     pub(crate) fn store(
         engine: &Engine,
-        buckets: &Buckets,
-        wasi: WasiCtx,
+        grants: &Arc<Grants>,
+        wasi: &mut WasiCtxBuilder,
         limits: Limits,
     ) -> wasmtime::Result<Store<Self>> {
         let guest = Self {
-            buckets: buckets.clone(),
-            wasi,
+            grants: Arc::clone(grants),
+            wasi: wasi.envs(&grants.environment).build(),
             http: WasiHttpCtx::new(),
-            outgoing: NoOutgoing,
+            outgoing: Outgoing(Arc::clone(grants)),
             table: ResourceTable::new(),
             memory: Memory {
                 bytes: 0,
@@ -86,7 +99,11 @@ impl Guest {
     }
 
     pub(crate) fn keyvalue(&mut self) -> KeyValue<'_> {
-        KeyValue::new(&self.buckets, &mut self.table)
+        KeyValue::new(&self.grants.buckets, &mut self.table)
+    }
+
+    pub(crate) fn variables(&self) -> &Variables {
+        &self.grants.variables
     }
 }
 
@@ -175,18 +192,33 @@ impl WasiHttpView for Guest {
     }
 }
 
-impl WasiHttpHooks for NoOutgoing {
+impl WasiHttpHooks for Outgoing {
     fn send_request(
         &mut self,
         request: Request<WasiBody>,
-        _options: Option<RequestOptions>,
+        options: Option<RequestOptions>,
         _sent: Received,
     ) -> Box<dyn Future<Output = Sent> + Send> {
-        tracing::warn!(
-            "the application may not send a request to {}",
-            request.uri()
-        );
-        Box::new(async { Err(HttpError::HttpRequestDenied) })
+        let uri = request.uri();
+        if !self.0.outbound.iter().any(|origin| origin.allows(uri)) {
+            // The rest of the URI may hold a secret.
+            match Origin::of(uri) {
+                Some(origin) => tracing::warn!(
+                    "the application may not send a request to {origin}; to allow it, add --allow-outbound {origin}"
+                ),
+                None => tracing::warn!(
+                    "the application may not send a request to a URI with a user name or a bad port"
+                ),
+            }
+            return Box::new(async { Err(HttpError::HttpRequestDenied) });
+        }
+        Box::new(async move {
+            let (response, received) = default_send_request(request, options).await?;
+            Ok((
+                response.map(BodyExt::boxed_unsync),
+                Box::new(received) as Received,
+            ))
+        })
     }
 }
 

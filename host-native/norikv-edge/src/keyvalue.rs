@@ -5,12 +5,14 @@ mod common;
 mod draft;
 mod draft2;
 mod spin;
+mod spin_sdk;
 
 use std::fmt;
 
 use wasmtime::component::types::{ComponentItem, Type};
 use wasmtime::component::{Component, HasData, Linker, ResourceTable};
 
+pub use self::spin_sdk::add_spin_sdk_to_linker;
 use crate::Buckets;
 
 /// The state behind `wasi:keyvalue`, borrowed from the data of a guest's store.

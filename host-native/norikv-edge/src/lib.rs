@@ -11,6 +11,8 @@ mod store;
 
 pub use buckets::{Buckets, Storage};
 pub use engine::deterministic_engine;
-pub use keyvalue::{KeyValue, add_spin_to_linker, add_to_linker, is_for_spin};
+pub use keyvalue::{
+    KeyValue, add_spin_sdk_to_linker, add_spin_to_linker, add_to_linker, is_for_spin,
+};
 pub use simulator::{Report, Simulator};
 pub use store::{KeyPage, Store, StoreError};

@@ -6,10 +6,14 @@
 )]
 
 mod application;
+mod cache;
 mod cli;
 mod guest;
+mod logging;
+mod origin;
 mod run;
 mod serve;
+mod variables;
 
 use std::fs;
 use std::io::IsTerminal;
@@ -31,9 +35,11 @@ fn main() -> ExitCode {
 }
 
 fn run_command(cli: Cli) -> Result<ExitCode> {
-    let levels = EnvFilter::try_from_env("NORIKV_LOG");
+    // The host's warnings stay on, unless the variable sets another default level.
+    let levels = std::env::var("NORIKV_LOG").ok();
+    let levels = levels.and_then(|it| EnvFilter::try_new(format!("warn,{it}")).ok());
     tracing_subscriber::fmt()
-        .with_env_filter(levels.unwrap_or_else(|_| EnvFilter::new("warn")))
+        .with_env_filter(levels.unwrap_or_else(|| EnvFilter::new("warn,app=info")))
         .with_writer(std::io::stderr)
         .with_ansi(std::io::stderr().is_terminal())
         .init();

@@ -16,7 +16,7 @@ use crate::guest::{Failure, Guest};
 /// Runs the command and returns its exit code.
 pub(crate) async fn run(args: Run) -> Result<ExitCode> {
     let engine = Engine::new(&application::config())?;
-    let pre = application::load(&args.component, &engine)?;
+    let pre = application::load(&args.component, &engine, &args.application)?;
     let file = args.component.display();
     let command = CommandPre::new(pre)
         .map_err(anyhow::Error::from)
@@ -24,11 +24,12 @@ pub(crate) async fn run(args: Run) -> Result<ExitCode> {
             format!("{file} is not a command; `norikv-edge serve` runs applications")
         })?;
     let (buckets, _location) = args.buckets.open()?;
+    let grants = args.application.grants(buckets)?;
     let limits = args.limits.or(u64::MAX, Duration::MAX);
     let mut wasi = WasiCtx::builder();
     wasi.inherit_stdio().arg(file.to_string());
     wasi.args(&args.arguments);
-    let mut store = Guest::store(&engine, &buckets, wasi.build(), limits)?;
+    let mut store = Guest::store(&engine, &grants, &mut wasi, limits)?;
     let outcome = timeout(limits.time, async {
         let command = command.instantiate_async(&mut store).await?;
         command.wasi_cli_run().call_run(&mut store).await

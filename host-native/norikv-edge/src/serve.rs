@@ -4,6 +4,10 @@
 //! **Invariant: no instance can stop the server.** Each instance has limits, and its failure becomes
 //! an error response and a line in the log.
 
+mod address;
+mod connections;
+mod handler;
+
 use std::io::Write;
 use std::net::SocketAddr;
 use std::process::ExitCode;
@@ -11,51 +15,48 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use axum::Router;
 use axum::body::Body;
-use axum::http::header::HOST;
 use axum::http::{Request, Response, StatusCode};
 use axum::response::IntoResponse;
-use http_body_util::BodyExt;
-use norikv_edge::Buckets;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch};
 use tokio::time::timeout;
 use wasmtime::{Engine, InstanceAllocationStrategy, PoolingAllocationConfig};
 use wasmtime_wasi::WasiCtx;
-use wasmtime_wasi_http::p2::bindings::ProxyPre;
-use wasmtime_wasi_http::p2::bindings::http::types::{ErrorCode, Scheme};
-use wasmtime_wasi_http::p2::body::HyperOutgoingBody;
-use wasmtime_wasi_http::{Error as HttpError, WasiHttpView};
 
+use self::handler::{Answer, Handler};
 use crate::application;
 use crate::cli::Serve;
-use crate::guest::{Failure, Guest, Limits, TABLE_ELEMENTS_MAX};
+use crate::guest::{Failure, Grants, Guest, Limits, TABLE_ELEMENTS_MAX};
 
 /// State shared by all requests.
 struct Server {
-    application: ProxyPre<Guest>,
-    buckets: Buckets,
+    engine: Engine,
+    handler: Handler,
+    grants: Arc<Grants>,
+    is_behind_proxy: bool,
     limits: Limits,
     permits: Arc<Semaphore>,
 }
 
-type Answer = Result<Response<HyperOutgoingBody>, ErrorCode>;
-
-/// Serves until SIGTERM or Ctrl-C.
+/// Serves until SIGTERM or Ctrl-C. Then it waits for requests and instances, until their timeout or
+/// a second signal.
 pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
     let listener = listen(args.http).await?;
-    let pre = application::load(&args.component, &engine(args.instances)?)?;
+    let engine = engine(args.instances)?;
+    let pre = application::load(&args.component, &engine, &args.application)?;
     let file = args.component.display();
-    let application = ProxyPre::new(pre).map_err(anyhow::Error::from);
-    let application = application.with_context(|| {
+    let handler = Handler::new(pre).map_err(anyhow::Error::from);
+    let handler = handler.with_context(|| {
         format!("{file} answers no HTTP requests; `norikv-edge run` runs commands")
     })?;
     let (buckets, location) = args.buckets.open()?;
     let server = Arc::new(Server {
-        application,
-        buckets,
+        engine,
+        handler,
+        grants: args.application.grants(buckets)?,
+        is_behind_proxy: args.behind_proxy,
         limits: args.limits.or(FUEL_DEFAULT, TIMEOUT_DEFAULT),
         permits: Arc::new(Semaphore::new(args.instances as usize)),
     });
@@ -63,7 +64,7 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
         signal(SignalKind::interrupt())?,
         signal(SignalKind::terminate())?,
     );
-    let shutdown_signal = async move {
+    let mut next_signal = async || {
         tokio::select! {
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
@@ -73,9 +74,24 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
     let banner = format!("http://{address} serves {file}\nits buckets are {location}\n");
     // The output may be closed.
     let _stdout_closed = std::io::stdout().write_all(banner.as_bytes());
-    let answers = Router::new().fallback(move |request| Arc::clone(&server).answer(request));
-    let served = axum::serve(listener, answers).with_graceful_shutdown(shutdown_signal);
-    served.await?;
+    let stop = watch::Sender::new(());
+    tokio::select! {
+        () = connections::accept(listener, &server, &stop) => {}
+        () = next_signal() => {}
+    }
+    stop.send_replace(());
+    let drained = timeout(server.limits.time, async {
+        stop.closed().await;
+        // An instance may go on after its answer, or without a client.
+        drop(server.permits.acquire_many(args.instances).await);
+    });
+    let is_drained = tokio::select! {
+        drained = drained => drained.is_ok(),
+        () = next_signal() => false,
+    };
+    if !is_drained {
+        tracing::warn!("stopping with requests under way");
+    }
     Ok(ExitCode::SUCCESS)
 }
 
@@ -92,37 +108,43 @@ fn engine(instances: u32) -> wasmtime::Result<Engine> {
     // A component consists of core modules. An interpreter's component has dozens, most of which
     // share one memory.
     pool.total_component_instances(instances)
-        .total_stacks(instances)
+        .total_stacks(instances * 4)
         .total_core_instances(instances * 64)
         .total_memories(instances * 4)
         .total_tables(instances * 16)
         .table_elements(TABLE_ELEMENTS_MAX);
-    let mut config = application::config();
-    config.allocation_strategy(InstanceAllocationStrategy::Pooling(pool));
+    let mut pooled = application::config();
+    pooled.allocation_strategy(InstanceAllocationStrategy::Pooling(pool));
     // If address space is limited, each instance reserves its own when it starts.
-    Engine::new(&config).or_else(|_no_address_space| Engine::new(&application::config()))
+    Engine::new(&pooled).or_else(|_no_address_space| Engine::new(&application::config()))
 }
 
 impl Server {
-    async fn answer(self: Arc<Self>, request: Request<Body>) -> Response<Body> {
-        if request.uri().authority().is_none() && !request.headers().contains_key(HOST) {
-            return (StatusCode::BAD_REQUEST, "a request names its host\n").into_response();
+    async fn answer(
+        self: Arc<Self>,
+        client: SocketAddr,
+        mut request: Request<Body>,
+    ) -> Response<Body> {
+        // The query may hold a secret.
+        let request_line = format!("{} {}", request.method(), request.uri().path());
+        if let Err(why) = address::complete(&mut request, client, self.is_behind_proxy) {
+            return (StatusCode::BAD_REQUEST, why).into_response();
         }
         let permit = Arc::clone(&self.permits).acquire_owned();
         let Ok(Ok(permit)) = timeout(self.limits.time, permit).await else {
+            tracing::warn!("{request_line}: no instance became free; --instances allows more");
             let busy = "too many requests are waiting for an answer\n";
             return (StatusCode::SERVICE_UNAVAILABLE, busy).into_response();
         };
-        let request_line = format!("{} {}", request.method(), request.uri());
         let (sender, answer) = oneshot::channel();
         // The instance may continue after the answer has begun and after the client has
         // disconnected.
         let instance = Arc::clone(&self).instance(permit, request_line.clone(), request, sender);
         let instance = tokio::spawn(instance);
         match answer.await {
-            Ok(Ok(response)) => response.map(Body::new),
+            Ok(Ok(response)) => response,
             Ok(Err(code)) => {
-                tracing::warn!("{request_line}: the application answered with an error: {code:?}");
+                tracing::warn!("{request_line}: the application answered with an error: {code}");
                 failed(StatusCode::BAD_GATEWAY, "answered with an error")
             }
             // The instance ended without an answer.
@@ -160,21 +182,13 @@ impl Server {
     ) -> Result<(), Failure> {
         let limits = self.limits;
         let mut wasi = WasiCtx::builder();
-        let wasi = wasi.inherit_stdout().inherit_stderr().build();
-        let store = Guest::store(self.application.engine(), &self.buckets, wasi, limits);
+        wasi.inherit_stdout().inherit_stderr();
+        let store = Guest::store(&self.engine, &self.grants, &mut wasi, limits);
         let mut store = store.map_err(Failure::Trap)?;
-        let handled = timeout(limits.time, async {
-            let request = request
-                .map(|body| body.map_err(|why| HttpError::InternalError(Some(why.to_string()))));
-            let request = store
-                .data_mut()
-                .http()
-                .new_incoming_request(Scheme::Http, request)?;
-            let out = store.data_mut().http().new_response_outparam(answer)?;
-            let instance = self.application.instantiate_async(&mut store).await?;
-            let handler = instance.wasi_http_incoming_handler();
-            handler.call_handle(&mut store, request, out).await
-        });
+        let handled = timeout(
+            limits.time,
+            self.handler.handle(&mut store, request, answer),
+        );
         match handled.await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(error)) => Err(Failure::of(error, &store, limits)),

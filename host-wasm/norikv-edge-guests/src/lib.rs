@@ -5,8 +5,15 @@
 mod command;
 #[cfg(feature = "faults")]
 mod faults;
-#[cfg(any(feature = "faults", feature = "spin", feature = "visits"))]
+#[cfg(any(
+    feature = "faults",
+    feature = "settings",
+    feature = "spin",
+    feature = "visits"
+))]
 mod http;
+#[cfg(feature = "settings")]
+mod settings;
 #[cfg(feature = "spin")]
 mod spin;
 #[cfg(feature = "visits")]

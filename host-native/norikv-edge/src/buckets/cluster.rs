@@ -251,6 +251,11 @@ fn to_bucket_error(error: &norikv_client::Error) -> Error {
         norikv_client::Error::Refused(body)
             if matches!(body.code, ErrorKind::Forbidden | ErrorKind::Unauthenticated) =>
         {
+            // The application gets the same error for a bucket that was not granted.
+            tracing::warn!(
+                "the cluster refuses: {}; see --token-file and --ca",
+                body.message
+            );
             Error::AccessDenied
         }
         other => Error::Other(other.to_string()),

@@ -17,6 +17,7 @@ mod run;
 mod serve;
 mod server;
 mod sim;
+mod spin;
 mod store;
 
 use std::path::PathBuf;

@@ -25,6 +25,7 @@ fn run_console_example(title: &str, changes: &[(&str, &str)]) {
         let mut shell = Command::new("sh");
         shell.args(["-c", &format!("exec {line}")]);
         shell.current_dir(&folder).env("PATH", &path);
+        shell.env("XDG_CACHE_HOME", folder.path().join("cache"));
         shell
     };
     let (_, section) = EDGE.split_once(&format!("\n## {title}\n")).unwrap();

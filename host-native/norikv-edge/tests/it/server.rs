@@ -24,7 +24,9 @@ pub(crate) struct Cluster {
 
 /// `norikv-edge`.
 pub(crate) fn edge() -> Command {
-    Command::new(env!("CARGO_BIN_EXE_norikv-edge"))
+    let mut edge = Command::new(env!("CARGO_BIN_EXE_norikv-edge"));
+    edge.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+    edge
 }
 
 impl Server {
@@ -64,6 +66,19 @@ impl Server {
     /// Kills the server, and returns what it printed on standard error.
     pub(crate) fn kill(mut self) -> String {
         self.process.kill().unwrap();
+        self.wait()
+    }
+
+    /// As [`kill`](Self::kill), with SIGTERM.
+    pub(crate) fn stop(self) -> String {
+        let sent = Command::new("kill")
+            .arg(self.process.id().to_string())
+            .status();
+        assert!(sent.unwrap().success());
+        self.wait()
+    }
+
+    fn wait(mut self) -> String {
         self.process.wait().unwrap();
         let mut printed = String::new();
         let mut stderr = self.process.stderr.take().unwrap();

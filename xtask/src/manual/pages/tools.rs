@@ -217,12 +217,20 @@ pub(super) const EDGE: Page = Page {
                     r#"ln -s web-demo/node_modules . && echo '{"type":"module"}' >package.json && node --input-type=module -e '
                     import { readFileSync } from "node:fs";
                     import { transpileBytes, writeFiles } from "@bytecodealliance/jco-transpile";
-                    const component = readFileSync("target/components/norikv_store.wasm");
-                    const { files } = await transpileBytes(component, { name: "norikv_store", outDir: "norikv" });
-                    await writeFiles(files);'"#,
+                    for (const name of ["norikv_store", "norikv_store_fs"]) {
+                        const component = readFileSync(`target/components/${name}.wasm`);
+                        await writeFiles((await transpileBytes(component, { name, outDir: "norikv" })).files);
+                    }'"#,
                 ),
                 Saved("store.js"),
                 Then("test $(node store.js) = world"),
+            ],
+        ),
+        (
+            "norikv_store_fs.js",
+            &[
+                Saved("runs.js"),
+                Then(r#"mkdir counts && node runs.js && test "$(node runs.js)" = "run 2""#),
             ],
         ),
     ],
