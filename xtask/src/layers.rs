@@ -266,6 +266,7 @@ fn every_crate_is_in_the_picture_and_bears_its_folder_s_name() {
         .map(|(name, _)| *name)
         .chain([
             "norikv-web",
+            "norikv-js",
             "norikv-component",
             "norikv-edge-guests",
             "keyvalue-conformance-guest",

@@ -15,6 +15,7 @@ mod clients;
 mod compat;
 mod component;
 mod guests;
+mod javascript;
 #[cfg(test)]
 mod layers;
 mod lint;
@@ -90,6 +91,8 @@ enum Command {
         /// Only this component, such as `visits`.
         name: Option<String>,
     },
+    /// Build the npm package `norikv` into target/npm; prints the tarball's path.
+    Npm,
     /// Check that a program written against a release still compiles.
     Compat(compat::Options),
     /// Miri, loom, cargo-fuzz, long seeds, rolling upgrades and members that come and go: what takes
@@ -147,6 +150,7 @@ fn main() -> anyhow::Result<ExitCode> {
             write,
             page,
         } => mutants::run(&shell, &names, max, write.then_some(&page)),
+        Command::Npm => javascript::build(&shell).map(|tarball| println!("{}", tarball.display())),
         Command::Compat(options) => compat::run(&shell, &options),
         Command::Nightly(options) => return nightly::run(&shell, &options),
         Command::Component { name: Some(name) } => {

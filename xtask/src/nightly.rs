@@ -98,6 +98,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     let name = format!("schemathesis: the HTTP routes, seed {from}");
     steps.add(name, move || schemathesis(shell, options, from));
     steps.add("the component ended anywhere", || ended_anywhere(shell));
+    steps.add("100 kills of tabs and browsers", || killed_browsers(shell));
     if let Some(part) = &options.only {
         steps.keep(part);
     }
@@ -270,6 +271,11 @@ fn ended_anywhere(shell: &Shell) -> Result<()> {
         "cargo test --quiet --profile ci -p norikv-edge --test it component_crash"
     )
     .run()?)
+}
+
+fn killed_browsers(shell: &Shell) -> Result<()> {
+    let _kills = shell.push_env("NORIKV_KILLS", "100");
+    Ok(cmd!(shell, "cargo xtask test --only npm --deny-skips").run()?)
 }
 
 fn ensure_miri(shell: &Shell) -> Result<()> {

@@ -4,7 +4,7 @@ use anyhow::{Context, Result, bail};
 use wasm_bindgen_cli_support::Bindgen;
 use xshell::{Shell, cmd};
 
-use crate::{setup, tools};
+use crate::{javascript, setup, tools};
 
 /// Installs Node if it is missing, as the test command does.
 pub(crate) fn set_up(shell: &Shell) -> Result<()> {
@@ -15,10 +15,11 @@ pub(crate) fn set_up(shell: &Shell) -> Result<()> {
     Ok(())
 }
 
-/// Builds the module, its JavaScript bindings and the page into `web-demo/dist`.
+/// Builds the modules, the npm package and the page into `web-demo/dist`.
 pub(crate) fn build(shell: &Shell) -> Result<()> {
     bindings(shell)?;
-    tools::ensure_npm(shell)?;
+    javascript::build(shell)?;
+    tools::ensure_npm(shell, "web-demo")?;
     let _dir = shell.push_dir("web-demo");
     cmd!(shell, "npm run --silent build").run()?;
     Ok(())

@@ -16,7 +16,8 @@ use crate::setup::{self, CHROMIUM, CURL, GIT, GRPCURL, KILL, Missing, NODE, PYTH
 use crate::steps::{Background, Skipped, Steps};
 use crate::suite::{self, Suite};
 use crate::{
-    clients, compat, component, lint, manual, mutants, outside, page, reference, site, tools,
+    clients, compat, component, javascript, lint, manual, mutants, outside, page, reference, site,
+    tools,
 };
 
 /// Which checks run.
@@ -148,6 +149,13 @@ impl Run<'_> {
         steps
             .add("page in Chromium", || self.in_chromium())
             .needs(&[NODE, CHROMIUM]);
+        steps.add(NPM_TESTS, || self.npm_package()).needs(&[
+            NODE,
+            CHROMIUM,
+            CURL,
+            setup::FLOCK,
+            setup::UNSHARE,
+        ]);
         steps
             .add("builds of the manual", || self.manual_builds.finish())
             .needs(&[GIT])
@@ -215,6 +223,17 @@ impl Run<'_> {
                 .add("page in Chromium", || self.in_chromium())
                 .needs(&[NODE, CHROMIUM]);
         }
+        let is_npm =
+            |file: &String| file.starts_with(javascript::FOLDER) || file == "docs/javascript.md";
+        if files.iter().any(is_npm) {
+            steps.add(NPM_TESTS, || self.npm_package()).needs(&[
+                NODE,
+                CHROMIUM,
+                CURL,
+                setup::FLOCK,
+                setup::UNSHARE,
+            ]);
+        }
         Ok(steps)
     }
 
@@ -256,6 +275,13 @@ impl Run<'_> {
         Ok(tests.run()?)
     }
 
+    fn npm_package(&self) -> Result<()> {
+        // The page's build includes the package, and may have begun.
+        self.page.finish()?;
+        Part::Core.build_programs(self.shell)?;
+        javascript::run(self.shell, "test")
+    }
+
     fn commands_of_the_manual(&self) -> Result<()> {
         self.components.finish()?;
         self.page.finish()?;
@@ -294,6 +320,8 @@ impl Run<'_> {
 }
 
 fn format(shell: &Shell) -> Result<()> {
+    cmd!(shell, "cargo fmt --all --check").run()?;
+    let _dir = shell.push_dir(component::SPIN_SDK);
     Ok(cmd!(shell, "cargo fmt --all --check").run()?)
 }
 
@@ -315,3 +343,4 @@ fn released(shell: &Shell) -> Result<()> {
 
 const CORE_TESTS: &str = "tests of the engine and the server";
 const EXTRA_TESTS: &str = "tests of edge, conformance, bench and chaos";
+const NPM_TESTS: &str = "npm package";

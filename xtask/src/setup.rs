@@ -43,6 +43,7 @@ pub(crate) const CURL: Tool = tool("curl", "curl --version", Source::Apt("curl")
 pub(crate) const OPENSSL: Tool = tool("openssl", "openssl version", Source::Apt("openssl"));
 pub(crate) const KILL: Tool = tool("kill", "env kill -l", Source::Apt("procps"));
 pub(crate) const SCRIPT: Tool = tool("script", "script --version", Source::Apt("bsdutils"));
+pub(crate) const FLOCK: Tool = tool("flock", "flock --version", Source::Apt("util-linux"));
 pub(crate) const UNSHARE: Tool = tool("unshare", "unshare --version", Source::Apt("util-linux"));
 pub(crate) const REDIS: Tool = tool(
     "redis-cli",

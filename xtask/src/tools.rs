@@ -97,12 +97,12 @@ pub(crate) fn ensure_targets(shell: &Shell, targets: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Checks Node and npm and installs the page's packages as locked.
-pub(crate) fn ensure_npm(shell: &Shell) -> Result<()> {
+/// Checks Node and npm and installs the packages of the project in `folder` as locked.
+pub(crate) fn ensure_npm(shell: &Shell, folder: &str) -> Result<()> {
     if let Some(why) = setup::install(shell, [setup::NODE]).reason(setup::NODE.name) {
         bail!(why);
     }
-    let _dir = shell.push_dir("web-demo");
+    let _dir = shell.push_dir(folder);
     let lock = shell.read_file("package-lock.json")?;
     let installed = "node_modules/.norikv-installed";
     if shell.read_file(installed).ok().as_deref() != Some(&lock) {

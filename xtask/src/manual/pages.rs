@@ -44,7 +44,7 @@ pub(super) const ALONE: &[Page] = &[
     tools::WEB_DEMO,
 ];
 
-/// The `console` blocks that a crate's tests run: the page, a part of the block, and the test's file.
+/// The blocks that a crate's tests run: the page, a part of the block, and the test's file.
 pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/backup.md", "$ ", BACKUP_TESTS),
     ("docs/certificates.md", "$ ", TLS_TESTS),
@@ -53,7 +53,9 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/deploy.md", "$ ", SERVER_TESTS),
     ("docs/edge.md", "serve visits.wasm --data", EDGE_TESTS),
     ("docs/edge.md", "run command.wasm --data", EDGE_TESTS),
+    ("docs/javascript.md", "", NPM_TESTS),
 ];
+const NPM_TESTS: &str = "host-wasm/norikv-js/tests/package.test.ts";
 const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";
 const CONTAINER_TESTS: &str = "host-native/norikv-server/tests/it/deploy/stage.rs";
 const SERVER_TESTS: &str = "host-native/norikv-server/tests/it/manual.rs";
@@ -62,7 +64,8 @@ const EDGE_TESTS: &str = "host-native/norikv-edge/tests/it/manual.rs";
 
 /// The file of the test that runs this block of `page`, if [`ELSEWHERE`] has it.
 pub(super) fn test_of(page: &str, block: &Code) -> Option<&'static str> {
-    let mut entries = ELSEWHERE.iter().filter(|_| block.language == "console");
+    let is_runnable = matches!(&*block.language, "console" | "html" | "js");
+    let mut entries = ELSEWHERE.iter().filter(|_| is_runnable);
     let found = entries.find(|(path, part, _)| *path == page && block.text.contains(part));
     found.map(|(_, _, test)| *test)
 }

@@ -1,0 +1,94 @@
+/** The workloads, in the page. Each checks what it reads. */
+
+import { type Engine, ENGINES, type Entry } from "./engines.ts";
+
+const hex = (n: number) => (Math.imul(n + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
+/** 16 bytes, in scattered order. */
+const key = (n: number) => hex(n) + hex(~n);
+/** 100 bytes, of which half repeat. */
+const value = (key: string) => {
+  const half = Array.from({ length: 7 }, (_, at) => hex(parseInt(key.slice(0, 8), 16) * 7 + at));
+  return half.join("").slice(0, 50).repeat(2);
+};
+
+let engine: Engine;
+let open: () => Promise<Engine>;
+const stored: Entry[] = [];
+
+/** Returns operations a second. Preparing the calls' arguments is not timed. */
+async function rate<T>(inputs: T[], each: number, call: (input: T) => Promise<unknown>) {
+  const start = performance.now();
+  for (const input of inputs) await call(input);
+  return (inputs.length * each * 1000) / (performance.now() - start);
+}
+
+const times = <T>(length: number, make: (at: number) => T) =>
+  Array.from({ length }, (_, at) => make(at));
+const any = (n: number) => stored[parseInt(hex(n), 16) % stored.length] ?? ["", ""];
+
+function write(calls: number, each: number, sync: boolean) {
+  const entry = (): Entry => {
+    const next = key(stored.length);
+    return (stored[stored.length] = [next, value(next)]);
+  };
+  return rate(
+    times(calls, () => times(each, entry)),
+    each,
+    (entries) => engine.write(entries, sync),
+  );
+}
+
+function get(calls: number, each: number) {
+  const inputs = times(calls, (call) => times(each, (at) => any(call * each + at)));
+  return rate(inputs, each, async (entries) => {
+    const values = await engine.get(entries.map(([key]) => key));
+    if (entries.some(([, value], at) => values[at] !== value)) throw new Error("a wrong value");
+  });
+}
+
+function scan(calls: number, each: number) {
+  const sorted = stored.toSorted(([a], [b]) => (a < b ? -1 : 1));
+  const starts = times(calls, (call) => parseInt(hex(call), 16) % (sorted.length - each));
+  return rate(starts, each, async (start) => {
+    const entries = await engine.scan(sorted[start]?.[0] ?? "", each);
+    const isRight = ([key, value]: Entry, at: number) =>
+      key === sorted[start + at]?.[0] && value === sorted[start + at]?.[1];
+    if (entries.length !== each || !entries.every(isRight)) throw new Error("a wrong scan");
+  });
+}
+
+const WORKLOADS = {
+  "puts in batches of 1,000": () => write(30, 1000, false),
+  "the same, synced": () => write(20, 1000, true),
+  "single puts": () => write(1000, 1, false),
+  "single puts, synced": () => write(400, 1, true),
+  "single gets": () => get(2000, 1),
+  "gets, 100 at a time": () => get(100, 100),
+  "entries in scans of 100": () => scan(200, 100),
+  "entries in scans of 10,000": () => scan(5, 10_000),
+  async "openings, with a first get"() {
+    await engine.close();
+    return rate([any(0)], 1, async ([key]) => (engine = await open()).get([key]));
+  },
+};
+
+export const bench = {
+  names: Object.keys(WORKLOADS) as (keyof typeof WORKLOADS)[],
+  run: (name: keyof typeof WORKLOADS) => WORKLOADS[name](),
+  async begin(name: keyof typeof ENGINES) {
+    open = () => ENGINES[name]("bench");
+    engine = await open();
+  },
+  /** Closes the store, and returns the bytes that count against the quota. */
+  async end() {
+    await engine.close();
+    return (await navigator.storage.estimate()).usage ?? NaN;
+  },
+};
+
+declare global {
+  interface Window {
+    bench: typeof bench;
+  }
+}
+window.bench = bench;

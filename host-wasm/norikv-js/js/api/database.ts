@@ -1,0 +1,65 @@
+import { toError } from "../error.ts";
+import type { Transport } from "../transport.ts";
+import { toText } from "./codec.ts";
+import { Keyspace } from "./keyspace.ts";
+import { checkName, checkNames, type OpenOptions } from "./options.ts";
+import { Queue } from "./queue.ts";
+import { Snapshot } from "./snapshot.ts";
+import { Change, Read } from "./tags.ts";
+
+/** An open store. Its own methods read and write the keyspace `default`. */
+export class Database extends Keyspace {
+  readonly #queue: Queue;
+  readonly #syncs: boolean;
+
+  /** @internal */
+  constructor(queue: Queue, syncs: boolean) {
+    super(queue, "default", syncs);
+    this.#queue = queue;
+    this.#syncs = syncs;
+  }
+
+  /** A separate set of keys. The first put creates it. */
+  keyspace(name: string): Keyspace {
+    return new Keyspace(this.#queue, name, this.#syncs);
+  }
+
+  /** The names of all keyspaces. */
+  keyspaces(): Promise<string[]> {
+    return this.#queue.read(
+      (writer) => writer.number(Read.keyspaces),
+      (reader) => Array.from({ length: reader.number() }, () => toText(reader.bytes(), "a name")),
+    );
+  }
+
+  /** The store after the calls that were made so far. Pass it to reads, and close it. */
+  snapshot(): Snapshot {
+    return new Snapshot(this.#queue);
+  }
+
+  /** Resolves when all earlier writes are on the disk. */
+  async sync(): Promise<void> {
+    await this.#queue.write("delete", (writer) => writer.number(Change.sync));
+  }
+
+  /** Finishes the calls that were made so far, but not the rest of a scan, and lets go of the store. */
+  close(): Promise<void> {
+    return this.#queue.close();
+  }
+}
+
+/** `open`, with a runtime's way to reach a store. */
+export async function openWith(
+  connect: (name: string, inMemory: boolean) => Promise<Transport>,
+  name: string,
+  options: OpenOptions = {},
+): Promise<Database> {
+  checkName(name, "a store", 4096);
+  checkNames(options, ["memory", "sync"]);
+  try {
+    const transport = await connect(name, options.memory ?? false);
+    return new Database(new Queue(transport), options.sync ?? false);
+  } catch (thrown) {
+    throw toError(thrown);
+  }
+}

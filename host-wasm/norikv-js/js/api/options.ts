@@ -1,0 +1,99 @@
+/** The options of calls, and their checks. Callers in plain JavaScript have no compiler. */
+
+import { NoriError } from "../error.ts";
+import type { Data } from "./codec.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+export interface OpenOptions {
+  /** Keep the data in memory, until the store is closed. Each such store is a new one. */
+  memory?: boolean;
+  /** The default of `WriteOptions.sync`. */
+  sync?: boolean;
+}
+
+export interface WriteOptions {
+  /** Resolve only when the write is on the disk, so that it also survives a power cut. */
+  sync?: boolean;
+}
+
+export interface PutOptions extends WriteOptions {
+  /** The value reads as deleted after this many milliseconds. */
+  ttlMs?: number;
+}
+
+export interface GetOptions<Bytes extends boolean> {
+  /** Return bytes instead of a string. */
+  bytes?: Bytes;
+  snapshot?: Snapshot;
+}
+
+/** The keys that meet all of these bounds, in the order of their bytes. */
+export interface Range {
+  prefix?: Data;
+  gt?: Data;
+  gte?: Data;
+  lt?: Data;
+  lte?: Data;
+}
+
+export interface ScanOptions<Bytes extends boolean | "values"> extends Range {
+  /** Begin with the last key. */
+  reverse?: boolean;
+  limit?: number;
+  /** Return keys and values as bytes, or only the values. */
+  bytes?: Bytes;
+  snapshot?: Snapshot;
+}
+
+/** One write of a batch. Without `keyspace` it goes to the keyspace whose `batch` is called. */
+export type Operation =
+  | { type: "put"; key: Data; value: Data; ttlMs?: number; keyspace?: string }
+  | { type: "delete"; key: Data; keyspace?: string };
+
+/** What a read returns, by its option `bytes`. */
+export type Output<Bytes> = Bytes extends false ? string : Uint8Array;
+
+export const RANGE = ["prefix", "gt", "gte", "lt", "lte"];
+
+const FLAGS = ["bytes", "memory", "reverse", "sync"];
+
+export const invalid = (message: string) => new NoriError("INVALID", message);
+
+/** Refuses unknown options: a misspelt `ttlMs`, or a promise for a range, must not go unnoticed. */
+export function checkNames(options: unknown, known: readonly string[]) {
+  if (options === undefined) return;
+  if (!isPlain(options)) throw invalid(`expected a plain object with any of ${known.join(", ")}`);
+  for (const name in options) {
+    if (!known.includes(name)) throw invalid(`unknown option ${name}; use ${known.join(", ")}`);
+    const value = options[name];
+    const isFlag = value === undefined || typeof value === "boolean";
+    if (FLAGS.includes(name) && !isFlag && !(name === "bytes" && value === "values"))
+      throw invalid(`${name} must be true or false`);
+  }
+}
+
+/** Objects from another frame have another `Object.prototype`. */
+function isPlain(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+export function checkTtl(ttlMs: number | undefined): number | undefined {
+  if (ttlMs === undefined) return undefined;
+  if (typeof ttlMs === "number" && ttlMs > 0 && ttlMs <= Number.MAX_SAFE_INTEGER)
+    return Math.ceil(ttlMs);
+  throw invalid("ttlMs must be a finite number above 0");
+}
+
+export function checkLimit(limit = Infinity): number {
+  if (limit === Infinity || (Number.isInteger(limit) && limit >= 0))
+    return Math.min(limit, Number.MAX_SAFE_INTEGER);
+  throw invalid("limit must be a whole number from 0");
+}
+
+export function checkName(name: unknown, what: string, bytesMax: number): string {
+  const isText = typeof name === "string" && name.isWellFormed() && !name.includes("\0");
+  if (isText && name !== "" && new TextEncoder().encode(name).length <= bytesMax) return name;
+  throw invalid(`the name of ${what} is a string of 1 to ${bytesMax} bytes, without NUL`);
+}

@@ -1,0 +1,118 @@
+/**
+ * Sends a client's calls in order, one message at a time.
+ *
+ * Calls that are made while a message is under way share the next one. Writes that share a message
+ * share a batch, and so one append to the log and one sync.
+ */
+
+import { NoriError, toError } from "../error.ts";
+import type { Kind, Transport } from "../transport.ts";
+import { Reader, toText, Writer } from "./codec.ts";
+
+type Encode = (writer: Writer) => unknown;
+
+interface Call {
+  /** Where its request begins in the message. */
+  readonly start: number;
+  /** Reads the call's whole answer. A write has none. */
+  readonly decode: ((reader: Reader) => unknown) | undefined;
+  readonly resolve: (answer: never) => void;
+  readonly reject: (error: NoriError) => void;
+}
+
+interface Message {
+  readonly kind: Kind;
+  readonly writer: Writer;
+  readonly calls: Call[];
+  readonly isShared: boolean;
+}
+
+export class Queue {
+  readonly #transport: Transport;
+  #messages: Message[] = [];
+  #scratch = new Writer();
+  #sequence = 0;
+  #lastId = 0;
+  #draining: Promise<void> | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /** A number for a snapshot. */
+  nextId(): number {
+    return ++this.#lastId;
+  }
+
+  read<T>(encode: Encode, decode: (reader: Reader) => T): Promise<T> {
+    return this.#add("read", encode, decode, true);
+  }
+
+  /** Resolves to whether the write was applied. One that has a condition must not be shared. */
+  write(kind: "put" | "delete", encode: Encode, mayShare = true): Promise<boolean> {
+    return this.#add(kind, encode, undefined, mayShare);
+  }
+
+  /** Finishes the calls that were made before. */
+  close(): Promise<void> {
+    return (this.#closing ??= Promise.resolve(this.#draining)
+      .then(() => this.#transport.close())
+      .catch((thrown: unknown) => Promise.reject(toError(thrown))));
+  }
+
+  #add<T>(kind: Kind, encode: Encode, decode: Call["decode"], mayShare: boolean): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (this.#closing) throw new NoriError("CLOSED", "the store is closed");
+      const request = this.#scratch;
+      request.length = 0;
+      encode(request);
+      // A small write is within every limit of the engine, so it cannot make others fail.
+      const isShared = mayShare && request.length < SHARED_CALL_BYTES;
+      let message = this.#messages.at(-1);
+      if (!isShared) {
+        this.#scratch = new Writer();
+        const calls = [{ start: 0, decode, resolve, reject }];
+        this.#messages.push({ kind, writer: request, calls, isShared });
+      } else {
+        if (!message?.isShared || message.kind !== kind || message.writer.length > MESSAGE_BYTES)
+          this.#messages.push((message = { kind, writer: new Writer(), calls: [], isShared }));
+        message.calls.push({ start: message.writer.length, decode, resolve, reject });
+        message.writer.raw(request.view());
+      }
+      this.#draining ??= Promise.resolve().then(() => this.#drain());
+    });
+  }
+
+  async #drain() {
+    while (this.#messages.length > 0) {
+      for (const message of this.#messages.splice(0)) await this.#send(message);
+    }
+    this.#draining = undefined;
+  }
+
+  async #send({ kind, writer, calls }: Message) {
+    let done = 0;
+    try {
+      // The answers to reads may be too large for one reply.
+      for (let next = calls[0]; next; next = calls[done]) {
+        const message = writer.view(next.start).slice();
+        const reply = await this.#transport.send({ kind, sequence: ++this.#sequence, message });
+        if (typeof reply === "boolean") {
+          for (const call of calls) call.resolve(reply as never);
+          return;
+        }
+        const reader = new Reader(reply);
+        for (let call; !reader.isDone && (call = calls[done]); done++) {
+          if (reader.flag()) call.reject(toError(toText(reader.bytes(), "an error")));
+          else call.resolve(call.decode?.(reader) as never);
+        }
+      }
+    } catch (thrown) {
+      for (const call of calls.slice(done)) call.reject(toError(thrown));
+    }
+  }
+}
+
+const SHARED_CALL_BYTES = 60_000;
+const MESSAGE_BYTES = 1 << 20;

@@ -1,0 +1,24 @@
+/** The entry for browsers. A durable store runs in a worker. */
+
+import { type Database, openWith } from "./api/database.ts";
+import type { OpenOptions } from "./api/options.ts";
+import { Client } from "./browser/client.ts";
+import { load } from "./browser/load.ts";
+import { Store } from "./store/store.ts";
+import type { Transport } from "./transport.ts";
+
+export * from "./api.ts";
+
+/**
+ * Opens the store `name`, or creates it. In a browser, all tabs of the origin share it. In Node and
+ * Deno, `name` is the path of a directory.
+ */
+export function open(name: string, options?: OpenOptions): Promise<Database> {
+  return openWith(connect, name, options);
+}
+
+async function connect(name: string, inMemory: boolean): Promise<Transport> {
+  if (!inMemory) return Client.connect(name);
+  await load();
+  return new Store().direct();
+}

@@ -1,0 +1,125 @@
+/**
+ * The page's end: it starts a worker, and passes requests to it.
+ *
+ * Invariant: a frozen page has no worker. A frozen worker would keep the store's lock, or get it
+ * later, and all other tabs would wait. The browser freezes a page in its back/forward cache.
+ */
+
+import { NoriError, toError } from "../error.ts";
+import type { Reply, Request, Transport } from "../transport.ts";
+import type { Command, Outcome } from "./messages.ts";
+
+export class Client implements Transport {
+  readonly #store: string;
+  readonly #listeners = new AbortController();
+  #worker: Worker | undefined;
+  /** Ends the call under way. Without an outcome, the page has frozen. */
+  #settle: ((outcome?: Outcome) => void) | undefined;
+  #frozen: PromiseWithResolvers<undefined> | undefined;
+
+  private constructor(store: string) {
+    this.#store = store;
+    const options = { signal: this.#listeners.signal, capture: true };
+    const hide = (event: Event) => (event as PageTransitionEvent).persisted && this.#freeze();
+    addEventListener("pagehide", hide, options);
+    addEventListener("freeze", () => this.#freeze(), options);
+    for (const type of ["pageshow", "resume"]) addEventListener(type, () => this.#thaw(), options);
+  }
+
+  static async connect(store: string): Promise<Client> {
+    checkSupport();
+    const client = new Client(store);
+    await client.#start().catch(async (error: unknown) => {
+      await client.close();
+      throw error;
+    });
+    return client;
+  }
+
+  async send(request: Request): Promise<Reply> {
+    for (;;) {
+      while (!this.#worker) await this.#start();
+      const reply = await this.#call(request);
+      if (reply !== undefined) return reply;
+      // The receipt of a write has ended with the worker, so only a read can be repeated.
+      if (request.kind !== "read") throw new NoriError("IO", INTERRUPTED);
+    }
+  }
+
+  async close(): Promise<void> {
+    try {
+      if (this.#worker) await this.#call("close");
+    } finally {
+      this.#stop();
+      this.#listeners.abort();
+    }
+  }
+
+  async #start() {
+    do {
+      while (this.#frozen) await this.#frozen.promise;
+      // Bundlers find the worker by this exact expression.
+      this.#worker = new Worker(new URL("./worker.js", import.meta.url), { type: "module" });
+      this.#worker.onmessage = ({ data }: MessageEvent<Outcome>) => this.#settle?.(data);
+      this.#worker.onerror = ({ message }: Partial<ErrorEvent>) =>
+        this.#stop(message ? `IO: the store's worker failed: ${message}` : NO_WORKER);
+    } while (!(await this.#open()));
+  }
+
+  async #open(): Promise<Reply | undefined> {
+    try {
+      return await this.#call({ open: this.#store });
+    } catch (error) {
+      this.#stop();
+      throw error;
+    }
+  }
+
+  #call(command: Command): Promise<Reply | undefined> {
+    return new Promise((resolve, reject) => {
+      this.#settle = (outcome) =>
+        typeof outcome === "string" ? reject(toError(outcome)) : resolve(outcome);
+      this.#worker?.postMessage(command);
+    });
+  }
+
+  /** To the other tabs, this looks like a closed tab. */
+  #stop(outcome?: Outcome) {
+    if (this.#worker) this.#worker.onmessage = null;
+    this.#worker?.terminate();
+    this.#worker = undefined;
+    this.#settle?.(outcome);
+  }
+
+  #freeze() {
+    this.#frozen ??= Promise.withResolvers();
+    this.#stop();
+  }
+
+  #thaw() {
+    this.#frozen?.resolve(undefined);
+    this.#frozen = undefined;
+  }
+}
+
+function checkSupport() {
+  const scope: { navigator?: Partial<Navigator>; isSecureContext?: boolean } = globalThis;
+  const needs = {
+    "the origin private file system": "getDirectory" in (scope.navigator?.storage ?? {}),
+    "Web Locks": scope.navigator?.locks,
+    workers: typeof Worker === "function",
+    BroadcastChannel: typeof BroadcastChannel === "function",
+    "Promise.withResolvers": "withResolvers" in Promise,
+  };
+  const missing = Object.entries(needs).flatMap(([name, has]) => (has ? [] : [name]));
+  if (missing.length === 0) return;
+  const why =
+    scope.isSecureContext === false
+      ? "a durable store needs a page from https or localhost"
+      : `a durable store needs ${missing.join(" and ")}, which this runtime lacks`;
+  throw new NoriError("UNSUPPORTED", `${why}; { memory: true } works without`);
+}
+
+const INTERRUPTED = "the page was frozen during this write, which may or may not be written";
+const NO_WORKER =
+  "UNSUPPORTED: the store's worker did not load; serve the package from the page's origin, and allow it in worker-src";

@@ -1,0 +1,64 @@
+/** The store's directory in the origin private file system, and the reserve in it. */
+
+import { NoriError, toError } from "../error.ts";
+import { type Reserve, RESERVE_BYTES } from "../store/files.ts";
+
+export async function openDirectory(name: string): Promise<FileSystemDirectoryHandle> {
+  const unsupported = (why: string) =>
+    new NoriError("UNSUPPORTED", `${why}; { memory: true } works without`);
+  const root = await navigator.storage.getDirectory().catch((thrown: unknown) => {
+    throw unsupported(`this window may not store files (${toError(thrown).message})`);
+  });
+  if (!("createSyncAccessHandle" in FileSystemFileHandle.prototype))
+    throw unsupported(
+      "a durable store needs synchronous access to files, which this browser lacks",
+    );
+  return root.getDirectoryHandle(name, { create: true });
+}
+
+/** The browser may free a dead worker's lock before its files, so this waits for them. */
+export async function whenFree<T>(use: () => Promise<T>): Promise<T> {
+  for (let waitedMs = 0; ; waitedMs += PAUSE_MS) {
+    try {
+      return await use();
+    } catch (thrown) {
+      if (!(thrown instanceof DOMException) || thrown.name !== "NoModificationAllowedError")
+        throw thrown;
+      if (waitedMs >= TIMEOUT_MS)
+        throw new NoriError("LOCKED", "another script has a file of the store open");
+      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    }
+  }
+}
+
+/** A file that is never written. It counts against the quota, but takes no space on the disk. */
+export class FileReserve implements Reserve {
+  readonly #directory: FileSystemDirectoryHandle;
+  isHeld = false;
+
+  constructor(directory: FileSystemDirectoryHandle) {
+    this.#directory = directory;
+  }
+
+  async take() {
+    const file = await this.#directory.getFileHandle(RESERVE, { create: true });
+    const handle = await whenFree(() => file.createSyncAccessHandle());
+    try {
+      if (handle.getSize() < RESERVE_BYTES) handle.truncate(RESERVE_BYTES);
+    } finally {
+      handle.close();
+    }
+    this.isHeld = true;
+  }
+
+  async release() {
+    this.isHeld = false;
+    await whenFree(() => this.#directory.removeEntry(RESERVE)).catch((thrown: unknown) => {
+      if (!(thrown instanceof DOMException) || thrown.name !== "NotFoundError") throw thrown;
+    });
+  }
+}
+
+const PAUSE_MS = 10;
+const TIMEOUT_MS = 30_000;
+const RESERVE = "reserve";

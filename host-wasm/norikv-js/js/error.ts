@@ -1,0 +1,47 @@
+/** The package's error, and its text form, in which it leaves the engine and crosses threads. */
+
+/** What went wrong. The manual says what each code means for a write. */
+export type ErrorCode =
+  | "CLOSED"
+  | "CORRUPT"
+  | "INVALID"
+  | "IO"
+  | "LOCKED"
+  | "NOT_TEXT"
+  | "QUOTA"
+  | "SNAPSHOT_LOST"
+  | "TOO_LARGE"
+  | "UNSUPPORTED";
+
+/** Every failure of the package. */
+export class NoriError extends Error {
+  override readonly name = "NoriError";
+  readonly code: ErrorCode;
+
+  constructor(code: ErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+/** Converts whatever the engine or the runtime has thrown. */
+export function toError(thrown: unknown): NoriError {
+  if (thrown instanceof NoriError) return thrown;
+  const [, code, message] =
+    /^([A-Z_]+): (.*)/s.exec(typeof thrown === "string" ? thrown : "") ?? [];
+  if (code && message) return new NoriError(code as ErrorCode, message);
+  const cause: Error & { code?: unknown } =
+    thrown instanceof Error ? thrown : new Error(String(thrown));
+  const isFull = [cause.name, cause.code].some((word) => FULL.includes(word));
+  return new NoriError(isFull ? "QUOTA" : "IO", cause.message, { cause });
+}
+
+/** The text that `toError` reads. */
+export function toText(thrown: unknown): string {
+  const { code, message } = toError(thrown);
+  return `${code}: ${message}`;
+}
+
+export const isQuota = (thrown: unknown) => toError(thrown).code === "QUOTA";
+
+const FULL: unknown[] = ["QuotaExceededError", "ENOSPC", "EDQUOT"];

@@ -1,0 +1,240 @@
+/**
+ * Runs an engine: its requests, and its flushes and compactions in slices between them.
+ *
+ * Invariant: changes run one at a time, in the order of their arrival.
+ */
+
+import { isQuota, NoriError, toError } from "../error.ts";
+import type { Reply, Request, Transport } from "../transport.ts";
+import { Engine, Written } from "../wasm/norikv_js.js";
+import { type Files, type Reserve, RESERVE_BYTES } from "./files.ts";
+
+export class Store {
+  readonly #engine: Engine;
+  readonly #files: Files | undefined;
+  readonly #reserve: Reserve | undefined;
+  #lastChange: Promise<unknown> = Promise.resolve();
+  #work: { timer: Timer; at: number } | undefined;
+  #syncTimer: Timer | undefined;
+  /** Why the last job failed. */
+  #jobError: unknown;
+  #failedAt = 0;
+  /** Whether the reserve was given up, and background work must get the room first. */
+  #isFull = false;
+  /** The last compaction for room, until a delete: the oldest snapshot then, and the bytes since. */
+  #compacted: { snapshot: number | undefined; writtenBytes: number } | undefined;
+  #isClosed = false;
+
+  /** Without `files`, the store is in memory. */
+  constructor(files?: Files, reserve?: Reserve) {
+    this.#engine = new Engine(files);
+    this.#files = files;
+    this.#reserve = reserve;
+    this.#scheduleWork(IDLE_MS);
+  }
+
+  /** The transport for the only client of this store. */
+  direct(): Transport {
+    return { send: (request) => this.execute(0, request, false), close: () => this.close() };
+  }
+
+  /** A client that may outlive this store needs receipts, so that it can repeat a write. */
+  async execute(client: number, request: Request, needsReceipt: boolean): Promise<Reply> {
+    if (request.kind === "read") return this.#engine.read(client, request.message);
+    return this.#change(async () => {
+      const isRepeated = this.#engine.isApplied(client, request.sequence);
+      const written = isRepeated
+        ? Written.NeedsSync
+        : await this.#apply(client, request, needsReceipt);
+      if (written === Written.NeedsSync)
+        await this.#sync().catch((thrown: unknown) => {
+          throw new NoriError("IO", `the write is not on the disk yet: ${toError(thrown).message}`);
+        });
+      return written !== Written.No;
+    });
+  }
+
+  /** The clients that have receipts. */
+  clients(): number[] {
+    return [...this.#engine.clients()];
+  }
+
+  /** Frees what a client has left. If that fails, the next owner tries again. */
+  forget(client: number) {
+    this.#background(async () => {
+      await this.#files?.prepare?.();
+      this.#engine.forget(client);
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#change(async () => {
+      this.#isClosed = true;
+      clearTimeout(this.#work?.timer);
+      clearTimeout(this.#syncTimer);
+      try {
+        await this.#sync().finally(() => this.#engine.close());
+      } finally {
+        this.#files?.close();
+      }
+    });
+  }
+
+  async #apply(client: number, { kind, sequence, message }: Request, needsReceipt: boolean) {
+    const write = () => this.#write(client, needsReceipt ? sequence : undefined, message);
+    try {
+      return await (kind === "put" ? this.#put(write) : this.#delete(write));
+    } catch (thrown) {
+      throw isQuota(thrown) ? new NoriError("QUOTA", FULL) : thrown;
+    }
+  }
+
+  /** A sync may append to the log. */
+  #sync(): Promise<void> {
+    return this.#withReserve(() => this.#engine.sync());
+  }
+
+  async #put(write: () => Promise<Written>): Promise<Written> {
+    try {
+      if (this.#isFull) {
+        while (await this.#step());
+        if (isQuota(this.#jobError)) throw this.#jobError;
+      }
+      if (this.#reserve?.isHeld === false) await this.#reserve.take();
+      this.#isFull = false;
+      return await write();
+    } catch (thrown) {
+      if (!isQuota(thrown)) throw thrown;
+      await this.#giveUpReserve();
+      if (!this.#mayHaveGarbage()) throw thrown;
+    }
+    this.#compacted = { snapshot: this.#engine.oldestSnapshot(), writtenBytes: 0 };
+    this.#engine.requestCompaction();
+    await this.#catchUp();
+    return this.#put(write);
+  }
+
+  #delete(write: () => Promise<Written>): Promise<Written> {
+    this.#compacted = undefined;
+    return this.#withReserve(write);
+  }
+
+  #mayHaveGarbage(): boolean {
+    // Puts may have replaced values.
+    if (!this.#compacted || this.#compacted.writtenBytes > RESERVE_BYTES / 4) return true;
+    const { snapshot } = this.#compacted;
+    return snapshot !== undefined && snapshot !== this.#engine.oldestSnapshot();
+  }
+
+  /** Runs a change that may use the room of the reserve. */
+  async #withReserve<T>(change: () => T | Promise<T>): Promise<T> {
+    try {
+      return await change();
+    } catch (thrown) {
+      if (!isQuota(thrown)) throw thrown;
+      await this.#giveUpReserve();
+      return change();
+    }
+  }
+
+  async #giveUpReserve() {
+    this.#isFull = true;
+    await this.#reserve?.release();
+  }
+
+  async #write(client: number, receipt: number | undefined, message: Uint8Array) {
+    // A writer that never pauses leaves no time for the timer.
+    while ((!this.#files || this.#engine.isBehind()) && (await this.#step()));
+    if (this.#engine.isStalled()) await this.#catchUp();
+    if (this.#engine.isStalled())
+      throw this.#isFull ? new NoriError("QUOTA", FULL) : toError(this.#jobError ?? "no job runs");
+    await this.#files?.prepare?.();
+    try {
+      const written = this.#engine.write(client, receipt, message);
+      if (this.#compacted) this.#compacted.writtenBytes += message.length;
+      return written;
+    } finally {
+      this.#scheduleWork(0);
+      this.#scheduleSync();
+    }
+  }
+
+  /** Does all background work. A job that has failed comes again after a pause. */
+  async #catchUp() {
+    const deadline = performance.now() + RETRY_MS;
+    for (;;) {
+      while (await this.#step());
+      const isDone = this.#jobError === undefined && !this.#engine.isStalled();
+      if (isDone || performance.now() > deadline) return;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MS / 20));
+    }
+  }
+
+  /** Does one slice of background work. Returns whether there may be more. */
+  async #step(): Promise<boolean> {
+    try {
+      await this.#files?.prepare?.();
+      const hasWorked = this.#engine.step();
+      // A job that has not come again after its pause is no longer needed.
+      if (hasWorked || performance.now() > this.#failedAt + RETRY_MS) this.#jobError = undefined;
+      return hasWorked;
+    } catch (thrown) {
+      [this.#jobError, this.#failedAt] = [thrown, performance.now()];
+      if (isQuota(thrown)) await this.#giveUpReserve();
+      return false;
+    }
+  }
+
+  #scheduleWork(afterMs: number) {
+    const at = performance.now() + afterMs;
+    // workerd has no timers outside a request, so a store in memory works only before writes.
+    if (!this.#files || (this.#work && this.#work.at <= at)) return;
+    clearTimeout(this.#work?.timer);
+    const timer = this.#later(afterMs, async () => {
+      this.#work = undefined;
+      const dueMs = (await this.#step()) ? 0 : Math.max(this.#engine.nextDueMs() ?? Infinity, 10);
+      if (dueMs < Infinity) this.#scheduleWork(Math.min(dueMs, TIMER_MS_MAX));
+    });
+    this.#work = { timer, at };
+  }
+
+  #scheduleSync() {
+    if (!this.#files) return;
+    this.#syncTimer ??= this.#later(SYNC_MS, () => {
+      this.#syncTimer = undefined;
+      return this.#sync();
+    });
+  }
+
+  #later(afterMs: number, work: () => unknown): Timer {
+    const timer = setTimeout(() => this.#background(work), afterMs);
+    // An open store must not keep Node from exiting.
+    (timer as { unref?: () => void }).unref?.();
+    return timer;
+  }
+
+  /** A failure stays in the engine, and the next write reports it. */
+  #background(work: () => unknown) {
+    this.#change(work).catch(() => undefined);
+  }
+
+  #change<T>(change: () => T | Promise<T>): Promise<T> {
+    const result = this.#lastChange.then(() => {
+      if (this.#isClosed) throw new NoriError("CLOSED", "the store is closed");
+      return change();
+    });
+    this.#lastChange = result.catch(() => undefined);
+    return result;
+  }
+}
+
+type Timer = ReturnType<typeof setTimeout>;
+
+const FULL = "the store has no room, and nothing was written; delete some keys, or free space";
+/** The first requests after opening come before background work. */
+const IDLE_MS = 100;
+/** Writes without `sync` reach the disk after this time. */
+const SYNC_MS = 1_000;
+/** Longer than the engine's longest pause after a failed job. */
+const RETRY_MS = 2_000;
+const TIMER_MS_MAX = 3_600_000;

@@ -1,0 +1,21 @@
+/** The border between the API and a store, which may be in another thread or another tab. */
+
+/** A message that only deletes is accepted even when the quota is used up. */
+export type Kind = "read" | "put" | "delete";
+
+export interface Request {
+  readonly kind: Kind;
+  /** Counts the client's messages. */
+  readonly sequence: number;
+  /** As `src/request.rs` decodes it. */
+  readonly message: Uint8Array;
+}
+
+/** The answers of reads, or whether a write was applied. */
+export type Reply = Uint8Array | boolean;
+
+/** A client makes one call at a time. */
+export interface Transport {
+  send(request: Request): Promise<Reply>;
+  close(): Promise<void>;
+}

@@ -1,0 +1,148 @@
+//! An open store, and its background work.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use nori_env::{BlockStore, Clock as _, MemStore};
+use nori_lsm::{Job, JobState, Log, Lsm, Options, PressureLevel, Snapshot, SyncPolicy};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::failure::Failure;
+use crate::files::Files;
+use crate::host::Host;
+use crate::keyspaces::Keyspaces;
+
+/// An open store.
+#[derive(Debug)]
+#[wasm_bindgen]
+pub struct Engine {
+    pub(crate) lsm: Lsm,
+    pub(crate) host: Arc<Host>,
+    pub(crate) keyspaces: Keyspaces,
+    /// By client, and by the number that the client gave them.
+    pub(crate) snapshots: BTreeMap<(u64, u64), Snapshot>,
+    job: Option<Job>,
+}
+
+#[wasm_bindgen]
+impl Engine {
+    /// Opens the store in `files`, or a new one in memory.
+    ///
+    /// # Errors
+    /// As [`Lsm::open_in`].
+    #[wasm_bindgen(constructor)]
+    pub fn new(files: Option<Files>) -> Result<Self, Failure> {
+        let (store, log): (Arc<dyn BlockStore>, _) = match files {
+            Some(files) => (Arc::new(files), Log::Inside),
+            None => (Arc::new(MemStore::new()), Log::External),
+        };
+        let options = Options {
+            log,
+            sync: SyncPolicy::Never,
+            // Each page load replays the memtable from the log.
+            memtable_bytes: FILE_BYTES,
+            // The log raises this to 8 MiB, its room for a large batch.
+            log_segment_bytes: FILE_BYTES,
+            table_bytes: FILE_BYTES,
+            level_base_bytes: 16 << 20,
+            cache_bytes: 32 << 20,
+            manifest_bytes: 256 << 10,
+            retry: Duration::from_millis(25),
+            ..Options::default()
+        };
+        let host = Arc::new(Host::default());
+        let lsm = Lsm::open_in(
+            store,
+            Arc::<Host>::clone(&host),
+            Arc::<Host>::clone(&host),
+            options,
+        )?;
+        Ok(Self {
+            keyspaces: Keyspaces::open(&lsm)?,
+            lsm,
+            host,
+            snapshots: BTreeMap::new(),
+            job: None,
+        })
+    }
+
+    /// Does a slice of background work. Returns whether there was any.
+    ///
+    /// # Errors
+    /// The job's. It has changed nothing, and comes again after a pause.
+    pub fn step(&mut self) -> Result<bool, Failure> {
+        let Some(mut job) = self.job.take().or_else(|| self.lsm.next_job()) else {
+            return Ok(false);
+        };
+        if job.step(SLICE_BYTES)? == JobState::More {
+            self.job = Some(job);
+        }
+        Ok(true)
+    }
+
+    /// Milliseconds until time alone makes work for [`step`](Self::step).
+    #[must_use]
+    #[wasm_bindgen(js_name = nextDueMs)]
+    pub fn next_due_ms(&self) -> Option<f64> {
+        Some(self.lsm.next_due()?.since(self.host.now()).as_secs_f64() * 1e3)
+    }
+
+    /// Whether background work should come before the next write.
+    #[must_use]
+    #[wasm_bindgen(js_name = isBehind)]
+    pub fn is_behind(&self) -> bool {
+        self.lsm.pressure().level != PressureLevel::Free
+    }
+
+    /// Whether writes are refused until background work is done.
+    #[must_use]
+    #[wasm_bindgen(js_name = isStalled)]
+    pub fn is_stalled(&self) -> bool {
+        self.lsm.pressure().level == PressureLevel::Stalled
+    }
+
+    /// The last write that the oldest snapshot shows.
+    #[must_use]
+    #[wasm_bindgen(js_name = oldestSnapshot)]
+    pub fn oldest_snapshot(&self) -> Option<f64> {
+        let oldest = self.snapshots.values().map(Snapshot::seqno).min();
+        oldest.map(|seqno| seqno.0 as f64)
+    }
+
+    /// Makes work for [`step`](Self::step) that frees the space of all deleted keys.
+    ///
+    /// # Errors
+    /// As [`Lsm::request_compaction`].
+    #[wasm_bindgen(js_name = requestCompaction)]
+    pub fn request_compaction(&self) -> Result<(), Failure> {
+        self.lsm.request_compaction()?;
+        Ok(())
+    }
+
+    /// Makes all writes durable.
+    ///
+    /// # Errors
+    /// As [`Lsm::sync`].
+    pub fn sync(&self) -> Result<(), Failure> {
+        self.lsm.sync()?;
+        Ok(())
+    }
+
+    /// Closes all files. Call [`sync`](Self::sync) first.
+    ///
+    /// # Errors
+    /// As [`Lsm::close`].
+    pub fn close(self) -> Result<(), Failure> {
+        match self.lsm.close() {
+            // The mark of a clean end only speeds up the next opening.
+            Err(error) if error.is_no_space() => Ok(()),
+            closed => Ok(closed?),
+        }
+    }
+}
+
+/// A few milliseconds of work.
+const SLICE_BYTES: u64 = 256 << 10;
+/// Chromium rounds the quota of an open file up to a power of two.
+const FILE_BYTES: u64 = (2 << 20) - (256 << 10);

@@ -1,0 +1,137 @@
+//! Applies messages that write.
+//!
+//! **Invariant: a write and its receipt are one batch.** A client in another tab repeats its write
+//! when the owner dies. The next owner finds the receipt if, and only if, it finds the write.
+
+use nori_env::Clock as _;
+use nori_lsm::{WallMs, WriteBatch};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::engine::Engine;
+use crate::failure::Failure;
+use crate::host::integer;
+use crate::keyspaces::RECEIPTS;
+use crate::request::Change;
+
+/// What has become of a message.
+#[derive(Debug, Clone, Copy)]
+#[wasm_bindgen]
+pub enum Written {
+    /// An expectation did not hold.
+    No,
+    /// It is in the log.
+    Yes,
+    /// It is in the log, and asks for a sync. A failure of that must not look like one of the write.
+    NeedsSync,
+}
+
+#[wasm_bindgen]
+impl Engine {
+    /// Writes the changes in `message` as one batch, with a receipt if it has a `sequence` number.
+    ///
+    /// # Errors
+    /// As [`Lsm::try_write`](nori_lsm::Lsm::try_write).
+    pub fn write(
+        &mut self,
+        client: f64,
+        sequence: Option<f64>,
+        mut message: &[u8],
+    ) -> Result<Written, Failure> {
+        let (lsm, keyspaces) = (&self.lsm, &mut self.keyspaces);
+        let (mut batch, mut written) = (WriteBatch::with_capacity(message.len()), Written::Yes);
+        while !message.is_empty() {
+            let change;
+            (change, message) = postcard::take_from_bytes(message)?;
+            match change {
+                Change::Put {
+                    keyspace,
+                    key,
+                    value,
+                    ttl_ms,
+                } => {
+                    let keyspace = keyspaces.get_or_create(lsm, keyspace)?;
+                    match ttl_ms.map(|ttl| WallMs(self.host.wall().0.saturating_add(ttl))) {
+                        Some(at) => batch.put_expiring_in(keyspace, key, value, at),
+                        None => batch.put_in(keyspace, key, value),
+                    };
+                }
+                Change::Delete { keyspace, key } => {
+                    if let Some(keyspace) = keyspaces.get(keyspace) {
+                        batch.delete_in(keyspace, key);
+                    }
+                }
+                Change::Clear { keyspace, range } => {
+                    if let Some(keyspace) = keyspaces.get(keyspace) {
+                        batch.clear_in(keyspace, range.bounds());
+                    }
+                }
+                Change::Expect {
+                    keyspace,
+                    key,
+                    value,
+                } => {
+                    let actual = keyspaces.get(keyspace).map(|keyspace| keyspace.get(key));
+                    if actual.transpose()?.flatten().as_deref() != value {
+                        return Ok(Written::No);
+                    }
+                }
+                Change::Sync => written = Written::NeedsSync,
+            }
+        }
+        if let Some(sequence) = sequence {
+            let receipts = keyspaces.get_or_create(lsm, RECEIPTS)?;
+            batch.put_in(receipts, &encode(client), &encode(sequence));
+        }
+        lsm.try_write(batch)?;
+        Ok(written)
+    }
+
+    /// Whether the write `sequence` of `client` has a receipt.
+    ///
+    /// # Errors
+    /// When the receipt cannot be read.
+    #[wasm_bindgen(js_name = isApplied)]
+    pub fn is_applied(&self, client: f64, sequence: f64) -> Result<bool, Failure> {
+        let Some(receipts) = self.keyspaces.get(RECEIPTS) else {
+            return Ok(false);
+        };
+        let last = receipts.get(&encode(client))?;
+        Ok(last.is_some_and(|last| *last == encode(sequence)))
+    }
+
+    /// The clients that have a receipt.
+    ///
+    /// # Errors
+    /// When the receipts cannot be read.
+    pub fn clients(&self) -> Result<Vec<f64>, Failure> {
+        let mut clients = Vec::new();
+        let receipts = self.keyspaces.get(RECEIPTS);
+        for entry in receipts.iter().flat_map(|receipts| receipts.range(..)) {
+            clients.extend(
+                entry?
+                    .0
+                    .first_chunk()
+                    .map(|id| u64::from_be_bytes(*id) as f64),
+            );
+        }
+        Ok(clients)
+    }
+
+    /// Drops the snapshots and the receipt of a client that has ended.
+    ///
+    /// # Errors
+    /// When the receipt cannot be deleted. The next owner tries again.
+    pub fn forget(&mut self, client: f64) -> Result<(), Failure> {
+        self.snapshots.retain(|(of, _), _| *of != integer(client));
+        if let Some(receipts) = self.keyspaces.get(RECEIPTS) {
+            let mut batch = WriteBatch::new();
+            batch.delete_in(receipts, &encode(client));
+            self.lsm.try_write(batch)?;
+        }
+        Ok(())
+    }
+}
+
+const fn encode(number: f64) -> [u8; 8] {
+    integer(number).to_be_bytes()
+}

@@ -1,0 +1,52 @@
+//! The npm package `norikv`: its WebAssembly module, its TypeScript, its tarball and its tests.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use wasm_bindgen_cli_support::Bindgen;
+use xshell::{Shell, cmd};
+
+use crate::{setup, tools};
+
+pub(crate) const FOLDER: &str = "host-wasm/norikv-js";
+
+/// Builds the package into its `dist`, and packs it. Returns the tarball's path.
+pub(crate) fn build(shell: &Shell) -> Result<PathBuf> {
+    let (wasm, target) = (tools::WASM_TARGET, tools::target_dir(shell));
+    tools::ensure_targets(shell, &[wasm])?;
+    cmd!(
+        shell,
+        "cargo build -p norikv-js --target {wasm} --profile wasm-npm"
+    )
+    .run()?;
+    tools::ensure_npm(shell, FOLDER)?;
+    let _dir = shell.push_dir(FOLDER);
+    Bindgen::new()
+        .input_path(target.join(wasm).join("wasm-npm/norikv_js.wasm"))
+        .web(true)
+        .context("wasm-bindgen's web target")?
+        .typescript(true)
+        .omit_default_module_path(false)
+        .remove_name_section(true)
+        .remove_producers_section(true)
+        .generate(shell.current_dir().join("js/wasm"))
+        .context("the JavaScript bindings of norikv-js")?;
+    // It describes the module's raw exports, which would hide workerd's way to import it.
+    shell.remove_path("js/wasm/norikv_js_bg.wasm.d.ts")?;
+    cmd!(shell, "npm run --silent build").run()?;
+    let packed = shell.create_dir(target.join("npm"))?;
+    let name = cmd!(shell, "npm pack --silent --pack-destination {packed}").read()?;
+    Ok(packed.join(name))
+}
+
+/// Runs an npm script of the built package, with Chromium and the native crate's example.
+pub(crate) fn run(shell: &Shell, script: &str) -> Result<()> {
+    let find = setup::FIND_CHROMIUM;
+    let examples = crate::artifacts::programs(shell).join("examples");
+    let _dir = shell.push_dir(FOLDER);
+    let script = cmd!(shell, "npm run --silent {script}")
+        .env("CHROMIUM", cmd!(shell, "sh -c {find}").read()?)
+        .env("NORIKV_NPM", tools::target_dir(shell).join("npm"))
+        .env("EXAMPLES", examples);
+    Ok(script.run()?)
+}
