@@ -9,9 +9,12 @@ export function sizes(compress: (bytes: Buffer) => Buffer = gzipSync) {
   const assets = readdirSync(new URL("../dist/assets", import.meta.url)).filter((name) =>
     /\.(js|css)$/.test(name),
   );
+  // The npm package has a budget of its own, and only the notes view loads it.
+  const scripts = assets.map((name) => read(`dist/assets/${name}`));
+  const own = scripts.filter((script) => !script.includes("NoriError"));
   return {
     slim: compress(read("pkg/slim/norikv_web_bg.wasm")).length,
     full: compress(read("pkg/norikv_web_bg.wasm")).length,
-    scripts: assets.reduce((sum, name) => sum + compress(read(`dist/assets/${name}`)).length, 0),
+    scripts: own.reduce((sum, script) => sum + compress(script).length, 0),
   };
 }

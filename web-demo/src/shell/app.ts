@@ -17,6 +17,7 @@ const VIEWS = new Map<string, { title: string; load: () => Promise<{ default: ne
   ["storage", { title: "Storage", load: () => import("../storage/view") }],
   ["gossip", { title: "Gossip", load: () => import("../gossip/view") }],
   ["clients", { title: "Clients", load: () => import("../clients/view") }],
+  ["notes", { title: "Notes", load: () => import("../notes/view") }],
 ]);
 /** The cluster view and the clients' view show one run. */
 const runOf = (view: string) => (view === "clients" ? "cluster" : view);
