@@ -149,13 +149,9 @@ impl Run<'_> {
         steps
             .add("page in Chromium", || self.in_chromium())
             .needs(&[NODE, CHROMIUM]);
-        steps.add(NPM_TESTS, || self.npm_package()).needs(&[
-            NODE,
-            CHROMIUM,
-            CURL,
-            setup::FLOCK,
-            setup::UNSHARE,
-        ]);
+        steps
+            .add(NPM_TESTS, || self.npm_package())
+            .needs(&NPM_TOOLS);
         steps
             .add("builds of the manual", || self.manual_builds.finish())
             .needs(&[GIT])
@@ -226,13 +222,9 @@ impl Run<'_> {
         let is_npm =
             |file: &String| file.starts_with(javascript::FOLDER) || file == "docs/javascript.md";
         if files.iter().any(is_npm) {
-            steps.add(NPM_TESTS, || self.npm_package()).needs(&[
-                NODE,
-                CHROMIUM,
-                CURL,
-                setup::FLOCK,
-                setup::UNSHARE,
-            ]);
+            steps
+                .add(NPM_TESTS, || self.npm_package())
+                .needs(&NPM_TOOLS);
         }
         Ok(steps)
     }
@@ -344,3 +336,4 @@ fn released(shell: &Shell) -> Result<()> {
 const CORE_TESTS: &str = "tests of the engine and the server";
 const EXTRA_TESTS: &str = "tests of edge, conformance, bench and chaos";
 const NPM_TESTS: &str = "npm package";
+const NPM_TOOLS: [setup::Tool; 5] = [NODE, CHROMIUM, CURL, setup::FLOCK, setup::UNSHARE];

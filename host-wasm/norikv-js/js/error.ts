@@ -42,6 +42,10 @@ export function toText(thrown: unknown): string {
   return `${code}: ${message}`;
 }
 
+/** The runtime cannot keep a durable store. */
+export const onlyInMemory = (why: string) =>
+  new NoriError("UNSUPPORTED", `${why}; { memory: true } works without`);
+
 export const isQuota = (thrown: unknown) => toError(thrown).code === "QUOTA";
 
 const FULL: unknown[] = ["QuotaExceededError", "ENOSPC", "EDQUOT"];

@@ -1,7 +1,7 @@
 /** The options of calls, and their checks. Callers in plain JavaScript have no compiler. */
 
 import { NoriError } from "../error.ts";
-import type { Data } from "./codec.ts";
+import { type Data, toBytes } from "./codec.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface OpenOptions {
@@ -94,6 +94,6 @@ export function checkLimit(limit = Infinity): number {
 
 export function checkName(name: unknown, what: string, bytesMax: number): string {
   const isText = typeof name === "string" && name.isWellFormed() && !name.includes("\0");
-  if (isText && name !== "" && new TextEncoder().encode(name).length <= bytesMax) return name;
+  if (isText && name !== "" && toBytes(name, what).length <= bytesMax) return name;
   throw invalid(`the name of ${what} is a string of 1 to ${bytesMax} bytes, without NUL`);
 }

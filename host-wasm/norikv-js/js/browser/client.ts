@@ -5,7 +5,7 @@
  * later, and all other tabs would wait. The browser freezes a page in its back/forward cache.
  */
 
-import { NoriError, toError } from "../error.ts";
+import { NoriError, onlyInMemory, toError } from "../error.ts";
 import type { Reply, Request, Transport } from "../transport.ts";
 import type { Command, Outcome } from "./messages.ts";
 
@@ -117,7 +117,7 @@ function checkSupport() {
     scope.isSecureContext === false
       ? "a durable store needs a page from https or localhost"
       : `a durable store needs ${missing.join(" and ")}, which this runtime lacks`;
-  throw new NoriError("UNSUPPORTED", `${why}; { memory: true } works without`);
+  throw onlyInMemory(why);
 }
 
 const INTERRUPTED = "the page was frozen during this write, which may or may not be written";

@@ -5,14 +5,14 @@
  * member leaves an owner only when that has ended. The store's receipts make the repeat harmless.
  */
 
-import { toError, toText } from "../error.ts";
-import type { Reply, Request, Transport } from "../transport.ts";
+import { toText } from "../error.ts";
+import type { Request } from "../transport.ts";
 import { type Announcement, Group, type Letter } from "./group.ts";
 import { load } from "./load.ts";
 import { type Outcome, outcomeOf } from "./messages.ts";
 import { Owner } from "./owner.ts";
 
-export class Member implements Transport {
+export class Member {
   readonly #id = Math.floor(Math.random() * Number.MAX_SAFE_INTEGER);
   readonly #group: Group;
   readonly #all: BroadcastChannel;
@@ -41,12 +41,11 @@ export class Member implements Transport {
     return member;
   }
 
-  send(request: Request): Promise<Reply> {
-    return new Promise((resolve, reject) => {
+  send(request: Request): Promise<Outcome> {
+    return new Promise((resolve) => {
       const settle = (outcome: Outcome) => {
         this.#pending = undefined;
-        if (typeof outcome === "string") reject(toError(outcome));
-        else resolve(outcome);
+        resolve(outcome);
       };
       this.#pending = { request, settle };
       this.#stand();

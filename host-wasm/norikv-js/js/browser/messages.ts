@@ -8,4 +8,4 @@ export type Command = { open: string } | Request | "close";
 /** A reply, or the text of an error. */
 export type Outcome = Reply | string;
 
-export const outcomeOf = (reply: Promise<Reply>): Promise<Outcome> => reply.catch(toText);
+export const outcomeOf = (reply: Promise<Outcome>): Promise<Outcome> => reply.catch(toText);

@@ -1,16 +1,14 @@
 /** The store's directory in the origin private file system, and the reserve in it. */
 
-import { NoriError, toError } from "../error.ts";
+import { NoriError, onlyInMemory, toError } from "../error.ts";
 import { type Reserve, RESERVE_BYTES } from "../store/files.ts";
 
 export async function openDirectory(name: string): Promise<FileSystemDirectoryHandle> {
-  const unsupported = (why: string) =>
-    new NoriError("UNSUPPORTED", `${why}; { memory: true } works without`);
   const root = await navigator.storage.getDirectory().catch((thrown: unknown) => {
-    throw unsupported(`this window may not store files (${toError(thrown).message})`);
+    throw onlyInMemory(`this window may not store files (${toError(thrown).message})`);
   });
   if (!("createSyncAccessHandle" in FileSystemFileHandle.prototype))
-    throw unsupported(
+    throw onlyInMemory(
       "a durable store needs synchronous access to files, which this browser lacks",
     );
   return root.getDirectoryHandle(name, { create: true });

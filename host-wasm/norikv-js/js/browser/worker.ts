@@ -1,14 +1,13 @@
 /** The worker of one `open`. */
 
-import type { Reply } from "../transport.ts";
 import { Member } from "./member.ts";
-import { type Command, outcomeOf } from "./messages.ts";
+import { type Command, type Outcome, outcomeOf } from "./messages.ts";
 
 let member: Member | undefined;
 
 onmessage = async ({ data }: MessageEvent<Command>) => postMessage(await outcomeOf(run(data)));
 
-async function run(command: Command): Promise<Reply> {
+async function run(command: Command): Promise<Outcome> {
   if (command === "close") await member?.close();
   else if ("open" in command) member = await Member.join(command.open);
   else if (member) return member.send(command);
