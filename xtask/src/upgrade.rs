@@ -11,7 +11,7 @@ use xshell::{Shell, cmd};
 use crate::tools;
 
 /// Released commits: every later commit must be able to take over their clusters.
-pub(crate) const RELEASED: [&str; 2] = ["562436e", "bb40dbb9"];
+pub(crate) const RELEASED: [&str; 3] = ["562436e", "bb40dbb9", "b7826298"];
 
 /// Upgrades clusters of three and of five nodes from `release`, each for `minutes` minutes.
 pub(crate) fn run(shell: &Shell, release: &str, seed: u64, minutes: u32) -> Result<()> {

@@ -40,6 +40,7 @@ const INTERNAL: [&str; 3] = [
 const MODULES: &[(&str, &str)] = &[
     ("std::sync::atomic", "std::sync::atomic"),
     ("std::sync::mpsc", "std::sync::mpsc"),
+    ("axum_core::body", "axum::body"),
     ("axum_core::extract", "axum::extract"),
     ("clap_builder", "clap"),
     ("futures_core", "futures"),
@@ -49,6 +50,7 @@ const MODULES: &[(&str, &str)] = &[
         "opentelemetry_proto::tonic::trace::v1",
     ),
     ("prost::encoding", "prost::encoding"),
+    ("serde_core::de::DeserializeOwned", "serde::de"),
     ("serde_core", "serde"),
     ("tokio::io", "tokio::io"),
     ("tokio::net", "tokio::net"),
