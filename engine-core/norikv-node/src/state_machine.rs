@@ -18,6 +18,7 @@ mod lookup;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod operate;
+mod owned;
 mod reads;
 mod records;
 mod scan;
@@ -39,6 +40,7 @@ pub(crate) use keys::{
     indexed_group, metadata_range, shard_in, split_data_key,
 };
 pub(crate) use lookup::{get, group_record};
+pub(crate) use owned::detach;
 pub(crate) use reads::reads_only_cached;
 pub(crate) use records::{
     GroupRecord, decode_configuration, decode_group, encode_group, expiry_of,

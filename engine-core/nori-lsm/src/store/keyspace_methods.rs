@@ -93,7 +93,8 @@ macro_rules! keyspace_methods {
             self.space().compare_and_set(key, expected, value)
         }
 
-        /// The value of `key` now.
+        /// The value of `key` now. It may share the memory of a memtable or a block, and then keeps
+        /// all of that alive. Copy a value that you keep for long.
         ///
         /// # Errors
         /// `Table` when a block that may hold the key cannot be read: whether the key exists is

@@ -5,6 +5,7 @@ use norikv_protocol::{Change, EditPlan, EditState, Evaluation, Item};
 use norikv_types::{LogIndex, WallMs};
 
 use super::apply::StateMachine;
+use super::owned::detach;
 use super::view::StateView;
 use crate::PortError;
 use crate::command::Outcome;
@@ -22,10 +23,22 @@ impl<V: StateView> StateMachine<'_, V> {
             value_bytes_max,
         };
         Ok(match plan.evaluate(&state)? {
-            Evaluation::Done { results, changes } => {
+            Evaluation::Done {
+                mut results,
+                changes,
+            } => {
+                let values = results.iter_mut().flat_map(|result| &mut result.value);
+                values.for_each(detach);
                 for (key, change) in changes {
                     match change {
-                        Change::Put { value, expires_at } => self.put(key, value, expires_at)?,
+                        // A new expiry or a new name stores a value that was read.
+                        Change::Put {
+                            mut value,
+                            expires_at,
+                        } => {
+                            detach(&mut value);
+                            self.put(key, value, expires_at)?;
+                        }
                         Change::Delete => self.delete(key)?,
                     }
                 }

@@ -5,6 +5,7 @@ use norikv_protocol::Answer;
 use norikv_types::GroupId;
 
 use super::keys::{data_key, group_key};
+use super::owned::detach;
 use super::records::{GroupRecord, decode_group, decode_value};
 use super::view::StateView;
 use crate::PortError;
@@ -33,10 +34,11 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
     let Some(stored) = view.get(&stored_key)? else {
         return Ok(Answer::Absent);
     };
-    let stored = decode_value(&stored_key, stored)?;
+    let mut stored = decode_value(&stored_key, stored)?;
     if stored.expires_at.is_some() && stored.is_expired(group_record(view, group)?.stamp) {
         return Ok(Answer::Absent);
     }
+    detach(&mut stored.value);
     Ok(Answer::Value {
         value: stored.value,
         version: stored.version,

@@ -21,6 +21,7 @@ use crate::command::{Operation, Outcome};
 use super::ANSWER_BYTES_MAX;
 use super::apply::StateMachine;
 use super::keys;
+use super::owned::detach;
 use super::records::{StoredValue, decode_value, encode_removal, write_value};
 use super::view::StateView;
 
@@ -246,11 +247,14 @@ impl<V: StateView> StateMachine<'_, V> {
 
 fn answer_of(stored: Option<StoredValue>) -> StepAnswer {
     match stored {
-        Some(stored) => StepAnswer::Value {
-            value: stored.value,
-            version: stored.version,
-            expires_at: stored.expires_at,
-        },
+        Some(mut stored) => {
+            detach(&mut stored.value);
+            StepAnswer::Value {
+                value: stored.value,
+                version: stored.version,
+                expires_at: stored.expires_at,
+            }
+        }
         None => StepAnswer::Absent,
     }
 }

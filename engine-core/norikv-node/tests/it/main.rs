@@ -23,6 +23,7 @@ mod follower_reads;
 mod founding;
 mod full_disk;
 mod groups;
+mod held_memory;
 mod history;
 mod idle;
 mod learners;

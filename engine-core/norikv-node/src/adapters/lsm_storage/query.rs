@@ -1,7 +1,7 @@
 //! Answers queries, each from one view of the LSM.
 
 use bytes::Bytes;
-use norikv_protocol::{Answer, Listing};
+use norikv_protocol::{Answer, Listing, Page};
 use norikv_types::{GroupId, WallMs};
 
 use super::Inner;
@@ -18,7 +18,7 @@ impl Inner {
         let all = &Listing::default();
         let scan = |groups: &[GroupId], query| {
             let groups = groups.iter().map(|group| (*group, self.shards(*group)));
-            state_machine::scan(&view, groups, &query).map(Answer::Page)
+            state_machine::scan(&view, groups, &query).map(answer_of)
         };
         match query {
             Query::Get { group, key } => state_machine::get(&view, *group, key),
@@ -55,7 +55,7 @@ impl Inner {
             } => {
                 let query = page(prefix, all, after, *limit, *bytes_max);
                 let shards = *shard..self.shards(*group).end;
-                state_machine::scan_shards(&view, *group, &shards, &query).map(Answer::Page)
+                state_machine::scan_shards(&view, *group, &shards, &query).map(answer_of)
             }
             Query::Count { group, walk } => {
                 state_machine::count(&view, *group, self.shards(*group).end, walk)
@@ -117,6 +117,14 @@ impl Inner {
         let unused = &mut Sessions::new(1);
         StateMachine::new(&view, group, self.shards(group), record, unused).growth(command)
     }
+}
+
+fn answer_of(mut page: Page) -> Answer {
+    for item in &mut page.items {
+        state_machine::detach(&mut item.key);
+        state_machine::detach(&mut item.value);
+    }
+    Answer::Page(page)
 }
 
 fn page<'a>(
