@@ -60,6 +60,12 @@ pub enum IoErrorKind {
     /// The owner has closed the store. Nothing was done.
     #[error("the store is closed; open it again to write")]
     Closed,
+    /// The store's directory was removed or replaced, or another process has taken its lock. Nothing
+    /// more can be made durable.
+    #[error(
+        "the store's directory was removed or replaced, or another process has taken its lock; open the store again"
+    )]
+    Gone,
 }
 
 /// The operation that failed.

@@ -179,6 +179,10 @@ impl BlockStore for MemStore {
         self.handle.disk.geometry
     }
 
+    fn available_bytes(&self) -> Option<u64> {
+        Some(self.geometry().capacity?.saturating_sub(self.used()))
+    }
+
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         let handle = self.handle.id;
         let mut state = self.handle.disk.state.lock();

@@ -45,6 +45,7 @@ pub trait BlockObject: Send + Sync + fmt::Debug {
     ///
     /// # Errors
     /// `SyncFailed`: the object is poisoned, and every later `append` and `sync` fails the same way.
+    /// `Gone`: the store's files were removed, and every later `sync` fails too.
     fn sync(&self) -> Result<(), IoError>;
 
     /// Fills `dst` from byte `offset`.

@@ -14,6 +14,12 @@ pub trait BlockStore: Send + Sync + fmt::Debug {
     /// How the store's blocks behave.
     fn geometry(&self) -> Geometry;
 
+    /// The bytes that can still be written; `None` if there is no limit, or it is unknown. Others
+    /// may write to the same volume, so this is an estimate.
+    fn available_bytes(&self) -> Option<u64> {
+        None
+    }
+
     /// Takes the store's exclusive lock for `owner`, until it is unlocked or the store is dropped.
     /// The same owner may acquire it again.
     ///

@@ -58,6 +58,9 @@ impl BlockStore for WatchedStore {
     fn geometry(&self) -> Geometry {
         self.store.geometry()
     }
+    fn available_bytes(&self) -> Option<u64> {
+        self.store.available_bytes()
+    }
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         self.store.acquire(owner)
     }

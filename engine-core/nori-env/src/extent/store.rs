@@ -212,6 +212,18 @@ impl BlockStore for ExtentStore {
         }
     }
 
+    fn available_bytes(&self) -> Option<u64> {
+        // An append that needs the blocks of a deleted object frees them.
+        let deleted: Vec<Arc<Node>> = {
+            let state = self.disk.state.lock();
+            let unlinked = state.unlinked.iter();
+            let unused = unlinked.filter(|node| Arc::strong_count(node) == 1);
+            unused.cloned().collect()
+        };
+        let blocks: u64 = deleted.iter().map(|node| node.map.read().blocks()).sum();
+        Some(self.free_bytes() + blocks * u64::from(self.disk.layout.unit))
+    }
+
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         let mut state = self.disk.state.lock();
         if state.owner.is_some_and(|holder| holder != owner) {

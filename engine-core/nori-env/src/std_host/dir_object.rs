@@ -110,6 +110,9 @@ impl BlockObject for DirObject {
 
     fn sync(&self) -> Result<(), IoError> {
         self.check_usable(IoOp::Sync, 0)?;
+        if self.dir.is_gone() {
+            return Err(self.id.error(IoErrorKind::Gone, IoOp::Sync, 0));
+        }
         let mut synced = self.with_file(|file| {
             self.slot.set_dirty(false);
             file.sync_data()

@@ -10,15 +10,19 @@ use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::dir_lock::{DirLock, Presence};
 use super::dir_object::DirObject;
-use super::locked_file::LockedFile;
 use super::open_files::{OpenFiles, SHARED, Slot};
 use super::{attach_os_error, kind_of, object_error, os, store_error};
 use crate::sync::{AtomicBool, Mutex, Ordering, RwLock};
 use crate::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, ObjectId, Owner};
 
-/// A store in a directory. The lock is a lock on the file `lock`, so it is released when
-/// the process ends, even by a crash.
+/// A store in a directory. It locks the directory and the file `lock` in it, so the lock is released
+/// when the process ends, even by a crash.
+///
+/// If the directory of a locked store is removed, moved or replaced, syncs and changes of names fail
+/// with [`IoErrorKind::Gone`]. So the store acknowledges nothing that is lost, and never touches the
+/// files of a successor.
 ///
 /// # Open files
 /// All locked stores of a process share one bound on open files: a quarter of the process's limit
@@ -63,7 +67,8 @@ pub(super) type Handle = (Arc<OpenFiles>, Arc<Slot>);
 #[derive(Debug)]
 struct LockHolder {
     owner: Owner,
-    _lock: LockedFile,
+    lock: DirLock,
+    is_gone: bool,
 }
 
 impl DirStore {
@@ -131,7 +136,7 @@ impl DirStore {
 
     /// Keeps at most `max` files of objects open (0 counts as 1), instead of sharing the process's
     /// bound. It applies to objects that are opened from now on. [Some files](Self#open-files) stay
-    /// open beyond it, and the directory and the lock take one descriptor each.
+    /// open beyond it, and the directory and its locks take three descriptors.
     #[must_use]
     pub fn with_open_files_max(self, max: usize) -> Self {
         self.dir.files.set_max(max);
@@ -197,11 +202,35 @@ impl Dir {
         self.entries.sync_all()
     }
 
+    /// Whether the store has the lock, but its path no longer leads to its files.
+    pub(super) fn is_gone(&self) -> bool {
+        let mut holder = self.holder.lock();
+        let Some(holder) = holder.as_mut() else {
+            return false;
+        };
+        holder.is_gone |= match holder.lock.presence(&self.absolute) {
+            Presence::Unchanged => false,
+            Presence::LockRemoved => self.is_emptied(),
+            Presence::Gone => true,
+        };
+        holder.is_gone
+    }
+
+    /// Whether there are handles, and none of their files is left.
+    fn is_emptied(&self) -> bool {
+        let handles = self.handles.lock();
+        !handles.is_empty() && !handles.keys().any(|(id, _)| self.file(*id).exists())
+    }
+
+    /// Checks that names may be changed.
+    ///
     /// # Errors
-    /// `Unsupported` if the store is open only to be read.
+    /// `Unsupported` if the store is open only to be read, or `Gone`.
     fn check(&self, error: impl FnOnce(IoErrorKind) -> IoError) -> Result<(), IoError> {
         if self.read_only {
             Err(error(IoErrorKind::Unsupported))
+        } else if self.is_gone() {
+            Err(error(IoErrorKind::Gone))
         } else {
             Ok(())
         }
@@ -220,6 +249,10 @@ impl BlockStore for DirStore {
         self.dir.geometry
     }
 
+    fn available_bytes(&self) -> Option<u64> {
+        os::available_bytes(&self.dir.entries)
+    }
+
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         self.dir.check(|kind| IoError::store(kind, IoOp::Acquire))?;
         let fenced = IoError::store(IoErrorKind::Fenced, IoOp::Acquire);
@@ -231,21 +264,15 @@ impl BlockStore for DirStore {
                 Err(fenced)
             };
         }
-        let mut options = OpenOptions::new();
-        options.create(true).truncate(false).read(true).write(true);
-        let lock = (self
-            .dir
-            .files
-            .retry(|| options.open(self.dir.absolute.join("lock"))))
-        .map_err(|error| store_error(&error, IoOp::Acquire))?;
-        match LockedFile::try_new(lock) {
-            Ok(Some(lock)) => {
-                *holder = Some(LockHolder { owner, _lock: lock });
-                Ok(())
-            }
-            Ok(None) => Err(fenced),
-            Err(error) => Err(store_error(&error, IoOp::Acquire)),
-        }
+        let try_lock = || DirLock::try_new(&self.dir.absolute, &self.dir.entries);
+        let lock = self.dir.files.retry(try_lock);
+        let lock = lock.map_err(|error| store_error(&error, IoOp::Acquire))?;
+        *holder = Some(LockHolder {
+            owner,
+            lock: lock.ok_or(fenced)?,
+            is_gone: false,
+        });
+        Ok(())
     }
 
     fn unlock(&self, owner: Owner) {

@@ -19,6 +19,11 @@ impl BlockStore for SimDisk {
         }
     }
 
+    fn available_bytes(&self) -> Option<u64> {
+        let state = self.state.lock();
+        Some(state.capacity?.saturating_sub(state.used))
+    }
+
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         let mut state = self.state.lock();
         state.enter(IoOp::Acquire, None, 0)?;

@@ -37,6 +37,75 @@ fn second_store_is_fenced_until_first_is_dropped() {
     second.acquire(Owner(1)).unwrap();
 }
 
+/// A locked store in `path` with one log.
+fn with_log(path: &Path) -> (DirStore, Arc<dyn BlockObject>) {
+    let store = DirStore::open(path).unwrap();
+    store.acquire(Owner(1)).unwrap();
+    let log = store.create(ObjectId::log(1), None).unwrap();
+    (store, log)
+}
+
+#[test]
+#[cfg(unix)]
+fn store_stays_the_only_writer_when_its_lock_file_is_removed() {
+    let root = tempfile::tempdir().unwrap();
+    let (first, log) = with_log(root.path());
+    fs::remove_file(root.path().join("lock")).unwrap();
+    let second = DirStore::open(root.path()).unwrap();
+    let refusal = second.acquire(Owner(2)).unwrap_err();
+    assert_eq!(refusal.kind, IoErrorKind::Fenced);
+    log.sync().unwrap();
+    drop((first, log));
+    second.acquire(Owner(2)).unwrap();
+}
+
+#[test]
+fn store_and_a_release_that_locks_only_the_file_refuse_each_other() {
+    let root = tempfile::tempdir().unwrap();
+    let lock_file = || {
+        let file = File::create(root.path().join("lock")).unwrap();
+        file.try_lock().is_ok().then_some(file)
+    };
+    let released = lock_file().unwrap();
+    let refusal = DirStore::open(root.path()).unwrap().acquire(Owner(1));
+    assert_eq!(refusal.unwrap_err().kind, IoErrorKind::Fenced);
+    released.unlock().unwrap();
+    let (_store, log) = with_log(root.path());
+    assert!(lock_file().is_none());
+
+    // Nothing keeps that release out once the file is gone, so the store gives way.
+    fs::remove_file(root.path().join("lock")).unwrap();
+    let _released = lock_file().unwrap();
+    assert_eq!(log.sync().unwrap_err().kind, IoErrorKind::Gone);
+}
+
+#[test]
+#[cfg(unix)]
+fn store_whose_files_are_gone_syncs_nothing_and_spares_its_successor() {
+    let removals: [fn(&Path); 3] = [
+        |path| fs::remove_dir_all(path).unwrap(),
+        |path| fs::rename(path, path.with_extension("old")).unwrap(),
+        |path| {
+            (fs::read_dir(path).unwrap())
+                .for_each(|it| fs::remove_file(it.unwrap().path()).unwrap());
+        },
+    ];
+    for remove in removals {
+        let root = tempfile::tempdir().unwrap();
+        let path = root.path().join("store");
+        let (store, log) = with_log(&path);
+        remove(&path);
+        assert_eq!(log.sync().unwrap_err().kind, IoErrorKind::Gone);
+        let successor = DirStore::open(&path).unwrap();
+        drop(successor.create(ObjectId::log(1), None).unwrap());
+        let deleted = store.delete(ObjectId::log(1));
+        assert_eq!(deleted.unwrap_err().kind, IoErrorKind::Gone);
+        let created = store.create(ObjectId::log(2), None);
+        assert_eq!(created.unwrap_err().kind, IoErrorKind::Gone);
+        assert_eq!(successor.list().unwrap(), [ObjectId::log(1)]);
+    }
+}
+
 #[test]
 fn other_files_are_not_objects() {
     let root = tempfile::tempdir().unwrap();

@@ -87,6 +87,13 @@ pub(crate) fn open_dir(path: &Path, _to_sync: bool) -> io::Result<File> {
     File::open(path)
 }
 
+/// The bytes that a user without privileges can still write to the volume of `dir`.
+pub(crate) fn available_bytes(dir: &File) -> Option<u64> {
+    let volume = rustix::fs::fstatvfs(dir).ok()?;
+    // A file system without a limit reports no blocks.
+    (volume.f_blocks > 0).then(|| volume.f_bavail.saturating_mul(volume.f_frsize))
+}
+
 /// How many names the file has.
 pub(crate) fn link_count(file: &File) -> io::Result<u64> {
     Ok(file.metadata()?.nlink())

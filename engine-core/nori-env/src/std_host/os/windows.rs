@@ -39,6 +39,11 @@ pub(crate) const fn open_files_limit() -> usize {
     1 << 16
 }
 
+/// The standard library cannot ask for a volume's free space.
+pub(crate) const fn available_bytes(_dir: &File) -> Option<u64> {
+    None
+}
+
 /// Whether the process has too many open files.
 pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     error.raw_os_error() == Some(ERROR_TOO_MANY_OPEN_FILES)
