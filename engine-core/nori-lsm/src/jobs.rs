@@ -1,8 +1,8 @@
 //! Background work: flushes, compactions, deletions, syncs and scrubs, and the back-pressure on
 //! writers when it falls behind.
 //!
-//! Owns [`Scheduler`]: the jobs under way with their reservations, the rate limit, the position of
-//! the scrub, the samples of tables and the counters.
+//! Owns [`Scheduler`]: the jobs under way with their reservations, the rate limit, the reserve of
+//! free space, the position of the scrub, the samples of tables and the counters.
 //! Uses [`write`](crate::write) to install results,
 //! [`read`](crate::read), [`tree`](crate::tree), [`memory`](crate::memory) and
 //! [`base`](crate::base).
@@ -25,6 +25,7 @@ pub(crate) mod queue;
 mod rate;
 mod reclaim;
 mod reconcile;
+pub(crate) mod reserve;
 pub(crate) mod scrub;
 mod shape;
 pub(crate) mod spill;
@@ -40,6 +41,7 @@ use crate::jobs::counters::Counters;
 use crate::jobs::queue::Queue;
 use crate::jobs::rate::Rate;
 use crate::jobs::reconcile::{Caller, Reconcile};
+use crate::jobs::reserve::Reserve;
 use crate::jobs::scrub::Scrub;
 use crate::read::Current;
 use crate::tree::Tree;
@@ -61,6 +63,7 @@ pub(crate) struct Scheduler {
     /// Delay in nanoseconds that writers still have to spend; see [`pressure`].
     owed_nanos: AtomicU64,
     rate: Rate,
+    reserve: Reserve,
     scrub: Scrub,
     counters: Counters,
 }
@@ -84,6 +87,7 @@ impl Scheduler {
             waiting: AtomicU64::new(0),
             owed_nanos: AtomicU64::new(0),
             rate,
+            reserve: Reserve::default(),
             scrub: Scrub::default(),
             counters: Counters::default(),
         }

@@ -42,6 +42,20 @@ impl Wal {
         self.should_preallocate() && is_half_full && !state.is_ready() && state.check().is_ok()
     }
 
+    /// The bytes that the log will soon take from its store in one piece: the size of the next
+    /// segment, once the active one is a quarter full. 0 if segments are not preallocated, or if a
+    /// spare exists.
+    pub fn upcoming_bytes(&self) -> u64 {
+        let state = self.state.lock();
+        let active = state.active();
+        let is_near = state.written >= active.base + active.capacity / 4;
+        if self.should_preallocate() && is_near && state.spares.is_empty() {
+            state.next_size()
+        } else {
+            0
+        }
+    }
+
     /// Preallocates the next segment and fills it with zeros, if one is wanted; returns whether it
     /// did. This takes long; appends continue meanwhile.
     ///

@@ -52,7 +52,11 @@ impl Wal {
         objects.iter().filter_map(|object| object.len().ok()).sum()
     }
 
-    fn delete_spares(&self) -> Result<(), Error> {
+    /// Deletes the spares. Unlike [`shrink`](Self::shrink), it needs no free space.
+    ///
+    /// # Errors
+    /// As [`release_before`](Self::release_before).
+    pub fn delete_spares(&self) -> Result<(), Error> {
         // No release may overtake these deletes. Otherwise a crash could bring back a spare below
         // the oldest segment, and the released segments between the two would look lost.
         let _one = self.releasing.lock();

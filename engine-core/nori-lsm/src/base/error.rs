@@ -140,6 +140,18 @@ pub enum Error {
         /// Its number, from 0.
         index: u64,
     },
+    /// The write would use the room that the store keeps for deletes, a flush and a compaction.
+    /// Nothing was written. [`is_no_space`](Self::is_no_space) is true.
+    #[error(
+        "the disk is full: the write and the store's reserve need {needed} bytes, and {available} are free; delete keys, or free space"
+    )]
+    #[non_exhaustive]
+    Reserve {
+        /// The free bytes of the volume.
+        available: u64,
+        /// The free bytes with which the write would pass.
+        needed: u64,
+    },
 }
 
 /// Which check stored bytes fail.
@@ -200,6 +212,7 @@ impl Error {
             Self::Io(error)
             | Self::Log(nori_wal::Error::Io(error))
             | Self::Table(nori_sstable::Error::Io(error)) => Some(error.kind),
+            Self::Reserve { .. } => Some(IoErrorKind::NoSpace),
             _ => None,
         }
     }

@@ -134,6 +134,7 @@ impl Compaction {
 
     /// Reads about `budget` bytes; true when the compaction is installed.
     pub(crate) fn step(&mut self, scheduler: &Scheduler, budget: u64) -> Result<bool, Error> {
+        let budget = budget.min(self.room(scheduler)?.max(STEP_BYTES_MIN));
         let Some(tables) = self.outputs_if_ready(scheduler, budget)? else {
             return Ok(false);
         };
@@ -252,6 +253,20 @@ impl Compaction {
         out.finish(&scheduler.tree).map(Some)
     }
 
+    /// The bytes that the next step may write.
+    fn room(&self, scheduler: &Scheduler) -> Result<u64, Error> {
+        match &self.work {
+            Work::Rewrite(rewrite) if self.plan.action != Action::Purge(Reason::Dead) => {
+                match scheduler.room_for_compaction() {
+                    // It may drop all that it reads.
+                    Err(_) if rewrite.out.is_empty() => Ok(0),
+                    room => room,
+                }
+            }
+            _ => Ok(u64::MAX),
+        }
+    }
+
     pub(crate) fn progress(&self) -> JobProgress {
         let cursor = match &self.work {
             Work::Rewrite(rewrite) if rewrite.started => rewrite.merge.current(),
@@ -354,3 +369,6 @@ pub(crate) fn filter_bits(levels: &Levels, bytes: u64, options: &Options) -> u32
 }
 
 const EXTRA_FILTER_BITS_MAX: u32 = 8;
+
+/// How much a step reads on a disk without room.
+const STEP_BYTES_MIN: u64 = 4 << 10;

@@ -36,11 +36,18 @@ pub(crate) struct Flush {
     reconcile: Option<Reconcile>,
     ranges: RangeTombstones,
     out: RunWriter,
+    /// Space is short, so the log gives back what it can before and after the flush.
+    trims_log: bool,
 }
 
 impl Flush {
     /// The flush of `memtables` to level 0, cut where slots of the base level and keyspaces end.
-    pub(crate) fn new(memtables: &[Arc<Memtable>], levels: &Levels, options: &Options) -> Self {
+    pub(crate) fn new(
+        memtables: &[Arc<Memtable>],
+        levels: &Levels,
+        options: &Options,
+        is_short: bool,
+    ) -> Self {
         let base = Shape::of(levels, options).base;
         let bytes = memtables.iter().map(|memtable| memtable.bytes()).sum();
         let bits = filter_bits(levels, bytes, options);
@@ -56,11 +63,15 @@ impl Flush {
             reconcile: None,
             ranges,
             out,
+            trims_log: is_short,
         }
     }
 
     /// Writes about `budget` bytes; true when the flush is installed.
     pub(crate) fn step(&mut self, scheduler: &Scheduler, budget: u64) -> Result<bool, Error> {
+        if self.trims_log && self.reconcile.is_none() {
+            scheduler.writer.trim_log();
+        }
         let mut spent = 0;
         while let Some(user) = next_key(&self.memtables, &self.next) {
             if spent >= budget {
@@ -100,6 +111,9 @@ impl Flush {
             tables: tables_written,
         });
         scheduler.writer.release_log(&self.memtables[0]);
+        if self.trims_log {
+            scheduler.writer.trim_log();
+        }
         Ok(true)
     }
 

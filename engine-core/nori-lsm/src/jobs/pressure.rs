@@ -9,15 +9,16 @@
 use core::time::Duration;
 
 use nori_env::sync::Ordering;
-use nori_sstable::{SeqNo, ValueKind};
+use nori_sstable::SeqNo;
 
 use crate::Error;
 use crate::base::event::Event;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
 use crate::jobs::queue::StepOutcome;
+use crate::jobs::reserve::{Admitted, Mode};
 use crate::jobs::wait::Waiting;
-use crate::memory::batch::{Batch, WriteKind};
+use crate::memory::batch::Batch;
 use crate::read::view::View;
 
 /// How far the store is behind with its background work.
@@ -94,18 +95,30 @@ impl Scheduler {
 
     /// Writes `batch` after the delay or the work that the current pressure demands.
     pub(crate) fn write_throttled(&self, batch: Batch) -> Result<SeqNo, Error> {
-        let stores = |kind| {
-            !matches!(
-                kind,
-                WriteKind::RangeDelete | WriteKind::Version(ValueKind::Tombstone)
-            )
-        };
-        match self.make_room(batch.bytes()) {
-            // Deletes are the way out of a full disk.
-            Err(error) if error.is_no_space() && !batch.any(|kind, _, _| stores(kind)) => {}
-            other => other?,
-        }
+        self.admit(&batch)?;
         self.writer.write(batch)
+    }
+
+    /// Waits or does work before `batch`, as the free space and the pressure demand.
+    ///
+    /// # Errors
+    /// `Reserve`, or the error of a job that this call stepped. Nothing was written.
+    pub(crate) fn admit(&self, batch: &Batch) -> Result<(), Error> {
+        self.context.check_writable()?;
+        if self.keep_reserve(batch, Mode::Wait)? == Admitted::FromReserve {
+            return Ok(());
+        }
+        // Deletes are the way out of a full disk. They do not wait for compactions that lack room.
+        if batch.only_deletes() && self.current.view().waiting.is_empty() && self.is_short() {
+            return Ok(());
+        }
+        match self.make_room(batch.bytes()) {
+            Err(error) if error.is_no_space() && batch.only_deletes() => {
+                self.delete_failed_output();
+                Ok(())
+            }
+            other => other,
+        }
     }
 
     /// Waits or does work before a batch of `bytes`, as the current pressure demands.

@@ -65,7 +65,7 @@ pub(crate) struct Queue {
     scrubbing: bool,
     /// The kind of the last job, if it failed. It lets other jobs go first, which may make room.
     failed: Option<JobKind>,
-    /// A job ran out of space, which counts as short until this time.
+    /// A job ran out of space, or a write has reached the reserve. Space is short until this time.
     short_until: Mono,
     /// While space is short, flushes of all waiting memtables and of the oldest take turns. Either may
     /// be the smaller one.
@@ -328,12 +328,22 @@ impl Queue {
                 self.flushing = true;
                 let is_short = scheduler.context.clock.now() < self.short_until;
                 self.flushes_all = is_short && !self.flushes_all;
-                let memtables = if self.flushes_all {
-                    &view.waiting[..]
+                let options = &scheduler.context.options;
+                let flush = if self.flushes_all {
+                    // The deletes that would make this flush fit may be in the active memtable.
+                    if self.failures > 0 && !urgent && scheduler.writer.log().is_some() {
+                        scheduler.writer.rotate_unless_empty();
+                    }
+                    let view = scheduler.current.view();
+                    Flush::new(&view.waiting, &view.levels, options, is_short)
                 } else {
-                    core::slice::from_ref(oldest)
+                    Flush::new(
+                        core::slice::from_ref(oldest),
+                        &view.levels,
+                        options,
+                        is_short,
+                    )
                 };
-                let flush = Flush::new(memtables, &view.levels, &scheduler.context.options);
                 Work::Flush(Box::new(flush))
             }
             // A waiting caller needs only flushes and compactions, and must not get the error of a
@@ -517,6 +527,26 @@ impl Scheduler {
         at.is_some_and(|at| at <= self.context.clock.now())
     }
 
+    /// Makes jobs that free space go first, from a new survey on.
+    pub(super) fn begin_shortage(&self) {
+        let (mut jobs, now) = (self.jobs.lock(), self.context.clock.now());
+        jobs.short_until = now + SHORTAGE;
+        jobs.reclaimer.end_rest(now);
+        self.context.work.wake();
+    }
+
+    /// Whether a job or a write has lacked space lately.
+    pub(super) fn is_short(&self) -> bool {
+        let until = self.jobs.lock().short_until;
+        until > Mono::ZERO && self.context.clock.now() < until
+    }
+
+    /// Whether a flush waits or a job runs, and the last job has not failed.
+    pub(super) fn is_making_progress(&self) -> bool {
+        let jobs = self.jobs.lock();
+        jobs.failures == 0 && !(jobs.running.is_empty() && self.current.view().waiting.is_empty())
+    }
+
     /// Starts or stops picking compactions that save space.
     pub(super) fn set_settling(&self, settling: bool) {
         self.jobs.lock().picker.settle(settling);
@@ -583,5 +613,5 @@ impl Scheduler {
     }
 }
 
-/// How long space counts as short after a job has run out of it.
+/// How long space counts as short after a job or a write has lacked it.
 const SHORTAGE: Duration = Duration::from_secs(60);

@@ -56,7 +56,7 @@ pub(crate) enum Haste {
     None,
     /// A caller waits in `settle`: all but those that are only partly overwritten.
     Settling,
-    /// A job ran out of space: all that have dead data.
+    /// Space is short: all that have dead data.
     NoSpace,
 }
 
@@ -109,6 +109,11 @@ impl Reclaimer {
             self.assess(scheduler, &view, haste);
         }
         None
+    }
+
+    /// Lets the next [`poll`](Self::poll) survey the latest writes.
+    pub(crate) const fn end_rest(&mut self, now: Mono) {
+        self.rest_until = now;
     }
 
     pub(crate) fn surveyed(&mut self, findings: Findings, now: Mono) {
@@ -188,6 +193,8 @@ impl Reclaimer {
         };
         let mut purges = Vec::new();
         let mut needs_flush = false;
+        // A host with its own log has its own reserve, and decides when to flush for room.
+        let flushes_at_once = haste == Haste::NoSpace && scheduler.writer.log().is_some();
         for (unit, [it, flushed]) in estimates.into_iter().filter(|(_, [_, it])| it.is_due()) {
             let has_waited = has_waited(unit);
             let is_urgent = match haste {
@@ -200,7 +207,7 @@ impl Reclaimer {
                 Haste::NoSpace => true,
             };
             let is_mainly_unflushed = is_much(flushed.dead() - it.dead(), it.all) || !it.is_due();
-            needs_flush |= has_waited && is_mainly_unflushed;
+            needs_flush |= (has_waited || flushes_at_once) && is_mainly_unflushed;
             if it.is_due() && (has_waited || is_urgent) {
                 (all, dead) = (all - it.dead(), dead - it.dead());
                 purges.push((it.all - it.dead(), unit.purge(Reason::Dead)));
@@ -214,8 +221,9 @@ impl Reclaimer {
         // The purge that writes least goes first, and makes room for the next.
         purges.sort_by_key(|(written, _)| Reverse(*written));
         self.purges = purges.into_iter().map(|(_, purge)| purge).collect();
-        let is_worth_flushing =
-            unflushed >= memtable_bytes / FLUSH_MIN_FRACTION || self.written_at + GRACE <= now;
+        let is_worth_flushing = flushes_at_once
+            || unflushed >= memtable_bytes / FLUSH_MIN_FRACTION
+            || self.written_at + GRACE <= now;
         if needs_flush && is_worth_flushing && findings.oldest_memtable == view.active.id {
             scheduler.writer.rotate_unless_empty();
         }

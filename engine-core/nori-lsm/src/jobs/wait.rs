@@ -45,7 +45,7 @@ impl Scheduler {
             return self.settle();
         }
         let progress = self.request_compaction(range)?;
-        self.work_until(|_| progress.is_done())
+        self.work_on_full_disk(|_| progress.is_done())
     }
 
     /// Does background work, or waits for the threads that do, until `done` holds.

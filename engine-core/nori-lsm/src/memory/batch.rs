@@ -258,6 +258,16 @@ impl Batch {
             .any(|write| test(write.kind, &writes[write.key], &writes[write.value]))
     }
 
+    /// Whether it stores no value and no operand.
+    pub(crate) fn only_deletes(&self) -> bool {
+        !self.any(|kind, _, _| {
+            !matches!(
+                kind,
+                WriteKind::RangeDelete | WriteKind::Version(ValueKind::Tombstone)
+            )
+        })
+    }
+
     /// The same batch, with an expiry time for each value that is put into a keyspace with a ttl.
     pub(crate) fn with_ttl(self, rules: &Rules, now: WallMs) -> Self {
         if self.refused.is_some() {

@@ -188,17 +188,16 @@ impl Engine {
 
     /// Writes a range tombstone over each keyspace; returns the seqno of the last.
     fn clear_keyspaces(&self, ids: &[u16]) -> Result<SeqNo, Error> {
-        self.scheduler.make_room(0)?;
         let bytes_max = u64::from(self.context.options.batch_bytes_max);
         let mut batch = Batch::new();
         for id in ids {
             if batch.bytes() > bytes_max / 2 {
-                self.writer
-                    .write(core::mem::replace(&mut batch, Batch::new()))?;
+                self.scheduler
+                    .write_throttled(core::mem::replace(&mut batch, Batch::new()))?;
             }
             batch.delete_keyspace(*id);
         }
-        self.writer.write(batch)
+        self.scheduler.write_throttled(batch)
     }
 
     /// Makes the visible writes up to `last` durable: by a sync, or by a flush if there is no log.

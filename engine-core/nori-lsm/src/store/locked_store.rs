@@ -94,6 +94,10 @@ impl BlockStore for LockedStore {
         self.0.store.geometry()
     }
 
+    fn available_bytes(&self) -> Option<u64> {
+        self.0.store.available_bytes()
+    }
+
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         self.0.change(IoOp::Acquire, |store| store.acquire(owner))
     }

@@ -24,6 +24,7 @@ use crate::base::store_id::StoreId;
 use crate::jobs::pool::Pool;
 use crate::jobs::pressure::{Pressure, PressureLevel};
 use crate::jobs::queue::Job;
+use crate::jobs::reserve::{Admitted, Mode};
 use crate::jobs::scrub::Scrubbed;
 use crate::memory::batch::Batch;
 use crate::memory::memtable::Memtable;
@@ -140,8 +141,8 @@ impl Lsm {
     /// the threads that do.
     ///
     /// # Errors
-    /// `KeyTooLarge`, `ValueTooLarge`, `BatchTooLarge`, `KeyspaceDropped`, `WrongStore`: nothing
-    /// was written.
+    /// `KeyTooLarge`, `ValueTooLarge`, `BatchTooLarge`, `KeyspaceDropped`, `WrongStore`, `Reserve`:
+    /// nothing was written.
     /// `Log`: the batch may or may not be written; after `NoSpace` the store resumes once there is
     /// room. Any other: background work that had to come first failed, and nothing was written.
     pub fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
@@ -172,7 +173,8 @@ impl Lsm {
     /// Also `Stalled`, where `write` would wait for jobs or an `update`; nothing was written.
     pub fn try_write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         self.engine.context.check_writable()?;
-        if self.pressure().level == PressureLevel::Stalled {
+        let admitted = self.engine.scheduler.keep_reserve(&batch.0, Mode::NoWait)?;
+        if admitted == Admitted::WithRoom && self.pressure().level == PressureLevel::Stalled {
             return Err(Error::Stalled);
         }
         self.engine.writer.try_write(batch.0)
@@ -389,7 +391,7 @@ impl Lsm {
         if batch.is_empty() || batch.refusal().is_some() {
             return engine.scheduler.write_throttled(batch);
         }
-        engine.scheduler.make_room(batch.bytes())?;
+        engine.scheduler.admit(&batch)?;
         engine.writer.write_if(batch, snapshot, reads, reservation)
     }
 

@@ -264,6 +264,11 @@ impl RunWriter {
         tables.chain(self.values.objects()).collect()
     }
 
+    /// Whether it has begun no table.
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.numbers.is_empty()
+    }
+
     /// Bytes of all tables and value files that are finished.
     pub(crate) fn bytes(&self) -> u64 {
         let tables = self.done.iter().map(|(_, meta, _)| meta.size);

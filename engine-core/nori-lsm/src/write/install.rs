@@ -112,6 +112,15 @@ impl Writer {
         Ok(true)
     }
 
+    /// Gives back the log's spares and its flushed segments. Errors are ignored: they change nothing,
+    /// or the next write reports them.
+    pub(crate) fn trim_log(&self) {
+        if let Some(wal) = &self.wal {
+            let _ = wal.delete_spares();
+            let _ = self.shrink_log();
+        }
+    }
+
     /// The bytes that the store's own log takes.
     pub(crate) fn log_bytes(&self) -> u64 {
         self.wal.as_ref().map_or(0, |wal| wal.stored_bytes())

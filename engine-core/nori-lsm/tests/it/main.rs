@@ -30,6 +30,7 @@ mod open;
 mod pressure;
 mod read_only;
 mod replace;
+mod reserve;
 mod semantics;
 mod skips;
 mod snapshots;

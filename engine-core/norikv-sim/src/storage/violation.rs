@@ -113,4 +113,12 @@ pub enum StorageViolation {
         /// The bound for its live data.
         max: u64,
     },
+    /// A store that had filled its disk got too little room back from deleting every key.
+    #[error("{first} keys filled the disk; after all were deleted, only {second} fit")]
+    StaysFull {
+        /// The keys that fitted into the empty store.
+        first: u32,
+        /// The keys that fitted afterwards.
+        second: u32,
+    },
 }

@@ -5,6 +5,7 @@
 
 mod copy;
 mod disaster;
+mod full_disk;
 mod judge;
 mod perform;
 
@@ -174,6 +175,7 @@ impl<'a> World<'a> {
 
     /// Clears all disk faults and checks the idle store. Then reopens the store and checks it
     /// again. Last, checks its size after a rest, with its data and after all of it was deleted.
+    /// Some runs then fill a small disk and empty it.
     fn finish(&mut self) -> Checked {
         self.settle()?;
         self.restart(true)?;
@@ -191,7 +193,11 @@ impl<'a> World<'a> {
             return self.check_error("clear", FaultFired { any: false }, &error);
         }
         self.rest(&lsm)?;
-        space::check(&lsm.stats(), core::iter::empty())
+        space::check(&lsm.stats(), core::iter::empty())?;
+        if self.config.seed.is_multiple_of(4) {
+            self.fill_and_empty(&lsm)?;
+        }
+        Ok(())
     }
 
     /// Lets [`REST`] pass without writes or faults, and runs the jobs that the store asks for.
@@ -266,7 +272,9 @@ impl<'a> World<'a> {
     fn check_error(&mut self, what: &'static str, fired: FaultFired, error: &Error) -> Checked {
         self.trace.update(error.to_string().as_bytes());
         let life = self.life.as_ref();
-        if fired.any || life.is_some_and(|life| life.poisoned) {
+        let is_small =
+            matches!(error, Error::Reserve { .. }) && self.capacity_limit_until.is_some();
+        if fired.any || is_small || life.is_some_and(|life| life.poisoned) {
             return Ok(());
         }
         if self.damage.damaged {

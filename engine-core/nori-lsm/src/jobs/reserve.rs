@@ -1,0 +1,291 @@
+//! The free space that a store keeps, so that deletes can always give space back.
+//!
+//! **Invariant: after a write that stores data, the volume still has room to flush all memtables, to
+//! log and flush deletes, and to purge any one table.** Otherwise deletes would wait behind a flush
+//! that no longer fits. A write that lacks this room first makes some: it trims the log, flushes and
+//! purges. If that is not enough, it is refused. Deletes are never refused here.
+//!
+//! The reserve is no file, so it costs no writes. It needs a block store that knows its free space. A
+//! host with a log of its own keeps its own reserve.
+
+use nori_env::sync::{AtomicU64, Mutex, Ordering};
+use norikv_types::Mono;
+
+use crate::Error;
+use crate::jobs::Scheduler;
+use crate::jobs::purge;
+use crate::memory::batch::{Batch, WriteKind};
+use crate::read::view::View;
+use crate::tree::levels::Levels;
+
+/// What the writers know about the free space.
+#[derive(Debug, Default)]
+pub(crate) struct Reserve {
+    /// The bytes that may be written before the free space is measured again.
+    allowance: AtomicU64,
+    /// The share of the tables, with the generation of the levels that it was computed for.
+    tables: Mutex<Option<(u64, TableShare)>>,
+    shortage: Mutex<Shortage>,
+}
+
+/// The part of the reserve that depends on the tables.
+#[derive(Debug, Clone, Copy)]
+struct TableShare {
+    /// An upper bound on the output of one purge.
+    purge_bytes: u64,
+    /// Room for the tombstones that make a purge due.
+    tombstone_bytes: u64,
+}
+
+/// Decides when a writer tries to make room, so that most refusals are quick.
+#[derive(Debug, Default)]
+struct Shortage {
+    /// Attempts in a row that made too little room.
+    failures: u32,
+    retry_at: Mono,
+    /// The keys that were deleted in this shortage.
+    deletes: u64,
+    /// Their number when a write that stores data last tried to make room.
+    deletes_tried: u64,
+    /// The cost of the deletes since the last attempt.
+    spent: u64,
+}
+
+/// Whether a writer may do background work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Wait,
+    NoWait,
+}
+
+/// Why a batch may be written.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Admitted {
+    WithRoom,
+    /// It only deletes. It must not wait for jobs, which may lack the room that it would free.
+    FromReserve,
+}
+
+impl Scheduler {
+    /// Checks that `batch` leaves the reserve free, and makes room if it does not.
+    ///
+    /// # Errors
+    /// `Reserve`. With [`Mode::NoWait`], `Stalled` while jobs may still make room. The error of a
+    /// job that this call stepped, unless it lacked space.
+    #[inline]
+    pub(crate) fn keep_reserve(&self, batch: &Batch, mode: Mode) -> Result<Admitted, Error> {
+        let cost = cost_of(batch);
+        let spend = |allowance: u64| allowance.checked_sub(cost);
+        let allowance = &self.reserve.allowance;
+        if self.writer.log().is_none()
+            || (allowance.fetch_update(Ordering::Relaxed, Ordering::Relaxed, spend)).is_ok()
+            // Neither of these writes anything, and the second has an error of its own.
+            || batch.is_empty()
+            || batch.check(self.context.options.batch_bytes_max).is_err()
+            || self.measure(cost).is_ok()
+        {
+            return Ok(Admitted::WithRoom);
+        }
+        self.write_in_shortage(batch, mode)
+    }
+
+    #[cold]
+    fn write_in_shortage(&self, batch: &Batch, mode: Mode) -> Result<Admitted, Error> {
+        let (cost, only_deletes) = (cost_of(batch), batch.only_deletes());
+        let is_due = self.is_attempt_due(batch, only_deletes);
+        if is_due {
+            self.start_making_room();
+            if mode == Mode::Wait {
+                self.work_for_room(cost)?;
+            }
+        }
+        let Err(refusal) = self.measure(cost) else {
+            return Ok(Admitted::WithRoom);
+        };
+        if is_due {
+            let mut shortage = self.reserve.shortage.lock();
+            let pause = self.context.options.retry * (1 << shortage.failures.min(6));
+            shortage.spent = 0;
+            shortage.failures = shortage.failures.saturating_add(1);
+            shortage.retry_at = self.context.clock.now() + pause;
+            if !only_deletes {
+                shortage.deletes_tried = shortage.deletes;
+            }
+        }
+        if only_deletes {
+            Ok(Admitted::FromReserve)
+        } else if mode == Mode::NoWait && (is_due || self.is_making_progress()) {
+            Err(Error::Stalled)
+        } else {
+            Err(refusal)
+        }
+    }
+
+    /// Measures the free space, and renews the allowance.
+    ///
+    /// # Errors
+    /// `Reserve`, if a batch of this `cost` does not fit beside the reserve.
+    fn measure(&self, cost: u64) -> Result<(), Error> {
+        // Others write to the volume too, so even with much room it is measured now and then.
+        let mut allowance = self.context.options.memtable_bytes / 16;
+        if let Some(available) = self.tree.store.available_bytes() {
+            let needed = self.reserve_bytes() + COPIES * cost;
+            let Some(spare) = available.checked_sub(needed) else {
+                self.reserve.allowance.store(0, Ordering::Relaxed);
+                return Err(Error::Reserve { available, needed });
+            };
+            allowance = allowance.min(spare / (4 * COPIES));
+        }
+        *self.reserve.shortage.lock() = Shortage::default();
+        self.reserve.allowance.store(allowance, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn reserve_bytes(&self) -> u64 {
+        let tables = self.table_share();
+        let log_bytes = self.writer.log().map_or(0, |wal| wal.upcoming_bytes());
+        self.unflushed_bytes()
+            + log_bytes
+            + tables.tombstone_bytes
+            + tables.purge_bytes
+            + self.margin_bytes()
+    }
+
+    /// Room for edits of the manifest. A smaller memtable is also not worth a table of its own.
+    fn margin_bytes(&self) -> u64 {
+        self.context.options.memtable_bytes.min(MARGIN_BYTES_MAX)
+    }
+
+    fn unflushed_bytes(&self) -> u64 {
+        let view = self.current.view();
+        view.memtables().map(|memtable| memtable.bytes()).sum()
+    }
+
+    fn table_share(&self) -> TableShare {
+        let levels = &self.current.view().levels;
+        let mut cached = self.reserve.tables.lock();
+        match *cached {
+            Some((generation, share)) if generation == levels.generation => share,
+            _ => {
+                let share = TableShare::of(levels, self.context.options.table_bytes);
+                *cached = Some((levels.generation, share));
+                share
+            }
+        }
+    }
+
+    /// Counts the deletes of `batch`. An attempt is due after a pause, or if files wait to be deleted.
+    /// Before that, deletes need one when they have used their room. Other writes need one when the
+    /// number of deletes has doubled.
+    fn is_attempt_due(&self, batch: &Batch, only_deletes: bool) -> bool {
+        let room = (self.table_share().tombstone_bytes / 8).max(self.margin_bytes() / 2);
+        let mut shortage = self.reserve.shortage.lock();
+        let has_news = if only_deletes {
+            // A range may hold any number of keys.
+            let has_range = batch.any(|kind, _, _| kind == WriteKind::RangeDelete);
+            let deleted = u64::from(batch.len()) + if has_range { shortage.deletes } else { 0 };
+            shortage.deletes = shortage.deletes.saturating_add(deleted).min(u64::MAX / 4);
+            shortage.spent += cost_of(batch);
+            shortage.spent >= room
+        } else {
+            shortage.deletes > 2 * shortage.deletes_tried
+        };
+        has_news || !self.tree.garbage.is_empty() || shortage.retry_at <= self.context.clock.now()
+    }
+
+    /// Frees what needs no job, and asks for the jobs that free more.
+    fn start_making_room(&self) {
+        self.begin_shortage();
+        self.writer.trim_log();
+        let keeps_segments = (self.writer.log()).is_some_and(|wal| wal.segments().len() > 1);
+        if keeps_segments || self.unflushed_bytes() >= self.margin_bytes() {
+            self.writer.rotate_unless_empty();
+        }
+    }
+
+    /// Runs jobs until a batch of this `cost` fits, or no job is left that fits itself.
+    fn work_for_room(&self, cost: u64) -> Result<(), Error> {
+        let worked = self.work_on_full_disk(|view| {
+            view.waiting.is_empty() && {
+                self.writer.trim_log();
+                self.measure(cost).is_ok()
+            }
+        });
+        match worked {
+            Err(error) if !error.is_no_space() && error != Error::Stalled => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// As [`work_until`](Self::work_until), but after a job has lacked space, another kind of job
+    /// gets its turn and may make room.
+    pub(super) fn work_on_full_disk(&self, done: impl Fn(&View) -> bool) -> Result<(), Error> {
+        let mut worked = self.work_until(&done);
+        for _ in 1..FAILED_JOBS_MAX {
+            if worked.as_ref().is_err_and(Error::is_no_space) {
+                worked = self.work_until(&done);
+            }
+        }
+        if worked.as_ref().is_err_and(Error::is_no_space) {
+            self.delete_failed_output();
+        }
+        worked
+    }
+
+    /// Frees the room that a failed job has taken. After an error, the next job tries again.
+    pub(super) fn delete_failed_output(&self) {
+        let _ = self.work_until(|_| self.tree.garbage.is_empty());
+    }
+
+    /// The bytes that a compaction may still write, if the store keeps a reserve. Unlike a purge, it
+    /// has no bound on its output, and would take the room in which deletes are logged.
+    ///
+    /// # Errors
+    /// `Reserve`, if there are none.
+    pub(super) fn room_for_compaction(&self) -> Result<u64, Error> {
+        let (Some(wal), Some(available)) = (self.writer.log(), self.tree.store.available_bytes())
+        else {
+            return Ok(u64::MAX);
+        };
+        let needed = wal.upcoming_bytes() + self.margin_bytes();
+        available.checked_sub(needed).ok_or_else(|| {
+            self.reserve.allowance.store(0, Ordering::Relaxed);
+            Error::Reserve { available, needed }
+        })
+    }
+}
+
+impl TableShare {
+    fn of(levels: &Levels, table_bytes: u64) -> Self {
+        let (mut purge_bytes, mut key_bytes) = (0, 0);
+        for unit in purge::units(levels) {
+            let (mut own, mut values) = (0, 0);
+            for table in unit.tables {
+                let properties = table.table.properties();
+                own += table.meta().size;
+                values += table.bytes() - table.meta().size;
+                key_bytes += properties.key_bytes + ENTRY_BYTES * properties.entries;
+            }
+            // A purge moves only the values of files that are mostly dead.
+            purge_bytes = u64::max(purge_bytes, own + values.min(table_bytes));
+        }
+        Self {
+            purge_bytes,
+            // A purge is due once a quarter of a table is deleted.
+            tombstone_bytes: key_bytes / 3,
+        }
+    }
+}
+
+/// The bytes that `batch` takes in a memtable, roughly.
+fn cost_of(batch: &Batch) -> u64 {
+    batch.bytes() + 4 * ENTRY_BYTES * u64::from(batch.len())
+}
+
+/// A batch takes room in a table, and in a segment of the log that may be twice as long.
+const COPIES: u64 = 3;
+/// What an entry takes in a table besides its key and its value.
+const ENTRY_BYTES: u64 = 12;
+const MARGIN_BYTES_MAX: u64 = 64 << 10;
+/// A flush of all memtables, a flush of the oldest, and a compaction.
+const FAILED_JOBS_MAX: u32 = 3;
