@@ -16,7 +16,7 @@ use norikv_types::{ErrorKind, GroupId, NodeId};
 use serde::de::DeserializeOwned;
 
 use crate::query::Query;
-use crate::{preconditions, reply};
+use crate::{preconditions, reply, unused_body};
 
 /// The group in the path. It is extracted as a `Result` because axum's own rejection would be plain
 /// text instead of JSON.
@@ -89,11 +89,14 @@ pub(crate) async fn compaction<S: Service>(
     service: Guarded<S>,
     request: Request,
 ) -> Response<Body> {
-    let query = Query::parse(request.uri().query(), &["timeout_ms"]);
-    if let Err(why) = query.and_then(|_| preconditions::refuse(request.headers())) {
+    let (head, body) = request.into_parts();
+    if let Err(refused) = unused_body::query(&head.uri, body, &["timeout_ms"]).await {
+        return *refused;
+    }
+    if let Err(why) = preconditions::refuse(&head.headers) {
         return reply::refused(ErrorKind::Invalid, why);
     }
-    let started = if request.method().is_safe() {
+    let started = if head.method.is_safe() {
         Ok(())
     } else {
         service.compact()

@@ -13,8 +13,8 @@ use norikv_protocol::{Call, Delete, Expect, Get, Put};
 
 use crate::preconditions::{self, Conditions};
 use crate::query::Query;
-use crate::reply;
 use crate::request::{Refused, idempotency, invalid, key, read_body};
+use crate::{reply, unused_body};
 
 pub(crate) async fn write<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
     let conditions = match conditions(request.headers()) {
@@ -41,14 +41,10 @@ pub(crate) async fn write<S: Service>(service: Guarded<S>, request: Request) -> 
 
 async fn write_call(request: Request, conditions: &Conditions) -> Result<(Call, Query), Refused> {
     let (head, body) = request.into_parts();
-    let known: &[&str] = match head.method {
-        Method::DELETE => &["key", "timeout_ms", "existed"],
-        _ => &["key", "ttl", "expires_at_ms", "timeout_ms"],
-    };
-    let query = Query::parse(head.uri.query(), known).map_err(invalid)?;
-    let key = key(&head.uri, "/kv/", &query)?;
     let expect = conditions.expect().unwrap_or(Expect::Any);
     if head.method == Method::DELETE {
+        let query = unused_body::query(&head.uri, body, &["key", "timeout_ms", "existed"]).await?;
+        let key = key(&head.uri, "/kv/", &query)?;
         if query.flag("existed") && conditions.expect().is_none() {
             let why =
                 "with `existed`, a delete takes one entity tag in If-Match, or * in If-None-Match";
@@ -58,6 +54,9 @@ async fn write_call(request: Request, conditions: &Conditions) -> Result<(Call, 
         let delete = delete.with_idempotency(idempotency(&head.headers)?);
         return Ok((Call::Delete(delete), query));
     }
+    let known = ["key", "ttl", "expires_at_ms", "timeout_ms"];
+    let query = Query::parse(head.uri.query(), &known).map_err(invalid)?;
+    let key = key(&head.uri, "/kv/", &query)?;
     // RFC 9110 §14.5: a part of a value must not be stored as the whole value.
     if head.headers.contains_key(CONTENT_RANGE) {
         let why = "a PUT carries the whole value; leave out Content-Range";

@@ -19,6 +19,7 @@ mod status;
 mod tokens;
 mod transactions;
 mod ttl;
+mod unused_body;
 mod watch;
 
 pub use routes::Http;

@@ -131,6 +131,12 @@ impl Query {
         Ok(KeyRange::prefix(self.prefix()).with_bounds(bounds))
     }
 
+    /// Whether `from` is empty and `prefix` is absent, as when a script's variable is not set. An
+    /// empty `prefix` does not count, because the released clients send it with every range.
+    pub(crate) fn starts_at_empty_key(&self) -> bool {
+        self.prefix.is_none() && self.from.as_ref().is_some_and(Bytes::is_empty)
+    }
+
     /// Bounds, order and form of a scan's items; an empty delimiter counts as absent.
     pub(crate) fn listing(&self) -> Result<Listing, String> {
         let mut listing = Listing::default();

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::body::Body;
+use axum::extract::Request;
 use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
 use norikv_api::{ItemBody, KeyBody, KeyCountBody, RangeDeletedBody, items};
@@ -11,7 +12,7 @@ use norikv_protocol::{Answer, Call, Consistency, Scan};
 
 use crate::query::Query;
 use crate::request::{Refused, idempotency, invalid};
-use crate::{preconditions, reply};
+use crate::{preconditions, reply, unused_body};
 
 /// `GET /kv`.
 pub(crate) async fn scan<S: Service>(
@@ -78,12 +79,8 @@ fn parse_count(uri: &Uri) -> Result<(RangeWalk, Consistency), String> {
 }
 
 /// `DELETE /kv`.
-pub(crate) async fn delete<S: Service>(
-    service: Guarded<S>,
-    headers: HeaderMap,
-    uri: Uri,
-) -> Response<Body> {
-    let (walk, deletion) = match parse_deletion(&headers, &uri) {
+pub(crate) async fn delete<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
+    let (walk, deletion) = match parse_deletion(request).await {
         Ok(parsed) => parsed,
         Err(refused) => return *refused,
     };
@@ -96,24 +93,35 @@ pub(crate) async fn delete<S: Service>(
     }
 }
 
-fn parse_deletion(headers: &HeaderMap, uri: &Uri) -> Result<(RangeWalk, Deletion), Refused> {
-    if preconditions::refuse(headers).is_err() {
+async fn parse_deletion(request: Request) -> Result<(RangeWalk, Deletion), Refused> {
+    let (head, body) = request.into_parts();
+    if preconditions::refuse(&head.headers).is_err() {
         let why = "a range has no version; leave out If-Match and If-None-Match";
         return Err(invalid(why.to_owned()));
     }
-    let query = parse(uri, &["continuation", "all", "dry_run", "prepare"]).map_err(invalid)?;
+    let known = with_range(&["continuation", "all", "dry_run", "prepare"]);
+    let query = unused_body::query(&head.uri, body, &known).await?;
     let mut deletion = Deletion::default();
     deletion.all = query.flag("all");
     deletion.dry_run = query.flag("dry_run");
     deletion.prepare = query.flag("prepare");
-    deletion.idempotency = idempotency(headers)?;
-    Ok((walk(&query).map_err(invalid)?, deletion))
+    deletion.idempotency = idempotency(&head.headers)?;
+    let walk = walk(&query).map_err(invalid)?;
+    if query.starts_at_empty_key() && !deletion.all && !deletion.dry_run {
+        let why = "`from` is empty, so this would delete every key from the lowest on; \
+                   give a key or a prefix, or confirm with all=true";
+        return Err(invalid(why.to_owned()));
+    }
+    Ok((walk, deletion))
 }
 
 /// Parses a query that has a range, a timeout and the parameters in `own`.
 fn parse(uri: &Uri, own: &[&str]) -> Result<Query, String> {
-    let allowed = [&["prefix", "from", "to"], own, &["timeout_ms"]].concat();
-    Query::parse(uri.query(), &allowed)
+    Query::parse(uri.query(), &with_range(own))
+}
+
+fn with_range<'a>(own: &[&'a str]) -> Vec<&'a str> {
+    [&["prefix", "from", "to"], own, &["timeout_ms"]].concat()
 }
 
 fn walk(query: &Query) -> Result<RangeWalk, String> {

@@ -11,22 +11,22 @@ use norikv_protocol::{Call, Increment, Transact};
 
 use crate::query::Query;
 use crate::request::{Refused, idempotency, invalid, key, read_body};
-use crate::{preconditions, reply};
+use crate::{preconditions, reply, unused_body};
 
 pub(crate) async fn increment<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
-    match increment_call(&request) {
+    match increment_call(request).await {
         Ok((call, timeout)) => reply::of_result(service.call(call, timeout).await),
         Err(refused) => *refused,
     }
 }
 
-fn increment_call(request: &Request) -> Result<(Call, Duration), Refused> {
-    preconditions::refuse(request.headers()).map_err(invalid)?;
-    let known = ["key", "by", "timeout_ms"];
-    let query = Query::parse(request.uri().query(), &known).map_err(invalid)?;
+async fn increment_call(request: Request) -> Result<(Call, Duration), Refused> {
+    let (head, body) = request.into_parts();
+    preconditions::refuse(&head.headers).map_err(invalid)?;
+    let query = unused_body::query(&head.uri, body, &["key", "by", "timeout_ms"]).await?;
     let call = Call::Increment(
-        Increment::new(key(request.uri(), "/incr/", &query)?, query.by())
-            .with_idempotency(idempotency(request.headers())?),
+        Increment::new(key(&head.uri, "/incr/", &query)?, query.by())
+            .with_idempotency(idempotency(&head.headers)?),
     );
     Ok((call, query.timeout()))
 }

@@ -1,32 +1,32 @@
 //! Renews or removes a time to live without the value.
 
 use axum::body::Body;
-use axum::http::request::Parts;
+use axum::extract::Request;
 use axum::http::{Method, Response};
 use norikv_frontend::{Guarded, Service, keys};
 use norikv_protocol::{Answer, Expect, Expiry};
 
 use crate::preconditions::Conditions;
-use crate::query::Query;
-use crate::reply;
 use crate::request::{Refused, idempotency, invalid, key};
+use crate::{reply, unused_body};
 
 /// `PUT` and `DELETE /ttl/{key}`.
-pub(crate) async fn set<S: Service>(service: Guarded<S>, head: Parts) -> Response<Body> {
-    try_set(&service, &head)
+pub(crate) async fn set<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
+    try_set(&service, request)
         .await
         .unwrap_or_else(|refused| *refused)
 }
 
 async fn try_set<S: Service>(
     service: &Guarded<S>,
-    head: &Parts,
+    request: Request,
 ) -> Result<Response<Body>, Refused> {
+    let (head, body) = request.into_parts();
     let known: &[&str] = match head.method {
         Method::DELETE => &["key", "timeout_ms"],
         _ => &["key", "ttl", "expires_at_ms", "timeout_ms"],
     };
-    let query = Query::parse(head.uri.query(), known).map_err(invalid)?;
+    let query = unused_body::query(&head.uri, body, known).await?;
     let key = key(&head.uri, "/ttl/", &query)?;
     let expiry = query.expiry().map_err(invalid)?;
     if head.method == Method::PUT && expiry == Expiry::Never {

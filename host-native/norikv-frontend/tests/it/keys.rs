@@ -100,6 +100,7 @@ async fn doubtful_request_is_refused_in_words_before_it_reaches_the_node() {
         (Request::delete("/kv"), "every key"),
         (Request::delete("/kv?prefix=&from=&all=false"), "every key"),
         (Request::delete("/kv?from=%00"), "every key"),
+        (Request::delete("/kv?from=&to=log/2026"), "all=true"),
         (Request::delete("/kv?key=a"), "unknown parameter"),
         (Request::delete("/kv?from=a&to="), "`to` is empty"),
         (Request::delete("/kv?prefix=a&dry_run"), "dry_run=true"),
@@ -114,4 +115,54 @@ async fn doubtful_request_is_refused_in_words_before_it_reaches_the_node() {
         assert!(error.message.contains(words), "{words}: {error}");
     }
     assert_eq!(*service.asked.lock().unwrap(), []);
+}
+
+#[tokio::test]
+async fn range_from_the_lowest_key_is_deleted_if_the_request_says_so() {
+    for query in [
+        "to=m",
+        "from=&to=m&all=true",
+        "from=&to=m&dry_run=true",
+        // What the client of b7826298 sends for an empty `from`.
+        "prefix=&from=&to=m&timeout_ms=2000&prepare=true",
+    ] {
+        let service = recorder(written());
+        let request = Request::delete(format!("/kv?{query}")).body(Body::empty());
+        ask(&service, request.unwrap()).await;
+        assert!(!service.asked.lock().unwrap().is_empty(), "{query}");
+    }
+}
+
+#[tokio::test]
+async fn parameter_in_the_body_is_refused_before_it_reaches_the_node() {
+    let multipart = "--x\r\nContent-Disposition: form-data; name=\"dry_run\"\r\n\r\ntrue\r\n--x--";
+    let service = recorder(written());
+    for (method, uri, body, name) in [
+        ("DELETE", "/kv?prefix=a", "dry_run=true", "dry_run"),
+        ("DELETE", "/kv?prefix=a", "x=1&dry-run", "dry_run"),
+        ("DELETE", "/kv?prefix=a", r#"{"dryRun" : true}"#, "dry_run"),
+        ("DELETE", "/kv?prefix=a", multipart, "dry_run"),
+        ("DELETE", "/kv?prefix=a", "é=ü&to=ab", "to"),
+        ("DELETE", "/kv/k", "existed=true", "existed"),
+        ("POST", "/incr/k", r#"{"by":5}"#, "by"),
+        ("PUT", "/ttl/k?ttl=1s", "ttl=1h", "ttl"),
+        ("DELETE", "/ttl/k", "key=other", "key"),
+        ("POST", "/admin/compaction", "timeout_ms=5", "timeout_ms"),
+    ] {
+        let request = Request::builder().method(method).uri(uri);
+        let response = ask(&service, request.body(Body::from(body)).unwrap()).await;
+        assert_eq!(response.status(), 400, "{body}");
+        let message = error_of(response).await.message;
+        assert!(message.contains(&format!("?{name}=")), "{message}");
+    }
+    assert!(service.asked.lock().unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn body_that_names_no_parameter_is_ignored() {
+    for body in ["{}", "null", r#"{"note":"by"}"#, "monkey=1"] {
+        let request = Request::delete("/kv/k").body(Body::from(body)).unwrap();
+        let response = ask(&recorder(written()), request).await;
+        assert_eq!(response.status(), 200, "{body}");
+    }
 }
