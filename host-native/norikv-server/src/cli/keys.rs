@@ -44,7 +44,8 @@ pub(crate) struct Del {
     /// Count the keys of the prefix or range, and remove nothing.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Confirm a deletion of every key of the cluster.
+    /// Confirm a range that is wider than it looks: an empty --prefix or --from, or a bound outside
+    /// the prefix.
     #[arg(long)]
     pub(crate) yes: bool,
 }

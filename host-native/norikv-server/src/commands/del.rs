@@ -2,9 +2,10 @@
 
 use std::process::ExitCode;
 
-use anyhow::{Error, Result, anyhow, ensure};
+use anyhow::{Error, Result, anyhow, bail};
+use bytes::Bytes;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use norikv_client::{Client, DeleteOptions, DeleteRangeOptions, Deleted, KeyRange};
+use norikv_client::{Client, Consistency, DeleteOptions, DeleteRangeOptions, Deleted, KeyRange};
 use serde_json::json;
 
 use super::kv::{no_such_key, written};
@@ -50,12 +51,12 @@ async fn delete_key(
 
 async fn delete_range(client: &Client, args: Del, output: Output) -> Result<ExitCode> {
     let Del { dry_run, yes, .. } = args;
+    let has_prefix = args.prefix.is_some();
     let prefix = args.prefix.unwrap_or_default().into_encoded_bytes();
     let range = KeyRange::prefix(prefix).with_bounds(args.range.into());
-    ensure!(
-        yes || dry_run || !range.is_everything(),
-        "this would remove every key of the cluster; add --yes to do that, or --dry-run to count them"
-    );
+    if let Some(doubt) = doubt(&range, has_prefix).filter(|_| !yes && !dry_run) {
+        bail!("{doubt}; add --yes to do that, or --dry-run to count them");
+    }
     let options = DeleteRangeOptions::default()
         .with_all(yes)
         .with_dry_run(dry_run);
@@ -79,7 +80,51 @@ async fn delete_range(client: &Client, args: Del, output: Output) -> Result<Exit
         Output::Table if exact => output::line(format!("removed {counted}"))?,
         Output::Table => output::line(format!("removed at least {counted}"))?,
     }
+    if !dry_run {
+        tokio::select! {
+            () = note_remaining(client, &range) => {}
+            () = signals.received() => {}
+        }
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Why `range` may hold more than its user meant, as after an unset variable in a script.
+fn doubt(range: &KeyRange, has_prefix: bool) -> Option<&'static str> {
+    let KeyRange { prefix, bounds, .. } = range;
+    let (from, to) = (bounds.from.as_ref(), bounds.to.as_ref());
+    // The node refuses an empty `to` in its own words.
+    if to.is_some_and(|to| to.is_empty()) {
+        return None;
+    }
+    if range.is_everything() {
+        return Some("this would remove every key of the cluster");
+    }
+    if has_prefix && prefix.is_empty() {
+        return Some("--prefix is empty, so this would remove every key within the bounds");
+    }
+    if !has_prefix {
+        let doubt = "--from is empty, so this would remove every key below --to";
+        return from.is_some_and(|from| from.is_empty()).then_some(doubt);
+    }
+    let is_outside = |bound: &Bytes| !bound.starts_with(prefix);
+    let takes_all =
+        from.is_none_or(|from| from <= prefix) && to.is_none_or(|to| to > prefix && is_outside(to));
+    (takes_all && from.into_iter().chain(to).any(is_outside)).then_some(
+        "--from and --to are whole keys, and one lies outside the prefix, \
+         so this would remove every key of the prefix",
+    )
+}
+
+/// A deletion spares the keys that are written after its start.
+async fn note_remaining(client: &Client, range: &KeyRange) {
+    // The deletion has succeeded, so a failed count must not fail the command.
+    if let Ok(left @ 1..) = client.count(range, Consistency::Linearizable).await {
+        let left = output::counted(left, "key");
+        output::note(format!(
+            "the range still has {left}, written since the deletion began"
+        ));
+    }
 }
 
 fn interrupted(deleted: Deleted, dry_run: bool) -> Error {
