@@ -1,5 +1,7 @@
 //! Writes the records of a cluster, in byte order of their keys.
 
+mod destination;
+
 use std::io::Write;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -7,6 +9,7 @@ use bytes::Bytes;
 use norikv_client::{Client, Consistency};
 
 use crate::records::{Format, Record};
+pub(crate) use destination::{Destination, INCOMPLETE};
 
 /// What to export, and how.
 pub(crate) struct Export<'a> {
@@ -17,17 +20,16 @@ pub(crate) struct Export<'a> {
 }
 
 impl Export<'_> {
-    /// Writes every record to what `open` returns, and reports the size of each page to `progress`.
+    /// Writes every record to `out`, and reports the size of each page to `progress`.
     /// Returns the number of values whose expiry the format cannot hold.
     pub(crate) async fn run(
         &self,
         client: &Client,
-        open: impl Fn() -> Result<Box<dyn Write + Send>>,
+        out: &mut impl Write,
         progress: impl Fn(u64),
     ) -> Result<u64> {
         let prefix = self.prefix;
         let format = self.format;
-        let mut out: Option<Box<dyn Write + Send>> = None;
         let fetch = |after: Option<Bytes>| {
             let (client, prefix) = (client.clone(), prefix.to_vec());
             tokio::spawn(async move {
@@ -62,11 +64,6 @@ impl Export<'_> {
                     .write(&record, &mut lines)
                     .map_err(|why| anyhow!(why))?;
             }
-            // An existing file is only replaced after the cluster has answered.
-            let out = match &mut out {
-                Some(out) => out,
-                None => out.insert(open()?),
-            };
             out.write_all(&lines)
                 .and_then(|()| out.flush())
                 .context("writing the export")?;

@@ -1,17 +1,29 @@
 //! `export`: writes every record of the cluster, in byte order of the keys.
 
-use std::fs::File;
-use std::io::{self, Write};
+use std::io;
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
+use nix::sys::signal::Signal;
 use norikv_client::Client;
+use signal_hook::low_level::emulate_default_handler;
 
+use super::signals::FatalSignals;
 use crate::cli::{ExportArgs, FileFormat};
-use crate::export::Export;
+use crate::export::{Destination, Export, INCOMPLETE};
 use crate::output;
 use crate::records::Format;
+
+/// The signals after which the temporary file is removed. `ulimit -f` causes the last one.
+const SIGNALS: [Signal; 5] = [
+    Signal::SIGHUP,
+    Signal::SIGINT,
+    Signal::SIGQUIT,
+    Signal::SIGTERM,
+    Signal::SIGXFSZ,
+];
 
 pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     let format = format(&args)?;
@@ -24,11 +36,35 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
         strips_prefix: args.strip_prefix,
         format: &format,
     };
-    let omitted_expiries = export
-        .run(client, || open(&args), |count| bar.inc(count))
-        .await;
+    let file = args.file.as_deref().filter(|path| path.as_os_str() != "-");
+    // A stream may block, and then only a signal's default action can end the process.
+    let is_stream = file.is_none_or(|path| path.metadata().is_ok_and(|it| !it.is_file()));
+    let mut signals = FatalSignals::catch(if is_stream { &[] } else { &SIGNALS })?;
+    let mut out = open(file)?;
+    let ended = tokio::select! {
+        biased;
+        signal = signals.received() => Err(signal),
+        exported = export.run(client, &mut out, |count| bar.inc(count)) => Ok(exported),
+    };
     bar.finish_and_clear();
-    let omitted_expiries = omitted_expiries?;
+    let name = file.unwrap_or_else(|| Path::new("the export")).display();
+    let omitted_expiries = match ended {
+        Ok(Ok(omitted_expiries)) => omitted_expiries,
+        Ok(Err(why)) if out.has_overwritten() => {
+            return Err(why.context(format!("{name}: {INCOMPLETE}")));
+        }
+        Ok(Err(why)) => return Err(why),
+        Err(signal) => {
+            if out.has_overwritten() {
+                output::note(format!("norikv: {name}: {INCOMPLETE}"));
+            }
+            drop(out);
+            // A shell stops its script only if the command died of the signal.
+            emulate_default_handler(signal as i32)?;
+            bail!("interrupted");
+        }
+    };
+    out.finish().with_context(|| format!("writing {name}"))?;
     if omitted_expiries > 0 {
         output::note(format!(
             "values whose expiry time is left out: {omitted_expiries}; \
@@ -54,11 +90,9 @@ fn format(args: &ExportArgs) -> Result<Format> {
     }
 }
 
-fn open(args: &ExportArgs) -> Result<Box<dyn Write + Send>> {
-    Ok(match &args.file {
-        Some(path) if path.as_os_str() != "-" => {
-            Box::new(File::create(path).with_context(|| format!("creating {}", path.display()))?)
-        }
-        _ => Box::new(io::stdout()),
-    })
+fn open(file: Option<&Path>) -> Result<Destination> {
+    let Some(path) = file else {
+        return Ok(Destination::Stream(Box::new(io::stdout())));
+    };
+    Destination::open(path).with_context(|| format!("creating {}", path.display()))
 }

@@ -1,0 +1,198 @@
+//! Where an export goes.
+//!
+//! **Invariant: a file holds either its old content or the whole export,** unless the error says
+//! otherwise. The export is written beside the file, synced and renamed.
+
+use std::fs::{self, File, Permissions};
+use std::io::{self, ErrorKind, Seek, Write};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use tempfile::NamedTempFile;
+
+/// An export in progress. Dropping it removes its temporary file.
+pub(crate) enum Destination {
+    /// Standard output, a pipe or a device.
+    Stream(Box<dyn Write + Send>),
+    /// A temporary file, which replaces the target at the end.
+    Beside(Replacement),
+    /// A file that has no room for another beside it.
+    InPlace {
+        file: File,
+        /// The old content stays until the cluster has answered.
+        is_truncated: bool,
+    },
+}
+
+pub(crate) struct Replacement {
+    temporary: NamedTempFile,
+    target: PathBuf,
+    /// The target, if it exists.
+    old: Option<File>,
+    /// False if a rename would lose the target's owner, its ACL or its other names.
+    may_rename: bool,
+}
+
+impl Destination {
+    /// Changes nothing at `path` yet.
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+        // Also refuses a write-protected file, which a rename would replace.
+        let old = match File::options().write(true).open(path) {
+            Ok(file) if !file.metadata()?.is_file() => return Ok(Self::Stream(Box::new(file))),
+            Ok(file) => Some(file),
+            Err(why) if why.kind() == ErrorKind::NotFound => None,
+            Err(why) => return Err(why),
+        };
+        let in_place = |file| Self::InPlace {
+            file,
+            is_truncated: false,
+        };
+        let Some(target) = follow_links(path)? else {
+            return old.map(in_place).ok_or_else(|| ErrorKind::NotFound.into());
+        };
+        // Nobody else may read the export before it has the old file's mode.
+        let mode = if old.is_some() { 0o600 } else { 0o666 };
+        let temporary = tempfile::Builder::new()
+            .prefix(".norikv-export-")
+            .permissions(Permissions::from_mode(mode))
+            .tempfile_in(folder_of(&target));
+        match (temporary, old) {
+            (Ok(temporary), old) => Ok(Self::Beside(Replacement {
+                may_rename: (old.as_ref()).is_none_or(|old| adopts(temporary.as_file(), old)),
+                temporary,
+                target,
+                old,
+            })),
+            // A full disk is no reason to write in place: that would destroy the old export.
+            (Err(why), Some(old)) if is_write_protected(&why) => Ok(in_place(old)),
+            (Err(why), _) => Err(why),
+        }
+    }
+
+    /// Whether the export has already replaced some of the file's old content.
+    pub(crate) const fn has_overwritten(&self) -> bool {
+        matches!(
+            self,
+            Self::InPlace {
+                is_truncated: true,
+                ..
+            }
+        )
+    }
+
+    /// Makes the export durable under its name.
+    pub(crate) fn finish(mut self) -> Result<()> {
+        self.flush()?;
+        match self {
+            Self::Stream(_) => Ok(()),
+            Self::Beside(replacement) => replacement.finish(),
+            Self::InPlace { file, .. } => file.sync_all().context(INCOMPLETE),
+        }
+    }
+
+    fn writer(&mut self) -> io::Result<&mut dyn Write> {
+        Ok(match self {
+            Self::Stream(stream) => stream,
+            Self::Beside(replacement) => replacement.temporary.as_file_mut(),
+            Self::InPlace { file, is_truncated } => {
+                if !*is_truncated {
+                    file.set_len(0)?;
+                    *is_truncated = true;
+                }
+                file
+            }
+        })
+    }
+}
+
+impl Write for Destination {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.writer()?.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.writer()?.flush()
+    }
+}
+
+impl Replacement {
+    fn finish(self) -> Result<()> {
+        let mut temporary = self.temporary;
+        temporary.as_file().sync_all()?;
+        if self.may_rename {
+            match temporary.persist(&self.target) {
+                Ok(_renamed) => return Ok(sync_folder(folder_of(&self.target))?),
+                // A file that is mounted into a container cannot be replaced.
+                Err(failed) if self.old.is_some() => temporary = failed.file,
+                Err(failed) => return Err(failed.error.into()),
+            }
+        }
+        let mut old = self.old.context("the file has disappeared")?;
+        copy(temporary.as_file_mut(), &mut old).with_context(|| match temporary.keep() {
+            Ok((_, kept)) => format!("{INCOMPLETE}; the whole export is in {}", kept.display()),
+            Err(_lost) => INCOMPLETE.to_owned(),
+        })
+    }
+}
+
+/// The file that `path` leads to, which need not exist. `None` if `path` names an open descriptor,
+/// as `/dev/stdout` does: its owner would not see a new file.
+fn follow_links(path: &Path) -> io::Result<Option<PathBuf>> {
+    let mut path = path.to_owned();
+    // The caller has opened the path, so its links form no loop.
+    loop {
+        let folder = fs::canonicalize(folder_of(&path))?;
+        if folder.starts_with("/proc") || folder.starts_with("/dev/fd") {
+            return Ok(None);
+        }
+        match fs::read_link(&path) {
+            Ok(next) => path = folder.join(next),
+            Err(_) if path.as_os_str().as_encoded_bytes().ends_with(b"/") => {
+                return Err(ErrorKind::IsADirectory.into());
+            }
+            Err(_no_link) => return Ok(Some(path)),
+        }
+    }
+}
+
+fn folder_of(path: &Path) -> &Path {
+    let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
+    parent.unwrap_or_else(|| Path::new("."))
+}
+
+/// Gives `new` the owner and mode of `old`. Returns whether it can then take the place of `old`.
+fn adopts(new: &File, old: &File) -> bool {
+    let has_acl = rustix::fs::fgetxattr(old, "system.posix_acl_access", &mut [0_u8; 0]).is_ok();
+    old.metadata().is_ok_and(|old| {
+        old.nlink() == 1
+            && !has_acl
+            && fchown(new, Some(old.uid()), Some(old.gid())).is_ok()
+            && new.set_permissions(old.permissions()).is_ok()
+    })
+}
+
+fn is_write_protected(why: &io::Error) -> bool {
+    matches!(
+        why.kind(),
+        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem
+    )
+}
+
+fn copy(from: &mut File, to: &mut File) -> io::Result<()> {
+    from.rewind()?;
+    to.set_len(0)?;
+    io::copy(from, to)?;
+    to.sync_all()
+}
+
+fn sync_folder(folder: &Path) -> io::Result<()> {
+    match File::open(folder).and_then(|folder| folder.sync_all()) {
+        // A drop box cannot be opened, and some file systems cannot sync a folder.
+        Err(why) if is_write_protected(&why) || why.kind() == ErrorKind::InvalidInput => Ok(()),
+        synced => synced,
+    }
+}
+
+/// What a failure means for a file that could not be replaced by a rename.
+pub(crate) const INCOMPLETE: &str = "the file was overwritten in place, and is incomplete now";
