@@ -9,11 +9,13 @@ mod checkpoint;
 mod chunk;
 mod form;
 mod frame;
+mod omissions;
 mod source;
 mod text;
 mod watermark;
 mod worker;
 
+use std::mem::take;
 use std::ops::AddAssign;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -23,10 +25,11 @@ use anyhow::{Context, Result, anyhow};
 use norikv_client::Client;
 use tokio::sync::mpsc;
 
-use crate::records::Record;
+use crate::records::{Parsed, Record};
 use checkpoint::{Checkpoint, Settings};
 use chunk::Chunk;
 pub(crate) use form::{Columns, Shape};
+use omissions::Omissions;
 pub(crate) use source::Charset;
 use text::{Item, Text};
 use watermark::Watermark;
@@ -75,7 +78,7 @@ pub(crate) struct Preview {
     pub(crate) notes: Vec<String>,
     /// For each record, the number of its first line and either the record or the reason it is
     /// refused.
-    pub(crate) records: Vec<(u64, Result<Record, String>)>,
+    pub(crate) records: Vec<(u64, Result<Parsed, String>)>,
 }
 
 /// How often the progress file is updated.
@@ -93,14 +96,16 @@ impl Import {
         let text = Text::open(&self.file, self.charset, &self.shape)?;
         let (found, mut notes) = (text.source.found.clone(), text.form.notes.clone());
         let mut records = Vec::new();
+        let mut omissions = Omissions::default();
         let mut failed = None;
         text.each(None, |item| {
             match item {
                 Ok(item) => {
                     notes.extend(item.warning);
-                    let record = item.record.map(|mut record| {
-                        self.add_prefix(&mut record);
-                        record
+                    let record = item.record.map(|mut parsed| {
+                        notes.extend(omissions.add(item.line, take(&mut parsed.left_out)));
+                        self.add_prefix(&mut parsed.record);
+                        parsed
                     });
                     records.push((item.line, record));
                 }
@@ -108,6 +113,11 @@ impl Import {
             }
             records.len() < count
         });
+        notes.extend(
+            omissions
+                .totals()
+                .map(|total| format!("in these records, {total}")),
+        );
         match failed {
             Some(why) => Err(why).with_context(|| format!("reading {}", source::name(&self.file))),
             None => Ok(Preview {
@@ -127,6 +137,18 @@ impl Import {
         &self,
         client: &Client,
         observer: &mut impl Observer,
+    ) -> Result<Counts> {
+        let mut omissions = Omissions::default();
+        let counts = self.write(client, observer, &mut omissions).await;
+        omissions.totals().for_each(|total| observer.note(&total));
+        counts
+    }
+
+    async fn write(
+        &self,
+        client: &Client,
+        observer: &mut impl Observer,
+        omissions: &mut Omissions,
     ) -> Result<Counts> {
         let mut text = Text::open(&self.file, self.charset, &self.shape)?;
         text.form.notes.iter().for_each(|note| observer.note(note));
@@ -165,7 +187,7 @@ impl Import {
             tokio::select! {
                 item = items.recv(), if !all_read && watermark.open() < CHUNKS_OPEN_MAX => match item {
                     Some(Ok(item)) => {
-                        self.add(item, &mut chunk, observer);
+                        self.add(item, &mut chunk, omissions, observer);
                         continue;
                     }
                     // Finish the records that were read before the error.
@@ -210,7 +232,13 @@ impl Import {
         }
     }
 
-    fn add(&self, item: Item, chunk: &mut Chunk, observer: &mut impl Observer) {
+    fn add(
+        &self,
+        item: Item,
+        chunk: &mut Chunk,
+        omissions: &mut Omissions,
+        observer: &mut impl Observer,
+    ) {
         if let Some(warning) = &item.warning {
             observer.note(warning);
         }
@@ -219,7 +247,10 @@ impl Import {
             .inspect_err(|why| observer.refused(item.line, why));
         let mut buffered = buffered.ok();
         if let Some(buffered) = &mut buffered {
-            self.add_prefix(&mut buffered.record);
+            self.add_prefix(&mut buffered.parsed.record);
+            for message in omissions.add(item.line, take(&mut buffered.parsed.left_out)) {
+                observer.note(&message);
+            }
         }
         chunk.add(item.line, item.end, buffered);
     }
@@ -246,6 +277,7 @@ impl Import {
                 set_term("key", key.clone());
                 "ndjson"
             }
+            Shape::Dump(dump) => dump.format(),
             Shape::Tsv => "tsv",
             Shape::Csv(columns) => {
                 set_term("key", Some(columns.key.clone()));

@@ -3,9 +3,11 @@
 //! **Invariant: [`Reading::read`] returns exactly what [`Format::write`] wrote,** for any bytes in
 //! key and value. A record that a format cannot represent is refused, never altered.
 
+mod dump;
 mod escape;
 mod field;
 mod ndjson;
+mod parsed;
 mod table;
 mod tsv;
 
@@ -13,6 +15,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 
+pub(crate) use dump::Dump;
+use parsed::Fields;
+pub(crate) use parsed::{LeftOut, Parsed};
 pub(crate) use table::{Cell, Table, cells};
 
 /// A key and its value.
@@ -64,8 +69,10 @@ pub(crate) enum Format {
 /// How the text of one record is read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Reading {
-    /// The output of [`Format::Ndjson`].
+    /// The output of [`Format::Ndjson`], which may also have `ttl_ms`.
     Ndjson,
+    /// A record of another store's dump.
+    Dump(Dump),
     /// Any JSON object. The whole object is the value, and the named field holds the key.
     Field(String),
     /// The output of [`Format::Tsv`].
@@ -82,14 +89,16 @@ impl Reading {
     ///
     /// # Errors
     /// A message that explains why the record is invalid.
-    pub(crate) fn read(&self, text: &[u8]) -> Result<Option<Record>, String> {
-        match self {
-            Self::Ndjson | Self::Field(_) if text.trim_ascii().is_empty() => Ok(None),
-            Self::Ndjson => ndjson::read(text).map(Some),
-            Self::Field(name) => field::read(text, name).map(Some),
-            Self::Tsv { empty_columns } => tsv::read(text, *empty_columns),
-            Self::Csv(table) => table.read(text),
-        }
+    pub(crate) fn read(&self, text: &[u8]) -> Result<Option<Parsed>, String> {
+        let record = match self {
+            Self::Ndjson | Self::Dump(_) | Self::Field(_) if text.trim_ascii().is_empty() => None,
+            Self::Ndjson => return ndjson::read(text).map(Some),
+            Self::Dump(dump) => return dump.read(text).map(Some),
+            Self::Field(name) => Some(field::read(text, name)?),
+            Self::Tsv { empty_columns } => tsv::read(text, *empty_columns)?,
+            Self::Csv(table) => table.read(text)?,
+        };
+        Ok(record.map(Parsed::from))
     }
 }
 

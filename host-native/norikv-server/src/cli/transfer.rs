@@ -75,6 +75,10 @@ pub(crate) enum ImportFormat {
     Tsv,
     /// A table with a header, as spreadsheets save it.
     Csv,
+    /// The output of `consul kv export`.
+    Consul,
+    /// The output of `etcdctl get --prefix '' --write-out json`.
+    Etcd,
 }
 
 /// The output formats.

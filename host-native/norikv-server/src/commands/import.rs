@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::cli::{ImportArgs, ImportFormat};
 use crate::import::{Columns, Counts, Import, Observer, Preview, Shape};
 use crate::output::{self, Output};
-use crate::records::Record;
+use crate::records::{Dump, Parsed};
 
 /// Exit code if some records were refused.
 const SOME_REFUSED: u8 = 3;
@@ -44,6 +44,8 @@ struct Shown {
     value_b64: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     expires_at_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ttl_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     refused: Option<String>,
 }
@@ -113,6 +115,11 @@ fn shape(args: &ImportArgs) -> Result<Shape> {
     }
     match (args.format, args.key.clone()) {
         (ImportFormat::Ndjson, key) => Ok(Shape::Json { key }),
+        (ImportFormat::Consul, None) => Ok(Shape::Dump(Dump::Consul)),
+        (ImportFormat::Etcd, None) => Ok(Shape::Dump(Dump::Etcd)),
+        (ImportFormat::Consul | ImportFormat::Etcd, Some(_)) => {
+            bail!("the records of a dump name their own keys; leave out --key")
+        }
         (ImportFormat::Tsv, None) => Ok(Shape::Tsv),
         (ImportFormat::Tsv, Some(_)) => {
             bail!("--key names a JSON field or a column; tsv is key, tab, value")
@@ -142,8 +149,9 @@ fn show(preview: Preview, output: Output) -> Result<ExitCode> {
             (Output::Table, Err(why)) => {
                 output::note(format!("line {line}: {}", output::text(why.as_bytes())));
             }
-            (Output::Table, Ok(record)) => {
+            (Output::Table, Ok(Parsed { record, ttl_ms, .. })) => {
                 let ends = record.expires_at_ms.map(|at| at.to_string());
+                let ends = ends.or_else(|| ttl_ms.map(|ttl_ms| format!("import + {ttl_ms}")));
                 table.add_row([
                     line.to_string(),
                     output::text(&record.key),
@@ -161,7 +169,7 @@ fn show(preview: Preview, output: Output) -> Result<ExitCode> {
 }
 
 impl Shown {
-    fn of(line: u64, record: Result<Record, String>) -> Self {
+    fn of(line: u64, record: Result<Parsed, String>) -> Self {
         let mut shown = Self {
             line,
             key: None,
@@ -169,10 +177,12 @@ impl Shown {
             value: None,
             value_b64: None,
             expires_at_ms: None,
+            ttl_ms: None,
             refused: None,
         };
         match record {
-            Ok(record) => {
+            Ok(Parsed { record, ttl_ms, .. }) => {
+                shown.ttl_ms = ttl_ms;
                 (shown.key, shown.key_b64) = Text::of(&record.key).into_fields();
                 (shown.value, shown.value_b64) = Text::of(&record.value).into_fields();
                 shown.expires_at_ms = record.expires_at_ms;

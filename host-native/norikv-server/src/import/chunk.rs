@@ -61,8 +61,8 @@ impl Chunk {
             self.unreadable += 1;
             return;
         };
-        let (key, offset) = (&buffered.record.key, end.offset);
-        self.bytes += key.len() + buffered.record.value.len();
+        let (key, offset) = (&buffered.parsed.record.key, end.offset);
+        self.bytes += key.len() + buffered.parsed.record.value.len();
         let each = self.lanes() / self.groups;
         let own = usize::try_from(xxh3_64(key) % each as u64).unwrap_or(0);
         let lane = group_of(shard_of(key), self.groups) * each + own;

@@ -4,14 +4,15 @@
 //! its actual format. If any record in the sample is readable, the text is accepted and unreadable
 //! records are refused individually.
 
+mod dump;
 mod guess;
 mod header;
 mod json;
 
 use std::io::Cursor;
 
-use super::frame::{Frame, Frames, Framing, Position, Rows};
-use crate::records::Reading;
+use super::frame::{Envelope, Frame, Frames, Framing, Position, Rows};
+use crate::records::{Dump, Reading};
 
 /// The part of a text that determines its format.
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +30,8 @@ pub(crate) enum Shape {
     /// JSON objects with the key in the field `key`. If `key` is `None`, the objects have the
     /// format of `norikv export`.
     Json { key: Option<String> },
+    /// The dump of another store.
+    Dump(Dump),
     /// Key, tab, value.
     Tsv,
     /// A table with a header.
@@ -96,6 +99,17 @@ impl Form {
                 let reading = key.clone().map_or(Reading::Ndjson, Reading::Field);
                 form(json::framing(sample.text, line_end), reading)
             }
+            Shape::Dump(wanted) => {
+                if let Some(other) = dump::guess(sample.text).filter(|found| found != wanted) {
+                    return Err(dump::advice(other));
+                }
+                let framing = if dump::has_envelope(sample.text) {
+                    Framing::Envelope(Envelope::default())
+                } else {
+                    json::framing(sample.text, line_end)
+                };
+                form(framing, Reading::Dump(*wanted))
+            }
             Shape::Tsv => {
                 let empty_columns = guess::empty_columns(sample, line_end);
                 form(Framing::Lines, Reading::Tsv { empty_columns })
@@ -115,6 +129,10 @@ impl Form {
             }
         };
         form.check_sample(shape, sample)?;
+        if *shape == (Shape::Json { key: None }) {
+            form.notes
+                .extend(dump::guess(sample.text).map(dump::advice));
+        }
         if *shape == Shape::Tsv && guess::is_all_quoted(sample, line_end) {
             form.notes.push(
                 "every field is in quotes, which tsv takes as part of the data; \

@@ -3,11 +3,13 @@
 //! **Invariant: at most [`RECORD_BYTES_MAX`] bytes of a record are in memory.** A longer record is
 //! skipped while streaming, and reported with its line.
 
+mod envelope;
 mod json;
 mod rows;
 
 use std::io::{self, BufRead, ErrorKind, Read};
 
+pub(super) use envelope::Envelope;
 pub(super) use json::Json;
 pub(super) use rows::{Rows, StrayQuote};
 
@@ -44,6 +46,8 @@ pub(super) enum Framing {
     Lines,
     /// A record is a JSON object, in an array or not, over any number of lines.
     Json(Json),
+    /// A record is an element of `kvs` in an answer of etcd.
+    Envelope(Envelope),
     /// A record is a spreadsheet row. Quoted fields may contain line breaks.
     Rows(Rows),
 }
@@ -100,13 +104,25 @@ impl<R: BufRead> Frames<R> {
                 self.framing = Framing::Json(json);
                 frame
             }
+            Framing::Envelope(mut envelope) => {
+                let frame = self.scan(|byte| envelope.step(byte));
+                self.framing = Framing::Envelope(envelope);
+                frame
+            }
             Framing::Rows(mut rows) => self.scan(|byte| rows.step(byte)),
         }
     }
 
-    /// The current position, if a JSON array is open there.
-    pub(super) fn open_array(&self) -> Option<Position> {
-        matches!(&self.framing, Framing::Json(json) if json.is_in_array()).then_some(self.at)
+    /// The current position, and why a text that ends there may lack records.
+    pub(super) fn defect(&self) -> Option<(Position, &'static str)> {
+        let why = match &self.framing {
+            Framing::Json(json) if json.is_in_array() => {
+                "the array has no closing ]; check whether the file was cut off"
+            }
+            Framing::Envelope(envelope) => envelope.defect()?,
+            _ => return None,
+        };
+        Some((self.at, why))
     }
 
     fn line(&mut self) -> io::Result<Option<Frame>> {

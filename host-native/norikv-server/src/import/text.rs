@@ -11,7 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use super::form::{Form, Sample, Shape};
 use super::frame::{Frame, Position, RECORD_BYTES_MAX, StrayQuote};
 use super::source::{self, Charset, Source};
-use crate::records::{Reading, Record};
+use crate::records::{Parsed, Reading};
 
 /// An input whose format is known.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub(super) struct Item<R = BufferedRecord> {
 /// A record that counts towards the read-ahead memory limit until it is dropped.
 #[derive(Debug)]
 pub(super) struct BufferedRecord {
-    pub(super) record: Record,
+    pub(super) parsed: Parsed,
     _permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -84,13 +84,15 @@ impl Text {
         let permits = Arc::new(Semaphore::new(BUFFERED_BYTES_MAX as usize));
         let runtime = Handle::current();
         tokio::task::spawn_blocking(move || {
-            let hold = |record: Record| {
-                let size = record.key.len() + record.value.len();
+            let hold = |parsed: Parsed| {
+                let names = parsed.left_out.fields.iter();
+                let names: usize = names.map(|name| size_of::<String>() + name.len()).sum();
+                let size = parsed.record.key.len() + parsed.record.value.len() + names;
                 let size = u32::try_from(size)
                     .map_or(BUFFERED_BYTES_MAX, |size| size.min(BUFFERED_BYTES_MAX));
                 let permits = runtime.block_on(permits.clone().acquire_many_owned(size));
                 BufferedRecord {
-                    record,
+                    parsed,
                     _permit: permits.ok(),
                 }
             };
@@ -112,7 +114,7 @@ impl Text {
     pub(super) fn each(
         self,
         at: Option<Position>,
-        mut take: impl FnMut(io::Result<Item<Record>>) -> bool,
+        mut take: impl FnMut(io::Result<Item<Parsed>>) -> bool,
     ) {
         let at = at.unwrap_or(self.form.begins);
         let (form, charset) = (self.form, self.charset);
@@ -138,8 +140,7 @@ impl Text {
                 return;
             }
         }
-        if let Some(end) = frames.open_array() {
-            let why = "the array has no closing ]; check whether the file was cut off";
+        if let Some((end, why)) = frames.defect() {
             take(Ok(Item {
                 line: end.line,
                 end,
@@ -151,7 +152,7 @@ impl Text {
 }
 
 /// Reads and checks the record in `frame`; `None` for an empty line or row.
-fn item(form: &Form, charset: Charset, frame: &Frame) -> Option<Item<Record>> {
+fn item(form: &Form, charset: Charset, frame: &Frame) -> Option<Item<Parsed>> {
     let Frame {
         line,
         last_line,
@@ -165,7 +166,7 @@ fn item(form: &Form, charset: Charset, frame: &Frame) -> Option<Item<Record>> {
     let record = match (read(form, charset, frame).transpose()?, stray) {
         (_, Some(stray @ StrayQuote::JoinsRows)) => Err(stray.describe(last_line)),
         // With a prefix the cluster would accept it, and all such records would share one key.
-        (Ok(record), _) if record.key.is_empty() => Err("the key is empty".to_owned()),
+        (Ok(parsed), _) if parsed.record.key.is_empty() => Err("the key is empty".to_owned()),
         (record, _) => record,
     };
     let stray = stray.filter(|_| record.is_ok());
@@ -186,7 +187,7 @@ fn skip(input: &mut impl BufRead, bytes: u64) -> io::Result<()> {
     io::copy(&mut input.take(bytes), &mut io::sink()).map(drop)
 }
 
-fn read(form: &Form, charset: Charset, frame: &Frame) -> Result<Option<Record>, String> {
+fn read(form: &Form, charset: Charset, frame: &Frame) -> Result<Option<Parsed>, String> {
     let Some(bytes) = frame.bytes.as_deref() else {
         return Err(format!(
             "a record is longer than {} MiB (is a quote or a brace not closed?)",

@@ -91,7 +91,7 @@ impl Run {
         let mut summary = PartSummary::default();
         let mut batch: Vec<&PositionedRecord> = Vec::new();
         for positioned in part {
-            let record = &positioned.buffered.record;
+            let record = &positioned.buffered.parsed.record;
             let Some(at_ms) = record.expires_at_ms else {
                 batch.push(positioned);
                 continue;
@@ -100,7 +100,7 @@ impl Run {
             // because batch boundaries must not depend on the clock.
             if batch
                 .iter()
-                .any(|own| own.buffered.record.key == record.key)
+                .any(|own| own.buffered.parsed.record.key == record.key)
             {
                 self.write_batch(&batch, &mut summary).await?;
                 batch.clear();
@@ -127,9 +127,9 @@ impl Run {
         let ttl_ms = (self.ttl).map(|ttl| u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX));
         let mut writes = Vec::with_capacity(batch.len());
         for positioned in batch {
-            let record = &positioned.buffered.record;
+            let record = &positioned.buffered.parsed.record;
             let (key, value) = (record.key.clone(), record.value.clone());
-            writes.push(match ttl_ms {
+            writes.push(match positioned.buffered.parsed.ttl_ms.or(ttl_ms) {
                 Some(ttl_ms) => Write::put_for(key, value, ttl_ms),
                 None => Write::put(key, value),
             });
@@ -149,8 +149,8 @@ impl Run {
         summary: &mut PartSummary,
     ) -> Result<(), Error> {
         let (key, value) = (
-            &positioned.buffered.record.key,
-            &positioned.buffered.record.value,
+            &positioned.buffered.parsed.record.key,
+            &positioned.buffered.parsed.record.value,
         );
         for (what, size, limit) in [
             ("key", key.len(), KEY_BYTES_MAX),

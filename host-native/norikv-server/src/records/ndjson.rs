@@ -3,7 +3,7 @@
 use norikv_api::Text;
 use serde::{Deserialize, Serialize};
 
-use super::{Change, Record};
+use super::{Change, Fields, LeftOut, Parsed, Record};
 
 #[derive(Serialize, Deserialize)]
 struct Line {
@@ -19,18 +19,53 @@ struct Line {
     expires_at_ms: Option<u64>,
 }
 
-pub(super) fn read(text: &[u8]) -> Result<Record, String> {
+pub(super) fn read(text: &[u8]) -> Result<Parsed, String> {
     let Change {
         key,
         value,
         expires_at_ms,
     } = Change::read(text)?;
-    Ok(Record {
+    let record = Record {
         key,
         value: value.ok_or("value: the field is missing")?,
         expires_at_ms,
+    };
+    let fields = Fields::of(text);
+    let mut ignored = fields.other_than(&FIELDS);
+    let ttl_ms = match fields.get("ttl_ms") {
+        Some(_) if expires_at_ms.is_some() => {
+            ignored.push("ttl_ms".to_owned());
+            None
+        }
+        Some(number) => Some(ttl_ms(number)?),
+        None => None,
+    };
+    Ok(Parsed {
+        record,
+        ttl_ms,
+        left_out: LeftOut {
+            fields: ignored,
+            ..LeftOut::default()
+        },
     })
 }
+
+fn ttl_ms(number: &str) -> Result<u64, String> {
+    let ttl_ms = number.parse().ok().filter(|ttl_ms| *ttl_ms > 0);
+    ttl_ms.ok_or_else(|| {
+        "ttl_ms: write a whole number of milliseconds above 0, or leave it out".to_owned()
+    })
+}
+
+/// The fields that an import reads.
+const FIELDS: [&str; 6] = [
+    "key",
+    "key_b64",
+    "value",
+    "value_b64",
+    "expires_at_ms",
+    "ttl_ms",
+];
 
 pub(super) fn write(record: &Record, out: &mut Vec<u8>) -> Result<(), String> {
     write_line(&record.key, Some(&record.value), record.expires_at_ms, out)

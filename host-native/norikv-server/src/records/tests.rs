@@ -18,7 +18,10 @@ fn round_trip((format, reading): &(Format, Reading), record: &Record) -> Result<
     format.write(record, &mut line)?;
     assert_eq!(line.pop(), Some(b'\n'));
     assert!(!line.contains(&b'\n'), "a record is one line");
-    Ok(reading.read(&line)?.expect("a record is no empty line"))
+    Ok(reading
+        .read(&line)?
+        .expect("a record is no empty line")
+        .record)
 }
 
 fn record(key: &str, value: &str) -> Record {
@@ -75,7 +78,7 @@ fn leading_bom_in_a_key_is_escaped() {
 fn a_line_with_a_key_field_is_its_own_value() {
     let line = r#"{ "id" : "a\u00e9",  "n": 1.50 }"#;
     let read = field("id").1.read(line.as_bytes()).unwrap();
-    assert_eq!(read, Some(record("aé", line)));
+    assert_eq!(read, Some(record("aé", line).into()));
     assert_eq!(
         round_trip(&field("id"), &record("aé", line)),
         Ok(record("aé", line))
@@ -87,7 +90,7 @@ fn numeric_key_keeps_its_digits() {
     for digits in ["340282366920938463463374607431768211455", "-0.10", "1e3"] {
         let line = format!("{{\"id\":{digits}}}");
         let read = field("id").1.read(line.as_bytes());
-        assert_eq!(read, Ok(Some(record(digits, &line))));
+        assert_eq!(read, Ok(Some(record(digits, &line).into())));
     }
 }
 
@@ -99,7 +102,7 @@ fn dotted_path_selects_a_nested_field_unless_a_literal_field_exists() {
         (r#"{"user":{"id":"a"},"user":{"id":"c"}}"#, "c"),
     ] {
         let read = field("user.id").1.read(line.as_bytes());
-        assert_eq!(read, Ok(Some(record(key, line))));
+        assert_eq!(read, Ok(Some(record(key, line).into())));
     }
     let why = field("user.id").1.read(br#"{"user":7}"#).unwrap_err();
     assert!(why.contains("no field user.id"), "{why}");

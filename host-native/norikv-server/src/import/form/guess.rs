@@ -1,6 +1,6 @@
 //! Guesses the format of a text that is not in the requested one.
 
-use super::{Sample, Shape};
+use super::{Sample, Shape, dump};
 
 /// Separators of tables, the most common first.
 pub(super) const SEPARATORS: [(u8, &str); 4] = [
@@ -60,7 +60,11 @@ pub(super) fn is_all_quoted(sample: Sample<'_>, line_end: u8) -> bool {
 /// user.
 pub(super) fn looks_like(sample: Sample<'_>, wanted: &Shape) -> Option<String> {
     let text = sample.text.trim_ascii_start();
-    let is_json = matches!(wanted, Shape::Json { .. });
+    let is_json = matches!(wanted, Shape::Json { .. } | Shape::Dump(_));
+    let is_for_dumps = !matches!(wanted, Shape::Json { key: Some(_) } | Shape::Dump(_));
+    if let Some(found) = dump::guess(text).filter(|_| is_for_dumps) {
+        return Some(dump::advice(found));
+    }
     if matches!(text.first(), Some(b'{' | b'[')) {
         return (!is_json).then(|| "this looks like JSON, which is --format ndjson".to_owned());
     }

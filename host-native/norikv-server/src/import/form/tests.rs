@@ -13,7 +13,8 @@ fn records(shape: &Shape, text: &str) -> Result<Vec<(String, String)>, String> {
     let mut frames = form.frames(Cursor::new(&text.as_bytes()[begins..]), form.begins);
     let mut records = Vec::new();
     while let Some(frame) = frames.next().unwrap() {
-        if let Some(Record { key, value, .. }) = form.reading.read(&frame.bytes.unwrap())? {
+        if let Some(parsed) = form.reading.read(&frame.bytes.unwrap())? {
+            let Record { key, value, .. } = parsed.record;
             let [key, value] = [key, value].map(|part| String::from_utf8(part.into()).unwrap());
             records.push((key, value));
         }

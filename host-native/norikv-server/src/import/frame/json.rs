@@ -23,6 +23,11 @@ impl Json {
         self.arrays > 0 && self.depth == 0 && !self.in_token
     }
 
+    /// Whether the scanner is in no array and no record.
+    pub(super) const fn is_outside(&self) -> bool {
+        self.arrays == 0 && self.depth == 0 && !self.in_token
+    }
+
     pub(super) fn step(&mut self, byte: u8) -> Step {
         if self.in_string {
             match byte {

@@ -1,7 +1,7 @@
 use super::*;
 use crate::import::Columns;
 
-fn items(shape: &Shape, text: &str, at: Option<Position>) -> Result<Vec<Item<Record>>> {
+fn items(shape: &Shape, text: &str, at: Option<Position>) -> Result<Vec<Item<Parsed>>> {
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(file.path(), text)?;
     let mut items = Vec::new();
