@@ -4,17 +4,20 @@
 //! their clocks run at the same rate. The cluster starts the time to live when it receives a
 //! renewal. The client starts it earlier, before it sends the renewal.
 
+mod waiter;
+
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_protocol::{Change, Consistency, Expect, WatchEvent};
+use norikv_protocol::Expect;
 use norikv_types::{ErrorKind, Version};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use self::waiter::Waiter;
 use super::idempotency::IdempotencyKey;
-use super::{Client, Expiry, Watch};
+use super::{Client, Expiry};
 use crate::Error;
 
 /// A lock that this client holds and renews. Dropping it releases the lock.
@@ -40,26 +43,38 @@ struct Renewer {
     deadline: Instant,
 }
 
+/// One write that tries to take a lock, with its repetitions.
+struct Attempt {
+    idempotency_key: IdempotencyKey,
+    sent: Instant,
+}
+
+impl Attempt {
+    fn new() -> Self {
+        Self {
+            idempotency_key: IdempotencyKey::generate(),
+            sent: Instant::now(),
+        }
+    }
+}
+
 impl Client {
     /// Waits until the lock `key` is free and acquires it. While the lock is held, the key has the
     /// value `owner`. The lock can therefore be used for leader election: any client can read the
     /// key to find the leader. If this client fails, the lock becomes free after `ttl`.
     ///
+    /// Once a node has answered, the call outlasts restarts and outages of any length.
+    ///
     /// # Errors
-    /// See [`put`](Self::put).
+    /// When no node answers the first attempt, or the cluster refuses for good, as after the token
+    /// was revoked.
     pub async fn lock(
         &self,
         key: &[u8],
         owner: impl Into<Bytes>,
         ttl: Duration,
     ) -> Result<Lock, Error> {
-        let owner = owner.into();
-        loop {
-            if let Some(lock) = self.try_lock_in_time(key, &owner, ttl).await? {
-                return Ok(lock);
-            }
-            self.wait_until_free(key).await?;
-        }
+        Waiter::new(self, key, owner.into(), ttl).acquire().await
     }
 
     /// Like [`lock`](Self::lock), but gives up after `wait` and returns `None`. It tries at least
@@ -69,7 +84,7 @@ impl Client {
     /// exceed `wait` by the time of one call.
     ///
     /// # Errors
-    /// See [`put`](Self::put).
+    /// When the cluster refuses for good, or an outage lasts until `wait` is over.
     pub async fn lock_within(
         &self,
         key: &[u8],
@@ -77,19 +92,8 @@ impl Client {
         ttl: Duration,
         wait: Duration,
     ) -> Result<Option<Lock>, Error> {
-        let (owner, started) = (owner.into(), Instant::now());
-        loop {
-            if let Some(lock) = self.try_lock_in_time(key, &owner, ttl).await? {
-                return Ok(Some(lock));
-            }
-            let Some(remaining) = wait.checked_sub(started.elapsed()) else {
-                return Ok(None);
-            };
-            match timeout(remaining, self.wait_until_free(key)).await {
-                Ok(free) => free?,
-                Err(_elapsed) => return Ok(None),
-            }
-        }
+        let waiter = Waiter::new(self, key, owner.into(), ttl);
+        waiter.acquire_within(wait).await
     }
 
     /// Like [`lock`](Self::lock), without waiting: `None` when the lock is held.
@@ -102,16 +106,27 @@ impl Client {
         owner: impl Into<Bytes>,
         ttl: Duration,
     ) -> Result<Option<Lock>, Error> {
+        self.take_lock(key, owner.into(), ttl, &Attempt::new())
+            .await
+    }
+
+    async fn take_lock(
+        &self,
+        key: &[u8],
+        owner: Bytes,
+        ttl: Duration,
+        attempt: &Attempt,
+    ) -> Result<Option<Lock>, Error> {
         let mut renewer = Renewer {
             client: self.clone(),
             key: key.to_vec(),
-            owner: owner.into(),
+            owner,
             ttl,
             version: Version::default(),
             deadline: Instant::now(),
         };
         match renewer
-            .store(Expect::Absent, &IdempotencyKey::generate(), Instant::now())
+            .store(Expect::Absent, &attempt.idempotency_key, attempt.sent)
             .await
         {
             Ok(()) => {}
@@ -130,60 +145,6 @@ impl Client {
             renewer: tokio::spawn(renewer.run(stop_rx, renewals)),
         }))
     }
-
-    /// Tries once more if an outage made the first attempt outlast `ttl`. If the second does too,
-    /// `ttl` is too short, and the caller gets a lost lock.
-    async fn try_lock_in_time(
-        &self,
-        key: &[u8],
-        owner: &Bytes,
-        ttl: Duration,
-    ) -> Result<Option<Lock>, Error> {
-        let started = Instant::now();
-        match self.try_lock(key, owner.clone(), ttl).await? {
-            Some(lock) if started.elapsed() >= ttl => {
-                lock.release().await?;
-                self.try_lock(key, owner.clone(), ttl).await
-            }
-            lock => Ok(lock),
-        }
-    }
-
-    /// Waits until the key was removed or has expired.
-    async fn wait_until_free(&self, key: &[u8]) -> Result<(), Error> {
-        match self
-            .wait_with(self.watch(key, "").with_expiries(), key)
-            .await
-        {
-            Err(error) if error.needs_upgrade() => self.wait_with(self.watch(key, ""), key).await,
-            waited => waited,
-        }
-    }
-
-    /// Waits for an event of `watch` or for the key's time to live, since an expiry's event may be
-    /// late or missing.
-    async fn wait_with(&self, mut watch: Watch, key: &[u8]) -> Result<(), Error> {
-        // The watch has begun, so later removals are not missed.
-        watch.next().await?;
-        while let Some(held) = self.read(key, Consistency::Linearizable).await? {
-            let deadline = held.ttl.map(|ttl| Instant::now() + ttl);
-            let removed = wait_until_removed(&mut watch, key);
-            match deadline {
-                Some(deadline) => match timeout_at(deadline, removed).await {
-                    Ok(removed) => return removed,
-                    Err(_expired_or_renewed) => {}
-                },
-                None => return removed.await,
-            }
-        }
-        Ok(())
-    }
-}
-
-async fn wait_until_removed(watch: &mut Watch, key: &[u8]) -> Result<(), Error> {
-    let removes = |event: &WatchEvent| event.key == key && event.change == Change::Delete;
-    while !watch.next().await?.events.iter().any(removes) {}
-    Ok(())
 }
 
 impl Lock {

@@ -58,9 +58,12 @@ async fn acquire(client: &Client, args: &cli::Lock) -> Result<Lock> {
     if let Some(lock) = lock {
         return Ok(lock);
     }
-    let held = client.read(key, Consistency::Linearizable).await?;
-    let holder = held.map_or_else(String::new, |held| output::text(&held.value));
-    let message = format!("the lock {} is held by {holder}", output::text(key));
+    let name = output::text(key);
+    let held = client.read(key, Consistency::Linearizable).await;
+    let message = match held.with_context(|| format!("the lock {name} was not acquired"))? {
+        Some(held) => format!("the lock {name} is held by {}", output::text(&held.value)),
+        None => format!("the lock {name} was held at the last attempt, and is free now"),
+    };
     Err(Status::CompareFailed.error(message))
 }
 

@@ -99,3 +99,52 @@ async fn waiter_tries_again_after_an_outage_longer_than_the_ttl() {
     let lock = client.lock(b"job", "", Duration::from_millis(1)).await;
     assert_eq!(lock.unwrap().version().index.0, 43);
 }
+
+#[tokio::test]
+async fn waiter_reads_the_key_when_its_watch_fails_or_never_begins() {
+    let compacted = Reply::failure(&Failure::refused(ErrorKind::Compacted, ""));
+    for watch in [compacted, Reply::text(&[]).and_keep_open()] {
+        let absent = Reply::text(&[]).with_status(404);
+        let replies = vec![held(), watch, absent, Reply::text(&[TAKEN])];
+        assert!(acquire(replies, HOUR).await.0);
+    }
+}
+
+/// A client whose calls give up after their first attempt.
+fn hasty(node: &FakeNode) -> Client {
+    let mut config = Config::new([node.address.clone()]);
+    config.timeout = Duration::from_millis(500);
+    config.backoff = config.timeout;
+    Client::new(config)
+}
+
+#[tokio::test]
+async fn waiter_outlasts_an_outage_that_is_longer_than_its_calls() {
+    for wait in [Some(HOUR), None] {
+        let mut replies = vec![Reply::failure(&Failure::refused(ErrorKind::NoLeader, "")); 4];
+        replies.push(Reply::text(&[TAKEN]));
+        let node = FakeNode::start(replies).await;
+        let client = hasty(&node);
+        let lock = match wait {
+            Some(wait) => client.lock_within(b"job", "", HOUR, wait).await,
+            None => client.lock(b"job", "", HOUR).await.map(Some),
+        };
+        assert!(lock.unwrap().is_some());
+    }
+}
+
+#[tokio::test]
+async fn refusal_ends_a_waiter_at_once() {
+    let revoked = Reply::failure(&Failure::refused(ErrorKind::Unauthenticated, "revoked"));
+    let node = FakeNode::start(vec![held(), revoked.clone(), revoked]).await;
+    let client = Client::new(Config::new([node.address.clone()]));
+    let error = client.lock(b"job", "", HOUR).await.unwrap_err();
+    assert!(error.to_string().contains("revoked"), "{error}");
+}
+
+#[tokio::test]
+async fn waiter_without_a_limit_fails_if_no_node_ever_answers() {
+    let node = FakeNode::start(Vec::new()).await;
+    let error = hasty(&node).lock(b"job", "", HOUR).await.unwrap_err();
+    assert!(!matches!(error, Error::Refused(_)), "{error}");
+}
