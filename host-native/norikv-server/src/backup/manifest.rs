@@ -70,6 +70,14 @@ impl Manifest {
             .fold(0, u64::saturating_add)
     }
 
+    /// How many of [`keys`](Self::keys) the scan of a full backup has read. The others are changes,
+    /// which may repeat or remove a key.
+    pub(crate) fn scanned_keys(&self) -> u64 {
+        let scan = self.runs.first().filter(|_| self.since.is_none());
+        let keys = scan.into_iter().flatten().map(|object| object.keys);
+        keys.fold(0, u64::saturating_add)
+    }
+
     /// Size of the backup in the store, in bytes, excluding the manifest.
     pub(crate) fn bytes(&self) -> u64 {
         self.objects()

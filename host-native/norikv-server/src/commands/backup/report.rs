@@ -19,7 +19,10 @@ struct Line {
     /// The base of an incremental backup. Absent for a full backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     changes_since: Option<u64>,
+    /// Keys and changes together.
     keys: u64,
+    #[serde(skip)]
+    scanned_keys: u64,
     bytes: u64,
     has_tokens: bool,
 }
@@ -46,7 +49,7 @@ pub(super) fn created(manifest: &Manifest, output: Output) -> Result<()> {
             "backup {}: {}, {}, {}",
             line.backup,
             line.kind(),
-            output::counted(line.keys, "key"),
+            line.content(),
             output::counted(line.bytes, "byte")
         )),
     }
@@ -54,7 +57,7 @@ pub(super) fn created(manifest: &Manifest, output: Output) -> Result<()> {
 
 pub(super) fn list(catalog: &Catalog, output: Output) -> Result<ExitCode> {
     let mut table = output::table([
-        "BACKUP", "TIME", "HOLDS", "KEYS", "BYTES", "TOKENS", "CLUSTER",
+        "BACKUP", "TIME", "HOLDS", "KEYS", "CHANGES", "BYTES", "TOKENS", "CLUSTER",
     ]);
     for line in catalog.backups.values().map(Line::of) {
         match output {
@@ -64,7 +67,8 @@ pub(super) fn list(catalog: &Catalog, output: Output) -> Result<ExitCode> {
                     line.backup.to_string(),
                     time(line.made_at_ms),
                     line.kind(),
-                    line.keys.to_string(),
+                    line.scanned_keys.to_string(),
+                    line.changes().to_string(),
                     line.bytes.to_string(),
                     if line.has_tokens { "yes" } else { "no" }.to_owned(),
                     line.cluster,
@@ -207,8 +211,23 @@ impl Line {
             cluster: manifest.cluster.clone(),
             changes_since: manifest.since,
             keys: manifest.keys(),
+            scanned_keys: manifest.scanned_keys(),
             bytes: manifest.bytes(),
             has_tokens: manifest.has_tokens(),
+        }
+    }
+
+    const fn changes(&self) -> u64 {
+        self.keys - self.scanned_keys
+    }
+
+    fn content(&self) -> String {
+        let keys = output::counted(self.scanned_keys, "key");
+        let changes = output::counted(self.changes(), "change");
+        match self.changes_since {
+            Some(_) => changes,
+            None if self.changes() == 0 => keys,
+            None => format!("{keys} and {changes} made meanwhile"),
         }
     }
 
