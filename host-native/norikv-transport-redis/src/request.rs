@@ -84,8 +84,12 @@ impl Decoder {
                     words => return Ok(Some(words)),
                 }
             };
-            let count = number(count).filter(|count| *count <= ARGUMENTS_MAX);
-            let count = count.ok_or_else(|| protocol("invalid multibulk length"))?;
+            let count = number(count).ok_or_else(|| protocol("invalid multibulk length"))?;
+            if count > ARGUMENTS_MAX {
+                return Err(protocol(format!(
+                    "invalid multibulk length: a request has at most {ARGUMENTS_MAX} arguments"
+                )));
+            }
             // Redis ignores empty and null arrays.
             self.missing = usize::try_from(count).unwrap_or(0);
             self.remaining_bytes = REQUEST_BYTES_MAX;
@@ -206,8 +210,9 @@ pub(crate) const REQUEST_BYTES_MAX: usize = 2 << 20;
 const ARGUMENT_BYTES: usize = 64;
 /// Buffer space for one read.
 const READ_BYTES: usize = 8 << 10;
-/// Maximum number of arguments in a request.
-const ARGUMENTS_MAX: i64 = 1 << 16;
+/// Maximum number of arguments in a request: as many keys of four bytes as fit its size. Empty
+/// arguments take memory too, so the size alone is no limit.
+const ARGUMENTS_MAX: i64 = 1 << 19;
 /// Maximum length of a line, in bytes.
 const LINE_BYTES_MAX: usize = 64 << 10;
 const LINE_END: &[u8] = b"\r\n";

@@ -130,3 +130,12 @@ fn inline_command_follows_the_quoting_of_redis() {
     }
     assert_eq!(decode(b"Host: localhost\r\n"), Err(Malformed::Http));
 }
+
+#[test]
+fn request_takes_as_many_short_keys_as_fit_its_size() {
+    let keys = (REQUEST_BYTES_MAX - "DEL".len()) / "abcd".len();
+    let request = format!("*{}\r\n$3\r\nDEL\r\n", keys + 1) + &"$4\r\nabcd\r\n".repeat(keys);
+    let arguments = decode(request.as_bytes()).unwrap().unwrap();
+    assert_eq!(arguments.len(), keys + 1);
+    assert!(why(b"*524289\r\n").contains("at most 524288 arguments"));
+}
