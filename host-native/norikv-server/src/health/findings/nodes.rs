@@ -42,6 +42,11 @@ fn diagnose(
             "it does not advertise a client address",
             "write `http` under [advertise] in its norikv.toml",
         ),
+        // It may have stopped a moment ago, or only this machine cannot reach it.
+        None if member.state == "alive" => (
+            "it does not answer; others see it as alive",
+            "ask again in a few seconds; if that stays so, check the way from here to its client address",
+        ),
         None => {
             let found = format!("it does not answer; others see it as {}", member.state);
             return Some((found, remedy_for_missing(survey, member.node)));
