@@ -24,6 +24,13 @@ export class NoriError extends Error {
   }
 }
 
+/** The store's files were removed or taken while it was open. That closes the store, as in IndexedDB. */
+export class Gone extends NoriError {
+  constructor(why: string) {
+    super("CLOSED", `${why}, so the store is closed; open it again`);
+  }
+}
+
 /** Converts whatever the engine or the runtime has thrown. */
 export function toError(thrown: unknown): NoriError {
   if (thrown instanceof NoriError) return thrown;

@@ -18,24 +18,28 @@ import {
 
 import { compare } from "./api/range.ts";
 
+/** A key or a value in one of the two formats that this database takes. */
+type Encoded = Uint8Array | string;
+type Format = "view" | "utf8";
 type Entry = [Uint8Array, Uint8Array];
 
 interface ReadOptions {
+  valueEncoding?: Format;
   snapshot?: LevelSnapshot | null;
 }
 
 interface RangeOptions extends ReadOptions {
-  gt?: Uint8Array;
-  gte?: Uint8Array;
-  lt?: Uint8Array;
-  lte?: Uint8Array;
+  keyEncoding?: Format;
+  gt?: Encoded;
+  gte?: Encoded;
+  lt?: Encoded;
+  lte?: Encoded;
   reverse: boolean;
   /** -1 for none. */
   limit: number;
 }
 
-type Operation =
-  { type: "put"; key: Uint8Array; value: Uint8Array } | { type: "del"; key: Uint8Array };
+type Operation = { type: "put"; key: Encoded; value: Encoded } | { type: "del"; key: Encoded };
 
 export class NoriLevel<K = string, V = string> extends AbstractLevel<Uint8Array, K, V> {
   readonly location: string;
@@ -46,7 +50,9 @@ export class NoriLevel<K = string, V = string> extends AbstractLevel<Uint8Array,
   constructor(location: string, options: AbstractDatabaseOptions<K, V> & OpenOptions = {}) {
     const { memory = false, sync = false, ...rest } = options;
     const snapshots = { implicitSnapshots: true, explicitSnapshots: true };
-    super({ encodings: { view: true }, permanence: !memory, has: true, ...snapshots }, rest);
+    // If it converted text itself, abstract-level would drop a leading U+FEFF.
+    const encodings = { view: true, utf8: true };
+    super({ encodings, permanence: !memory, has: true, ...snapshots }, rest);
     this.location = location;
     this.#options = { memory, sync };
   }
@@ -73,39 +79,39 @@ export class NoriLevel<K = string, V = string> extends AbstractLevel<Uint8Array,
     await db.close();
   }
 
-  protected _get(key: Uint8Array, options: ReadOptions) {
-    return this.#db.get(key, { bytes: true, snapshot: options.snapshot?.inner });
+  protected _get(key: Encoded, options: ReadOptions) {
+    return this.#read(key, options.snapshot?.inner, options.valueEncoding);
   }
 
-  protected async _getMany(keys: Uint8Array[], options: ReadOptions) {
+  protected async _getMany(keys: Encoded[], options: ReadOptions) {
     const own = options.snapshot ? undefined : this.#db.snapshot();
     const snapshot = options.snapshot?.inner ?? own;
-    const values = keys.map((key) => this.#db.get(key, { bytes: true, snapshot }));
+    const values = keys.map((key) => this.#read(key, snapshot, options.valueEncoding));
     own?.close();
     return Promise.all(values);
   }
 
-  protected async _has(key: Uint8Array, options: ReadOptions) {
+  protected async _has(key: Encoded, options: ReadOptions) {
     return (await this._get(key, options)) !== undefined;
   }
 
-  protected async _hasMany(keys: Uint8Array[], options: ReadOptions) {
+  protected async _hasMany(keys: Encoded[], options: ReadOptions) {
     return (await this._getMany(keys, options)).map((value) => value !== undefined);
   }
 
-  protected _put(key: Uint8Array, value: Uint8Array, { sync }: WriteOptions) {
-    return this.#db.put(key, value, { sync });
+  protected _put(key: Encoded, value: Encoded, { sync }: WriteOptions) {
+    return this.#db.put(toBytes(key), toBytes(value), { sync });
   }
 
-  protected _del(key: Uint8Array, { sync }: WriteOptions) {
-    return this.#db.delete(key, { sync });
+  protected _del(key: Encoded, { sync }: WriteOptions) {
+    return this.#db.delete(toBytes(key), { sync });
   }
 
   protected _batch(operations: Operation[], { sync }: WriteOptions) {
     const own = operations.map((it) =>
       it.type === "put"
-        ? { type: it.type, key: it.key, value: it.value }
-        : { type: "delete" as const, key: it.key },
+        ? { type: it.type, key: toBytes(it.key), value: toBytes(it.value) }
+        : { type: "delete" as const, key: toBytes(it.key) },
     );
     return this.#db.batch(own, { sync });
   }
@@ -123,6 +129,11 @@ export class NoriLevel<K = string, V = string> extends AbstractLevel<Uint8Array,
 
   protected _snapshot(options: object): AbstractSnapshot {
     return new LevelSnapshot(this.#db.snapshot(), options);
+  }
+
+  async #read(key: Encoded, snapshot: Snapshot | undefined, format: Format | undefined) {
+    const value = await this.#db.get(toBytes(key), { bytes: true, snapshot });
+    return value && toFormat(value, format);
   }
 }
 
@@ -159,13 +170,15 @@ class LevelIterator<Level, K, V> extends AbstractIterator<Level, K, V> {
     this.#pages = this.#scan({});
   }
 
-  protected async _next(): Promise<Entry | undefined> {
+  protected async _next(): Promise<[Encoded, Encoded] | undefined> {
     if (this.#entries.length === 0)
       this.#entries = (await this.#pages?.next())?.value?.reverse() ?? [];
-    return this.#entries.pop();
+    const [entry, { keyEncoding, valueEncoding }] = [this.#entries.pop(), this.#options];
+    return entry && [toFormat(entry[0], keyEncoding), toFormat(entry[1], valueEncoding)];
   }
 
-  protected _seek(target: Uint8Array) {
+  protected _seek(encoded: Encoded) {
+    const target = toBytes(encoded);
     const { gt, gte, lt, lte } = rangeOf(this.#options);
     const order = (bound: Uint8Array | undefined, without: number) =>
       bound ? compare(target, bound) : without;
@@ -187,14 +200,21 @@ class LevelIterator<Level, K, V> extends AbstractIterator<Level, K, V> {
 }
 
 /** In Level, `gte` and `lte` replace `gt` and `lt`. */
-function rangeOf({
-  gt,
-  gte,
-  lt,
-  lte,
-}: RangeOptions): Pick<RangeOptions, "gt" | "gte" | "lt" | "lte"> {
+function rangeOf(options: RangeOptions): Partial<Record<"gt" | "gte" | "lt" | "lte", Uint8Array>> {
+  const [gt, gte, lt, lte] = [options.gt, options.gte, options.lt, options.lte].map((bound) =>
+    bound === undefined ? undefined : toBytes(bound),
+  );
   return { ...(gte ? { gte } : gt && { gt }), ...(lte ? { lte } : lt && { lt }) };
 }
+
+/** As in Level, a lone surrogate and a byte that is not UTF-8 become U+FFFD. */
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+const toBytes = (data: Encoded) => (typeof data === "string" ? encoder.encode(data) : data);
+
+const toFormat = (bytes: Uint8Array, format: Format | undefined) =>
+  format === "utf8" ? decoder.decode(bytes) : bytes;
 
 function scanOf(options: RangeOptions) {
   const { reverse, limit } = options;

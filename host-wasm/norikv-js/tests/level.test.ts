@@ -30,3 +30,15 @@ test("the suite of abstract-level passes", async (context) => {
   assert.ok(assertions.length > 4_000);
   context.diagnostic(`${assertions.length} assertions`);
 });
+
+test("a leading U+FEFF stays in keys and values", async () => {
+  const db = new NoriLevel(folder());
+  const [key, value] = ["\uFEFFkey", "\uFEFFvalue"];
+  await db.put(key, value);
+  await db.sublevel("part").put(key, value);
+  assert.deepEqual([await db.get(key), await db.get("key")], [value, undefined]);
+  assert.deepEqual(await db.getMany([key]), [value]);
+  assert.deepEqual(await db.iterator({ gte: key }).all(), [[key, value]]);
+  assert.deepEqual(await db.sublevel("part").iterator().all(), [[key, value]]);
+  await db.close();
+});

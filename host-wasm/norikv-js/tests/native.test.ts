@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
@@ -67,9 +68,14 @@ for (const [name, holder] of Object.entries({ Rust: RUST, Node: NODE, Deno: DENO
     const path = folder();
     const child = await start(holder, path, name === "Rust" ? "ready" : "900");
     try {
-      await assert.rejects(open(path), { code: "LOCKED" });
-      assert.match(run(RUST, path).stderr, /Fenced/);
-      assert.match(run(DENO, path).stderr, /is open already/);
+      // Earlier releases lock only this file.
+      assert.equal(run(["flock", "-xn", "lock", "true"], path).status, 1);
+      for (const removesLock of [false, true]) {
+        if (removesLock) rmSync(join(path, "lock"));
+        await assert.rejects(open(path), { code: "LOCKED" });
+        assert.match(run(RUST, path).stderr, /Fenced/);
+        assert.match(run(DENO, path).stderr, /is open already/);
+      }
     } finally {
       await kill(child);
     }

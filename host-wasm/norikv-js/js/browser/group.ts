@@ -9,6 +9,10 @@ export type Announcement = { hello: number } | "elected";
 /** On one member's channel: the owner's welcome, a request to that owner, or its outcome. */
 export interface Letter {
   readonly owner: number;
+  /** In a welcome: the name of the store's marker. */
+  readonly marker?: string;
+  /** The owner has found that the store's files are gone. */
+  readonly isGone?: true;
   readonly request?: Request;
   readonly outcome?: Outcome;
 }

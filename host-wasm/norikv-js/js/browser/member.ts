@@ -3,12 +3,14 @@
  *
  * Invariant: a request goes to each owner once, and only the current owner's outcome counts. A
  * member leaves an owner only when that has ended. The store's receipts make the repeat harmless.
+ * A member never goes on with another store of the same name.
  */
 
-import { toText } from "../error.ts";
+import { Gone, toText } from "../error.ts";
 import type { Request } from "../transport.ts";
 import { type Announcement, Group, type Letter } from "./group.ts";
 import { load } from "./load.ts";
+import { cleared } from "./marker.ts";
 import { type Outcome, outcomeOf } from "./messages.ts";
 import { Owner } from "./owner.ts";
 
@@ -27,6 +29,9 @@ export class Member {
   /** Set once this member has the lock. It resolves when the store is closed again. */
   #term: Promise<void> | undefined;
   #pending: { request: Request; settle: (outcome: Outcome) => void } | undefined;
+  /** The marker of the store that this member has joined. An owner of an earlier release has none. */
+  #marker: string | undefined;
+  #isGone = false;
 
   private constructor(store: string) {
     this.#group = new Group(store);
@@ -42,6 +47,7 @@ export class Member {
   }
 
   send(request: Request): Promise<Outcome> {
+    if (this.#isGone) return Promise.resolve(toText(cleared()));
     return new Promise((resolve) => {
       const settle = (outcome: Outcome) => {
         this.#pending = undefined;
@@ -68,8 +74,9 @@ export class Member {
       if (data === "elected") this.#greet();
       else if (this.#owner instanceof Owner) this.#owner.welcome(data.hello);
     };
-    this.#own.onmessage = ({ data: { owner, outcome } }: MessageEvent<Letter>) => {
-      if (outcome === undefined) this.#follow(owner);
+    this.#own.onmessage = ({ data: { owner, outcome, marker, isGone } }: MessageEvent<Letter>) => {
+      if (isGone) this.#giveUp();
+      else if (outcome === undefined) this.#follow(owner, marker);
       else if (owner === this.#owner) this.#pending?.settle(outcome);
     };
     this.#stand();
@@ -95,7 +102,10 @@ export class Member {
     const left = new Promise((resolve) => signal.addEventListener("abort", resolve));
     this.#owner = undefined;
     if (signal.aborted) return;
-    const owner = await Owner.open(this.#group, this.#id).catch(toText);
+    const owner = await Owner.open(this.#group, this.#id, this.#marker).catch((thrown: unknown) => {
+      if (thrown instanceof Gone) this.#giveUp();
+      return toText(thrown);
+    });
     if (typeof owner === "string") {
       // The next request tries again. The last owner may have applied this one.
       [this.#isCandidate, this.#term] = [false, undefined];
@@ -103,7 +113,8 @@ export class Member {
       this.#pending?.settle(`IO: this tab could not take the store over: ${owner}`);
       return;
     }
-    this.#owner = owner;
+    [this.#owner, this.#marker] = [owner, owner.marker];
+    void owner.gone.then(() => this.#giveUp());
     this.#dispatch();
     this.#all.postMessage("elected" satisfies Announcement);
     this.#ready.resolve(undefined);
@@ -111,14 +122,26 @@ export class Member {
     await owner.close();
   }
 
+  /** The store's files are gone. Every request fails from now on, and the lock is left to others. */
+  #giveUp() {
+    this.#isGone = true;
+    this.#leaving.abort();
+    this.#pending?.settle(toText(cleared()));
+  }
+
   #greet() {
-    if (this.#owner === undefined)
+    if (this.#owner === undefined && !this.#isGone)
       this.#all.postMessage({ hello: this.#id } satisfies Announcement);
   }
 
-  #follow(owner: number) {
+  #follow(owner: number, marker: string | undefined) {
     if (this.#owner !== undefined || this.#term) return;
+    if (marker && this.#marker && marker !== this.#marker) {
+      this.#giveUp();
+      return;
+    }
     this.#owner = owner;
+    this.#marker ??= marker;
     this.#ready.resolve(undefined);
     this.#dispatch();
     void this.#group.ended(owner).then(() => {

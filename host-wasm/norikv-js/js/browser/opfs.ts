@@ -2,8 +2,12 @@
 
 import { NoriError, onlyInMemory, toError } from "../error.ts";
 import { type Reserve, RESERVE_BYTES } from "../store/files.ts";
+import { cleared, isNotFound } from "./marker.ts";
 
-export async function openDirectory(name: string): Promise<FileSystemDirectoryHandle> {
+export async function openDirectory(
+  name: string,
+  create: boolean,
+): Promise<FileSystemDirectoryHandle> {
   const root = await navigator.storage.getDirectory().catch((thrown: unknown) => {
     throw onlyInMemory(`this window may not store files (${toError(thrown).message})`);
   });
@@ -11,7 +15,9 @@ export async function openDirectory(name: string): Promise<FileSystemDirectoryHa
     throw onlyInMemory(
       "a durable store needs synchronous access to files, which this browser lacks",
     );
-  return root.getDirectoryHandle(name, { create: true });
+  return root.getDirectoryHandle(name, { create }).catch((thrown: unknown) => {
+    throw !create && isNotFound(thrown) ? cleared() : thrown;
+  });
 }
 
 /** The browser may free a dead worker's lock before its files, so this waits for them. */
@@ -52,7 +58,7 @@ export class FileReserve implements Reserve {
   async release() {
     this.isHeld = false;
     await whenFree(() => this.#directory.removeEntry(RESERVE)).catch((thrown: unknown) => {
-      if (!(thrown instanceof DOMException) || thrown.name !== "NotFoundError") throw thrown;
+      if (!isNotFound(thrown)) throw thrown;
     });
   }
 }

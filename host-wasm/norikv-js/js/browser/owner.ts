@@ -1,22 +1,29 @@
 /** The member that holds the store's lock. It runs the engine, and serves the other members. */
 
-import { isQuota } from "../error.ts";
+import { Gone, isQuota, toText } from "../error.ts";
 import { Store } from "../store/store.ts";
 import type { Reply, Request } from "../transport.ts";
 import type { Group, Letter } from "./group.ts";
 import { load } from "./load.ts";
+import { Marker } from "./marker.ts";
 import { outcomeOf } from "./messages.ts";
 import { FileReserve, openDirectory } from "./opfs.ts";
 import { Pool } from "./pool.ts";
 
 export class Owner {
+  readonly marker: string;
+  /** Resolves when a request has found that the store's files are gone. */
+  readonly gone: Promise<undefined>;
+  readonly #gone = Promise.withResolvers<undefined>();
   readonly #group: Group;
   readonly #id: number;
   readonly #store: Store;
   /** The channels of the other members. `undefined` once this owner closes. */
   #channels: Map<number, BroadcastChannel> | undefined = new Map();
 
-  private constructor(group: Group, id: number, store: Store) {
+  private constructor(group: Group, id: number, store: Store, marker: string) {
+    this.marker = marker;
+    this.gone = this.#gone.promise;
     this.#group = group;
     this.#id = id;
     this.#store = store;
@@ -24,14 +31,17 @@ export class Owner {
     for (const member of store.clients()) if (member !== id) this.welcome(member);
   }
 
-  static async open(group: Group, id: number): Promise<Owner> {
-    const [directory] = await Promise.all([openDirectory(group.name), load()]);
+  /** A member that takes a store over gives the `known` marker, so that it opens no other store. */
+  static async open(group: Group, id: number, known: string | undefined): Promise<Owner> {
+    const [directory] = await Promise.all([openDirectory(group.name, !known), load()]);
     const reserve = new FileReserve(directory);
     const open = async () => {
-      const pool = await Pool.open(directory);
+      const marker = known ? new Marker(directory, known) : await Marker.findOrCreate(directory);
+      if (known) await marker.verify();
+      const pool = await Pool.open(directory, marker);
       try {
         await pool.prepare();
-        return new Owner(group, id, new Store(pool, reserve));
+        return new Owner(group, id, new Store(pool, reserve), marker.name);
       } catch (thrown) {
         pool.close();
         throw thrown;
@@ -46,20 +56,46 @@ export class Owner {
 
   /** This worker's page dies with it, and never repeats a write. */
   executeOwn(request: Request): Promise<Reply> {
-    return this.#store.execute(this.#id, request, false);
+    return this.#watched(this.#store.execute(this.#id, request, false));
   }
 
+  /** A member that opens the store after its files are gone gets no welcome, and makes a new store. */
   welcome(member: number) {
-    if (!this.#channels) return;
-    const channel = this.#channels.get(member) ?? this.#listen(member);
-    channel.postMessage({ owner: this.#id } satisfies Letter);
+    const greet = () => {
+      if (!this.#channels) return;
+      const channel = this.#channels.get(member) ?? this.#listen(member);
+      channel.postMessage({ owner: this.#id, marker: this.marker } satisfies Letter);
+    };
+    // After another error, the member's first request reports it.
+    this.#watched(this.#store.verify()).then(greet, greet);
   }
 
   /** Requests that get no outcome go to the next owner. */
   close(): Promise<void> {
-    for (const channel of this.#channels?.values() ?? []) channel.close();
-    this.#channels = undefined;
+    this.#dismiss();
     return this.#store.close();
+  }
+
+  /** Stops serving the other members. They get `letter` last. */
+  #dismiss(letter?: Letter) {
+    for (const channel of this.#channels?.values() ?? []) {
+      if (letter) channel.postMessage(letter);
+      channel.close();
+    }
+    this.#channels = undefined;
+  }
+
+  /** Tells all members if `call` finds that the files are gone. */
+  async #watched<T>(call: Promise<T>): Promise<T> {
+    try {
+      return await call;
+    } catch (thrown) {
+      if (thrown instanceof Gone) {
+        this.#dismiss({ owner: this.#id, isGone: true, outcome: toText(thrown) });
+        this.#gone.resolve(undefined);
+      }
+      throw thrown;
+    }
   }
 
   #listen(member: number): BroadcastChannel {
@@ -67,7 +103,7 @@ export class Owner {
     this.#channels?.set(member, channel);
     channel.onmessage = async ({ data: { owner, request } }: MessageEvent<Letter>) => {
       if (owner !== this.#id || !request) return;
-      const outcome = await outcomeOf(this.#store.execute(member, request, true));
+      const outcome = await outcomeOf(this.#watched(this.#store.execute(member, request, true)));
       const isOpen = this.#channels?.get(member) === channel;
       if (isOpen) channel.postMessage({ owner, outcome } satisfies Letter);
     };

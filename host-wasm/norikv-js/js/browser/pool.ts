@@ -4,10 +4,12 @@
  * The browser opens a file only asynchronously, and the engine cannot wait. So some empty files are
  * kept open, and each file has the engine's name for it in a header.
  *
- * Invariant: a file gets a new name only after it is durably empty.
+ * Invariants: a file gets a new name only after it is durably empty. A handle is closed only after
+ * the files were found to exist: once the site's data is cleared, Chromium never returns from `close`.
  */
 
 import type { File, Files } from "../store/files.ts";
+import type { Marker } from "./marker.ts";
 import { whenFree } from "./opfs.ts";
 
 interface Slot {
@@ -19,22 +21,25 @@ interface Slot {
 
 export class Pool implements Files {
   readonly #directory: FileSystemDirectoryHandle;
+  readonly #marker: Marker;
   readonly #open = new Set<Slot>();
   readonly #named = new Map<string, Slot>();
   /** Slots whose header may not be durable. */
   readonly #unsynced = new Set<Slot>();
   readonly #spare: Slot[] = [];
   /** Empty files. Chromium gives their quota back only when they are closed. */
+  readonly #emptied: Slot[] = [];
   readonly #closed: FileSystemFileHandle[] = [];
   #spareMin = 4;
   #nextNumber = 0;
 
-  private constructor(directory: FileSystemDirectoryHandle) {
+  private constructor(directory: FileSystemDirectoryHandle, marker: Marker) {
     this.#directory = directory;
+    this.#marker = marker;
   }
 
-  static async open(directory: FileSystemDirectoryHandle): Promise<Pool> {
-    const pool = new Pool(directory);
+  static async open(directory: FileSystemDirectoryHandle, marker: Marker): Promise<Pool> {
+    const pool = new Pool(directory, marker);
     const entries = [];
     for await (const entry of directory.values())
       if (entry.kind === "file" && /^\d+$/.test(entry.name)) entries.push(entry);
@@ -48,13 +53,24 @@ export class Pool implements Files {
   }
 
   async prepare() {
-    if (this.#spare.length >= this.#spareMin) return;
+    const isPrepared = this.#emptied.length === 0 && this.#spare.length >= this.#spareMin;
+    if (isPrepared && !this.#marker.isGone) return;
+    await this.verify();
+    for (const slot of this.#emptied.splice(0)) {
+      slot.handle.close();
+      this.#open.delete(slot);
+      this.#closed.push(slot.entry);
+    }
     const add = async () => {
       const name = String(this.#nextNumber++);
       const entry = this.#closed.pop() ?? this.#directory.getFileHandle(name, { create: true });
       this.#spare.push(await this.#openSlot(await entry));
     };
     await all(Array.from({ length: this.#spareMin - this.#spare.length }, add));
+  }
+
+  verify(): Promise<void> {
+    return this.#marker.verify();
   }
 
   list(): string[] {
@@ -111,7 +127,8 @@ export class Pool implements Files {
   }
 
   close() {
-    for (const { handle } of this.#open) handle.close();
+    // Otherwise the handles end with the worker.
+    if (!this.#marker.isGone) for (const { handle } of this.#open) handle.close();
     this.#open.clear();
   }
 
@@ -158,9 +175,7 @@ export class Pool implements Files {
   #empty(slot: Slot) {
     slot.handle.truncate(0);
     this.#sync(slot);
-    slot.handle.close();
-    this.#open.delete(slot);
-    this.#closed.push(slot.entry);
+    this.#emptied.push(slot);
   }
 }
 

@@ -1,24 +1,66 @@
-/** A store in a directory, with the files and the lock of the native crate. */
+/**
+ * A store in a directory, with the files and the locks of the native crate.
+ *
+ * Invariant: once the path leads to other files, or to none, nothing is written or removed.
+ */
 
 import * as fs from "node:fs";
 import { dirname, join, resolve } from "node:path";
 
-import { NoriError } from "../error.ts";
+import { Gone, NoriError } from "../error.ts";
 import type { File, Files } from "../store/files.ts";
-import { tryLock } from "./lock.ts";
+import { tryLockDirectory, tryLockFile, type Unlock } from "./lock.ts";
+
+/** A locked file or directory. Its number stays taken for as long as it is open. */
+interface Held {
+  readonly unlock: Unlock;
+  readonly identity: fs.BigIntStats | undefined;
+}
 
 export class Directory implements Files {
   readonly path: string;
   writtenBytes = 0;
-  readonly #unlock: () => void;
+  readonly #lockPath: string;
+  readonly #directory: Held;
+  #lock: Held;
+  /** The files that this store has opened, and not removed. */
+  readonly #names = new Set<string>();
+  #gone: Gone | undefined;
 
   constructor(path: string) {
     this.path = resolve(path);
+    this.#lockPath = join(this.path, "lock");
     createDurably(this.path);
-    const unlock = tryLock(join(this.path, "lock"));
+    // The directory first, so that a refused process creates no new file `lock`.
+    const directory = hold(this.path, tryLockDirectory);
+    let lock;
+    try {
+      lock = directory && hold(this.#lockPath, tryLockFile);
+    } finally {
+      if (!lock) directory?.unlock();
+    }
     const why = `${this.path} is open already, in this process or in another one`;
-    if (!unlock) throw new NoriError("LOCKED", why);
-    this.#unlock = unlock;
+    if (!directory || !lock) throw new NoriError("LOCKED", why);
+    [this.#directory, this.#lock] = [directory, lock];
+  }
+
+  /** Takes one system call while nothing has changed, so it comes before every write. */
+  prepare() {
+    this.verify();
+  }
+
+  verify() {
+    if (this.#gone) throw this.#gone;
+    const lock = identify(this.#lockPath);
+    if (isSame(lock, this.#lock.identity)) return;
+    const isHere = isSame(identify(this.path), this.#directory.identity);
+    if (!isHere) throw this.#lose(`${this.path} was removed or replaced`);
+    for (const name of this.#names) this.#expect(name);
+    // Earlier releases know only this file, and one of them may have written meanwhile.
+    const again = lock ? undefined : hold(this.#lockPath, tryLockFile);
+    if (!again) throw this.#lose(`another process has replaced ${this.#lockPath}`);
+    this.#lock.unlock();
+    this.#lock = again;
   }
 
   list(): string[] {
@@ -26,15 +68,17 @@ export class Directory implements Files {
   }
 
   create(name: string): File {
-    return fileOf(this, fs.openSync(join(this.path, name), "wx+"));
+    return this.#open(name, "wx+");
   }
 
   open(name: string): File {
-    return fileOf(this, fs.openSync(join(this.path, name), "r+"));
+    return this.#open(name, "r+");
   }
 
   remove(name: string) {
+    this.verify();
     fs.unlinkSync(join(this.path, name));
+    this.#names.delete(name);
   }
 
   syncNames() {
@@ -42,27 +86,56 @@ export class Directory implements Files {
   }
 
   close() {
-    this.#unlock();
+    this.#lock.unlock();
+    this.#directory.unlock();
+  }
+
+  #open(name: string, flags: string): File {
+    this.verify();
+    const fd = fs.openSync(join(this.path, name), flags);
+    this.#names.add(name);
+    return {
+      size: () => fs.fstatSync(fd).size,
+      read(buffer, at) {
+        let done = 0;
+        for (let count = 1; count > 0 && done < buffer.length; done += count)
+          count = fs.readSync(fd, buffer, done, buffer.length - done, at + done);
+        return done;
+      },
+      write: (bytes, at) => {
+        if (this.#gone) throw this.#gone;
+        this.writtenBytes += bytes.length;
+        for (let done = 0; done < bytes.length;)
+          done += fs.writeSync(fd, bytes, done, bytes.length - done, at + done);
+      },
+      truncate: (size) => fs.ftruncateSync(fd, size),
+      sync: () => {
+        fs.fdatasyncSync(fd);
+        if (this.#names.has(name)) this.#expect(name);
+      },
+      close: () => fs.closeSync(fd),
+    };
+  }
+
+  #expect(name: string) {
+    const path = join(this.path, name);
+    if (!identify(path)) throw this.#lose(`${path} was removed`);
+  }
+
+  #lose(why: string): Gone {
+    return (this.#gone ??= new Gone(why));
   }
 }
 
-const fileOf = (directory: Directory, fd: number): File => ({
-  size: () => fs.fstatSync(fd).size,
-  read(buffer, at) {
-    let done = 0;
-    for (let count = 1; count > 0 && done < buffer.length; done += count)
-      count = fs.readSync(fd, buffer, done, buffer.length - done, at + done);
-    return done;
-  },
-  write(bytes, at) {
-    directory.writtenBytes += bytes.length;
-    for (let done = 0; done < bytes.length;)
-      done += fs.writeSync(fd, bytes, done, bytes.length - done, at + done);
-  },
-  truncate: (size) => fs.ftruncateSync(fd, size),
-  sync: () => fs.fdatasyncSync(fd),
-  close: () => fs.closeSync(fd),
-});
+function hold(path: string, tryLock: (path: string) => Unlock | undefined): Held | undefined {
+  const unlock = tryLock(path);
+  return unlock && { unlock, identity: identify(path) };
+}
+
+const identify = (path: string) => fs.statSync(path, { bigint: true, throwIfNoEntry: false });
+
+const isSame = (one?: fs.BigIntStats, other?: fs.BigIntStats) =>
+  one !== undefined && one.ino === other?.ino && one.dev === other.dev;
 
 function createDurably(path: string) {
   const first = fs.mkdirSync(path, { recursive: true });

@@ -1,5 +1,5 @@
 /**
- * Takes the lock that the native crate takes: `flock` on the file `lock`.
+ * Takes the locks that the native crate takes: `flock` on the directory, and on its file `lock`.
  *
  * The lock belongs to an open file, so the system ends it with the process, even after `kill -9`.
  */
@@ -9,7 +9,7 @@ import { closeSync, constants, openSync } from "node:fs";
 
 import { NoriError } from "../error.ts";
 
-type Unlock = () => void;
+export type Unlock = () => void;
 
 declare const Deno:
   | {
@@ -21,20 +21,34 @@ declare const Deno:
   | undefined;
 
 /** Returns `undefined` if the file is locked already. */
-export function tryLock(path: string): Unlock | undefined {
+export const tryLockFile = (path: string) => tryLock(path, true);
+
+/** As `tryLockFile`. Nobody can remove this lock without the store. */
+export function tryLockDirectory(path: string): Unlock | undefined {
+  // Windows and NFS cannot lock a directory. The file's lock is the only one there.
+  const nothing = () => undefined;
+  try {
+    return process.platform === "win32" ? nothing : tryLock(path, false);
+  } catch {
+    return nothing;
+  }
+}
+
+function tryLock(path: string, isFile: boolean): Unlock | undefined {
   if (typeof Deno !== "undefined") {
-    const file = Deno.openSync(path, { read: true, write: true, create: true });
+    const file = Deno.openSync(path, { read: true, write: isFile, create: isFile });
     if (file.tryLockSync(true)) return () => file.close();
     file.close();
     return undefined;
   }
+  const access = isFile ? constants.O_RDWR | constants.O_CREAT : constants.O_RDONLY;
   const flags = LOCKING_FLAGS[process.platform];
-  return flags === undefined ? lockByHelper(path) : lockByOpening(path, flags);
+  return flags === undefined ? lockByHelper(path, access) : lockByOpening(path, access | flags);
 }
 
 /** Node has no `flock`. A child locks the open file that it inherits, and the lock outlives it. */
-function lockByHelper(path: string): Unlock | undefined {
-  const fd = openSync(path, READ_WRITE);
+function lockByHelper(path: string, flags: number): Unlock | undefined {
+  const fd = openSync(path, flags);
   const { status, error, stderr } = spawnSync("flock", ["-xn", "3"], {
     stdio: ["ignore", "ignore", "pipe", fd],
   });
@@ -47,7 +61,7 @@ function lockByHelper(path: string): Unlock | undefined {
 
 function lockByOpening(path: string, flags: number): Unlock | undefined {
   try {
-    const fd = openSync(path, READ_WRITE | flags);
+    const fd = openSync(path, flags);
     return () => closeSync(fd);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
@@ -56,7 +70,6 @@ function lockByOpening(path: string, flags: number): Unlock | undefined {
   }
 }
 
-const READ_WRITE = constants.O_RDWR | constants.O_CREAT;
 /** `O_EXLOCK`, which Node passes on but does not name. */
 const LOCKING_FLAGS: Partial<Record<NodeJS.Platform, number>> = {
   darwin: 0x20 | constants.O_NONBLOCK,

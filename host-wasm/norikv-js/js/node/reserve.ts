@@ -23,6 +23,7 @@ export class DiskReserve implements Reserve {
   }
 
   take(): Promise<void> {
+    this.#directory.verify();
     const size = (path: string) => fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     const others = this.#directory.list().filter((name) => name !== NAME);
     const stored = others.reduce((sum, name) => sum + size(join(this.#directory.path, name)), 0);
@@ -35,6 +36,7 @@ export class DiskReserve implements Reserve {
   }
 
   release(): Promise<void> {
+    this.#directory.verify();
     this.#until = 0;
     fs.rmSync(this.#path, { force: true });
     return Promise.resolve();

@@ -9,8 +9,10 @@ export interface Files {
   remove(name: string): void;
   /** Makes all earlier creations and removals durable. */
   syncNames(): void;
-  /** Does what `create` cannot wait for. Comes before each call that may change the store. */
-  prepare?(): Promise<void>;
+  /** Does what the engine cannot wait for. Comes before each call that may change the store. */
+  prepare(): void | Promise<void>;
+  /** Throws `Gone` if the files were removed or taken before this call, and in every later call. */
+  verify(): void | Promise<void>;
   /** Gives up the store. */
   close(): void;
 }

@@ -1,10 +1,11 @@
 /**
  * Runs an engine: its requests, and its flushes and compactions in slices between them.
  *
- * Invariant: changes run one at a time, in the order of their arrival.
+ * Invariants: changes run one at a time, in the order of their arrival. A sync resolves only if the
+ * files still existed when it began: open files take writes even after they were removed.
  */
 
-import { isQuota, NoriError, toError } from "../error.ts";
+import { Gone, isQuota, NoriError, toError } from "../error.ts";
 import type { Reply, Request, Transport } from "../transport.ts";
 import { Engine, Written } from "../wasm/norikv_js.js";
 import { type Files, type Reserve, RESERVE_BYTES } from "./files.ts";
@@ -24,6 +25,8 @@ export class Store {
   /** The last compaction for room, until a delete: the oldest snapshot then, and the bytes since. */
   #compacted: { snapshot: number | undefined; writtenBytes: number } | undefined;
   #isClosed = false;
+  /** Calls that do not sync trust the files until this time. */
+  #verifiedUntil = 0;
 
   /** Without `files`, the store is in memory. */
   constructor(files?: Files, reserve?: Reserve) {
@@ -40,18 +43,34 @@ export class Store {
 
   /** A client that may outlive this store needs receipts, so that it can repeat a write. */
   async execute(client: number, request: Request, needsReceipt: boolean): Promise<Reply> {
+    if (this.#files && performance.now() > this.#verifiedUntil) await this.verify();
     if (request.kind === "read") return this.#engine.read(client, request.message);
     return this.#change(async () => {
-      const isRepeated = this.#engine.isApplied(client, request.sequence);
-      const written = isRepeated
-        ? Written.NeedsSync
-        : await this.#apply(client, request, needsReceipt);
-      if (written === Written.NeedsSync)
-        await this.#sync().catch((thrown: unknown) => {
-          throw new NoriError("IO", `the write is not on the disk yet: ${toError(thrown).message}`);
-        });
-      return written !== Written.No;
+      try {
+        const isRepeated = this.#engine.isApplied(client, request.sequence);
+        const written = isRepeated
+          ? Written.NeedsSync
+          : await this.#apply(client, request, needsReceipt);
+        if (written === Written.NeedsSync)
+          await this.#sync().catch((thrown: unknown) => {
+            const why = `the write is not on the disk yet: ${toError(thrown).message}`;
+            throw new NoriError("IO", why);
+          });
+        return written !== Written.No;
+      } catch (thrown) {
+        // Removed files cause errors of any kind.
+        await this.verify();
+        throw thrown;
+      }
     });
+  }
+
+  /** Throws `Gone` if the store has lost its files. */
+  async verify() {
+    const until = performance.now() + VERIFIED_MS;
+    this.#verifiedUntil = 0;
+    await this.#files?.verify();
+    this.#verifiedUntil = until;
   }
 
   /** The clients that have receipts. */
@@ -62,7 +81,7 @@ export class Store {
   /** Frees what a client has left. If that fails, the next owner tries again. */
   forget(client: number) {
     this.#background(async () => {
-      await this.#files?.prepare?.();
+      await this.#files?.prepare();
       this.#engine.forget(client);
     });
   }
@@ -74,6 +93,13 @@ export class Store {
       clearTimeout(this.#syncTimer);
       try {
         await this.#sync().finally(() => this.#engine.close());
+      } catch (thrown) {
+        // Without its files, the store has nothing left to save.
+        const isGone = await this.verify().then(
+          () => false,
+          (why: unknown) => why instanceof Gone,
+        );
+        if (!isGone) throw thrown;
       } finally {
         this.#files?.close();
       }
@@ -90,8 +116,11 @@ export class Store {
   }
 
   /** A sync may append to the log. */
-  #sync(): Promise<void> {
-    return this.#withReserve(() => this.#engine.sync());
+  async #sync(): Promise<void> {
+    // The browser looks for the files while the sync blocks this thread.
+    const both = [this.verify(), this.#withReserve(() => this.#engine.sync())];
+    await Promise.allSettled(both);
+    await Promise.all(both);
   }
 
   async #put(write: () => Promise<Written>): Promise<Written> {
@@ -148,7 +177,7 @@ export class Store {
     if (this.#engine.isStalled()) await this.#catchUp();
     if (this.#engine.isStalled())
       throw this.#isFull ? new NoriError("QUOTA", FULL) : toError(this.#jobError ?? "no job runs");
-    await this.#files?.prepare?.();
+    await this.#files?.prepare();
     try {
       const written = this.#engine.write(client, receipt, message);
       if (this.#compacted) this.#compacted.writtenBytes += message.length;
@@ -173,7 +202,7 @@ export class Store {
   /** Does one slice of background work. Returns whether there may be more. */
   async #step(): Promise<boolean> {
     try {
-      await this.#files?.prepare?.();
+      await this.#files?.prepare();
       const hasWorked = this.#engine.step();
       // A job that has not come again after its pause is no longer needed.
       if (hasWorked || performance.now() > this.#failedAt + RETRY_MS) this.#jobError = undefined;
@@ -193,6 +222,7 @@ export class Store {
     const timer = this.#later(afterMs, async () => {
       this.#work = undefined;
       const dueMs = (await this.#step()) ? 0 : Math.max(this.#engine.nextDueMs() ?? Infinity, 10);
+      if (this.#jobError instanceof Gone) return;
       if (dueMs < Infinity) this.#scheduleWork(Math.min(dueMs, TIMER_MS_MAX));
     });
     this.#work = { timer, at };
@@ -235,6 +265,8 @@ const FULL = "the store has no room, and nothing was written; delete some keys, 
 const IDLE_MS = 100;
 /** Writes without `sync` reach the disk after this time. */
 const SYNC_MS = 1_000;
+/** In a browser, looking for the files takes as long as a put. */
+const VERIFIED_MS = 10;
 /** Longer than the engine's longest pause after a failed job. */
 const RETRY_MS = 2_000;
 const TIMER_MS_MAX = 3_600_000;

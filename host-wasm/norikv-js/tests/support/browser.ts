@@ -17,10 +17,15 @@ declare global {
 
 const TYPES: Record<string, string> = { ".js": "text/javascript", ".wasm": "application/wasm" };
 
-/** Serves `root` under a new origin, with no special headers. `/blank` is an empty page. */
+/**
+ * Serves `root` under a new origin, with no special headers. `/blank` is an empty page, and `/logout`
+ * clears the site's data.
+ */
 export async function serve(root = join(ROOT, "dist")): Promise<string> {
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "/", "http://localhost");
+    if (pathname === "/logout")
+      return void response.writeHead(200, { "clear-site-data": '"storage"' }).end();
     const type = { "content-type": TYPES[extname(pathname)] ?? "text/html" };
     (pathname === "/blank" ? Promise.resolve("") : readFile(join(root, pathname))).then(
       (body) => response.writeHead(200, type).end(body),
