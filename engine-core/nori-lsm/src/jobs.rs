@@ -77,6 +77,7 @@ impl Scheduler {
     ) -> Self {
         let rate = Rate::new(context.options.compaction_bytes_per_second);
         let jobs = Mutex::new(Queue::new(context.clock.now()));
+        let reserve = Reserve::new(tree.store.geometry());
         Self {
             context,
             tree,
@@ -87,7 +88,7 @@ impl Scheduler {
             waiting: AtomicU64::new(0),
             owed_nanos: AtomicU64::new(0),
             rate,
-            reserve: Reserve::default(),
+            reserve,
             scrub: Scrub::default(),
             counters: Counters::default(),
         }

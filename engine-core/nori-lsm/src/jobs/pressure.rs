@@ -117,6 +117,14 @@ impl Scheduler {
                 self.delete_failed_output();
                 Ok(())
             }
+            // The deletes that would make the job fit may be in the active memtable.
+            Err(error) if error.is_no_space() && self.writer.log().is_some() => {
+                self.writer.rotate_unless_empty();
+                if self.current.view().waiting.is_empty() {
+                    return Err(error);
+                }
+                self.work_on_full_disk(|view| self.pressure_of(view).level < PressureLevel::Stalled)
+            }
             other => other,
         }
     }

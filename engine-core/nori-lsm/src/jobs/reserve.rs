@@ -8,6 +8,7 @@
 //! The reserve is no file, so it costs no writes. It needs a block store that knows its free space. A
 //! host with a log of its own keeps its own reserve.
 
+use nori_env::Geometry;
 use nori_env::sync::{AtomicU64, Mutex, Ordering};
 use norikv_types::Mono;
 
@@ -19,8 +20,10 @@ use crate::read::view::View;
 use crate::tree::levels::Levels;
 
 /// What the writers know about the free space.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Reserve {
+    /// What a sync may waste, on a disk that cannot overwrite a unit safely.
+    padding_bytes: u64,
     /// The bytes that may be written before the free space is measured again.
     allowance: AtomicU64,
     /// The share of the tables, with the generation of the levels that it was computed for.
@@ -31,10 +34,12 @@ pub(crate) struct Reserve {
 /// The part of the reserve that depends on the tables.
 #[derive(Debug, Clone, Copy)]
 struct TableShare {
-    /// An upper bound on the output of one purge.
+    /// An upper bound on the output of one purge, and of the new manifest that it may begin.
     purge_bytes: u64,
     /// Room for the tombstones that make a purge due.
     tombstone_bytes: u64,
+    /// What the log takes to delete every key.
+    logged_bytes: u64,
 }
 
 /// Decides when a writer tries to make room, so that most refusals are quick.
@@ -49,6 +54,8 @@ struct Shortage {
     deletes_tried: u64,
     /// The cost of the deletes since the last attempt.
     spent: u64,
+    /// The free bytes after the last attempt.
+    available: u64,
 }
 
 /// Whether a writer may do background work.
@@ -66,6 +73,18 @@ pub(crate) enum Admitted {
     FromReserve,
 }
 
+impl Reserve {
+    pub(crate) fn new(geometry: Geometry) -> Self {
+        let is_padded = !geometry.psow;
+        Self {
+            padding_bytes: if is_padded { geometry.unit.into() } else { 0 },
+            allowance: AtomicU64::new(0),
+            tables: Mutex::default(),
+            shortage: Mutex::default(),
+        }
+    }
+}
+
 impl Scheduler {
     /// Checks that `batch` leaves the reserve free, and makes room if it does not.
     ///
@@ -74,7 +93,7 @@ impl Scheduler {
     /// job that this call stepped, unless it lacked space.
     #[inline]
     pub(crate) fn keep_reserve(&self, batch: &Batch, mode: Mode) -> Result<Admitted, Error> {
-        let cost = cost_of(batch);
+        let cost = self.cost_of(batch);
         let spend = |allowance: u64| allowance.checked_sub(cost);
         let allowance = &self.reserve.allowance;
         if self.writer.log().is_none()
@@ -91,21 +110,27 @@ impl Scheduler {
 
     #[cold]
     fn write_in_shortage(&self, batch: &Batch, mode: Mode) -> Result<Admitted, Error> {
-        let (cost, only_deletes) = (cost_of(batch), batch.only_deletes());
+        let (cost, only_deletes) = (self.cost_of(batch), batch.only_deletes());
         let is_due = self.is_attempt_due(batch, only_deletes);
         if is_due {
             self.start_making_room();
             if mode == Mode::Wait {
                 self.work_for_room(cost)?;
+                // The last resort: a few deletes may hide much.
+                if !only_deletes && self.measure(cost).is_err() {
+                    self.writer.rotate_unless_empty();
+                    self.work_for_room(cost)?;
+                }
             }
         }
         let Err(refusal) = self.measure(cost) else {
             return Ok(Admitted::WithRoom);
         };
         if is_due {
+            let available = self.tree.store.available_bytes().unwrap_or(0);
             let mut shortage = self.reserve.shortage.lock();
             let pause = self.context.options.retry * (1 << shortage.failures.min(6));
-            shortage.spent = 0;
+            (shortage.spent, shortage.available) = (0, available);
             shortage.failures = shortage.failures.saturating_add(1);
             shortage.retry_at = self.context.clock.now() + pause;
             if !only_deletes {
@@ -143,17 +168,30 @@ impl Scheduler {
 
     fn reserve_bytes(&self) -> u64 {
         let tables = self.table_share();
-        let log_bytes = self.writer.log().map_or(0, |wal| wal.upcoming_bytes());
         self.unflushed_bytes()
-            + log_bytes
+            + self.log_share()
             + tables.tombstone_bytes
             + tables.purge_bytes
             + self.margin_bytes()
     }
 
+    /// The log frees a segment only once it has begun the next one. A small store never gets that far.
+    fn log_share(&self) -> u64 {
+        let upcoming = self.writer.log().map_or(0, |wal| wal.upcoming_bytes());
+        let segment_bytes = self.context.options.log_segment_bytes;
+        let most = self.writer.log_bytes() + self.table_share().logged_bytes;
+        upcoming.max(segment_bytes.min(SMALL_SEGMENT_BYTES).min(most))
+    }
+
     /// Room for edits of the manifest. A smaller memtable is also not worth a table of its own.
     fn margin_bytes(&self) -> u64 {
-        self.context.options.memtable_bytes.min(MARGIN_BYTES_MAX)
+        let memtable_bytes = self.context.options.memtable_bytes.min(MARGIN_BYTES_MAX);
+        memtable_bytes.max(MARGIN_PADDINGS * self.reserve.padding_bytes)
+    }
+
+    /// The bytes that `batch` takes in a memtable or in the log, roughly.
+    fn cost_of(&self, batch: &Batch) -> u64 {
+        batch.bytes() + 4 * ENTRY_BYTES * u64::from(batch.len()) + self.reserve.padding_bytes
     }
 
     fn unflushed_bytes(&self) -> u64 {
@@ -167,7 +205,11 @@ impl Scheduler {
         match *cached {
             Some((generation, share)) if generation == levels.generation => share,
             _ => {
-                let share = TableShare::of(levels, self.context.options.table_bytes);
+                let share = TableShare::of(
+                    levels,
+                    self.context.options.table_bytes,
+                    self.reserve.padding_bytes,
+                );
                 *cached = Some((levels.generation, share));
                 share
             }
@@ -179,14 +221,19 @@ impl Scheduler {
     /// number of deletes has doubled.
     fn is_attempt_due(&self, batch: &Batch, only_deletes: bool) -> bool {
         let room = (self.table_share().tombstone_bytes / 8).max(self.margin_bytes() / 2);
+        let available = self.tree.store.available_bytes().unwrap_or(0);
         let mut shortage = self.reserve.shortage.lock();
         let has_news = if only_deletes {
             // A range may hold any number of keys.
             let has_range = batch.any(|kind, _, _| kind == WriteKind::RangeDelete);
             let deleted = u64::from(batch.len()) + if has_range { shortage.deletes } else { 0 };
             shortage.deletes = shortage.deletes.saturating_add(deleted).min(u64::MAX / 4);
-            shortage.spent += cost_of(batch);
-            shortage.spent >= room
+            shortage.spent += self.cost_of(batch);
+            // The log takes a whole segment at once.
+            shortage
+                .spent
+                .max(shortage.available.saturating_sub(available))
+                >= room
         } else {
             shortage.deletes > 2 * shortage.deletes_tried
         };
@@ -243,11 +290,14 @@ impl Scheduler {
     /// # Errors
     /// `Reserve`, if there are none.
     pub(super) fn room_for_compaction(&self) -> Result<u64, Error> {
-        let (Some(wal), Some(available)) = (self.writer.log(), self.tree.store.available_bytes())
-        else {
+        let available = self
+            .writer
+            .log()
+            .and_then(|_| self.tree.store.available_bytes());
+        let Some(available) = available else {
             return Ok(u64::MAX);
         };
-        let needed = wal.upcoming_bytes() + self.margin_bytes();
+        let needed = self.log_share() + self.margin_bytes();
         available.checked_sub(needed).ok_or_else(|| {
             self.reserve.allowance.store(0, Ordering::Relaxed);
             Error::Reserve { available, needed }
@@ -256,36 +306,39 @@ impl Scheduler {
 }
 
 impl TableShare {
-    fn of(levels: &Levels, table_bytes: u64) -> Self {
-        let (mut purge_bytes, mut key_bytes) = (0, 0);
+    fn of(levels: &Levels, table_bytes: u64, padding_bytes: u64) -> Self {
+        let (mut purge_bytes, mut key_bytes, mut entries, mut manifest_bytes) = (0, 0, 0, 0);
         for unit in purge::units(levels) {
             let (mut own, mut values) = (0, 0);
             for table in unit.tables {
                 let properties = table.table.properties();
+                manifest_bytes += MANIFEST_ENTRY_BYTES;
                 own += table.meta().size;
                 values += table.bytes() - table.meta().size;
+                entries += properties.entries;
                 key_bytes += properties.key_bytes + ENTRY_BYTES * properties.entries;
             }
             // A purge moves only the values of files that are mostly dead.
             purge_bytes = u64::max(purge_bytes, own + values.min(table_bytes));
         }
         Self {
-            purge_bytes,
+            purge_bytes: purge_bytes + manifest_bytes,
             // A purge is due once a quarter of a table is deleted.
             tombstone_bytes: key_bytes / 3,
+            logged_bytes: key_bytes + entries * (3 * ENTRY_BYTES + padding_bytes),
         }
     }
-}
-
-/// The bytes that `batch` takes in a memtable, roughly.
-fn cost_of(batch: &Batch) -> u64 {
-    batch.bytes() + 4 * ENTRY_BYTES * u64::from(batch.len())
 }
 
 /// A batch takes room in a table, and in a segment of the log that may be twice as long.
 const COPIES: u64 = 3;
 /// What an entry takes in a table besides its key and its value.
 const ENTRY_BYTES: u64 = 12;
+/// What a table takes in the manifest, roughly.
+const MANIFEST_ENTRY_BYTES: u64 = 128;
 const MARGIN_BYTES_MAX: u64 = 64 << 10;
+const MARGIN_PADDINGS: u64 = 8;
+/// The size of the segment in which a log continues after it has shrunk.
+const SMALL_SEGMENT_BYTES: u64 = 1 << 20;
 /// A flush of all memtables, a flush of the oldest, and a compaction.
 const FAILED_JOBS_MAX: u32 = 3;

@@ -16,10 +16,11 @@ impl World<'_> {
         let (prng, sizes) = (&mut prng_of(self.config.seed), &self.config.engine);
         // Few keys fit into a disk that is hardly larger than the reserve, so counts would not compare.
         let unit = u64::from(self.config.disk.unit);
-        let reserve = 2 * sizes.log_segment_bytes + 4 * (sizes.table_bytes + sizes.memtable_bytes);
-        let room = reserve + 16 * unit + pick(prng, [4, 16, 48]) * 1_024;
+        let reserve = 3 * sizes.log_segment_bytes + 4 * (sizes.table_bytes + sizes.memtable_bytes);
+        let room = reserve + 24 * unit + pick(prng, [16, 32, 64]) * 1_024;
         self.disk.set_capacity(Some(self.disk.used() + room));
-        let value_bytes = self.config.value_bytes_max / (1 + draw(prng, 2));
+        // Large values keep the run short.
+        let value_bytes = self.config.batch_bytes_max() / (2 + draw(prng, 2));
         let first = self.fill(lsm, 0, value_bytes)?;
         for number in 0..first {
             if let Err(error) = lsm.delete(&key(number)) {
