@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
@@ -47,6 +47,18 @@ test("a store fails when its files are removed from its directory", async () => 
     await assert.rejects(db.put("key", "lost", { sync: true }), CLOSED);
     await db.close();
   }
+});
+
+test("a store fails when its files are restored under their names", async () => {
+  const path = folder();
+  const db = await open(path);
+  for (const name of readdirSync(path).filter((name) => name !== "lock")) {
+    const saved = readFileSync(join(path, name));
+    rmSync(join(path, name));
+    writeFileSync(join(path, name), saved);
+  }
+  await assert.rejects(db.put("key", "lost", { sync: true }), CLOSED);
+  await db.close();
 });
 
 test("a store goes on without its file lock, but not with another one", async () => {

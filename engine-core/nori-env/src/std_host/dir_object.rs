@@ -113,10 +113,16 @@ impl BlockObject for DirObject {
         if self.dir.is_gone() {
             return Err(self.id.error(IoErrorKind::Gone, IoOp::Sync, 0));
         }
+        let mut is_named = true;
         let mut synced = self.with_file(|file| {
             self.slot.set_dirty(false);
-            file.sync_data()
+            file.sync_data()?;
+            is_named = self.dir.names(self.id, file)?;
+            Ok(())
         });
+        if !is_named && self.dir.notice_loss(self.id, &self.slot) {
+            return Err(self.id.error(IoErrorKind::Gone, IoOp::Sync, 0));
+        }
         if synced.is_ok() && !self.entry_durable.load(Ordering::Acquire) {
             synced = self.dir.sync_entries();
             self.entry_durable.store(synced.is_ok(), Ordering::Release);

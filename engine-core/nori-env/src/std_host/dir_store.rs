@@ -22,7 +22,7 @@ use crate::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, Objec
 ///
 /// If the directory of a locked store is removed, moved or replaced, syncs and changes of names fail
 /// with [`IoErrorKind::Gone`]. So the store acknowledges nothing that is lost, and never touches the
-/// files of a successor.
+/// files of a successor. The same holds once a sync finds its own file removed or replaced.
 ///
 /// # Open files
 /// All locked stores of a process share one bound on open files: a quarter of the process's limit
@@ -54,7 +54,7 @@ pub(super) struct Dir {
     files: Arc<OpenFiles>,
     /// The user has set that bound.
     is_bounded: AtomicBool,
-    /// The live handles, by object and serial number.
+    /// The live handles of the objects that have a name, by object and serial number.
     handles: Mutex<BTreeMap<(ObjectId, u64), Handle>>,
     /// Opening an object takes the read lock and removing a name takes the write lock, so a removal
     /// sees every handle.
@@ -216,6 +216,34 @@ impl Dir {
         holder.is_gone
     }
 
+    /// Whether the name `id` leads to `file`.
+    pub(super) fn names(&self, id: ObjectId, file: &File) -> io::Result<bool> {
+        Ok(os::Identity::of(file)?.is_at(&self.file(id)))
+    }
+
+    /// The file in `slot` has lost its name `id`. If another program did that, the store is gone.
+    /// Returns whether it is.
+    pub(super) fn notice_loss(&self, id: ObjectId, slot: &Slot) -> bool {
+        // The store itself may be removing the name.
+        let is_named = {
+            let _names = self.names.read();
+            self.handles.lock().contains_key(&(id, slot.serial))
+        };
+        let mut holder = self.holder.lock();
+        let holder = holder.as_mut().filter(|_| is_named);
+        holder.is_some_and(|holder| {
+            holder.is_gone = true;
+            true
+        })
+    }
+
+    /// The store has removed the name `id`. Its handles are pinned, and need it no more.
+    fn unname(&self, id: ObjectId) {
+        let mut handles = self.handles.lock();
+        let own = handles.extract_if((id, 0)..=(id, u64::MAX), |_, _| true);
+        own.for_each(drop);
+    }
+
     /// Whether there are handles, and none of their files is left.
     fn is_emptied(&self) -> bool {
         let handles = self.handles.lock();
@@ -336,6 +364,7 @@ impl BlockStore for DirStore {
         let _names = self.dir.names.write();
         self.dir.pin(old).map_err(failed)?;
         fs::rename(self.dir.file(old), self.dir.file(new)).map_err(failed)?;
+        self.dir.unname(old);
         Ok(self.object(new, file, 0, true))
     }
 
@@ -346,7 +375,9 @@ impl BlockStore for DirStore {
             .dir
             .pin(id)
             .and_then(|()| fs::remove_file(self.dir.file(id))))
-        .map_err(|error| object_error(&error, id, IoOp::Delete, 0))
+        .map_err(|error| object_error(&error, id, IoOp::Delete, 0))?;
+        self.dir.unname(id);
+        Ok(())
     }
 
     fn link(&self, from: ObjectId, to: ObjectId) -> Result<(), IoError> {

@@ -24,7 +24,7 @@ export class Directory implements Files {
   readonly #directory: Held;
   #lock: Held;
   /** The files that this store has opened, and not removed. */
-  readonly #names = new Set<string>();
+  readonly #names = new Map<string, fs.BigIntStats>();
   #gone: Gone | undefined;
 
   constructor(path: string) {
@@ -55,7 +55,7 @@ export class Directory implements Files {
     if (isSame(lock, this.#lock.identity)) return;
     const isHere = isSame(identify(this.path), this.#directory.identity);
     if (!isHere) throw this.#lose(`${this.path} was removed or replaced`);
-    for (const name of this.#names) this.#expect(name);
+    for (const name of this.#names.keys()) this.#expect(name);
     // Earlier releases know only this file, and one of them may have written meanwhile.
     const again = lock ? undefined : hold(this.#lockPath, tryLockFile);
     if (!again) throw this.#lose(`another process has replaced ${this.#lockPath}`);
@@ -93,7 +93,7 @@ export class Directory implements Files {
   #open(name: string, flags: string): File {
     this.verify();
     const fd = fs.openSync(join(this.path, name), flags);
-    this.#names.add(name);
+    this.#names.set(name, fs.fstatSync(fd, { bigint: true }));
     return {
       size: () => fs.fstatSync(fd).size,
       read(buffer, at) {
@@ -119,7 +119,8 @@ export class Directory implements Files {
 
   #expect(name: string) {
     const path = join(this.path, name);
-    if (!identify(path)) throw this.#lose(`${path} was removed`);
+    if (!isSame(identify(path), this.#names.get(name)))
+      throw this.#lose(`${path} was removed or replaced`);
   }
 
   #lose(why: string): Gone {

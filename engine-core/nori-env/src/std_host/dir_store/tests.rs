@@ -107,6 +107,30 @@ fn store_whose_files_are_gone_syncs_nothing_and_spares_its_successor() {
 }
 
 #[test]
+#[cfg(unix)]
+fn file_that_was_replaced_under_its_name_syncs_nothing() {
+    for is_restored in [false, true] {
+        let root = tempfile::tempdir().unwrap();
+        let (_store, log) = with_log(root.path());
+        let path = root.path().join(std::format!("{}", log.id()));
+        let saved = fs::read(&path).unwrap();
+        fs::remove_file(&path).unwrap();
+        if is_restored {
+            fs::write(&path, saved).unwrap();
+        }
+        assert_eq!(log.sync().unwrap_err().kind, IoErrorKind::Gone);
+    }
+}
+
+#[test]
+fn object_that_the_store_has_deleted_still_syncs() {
+    let root = tempfile::tempdir().unwrap();
+    let (store, log) = with_log(root.path());
+    store.delete(log.id()).unwrap();
+    log.sync().unwrap();
+}
+
+#[test]
 fn other_files_are_not_objects() {
     let root = tempfile::tempdir().unwrap();
     let store = DirStore::open(root.path()).unwrap();
