@@ -16,13 +16,20 @@ pub(crate) async fn query(uri: &Uri, body: Body, known: &[&str]) -> Result<Query
         return Ok(query);
     }
     let body = read_body(body).await?;
-    match named_in(&String::from_utf8_lossy(&body), known) {
-        Some(name) => Err(invalid(format!(
+    let body = String::from_utf8_lossy(&body)
+        .replace("%5F", "_")
+        .replace("%5f", "_");
+    if let Some(name) = named_in(&body, known) {
+        return Err(invalid(format!(
             "the body names the parameter {name}, but this route reads no body; \
              put it into the URL, as in ?{name}=…"
-        ))),
-        None => Ok(query),
+        )));
     }
+    if named_in(&body, &["dry_run"]).is_some() {
+        let why = "the body asks for a dry run, but only the deletion of a range has one";
+        return Err(invalid(why.to_owned()));
+    }
+    Ok(query)
 }
 
 /// The first parameter of `known` that `body` names as a form, as JSON or as a multipart form does.

@@ -143,6 +143,7 @@ async fn parameter_in_the_body_is_refused_before_it_reaches_the_node() {
         ("DELETE", "/kv?prefix=a", r#"{"dryRun" : true}"#, "dry_run"),
         ("DELETE", "/kv?prefix=a", multipart, "dry_run"),
         ("DELETE", "/kv?prefix=a", "é=ü&to=ab", "to"),
+        ("DELETE", "/kv?prefix=a", "dry%5Frun=true", "dry_run"),
         ("DELETE", "/kv/k", "existed=true", "existed"),
         ("POST", "/incr/k", r#"{"by":5}"#, "by"),
         ("PUT", "/ttl/k?ttl=1s", "ttl=1h", "ttl"),
@@ -155,6 +156,9 @@ async fn parameter_in_the_body_is_refused_before_it_reaches_the_node() {
         let message = error_of(response).await.message;
         assert!(message.contains(&format!("?{name}=")), "{message}");
     }
+    let request = Request::delete("/kv/k").body(Body::from("dry_run=true"));
+    let error = error_of(ask(&service, request.unwrap()).await).await;
+    assert!(error.message.contains("dry run"), "{error}");
     assert!(service.asked.lock().unwrap().is_empty());
 }
 
