@@ -168,9 +168,10 @@ fn long_timeout_client(target: &Target) -> Result<Client> {
 /// A client for a lock. A renewal has a third of `ttl`, and must get past a node that hangs.
 fn lock_client(target: &Target, ttl: Duration, wait: Option<Duration>) -> Result<Client> {
     client_with(target, |config| {
-        config.timeout = config
-            .timeout
-            .max(wait.map_or(LONG_TIMEOUT, |wait| wait.min(LONG_TIMEOUT)));
+        // With a limit the waiter repeats even its first attempt, and a long one would overrun it.
+        if wait.is_none() {
+            config.timeout = target.timeout().unwrap_or(LONG_TIMEOUT);
+        }
         config.attempt_timeout = (ttl / 9).clamp(ATTEMPT_TIMEOUT_MIN, config.attempt_timeout);
     })
 }
