@@ -68,6 +68,8 @@ impl Export<'_> {
                 .and_then(|()| out.flush())
                 .context("writing the export")?;
             progress(count);
+            // On a slow disk the next page is always ready, and the caller would see no signal.
+            tokio::task::yield_now().await;
         }
         Ok(omitted_expiries)
     }

@@ -17,11 +17,14 @@ use crate::output;
 use crate::records::Format;
 
 /// The signals after which the temporary file is removed. `ulimit -f` causes the last one.
-const SIGNALS: [Signal; 5] = [
+const SIGNALS: [Signal; 8] = [
+    Signal::SIGALRM,
     Signal::SIGHUP,
     Signal::SIGINT,
     Signal::SIGQUIT,
     Signal::SIGTERM,
+    Signal::SIGUSR1,
+    Signal::SIGUSR2,
     Signal::SIGXFSZ,
 ];
 

@@ -30,7 +30,7 @@ pub(crate) struct Replacement {
     target: PathBuf,
     /// The target, if it exists.
     old: Option<File>,
-    /// False if a rename would lose the target's owner, its ACL or its other names.
+    /// False if a rename would lose the target's owner, its extended attributes or its other names.
     may_rename: bool,
 }
 
@@ -163,10 +163,15 @@ fn folder_of(path: &Path) -> &Path {
 
 /// Gives `new` the owner and mode of `old`. Returns whether it can then take the place of `old`.
 fn adopts(new: &File, old: &File) -> bool {
-    let has_acl = rustix::fs::fgetxattr(old, "system.posix_acl_access", &mut [0_u8; 0]).is_ok();
+    let mut names = [0_u8; 1_024];
+    let has_attributes = match rustix::fs::flistxattr(old, &mut names) {
+        // The system labels a new file itself.
+        Ok(length) => ![&b""[..], b"security.selinux\0"].contains(&&names[..length]),
+        Err(why) => why == rustix::io::Errno::RANGE,
+    };
     old.metadata().is_ok_and(|old| {
         old.nlink() == 1
-            && !has_acl
+            && !has_attributes
             && fchown(new, Some(old.uid()), Some(old.gid())).is_ok()
             && new.set_permissions(old.permissions()).is_ok()
     })

@@ -9,6 +9,7 @@ use crate::records::LeftOut;
 #[derive(Debug, Default)]
 pub(super) struct Omissions {
     fields: BTreeSet<String>,
+    ttls: u64,
     leases: u64,
     flags: u64,
 }
@@ -16,6 +17,7 @@ pub(super) struct Omissions {
 impl Omissions {
     /// Counts the record in `line`. Returns a message for each field that no earlier record had.
     pub(super) fn add(&mut self, line: u64, left_out: LeftOut) -> Vec<String> {
+        self.ttls += u64::from(left_out.ttl);
         self.leases += u64::from(left_out.lease);
         self.flags += u64::from(left_out.flags);
         let mut messages = Vec::new();
@@ -33,9 +35,10 @@ impl Omissions {
         messages
     }
 
-    /// How many keys lose a lease or flags.
+    /// How many keys lose a time to live, a lease or flags.
     pub(super) fn totals(&self) -> impl Iterator<Item = String> {
         let totals = [
+            ("keys whose expires_at_ms overrides their ttl_ms", self.ttls),
             ("keys that lose their lease or session", self.leases),
             ("keys that lose their flags", self.flags),
         ];

@@ -65,6 +65,7 @@ impl Dump {
         Ok(Parsed {
             left_out: LeftOut {
                 fields: fields.other_than(&KNOWN),
+                ttl: false,
                 lease: is_set("lease") || is_set("Session"),
                 flags: is_set("flags") || is_set("Flags"),
             },

@@ -31,20 +31,16 @@ pub(super) fn read(text: &[u8]) -> Result<Parsed, String> {
         expires_at_ms,
     };
     let fields = Fields::of(text);
-    let mut ignored = fields.other_than(&FIELDS);
-    let ttl_ms = match fields.get("ttl_ms") {
-        Some(_) if expires_at_ms.is_some() => {
-            ignored.push("ttl_ms".to_owned());
-            None
-        }
-        Some(number) => Some(ttl_ms(number)?),
-        None => None,
-    };
+    let ttl = fields.get("ttl_ms");
     Ok(Parsed {
         record,
-        ttl_ms,
+        ttl_ms: ttl
+            .filter(|_| expires_at_ms.is_none())
+            .map(ttl_ms)
+            .transpose()?,
         left_out: LeftOut {
-            fields: ignored,
+            fields: fields.other_than(&FIELDS),
+            ttl: ttl.is_some() && expires_at_ms.is_some(),
             ..LeftOut::default()
         },
     })

@@ -20,6 +20,8 @@ pub(crate) struct Parsed {
 pub(crate) struct LeftOut {
     /// The names of the fields that the format does not know.
     pub(crate) fields: Vec<String>,
+    /// A `ttl_ms` beside an `expires_at_ms`.
+    pub(crate) ttl: bool,
     /// A lease of etcd, or a session of Consul.
     pub(crate) lease: bool,
     /// The flags of Consul.
