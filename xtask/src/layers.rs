@@ -62,8 +62,9 @@ const ENGINE: [(&str, &[&str]); 16] = [
 ];
 
 /// What each native crate may depend on besides the engine.
-const NATIVE: [(&str, &[&str]); 18] = [
+const NATIVE: [(&str, &[&str]); 19] = [
     ("keyvalue-conformance", &[]),
+    ("norikv-harness", &[]),
     ("norikv-api", &[]),
     ("norikv-protobuf", &["norikv-api"]),
     ("norikv-frontend", &["norikv-api"]),

@@ -4,28 +4,14 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
-use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use norikv_bench::Scratch;
+use norikv_harness::binary;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 const HARNESS: &str = env!("CARGO_BIN_EXE_norikv-bench");
-
-fn norikv() -> PathBuf {
-    if let Some(path) = std::env::var_os("NORIKV_BIN") {
-        return path.into();
-    }
-    let folder = Path::new(HARNESS).parent().expect("a folder");
-    let profile = folder.file_name().and_then(|name| name.to_str());
-    let profile = profile.filter(|name| *name != "debug").unwrap_or("dev");
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["build", "--quiet", "--package", "norikv-server"]);
-    let status = cargo.args(["--profile", profile]).status();
-    assert!(status.expect("cargo runs").success());
-    folder.join("norikv")
-}
 
 /// A quick run with its data in `scratch`.
 fn cluster(scratch: &Scratch, arguments: &str) -> Command {
@@ -61,7 +47,7 @@ fn assert_nothing_is_left(scratch: &Scratch) {
 fn a_quick_run_gives_every_figure_and_leaves_nothing_behind() {
     let scratch = Scratch::make(None).expect("a folder");
     let mut command = cluster(&scratch, "--json --clients 4");
-    command.arg("--norikv").arg(norikv());
+    command.arg("--norikv").arg(binary());
     let (succeeded, json, errors) = run(command.arg("--out").arg(scratch.join("out")));
     assert!(succeeded, "{errors}");
     assert_nothing_is_left(&scratch);
@@ -145,7 +131,7 @@ fn invalid_options_are_explained() {
 fn comparison_measures_both_builds_in_every_round_and_leaves_nothing_behind() {
     let scratch = Scratch::make(None).expect("a folder");
     let mut command = Command::new(HARNESS);
-    command.arg("compare").args([norikv(), norikv()]);
+    command.arg("compare").args([binary(), binary()]);
     command.args("--json --rounds 2 --seconds 0.05 --clients 16 --groups 2 --keys 1000".split(' '));
     let (succeeded, json, errors) = run(command.arg("--dir").arg(scratch.join("data")));
     assert!(succeeded, "{errors}");

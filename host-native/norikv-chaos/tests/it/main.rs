@@ -3,15 +3,13 @@
 //! `NORIKV_BIN` names the `norikv` binary; unset, it is built in the profile of this test.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on should stop")]
 
-mod binary;
-
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde_json::Value;
 
-use binary::norikv;
+use norikv_harness::binary;
 
 /// Lets one test at a time run a cluster. An unoptimised cluster under load needs a core, and its
 /// calls time out if it shares that core with another cluster.
@@ -57,7 +55,7 @@ fn a_short_run_with_every_fault_has_no_violation() {
     let output = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"))
         .args(["--short", "--seed", "1", "--minutes", "0.4", "--json"])
         .arg("--binary")
-        .arg(norikv())
+        .arg(binary())
         .arg("--dir")
         .arg(scratch.path())
         .output()
@@ -126,7 +124,7 @@ fn writes_to_every_group_that_a_killed_node_led_resume() {
     let output = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"))
         .args(["failover", "--kills", "4", "--json"])
         .arg("--binary")
-        .arg(norikv())
+        .arg(binary())
         .arg("--dir")
         .arg(scratch.path())
         .output()
@@ -156,10 +154,9 @@ fn writes_to_every_group_that_a_killed_node_led_resume() {
 /// Upgrades a build to itself, which tests the plan without an older release.
 #[test]
 fn an_upgrade_under_load_restarts_every_node_and_no_call_fails() {
-    let binary = norikv();
     let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
     plan.args(["upgrade", "--minutes", "0.3", "--json", "--from"]);
-    let report = run_plan(plan.arg(&binary), &binary);
+    let report = run_plan(plan.arg(binary()), binary());
     let restarts = report["restarts"].as_array().unwrap();
     let upgraded = restarts.iter().filter(|own| own["upgraded"] == true);
     assert_eq!(upgraded.count(), 3, "{report:#}");
@@ -172,7 +169,7 @@ fn an_upgrade_under_load_restarts_every_node_and_no_call_fails() {
 fn no_call_fails_while_members_join_get_lost_leave_and_restart() {
     let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
     plan.args(["cluster", "--minutes", "0.1", "--json"]);
-    let report = run_plan(&mut plan, &norikv());
+    let report = run_plan(&mut plan, binary());
     let changes = report["changes"].as_array().unwrap();
     for (what, least) in [
         ("joins by invitation", 4),

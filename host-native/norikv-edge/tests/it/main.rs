@@ -2,16 +2,11 @@
 //! their folder, `target/components` unless set.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on should stop")]
 
-#[path = "../../../norikv-chaos/tests/it/binary.rs"]
-mod binary;
 mod component_crash;
 mod component_disk;
 mod component_fs;
 mod component_host;
 mod conformance;
-#[expect(dead_code, reason = "applications are asked, and seldom sent anything")]
-#[path = "../../../norikv-server/tests/it/http.rs"]
-mod http;
 mod manual;
 mod run;
 mod serve;

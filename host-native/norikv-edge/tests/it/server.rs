@@ -4,10 +4,9 @@ use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};
 
-use tempfile::TempDir;
+use norikv_harness::{cluster, http};
 
-use crate::binary::norikv;
-use crate::{component_path, http};
+use crate::component_path;
 
 /// Killed when it is dropped.
 pub(crate) struct Server {
@@ -17,8 +16,7 @@ pub(crate) struct Server {
 
 /// One node, run by `norikv dev`, and its folder.
 pub(crate) struct Cluster {
-    dev: Child,
-    folder: TempDir,
+    dev: cluster::Cluster,
     pub(crate) endpoint: String,
 }
 
@@ -96,45 +94,17 @@ impl Drop for Server {
 
 impl Cluster {
     pub(crate) fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let mut dev = Command::new(norikv())
-            .args(["dev", "--nodes", "1", "--output", "json", "--data-dir"])
-            .arg(folder.path())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let mut lines = BufReader::new(dev.stdout.take().unwrap()).lines();
-        let node = lines.next().unwrap().unwrap();
-        let (_, endpoint) = node.split_once("\"http\":\"").unwrap();
-        let (endpoint, _) = endpoint.split_once('"').unwrap();
-        let is_ready = |line: &String| line.contains("\"ready\":true");
-        let ready = lines.map(Result::unwrap).find(is_ready);
-        assert!(ready.is_some(), "dev ended");
+        let dev = cluster::Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
         Self {
-            endpoint: endpoint.to_owned(),
+            endpoint: dev.nodes[0].http.clone(),
             dev,
-            folder,
         }
     }
 
     /// What a client command prints.
     pub(crate) fn norikv(&self, args: &[&str]) -> String {
-        let mut command = Command::new(norikv());
-        let output = command
-            .arg("--data-dir")
-            .arg(self.folder.path())
-            .args(args)
-            .output()
-            .unwrap();
+        let output = self.dev.run(args);
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        // Its node ends with `dev`.
-        let _ended_already = self.dev.kill();
-        let _ended_already = self.dev.wait();
     }
 }

@@ -11,6 +11,7 @@ fn split(text: &str) -> (&str, &str) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn nodes_find_each_other_by_name_and_advertise_theirs() {
     let cluster = Cluster::start();
     assert!(cluster.run(&["put", "k", "v"]).status.success());

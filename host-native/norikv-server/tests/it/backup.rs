@@ -147,6 +147,7 @@ fn expect_consistent_pairs(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn backup_under_load_is_consistent_and_restores_into_any_cluster_size() {
     let old = Cluster::start();
     let folder = TempDir::new().unwrap();
@@ -194,6 +195,14 @@ fn backup_under_load_is_consistent_and_restores_into_any_cluster_size() {
             "{changes:?}"
         );
     });
+    // The writers have changed keys that the scan had read too.
+    let mut list = old.command(&["backup", "list"]);
+    let table = output_text(&list.arg(&store).output().unwrap());
+    let row = table.lines().find_map(|row| row.split_once("every key"));
+    let listed = row.unwrap().1.split_whitespace().next().unwrap();
+    let count = output_text(&old.run(&["scan", "--count"]));
+    assert_eq!(listed, count.trim(), "{table}");
+
     for key in ["key-7", "key-8"] {
         assert!(old.run(&["del", key]).status.success());
     }

@@ -8,6 +8,7 @@ use crate::cluster::{Cluster, start};
 use crate::{http, norikv, output_text, wait_for};
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn key_over_1024_bytes_is_refused_with_the_limit() {
     let cluster = Cluster::start();
     let address = &cluster.nodes[0].http;
@@ -22,6 +23,7 @@ fn key_over_1024_bytes_is_refused_with_the_limit() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn value_over_1_mib_is_refused_as_too_large() {
     let cluster = Cluster::start();
     let address = &cluster.nodes[0].http;
@@ -47,6 +49,7 @@ fn value_over_1_mib_is_refused_as_too_large() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn malformed_import_line_is_reported_and_import_continues() {
     let cluster = Cluster::start();
     let file = cluster.folder.path().join("records.tsv");
@@ -84,6 +87,7 @@ fn malformed_import_line_is_reported_and_import_continues() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_certificate_of_another_authority_or_node_is_refused() {
     let cluster = Cluster::start();
     let [first, second, _] = &cluster.nodes[..] else {
@@ -131,6 +135,7 @@ fn a_certificate_of_another_authority_or_node_is_refused() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_taken_port_is_named_with_its_node() {
     let cluster = Cluster::start();
     let taken = cluster.nodes[1].http.clone();
@@ -150,6 +155,7 @@ fn a_taken_port_is_named_with_its_node() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_data_directory_of_another_cluster_is_refused() {
     let (one, other) = (Cluster::start(), Cluster::start());
     assert!(one.run(&["put", "k", "v"]).status.success());
@@ -175,6 +181,7 @@ fn a_data_directory_of_another_cluster_is_refused() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_data_directory_in_use_is_locked() {
     let cluster = Cluster::start();
     let config = cluster.nodes[0].folder.join("norikv.toml");
@@ -208,6 +215,7 @@ fn a_data_directory_in_use_is_locked() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn corrupt_file_is_reported_and_never_misread() {
     let cluster = Cluster::start();
     for key in 0..50 {

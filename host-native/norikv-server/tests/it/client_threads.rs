@@ -6,6 +6,7 @@ use crate::cluster::Cluster;
 use crate::output_text;
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn clients_are_served_with_and_without_threads_of_their_own() {
     let mut folder = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]).stop();
     let config = folder.path().join("node-1/norikv.toml");

@@ -8,6 +8,7 @@ use crate::cluster::Cluster;
 use crate::{norikv, output_text};
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn broken_pipe_ends_a_command_silently() {
     for args in [
         &["completion", "bash"][..],
@@ -49,7 +50,7 @@ fn get_prints_exact_bytes_and_adds_a_newline_only_on_a_terminal() {
     }
     let get = format!(
         "{} --data-dir {} get",
-        env!("CARGO_BIN_EXE_norikv"),
+        crate::binary().to_str().unwrap(),
         cluster.folder.path().display()
     );
     assert!(cluster.run(&["put", "word", "text"]).status.success());
@@ -65,6 +66,7 @@ fn get_prints_exact_bytes_and_adds_a_newline_only_on_a_terminal() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn scan_prints_a_working_hint_for_the_next_page() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let keys: [&[u8]; 6] = [
@@ -85,7 +87,7 @@ fn scan_prints_a_working_hint_for_the_next_page() {
     }
     let scan = format!(
         "{} --data-dir {} scan k --output json --limit 1",
-        env!("CARGO_BIN_EXE_norikv"),
+        crate::binary().to_str().unwrap(),
         cluster.folder.path().display()
     );
     let mut next = String::new();
@@ -107,6 +109,7 @@ fn scan_prints_a_working_hint_for_the_next_page() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn endpoint_is_accepted_in_common_forms_or_refused_in_one_line() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     assert!(cluster.run(&["put", "hello", "world"]).status.success());

@@ -94,6 +94,7 @@ fn expect_repair(node: &Node) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_corrupted_byte_in_one_log_is_found_and_repaired_from_peers_while_the_cluster_serves() {
     let cluster = Cluster::start();
     let victim = cluster.nodes[1].clone();
@@ -107,6 +108,7 @@ fn a_corrupted_byte_in_one_log_is_found_and_repaired_from_peers_while_the_cluste
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn bit_rot_on_a_running_node_is_detected_and_repaired() {
     let cluster = Cluster::start();
     let victim = &cluster.nodes[2];

@@ -68,6 +68,7 @@ fn printed_commands_work_in_another_terminal() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_node_that_ended_is_reported_with_its_last_error() {
     let folder = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]).stop();
     let identity = folder.path().join("node-1/store/identity");

@@ -24,6 +24,7 @@ fn remedies(findings: &[Value], check: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
     let cluster = Cluster::start();
     let checks = [
@@ -65,22 +66,21 @@ fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn down_node_and_its_groups_are_reported_with_remedies() {
     let cluster = Cluster::start();
     let victim = &cluster.nodes[2];
     victim.kill();
-    let (found, exited_ok) = findings(&cluster);
-    assert!(!exited_ok);
-    // The remaining nodes may have no leader for a moment, which is another finding.
-    let nodes = remedies(&found, "nodes");
-    let names_it =
-        |remedy: &String| remedy.contains("add a node and then run `norikv cluster remove 3");
-    assert!(nodes.iter().any(names_it), "{found:?}");
-    let groups = remedies(&found, "groups");
-    assert!(
-        groups.iter().any(|remedy| remedy.contains("invite")),
-        "{found:?}"
-    );
+    // The others need a moment to notice, and to elect leaders.
+    wait_for("the remedies for a node that is down", || {
+        let (found, exited_ok) = findings(&cluster);
+        assert!(!exited_ok);
+        let advises = |check, words| remedies(&found, check).iter().any(|it| it.contains(words));
+        let seems_alive = format!("{found:?}").contains("others see it as alive");
+        assert!(!seems_alive || !advises("nodes", "remove"), "{found:?}");
+        let remove = "add a node and then run `norikv cluster remove 3";
+        (advises("nodes", remove) && advises("groups", "invite")).then_some(())
+    });
 
     let config = victim.folder.join("norikv.toml");
     let text = fs::read_to_string(&config).unwrap();
@@ -101,6 +101,7 @@ fn down_node_and_its_groups_are_reported_with_remedies() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn new_store_is_private_and_open_stores_and_backups_are_named() {
     let flags = ["--nodes", "1", "--groups", "1"];
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &flags);
@@ -131,6 +132,7 @@ fn new_store_is_private_and_open_stores_and_backups_are_named() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn doctor_without_nodes_suggests_the_endpoint_flag() {
     let folder = tempfile::tempdir().unwrap();
     let mut doctor = crate::norikv();

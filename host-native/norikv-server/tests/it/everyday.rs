@@ -1,7 +1,8 @@
 //! Listings, range deletions and changes of a TTL, together with tokens, watches and backups.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::process::Stdio;
+use std::{fs, io};
 
 use serde_json::Value;
 
@@ -41,6 +42,7 @@ fn events(cluster: &Closed, cursor: &str, flags: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn listings_are_the_same_at_once_and_page_by_page() {
     let cluster = cluster();
     for (flags, expected) in [
@@ -71,6 +73,7 @@ fn listings_are_the_same_at_once_and_page_by_page() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn watch_sees_each_key_of_a_deletion_in_several_steps() {
     let cluster = cluster();
     let keys: BTreeSet<_> = (0..600).map(|nth| format!("{{one}}/{nth}")).collect();
@@ -92,6 +95,7 @@ fn watch_sees_each_key_of_a_deletion_in_several_steps() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn only_a_confirmed_deletion_removes_every_key() {
     let cluster = cluster();
     let said = cluster.ok("del app/*");
@@ -110,6 +114,56 @@ fn only_a_confirmed_deletion_removes_every_key() {
     );
     assert_eq!(cluster.ok("del --prefix= --yes"), "removed 5 keys\n");
     assert_eq!(cluster.ok("export"), "");
+}
+
+#[test]
+fn range_that_is_wider_than_it_looks_needs_a_confirmation() {
+    let cluster = cluster();
+    for (flags, words) in [
+        ("--from= --to app/z", "--from is empty"),
+        ("--prefix= --to app/z", "--prefix is empty"),
+        ("--prefix= --from app/z", "--prefix is empty"),
+        ("--prefix app/ --from=", "outside the prefix"),
+        ("--prefix app/ --from 2026", "outside the prefix"),
+        ("--prefix app/ --to db", "outside the prefix"),
+    ] {
+        cluster.refuses(&format!("del {flags}"), &[words, "--yes"]);
+        let counted = cluster.ok(&format!("del {flags} --dry-run"));
+        assert!(counted.starts_with("would remove"), "{counted}");
+    }
+    assert!(cluster.ok("scan --keys-only").lines().eq(TREE));
+    for (flags, removed) in [
+        ("--prefix app/ --to 2026", "0 keys"),
+        ("--prefix app/ --from app/z --to b", "1 key"),
+        ("--to app/", "1 key"),
+        ("--from= --to app/b --yes", "1 key"),
+        ("--prefix app/ --from app/", "2 keys"),
+    ] {
+        let said = cluster.ok(&format!("del {flags}"));
+        assert_eq!(said, format!("removed {removed}\n"), "{flags}");
+    }
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn deletion_says_that_keys_were_written_meanwhile() {
+    let cluster = cluster();
+    let keys = (0..20_000).map(|nth| format!("app/{nth}"));
+    import(&cluster, keys);
+    let mut deletion = cluster.command("del --prefix app/");
+    let mut deletion = (deletion.stdout(Stdio::piped()).stderr(Stdio::piped()))
+        .spawn()
+        .unwrap();
+    // A key is gone only once the deletion has fixed what it may remove.
+    while cluster.ok("scan app/ --count") == "20004\n" {}
+    crate::cluster::signal(deletion.id(), "STOP");
+    let is_unfinished = cluster.ok("scan app/ --count") != "0\n";
+    cluster.ok("put app/late v");
+    crate::cluster::signal(deletion.id(), "CONT");
+    assert!(deletion.wait().unwrap().success());
+    assert!(is_unfinished, "the deletion was too quick for this test");
+    let said = io::read_to_string(deletion.stderr.unwrap()).unwrap();
+    assert!(said.contains("the range still has 1 key"), "{said}");
 }
 
 #[test]
@@ -148,6 +202,7 @@ fn token_reaches_only_ranges_inside_its_prefix() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn watch_sees_a_new_ttl_as_a_put_and_an_expiry_only_on_request() {
     let cluster = cluster();
     let start = cursor(&cluster);
@@ -168,6 +223,7 @@ fn watch_sees_a_new_ttl_as_a_put_and_an_expiry_only_on_request() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn incremental_backup_has_renewals_range_deletions_and_expiries() {
     let cluster = cluster();
     for key in ["renewed", "persisted", "expired"] {

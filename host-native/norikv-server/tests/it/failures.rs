@@ -40,6 +40,7 @@ fn writes_continue_when_a_leader_is_killed_and_nothing_acknowledged_is_lost() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn dev_with_restart_reports_and_restarts_a_killed_node() {
     let mut cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--restart"]);
     let victim = cluster.nodes[1].clone();
@@ -53,6 +54,7 @@ fn dev_with_restart_reports_and_restarts_a_killed_node() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn without_restart_dev_says_how_to_bring_a_node_back() {
     let mut cluster = Cluster::start();
     let victim = cluster.nodes[1].clone();
@@ -68,6 +70,7 @@ fn without_restart_dev_says_how_to_bring_a_node_back() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_exits_on_sigterm_while_stdin_stays_open() {
     let folder = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]).stop();
     let node = folder.path().join("node-1");

@@ -61,6 +61,7 @@ fn expect_values(node: &Node) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn wiped_node_recovers_its_data_without_the_replace_flag() {
     let cluster = Cluster::start();
     let [first, lost, third] = [0, 1, 2].map(|at: usize| cluster.nodes[at].clone());
@@ -79,6 +80,7 @@ fn wiped_node_recovers_its_data_without_the_replace_flag() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn wiped_node_with_stale_peer_addresses_is_found_by_the_members() {
     let cluster = Cluster::start();
     let lost = cluster.nodes[0].clone();
@@ -109,6 +111,7 @@ fn wiped_node_with_stale_peer_addresses_is_found_by_the_members() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_with_mismatched_group_count_is_refused_with_the_reason() {
     let cluster = Cluster::start();
     let wrong = cluster.nodes[2].clone();
@@ -142,6 +145,7 @@ fn node_with_mismatched_group_count_is_refused_with_the_reason() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn new_cluster_waits_for_all_nodes_unless_found_flag_is_set() {
     let cluster = Cluster::start();
     let nodes = cluster.nodes.clone();

@@ -8,6 +8,7 @@ use crate::cluster::Cluster;
 use crate::{http, norikv, output_text};
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn group_count_is_fixed_at_cluster_creation() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--groups", "64"]);
     let through = &cluster.nodes[0].http;

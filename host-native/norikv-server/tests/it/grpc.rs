@@ -165,6 +165,7 @@ async fn watch_sees_every_write_of_a_request_stream() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn large_values_of_many_groups_reach_a_client_with_default_limits() {
     for groups in ["64", "1024"] {
         let flags = ["--nodes", "1", "--groups", groups];

@@ -1,5 +1,7 @@
 //! Imports from files and exports to files.
 
+mod destinations;
+mod dumps;
 mod ends;
 mod forms;
 mod runs;
@@ -28,21 +30,30 @@ fn one_node() -> Cluster {
     Cluster::start_with(tempfile::tempdir().unwrap(), &flags)
 }
 
-impl Cluster {
+/// Imports into a cluster, and exports from it.
+trait Transfers {
     /// A file in this cluster's folder.
+    fn file(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf;
+    /// Imports a file with these flags.
+    fn import(&self, path: &Path, flags: &[&str]) -> Output;
+    /// Imports what comes through a pipe.
+    fn import_piped(&self, content: &[u8], flags: &[&str]) -> Output;
+    /// What an export with these flags writes.
+    fn export(&self, flags: &[&str]) -> String;
+}
+
+impl Transfers for Cluster {
     fn file(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
         let path = self.folder.path().join(name);
         fs::write(&path, content).unwrap();
         path
     }
 
-    /// Imports a file with these flags.
     fn import(&self, path: &Path, flags: &[&str]) -> Output {
         let path = path.to_str().unwrap();
         self.run(&[&["import", path, "--output", "json"], flags].concat())
     }
 
-    /// Imports what comes through a pipe.
     fn import_piped(&self, content: &[u8], flags: &[&str]) -> Output {
         let mut import = self
             .command(&[&["import", "-", "--output", "json"], flags].concat())
@@ -55,7 +66,6 @@ impl Cluster {
         import.wait_with_output().unwrap()
     }
 
-    /// What an export with these flags writes.
     fn export(&self, flags: &[&str]) -> String {
         let output = self.run(&[&["export"], flags].concat());
         assert!(output.status.success(), "{}", output_text(&output));
@@ -82,6 +92,7 @@ fn an_export_is_what_was_imported_line_for_line() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn last_line_wins_for_a_duplicate_key() {
     let cluster = Cluster::start();
     let text: String = (0..2_000)
@@ -96,6 +107,7 @@ fn last_line_wins_for_a_duplicate_key() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn lines_of_a_key_keep_their_order_across_batches_expiries_and_refusals() {
     let cluster = Cluster::start();
     let line = |n: u32| {
@@ -127,6 +139,7 @@ fn lines_of_a_key_keep_their_order_across_batches_expiries_and_refusals() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn import_adds_a_key_prefix_and_export_strips_it() {
     let cluster = one_node();
     let lines = "{\"id\":\"a\"}\n{\"id\":\"b\"}\n";
@@ -147,6 +160,7 @@ fn import_adds_a_key_prefix_and_export_strips_it() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn failed_export_leaves_the_existing_file_intact() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("backup.tsv");

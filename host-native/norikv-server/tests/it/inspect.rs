@@ -61,6 +61,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn table_shows_its_blocks_and_where_it_is_damaged() {
     let dir = filled();
     let table = files(dir.path(), "sst").remove(0);
@@ -95,6 +96,7 @@ fn table_shows_its_blocks_and_where_it_is_damaged() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_manifest_shows_its_edits_and_which_of_them_is_damaged() {
     let dir = filled();
     let manifest = files(dir.path(), "manifest").remove(0);
@@ -120,6 +122,7 @@ fn a_manifest_shows_its_edits_and_which_of_them_is_damaged() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_segment_shows_its_groups_and_where_it_is_damaged() {
     let dir = filled();
     let logs = files(dir.path(), "log");
@@ -150,6 +153,7 @@ fn a_segment_shows_its_groups_and_where_it_is_damaged() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn verify_finds_every_damaged_file_and_says_nothing_about_sound_ones() {
     let dir = filled();
     let path = text(dir.path());
@@ -183,6 +187,7 @@ fn verify_finds_every_damaged_file_and_says_nothing_about_sound_ones() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn invalid_path_or_open_store_is_refused_with_the_reason() {
     let dir = filled();
     let lsm = Lsm::open(dir.path(), Options::default()).unwrap();

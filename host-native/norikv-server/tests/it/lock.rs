@@ -98,6 +98,7 @@ fn runs_beside_next_holder(cluster: &Cluster, pid: u32) -> bool {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn the_lock_is_held_until_the_last_child_has_ended() {
     let cluster = Cluster::start();
     let (mut holder, child) = begin_with_stubborn_child(&cluster, "10s");
@@ -112,6 +113,7 @@ fn the_lock_is_held_until_the_last_child_has_ended() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn children_end_before_the_lock_expires_if_lock_is_killed_or_stopped() {
     let cluster = Cluster::start();
     for name in ["KILL", "STOP"] {
@@ -127,6 +129,7 @@ fn children_end_before_the_lock_expires_if_lock_is_killed_or_stopped() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn children_are_killed_and_the_user_is_told_when_no_renewal_succeeds() {
     let cluster = Cluster::start();
     let (holder, child) = begin_with_stubborn_child(&cluster, "4s");
@@ -141,6 +144,7 @@ fn children_are_killed_and_the_user_is_told_when_no_renewal_succeeds() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_failed_release_keeps_the_exit_status() {
     let cluster = Cluster::start();
     let pids = cluster.nodes.iter().map(|node| node.pid.to_string());
@@ -179,6 +183,7 @@ fn watchdog_of(lock: u32) -> Option<u32> {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_watchdog_that_was_killed_is_replaced() {
     let cluster = Cluster::start();
     let (mut holder, child) = begin_with_stubborn_child(&cluster, "4s");
@@ -215,7 +220,7 @@ fn in_terminal(cluster: &Cluster, shell: &str, session: &str) -> (Child, ChildSt
     let mut script = Command::new("env");
     script.args(["--default-signal=INT", "script"]);
     script.args(["--quiet", "--return", "--command", session, "/dev/null"]);
-    script.env("NORIKV", env!("CARGO_BIN_EXE_norikv"));
+    script.env("NORIKV", crate::binary());
     script.env("NORIKV_DATA_DIR", cluster.folder.path());
     script.env("SHELL", shell);
     let script = script.stdin(Stdio::piped()).stdout(Stdio::piped());
@@ -227,4 +232,18 @@ fn in_terminal(cluster: &Cluster, shell: &str, session: &str) -> (Child, ChildSt
 fn screen_at_end(mut script: Child) -> String {
     wait_for("the session's end", || script.try_wait().unwrap());
     output_text(&script.wait_with_output().unwrap())
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn lock_without_a_cluster_reports_the_given_timeout() {
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = silent.local_addr().unwrap().to_string();
+    let mut lock = crate::norikv();
+    lock.args(["--endpoint", &endpoint, "--timeout", "2"]);
+    let refused = lock
+        .args(["lock", "job", "--no-wait", "--", "true"])
+        .output();
+    let said = output_text(&refused.unwrap());
+    assert!(said.contains("within 2 s"), "{said}");
 }

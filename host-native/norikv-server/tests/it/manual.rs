@@ -41,7 +41,7 @@ impl World {
         let folder = tempfile::tempdir().unwrap();
         let tools = folder.path().join("tools");
         fs::create_dir(&tools).unwrap();
-        symlink(env!("CARGO_BIN_EXE_norikv"), tools.join("norikv")).unwrap();
+        symlink(crate::binary(), tools.join("norikv")).unwrap();
         for (name, text) in [("scp", SCP), ("sudo", SUDO)] {
             fs::write(tools.join(name), text).unwrap();
             fs::set_permissions(tools.join(name), fs::Permissions::from_mode(0o755)).unwrap();

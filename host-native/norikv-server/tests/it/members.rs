@@ -171,6 +171,7 @@ fn wait_until_removed(node: &Node) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn revoked_or_truncated_invitation_is_refused() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let machines = tempfile::tempdir().unwrap();
@@ -195,6 +196,7 @@ fn revoked_or_truncated_invitation_is_refused() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_paused_cluster_says_why_nothing_moves() {
     let cluster = Cluster::start();
     wait_for("a map", || map(&cluster.nodes[0].http));
@@ -213,6 +215,7 @@ fn a_paused_cluster_says_why_nothing_moves() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_added_to_dev_cluster_is_included_after_restart() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     wait_for("a map", || map(&cluster.nodes[0].http));
@@ -239,6 +242,7 @@ fn node_added_to_dev_cluster_is_included_after_restart() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_clone_of_a_node_stops_and_says_why() {
     let cluster = Cluster::start();
     let original = &cluster.nodes[2];

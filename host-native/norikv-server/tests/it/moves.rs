@@ -50,6 +50,7 @@ fn read_back(node: &Node, key: &str, value: &str) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
     let cluster = Cluster::start();
     let done = AtomicBool::new(false);
@@ -103,6 +104,7 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_with_a_lost_disk_votes_again_after_replacement() {
     let cluster = Cluster::start();
     let [first, lost, third] = [0, 1, 2].map(|at: usize| cluster.nodes[at].clone());

@@ -13,7 +13,7 @@ use crate::{http, norikv, output_text, wait_for};
 fn start_with(files: u32, config: &Path) -> Started {
     let script = format!("ulimit -n {files} && exec \"$0\" start --config \"$1\"");
     let child = Command::new("sh")
-        .args(["-c", &script, env!("CARGO_BIN_EXE_norikv")])
+        .args(["-c", &script, crate::binary().to_str().unwrap()])
         .arg(config)
         .stdin(Stdio::null())
         .stdout(Stdio::null())
@@ -45,6 +45,7 @@ fn status(answers: &mut BufReader<TcpStream>) -> String {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn watchers_over_the_open_file_limit_are_refused_while_writes_continue() {
     let (folder, address) = stopped_node();
     let config = folder.path().join("node-1/norikv.toml");
@@ -103,6 +104,7 @@ fn watchers_over_the_open_file_limit_are_refused_while_writes_continue() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_refuses_to_start_with_a_low_open_file_limit() {
     let (folder, _address) = stopped_node();
     let config = folder.path().join("node-1/norikv.toml");
@@ -119,6 +121,7 @@ fn node_refuses_to_start_with_a_low_open_file_limit() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn operators_get_through_while_clients_hold_every_connection() {
     for (host, has_own_socket) in [(77, true), (78, false)] {
         let (folder, clients) = (tempfile::tempdir().unwrap(), address(host));

@@ -76,6 +76,7 @@ fn value_expires_on_every_node() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn http_transactions_are_idempotent_and_invalid_ones_are_refused() {
     let cluster = Cluster::start();
     let address = &cluster.nodes[1].http;
@@ -141,6 +142,7 @@ fn watch_continues_when_its_node_is_killed() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn watch_resumes_from_the_cursor_of_a_follower_scan() {
     let cluster = Cluster::start();
     for n in 0..20 {

@@ -6,6 +6,7 @@ use crate::cluster::{Cluster, start};
 use crate::{http, wait_for};
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn operator_routes_are_served_only_on_the_operator_socket() {
     let cluster = Cluster::start();
     let node = &cluster.nodes[2];

@@ -73,6 +73,7 @@ fn http_refuses_one_address_with_429_and_applies_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn grpc_refuses_calls_and_requests_of_a_stream_and_applies_nothing() {
     let (cluster, _) = limited(124);
     let mut kv = grpc::kv(&cluster.nodes[0]);
@@ -122,6 +123,7 @@ async fn grpc_refuses_calls_and_requests_of_a_stream_and_applies_nothing() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn redis_refuses_commands_and_whole_transactions_and_applies_nothing() {
     let (cluster, address) = limited(125);
     let mut client = redis::Client::connect(&address);

@@ -20,6 +20,7 @@ fn map(cluster: &Cluster) -> Value {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn single_survivor_of_three_serves_after_recovery() {
     let cluster = Cluster::start();
     for key in 0..KEYS {
@@ -87,6 +88,7 @@ fn single_survivor_of_three_serves_after_recovery() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_voter_on_an_empty_disk_is_no_survivor() {
     let cluster = Cluster::start();
     wait_for("the map", || {
@@ -108,6 +110,7 @@ fn a_voter_on_an_empty_disk_is_no_survivor() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn status_reports_two_sides_that_were_both_recovered() {
     let cluster = Cluster::start();
     let succeeds = |args: &[&str]| cluster.run(args).status.success().then_some(());

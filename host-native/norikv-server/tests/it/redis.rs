@@ -151,6 +151,7 @@ fn redis_and_http_share_one_keyspace() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn malformed_request_is_refused_and_the_node_keeps_serving() {
     let (cluster, address) = cluster();
     for (request, answer) in [
@@ -260,6 +261,7 @@ fn peak_mib(pid: u32) -> u64 {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn unread_answers_wait_within_the_budget_and_delay_no_other_client() {
     let (cluster, address) = cluster();
     let node = &cluster.nodes[0];

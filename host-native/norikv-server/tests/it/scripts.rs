@@ -7,6 +7,7 @@ use crate::backup::Closed;
 use crate::{norikv, output_text};
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn every_command_takes_a_binary_key_as_scan_prints_it() {
     let cluster = Closed::start(&[]);
     let key = r"id\u{0}\xff\\\x20";
@@ -53,6 +54,7 @@ fn every_command_takes_a_binary_key_as_scan_prints_it() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn exit_statuses_are_distinct_only_on_request() {
     let cluster = Closed::start(&[]);
     cluster.ok("put k v");
@@ -87,6 +89,7 @@ fn exit_statuses_are_distinct_only_on_request() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn silent_node_gives_the_status_for_no_answer() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoint = silent.local_addr().unwrap().to_string();

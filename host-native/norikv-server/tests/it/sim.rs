@@ -28,6 +28,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn seeds_are_reported_in_order_and_identically_for_any_job_count() {
     let (code, alone) = sim(&["--seeds", "3..6", "--jobs", "1"]);
     assert_eq!(code, Some(0), "{alone}");
@@ -44,6 +45,7 @@ fn seeds_are_reported_in_order_and_identically_for_any_job_count() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn summary_lists_the_injected_faults() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("summary.md");
@@ -55,6 +57,7 @@ fn summary_lists_the_injected_faults() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn trace_replays_and_a_damaged_one_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("run.trace");
@@ -79,6 +82,7 @@ fn trace_replays_and_a_damaged_one_is_refused() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn web_demo_steps_can_be_recorded_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("page.trace");
@@ -119,6 +123,7 @@ fn a_scenario_runs_with_its_own_seed_or_with_others() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn invalid_scenario_is_refused_with_line_and_field() {
     let folder = tempfile::tempdir().unwrap();
     for (wrong, right, named) in [
@@ -146,6 +151,7 @@ fn invalid_scenario_is_refused_with_line_and_field() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn storage_and_gossip_simulations_run_from_seed_or_file() {
     let (code, output_text) = sim(&["--world", "storage", "--seeds", "1..3"]);
     assert_eq!(code, Some(0), "{output_text}");
@@ -165,6 +171,7 @@ fn storage_and_gossip_simulations_run_from_seed_or_file() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn unknown_invariant_is_refused_with_the_valid_names() {
     let (code, output_text) = sim(&["--until", "two-kings"]);
     assert_eq!(code, Some(2), "{output_text}");
@@ -177,6 +184,7 @@ fn unknown_invariant_is_refused_with_the_valid_names() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn search_without_a_violation_stops_after_the_last_seed() {
     let args = ["--until", "two-leaders", "--seeds", "1..3", "--minimise"];
     let (code, output_text) = sim(&args);

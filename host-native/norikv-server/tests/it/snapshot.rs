@@ -10,6 +10,7 @@ const TUNING: &str =
     "\n[tuning]\nmemtable_bytes = 262144\nwal_segment_bytes = 1048576\nkeep_log_bytes = 65536\n";
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_behind_the_compacted_log_catches_up_by_snapshot() {
     let folder = Cluster::start().stop();
     for node in 1..=3 {

@@ -28,6 +28,7 @@ fn stored_bytes(node: &Node) -> u64 {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn quiet_cluster_gives_back_expired_values_and_its_log() {
     let cluster = Cluster::start();
     put(&cluster.nodes[0], "/kv/kept");
@@ -45,6 +46,7 @@ fn quiet_cluster_gives_back_expired_values_and_its_log() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn compact_frees_the_nodes_that_answer_and_names_the_others() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "2"]);
     for key in 0..8 {

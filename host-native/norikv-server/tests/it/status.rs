@@ -22,6 +22,7 @@ fn state_of(cluster: &Cluster, node: u64) -> Option<String> {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_killed_node_becomes_faulty_and_alive_again_when_it_is_back() {
     let cluster = Cluster::start();
     let victim = cluster.nodes[2].clone();
@@ -54,6 +55,7 @@ fn the_table_shows_every_node() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_node_in_a_minority_is_alive_but_not_ready() {
     let cluster = Cluster::start();
     let [first, second, third] = &cluster.nodes[..] else {
@@ -73,6 +75,7 @@ fn a_node_in_a_minority_is_alive_but_not_ready() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn metrics_are_openmetrics_and_count_what_happens() {
     let cluster = Cluster::start();
     for key in 0..20 {
@@ -93,6 +96,7 @@ fn metrics_are_openmetrics_and_count_what_happens() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_shard_is_located_without_a_cluster() {
     for (key, shard) in [("hello", 309), ("world", 752), ("user:123", 928)] {
         let output = crate::norikv()
@@ -109,6 +113,7 @@ fn a_shard_is_located_without_a_cluster() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn dev_is_ready_within_two_seconds_and_its_nodes_exit_with_it() {
     let start = Instant::now();
     let cluster = Cluster::start();
@@ -123,6 +128,7 @@ fn dev_is_ready_within_two_seconds_and_its_nodes_exit_with_it() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn status_and_may_stop_follow_the_nodes_that_answer() {
     let cluster = Cluster::start();
     let may_stop = |args: &[&str]| cluster.run(&[&["cluster", "may-stop"], args].concat());
@@ -164,6 +170,7 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn may_stop_does_not_wait_for_groups_with_one_replica() {
     let cluster = Cluster::start();
     wait_for("one replica of each group", || {
@@ -176,6 +183,7 @@ fn may_stop_does_not_wait_for_groups_with_one_replica() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_shard_is_located_in_the_cluster_that_the_endpoint_names() {
     let flags = ["--nodes", "1", "--groups", "2"];
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &flags);
@@ -187,6 +195,7 @@ fn a_shard_is_located_in_the_cluster_that_the_endpoint_names() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn commands_report_the_given_timeout_and_only_writes_may_have_been_applied() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = silent.local_addr().unwrap().to_string();
@@ -206,6 +215,7 @@ fn commands_report_the_given_timeout_and_only_writes_may_have_been_applied() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_node_that_hangs_does_not_keep_status_from_answering() {
     let cluster = Cluster::start();
     signal(cluster.nodes[0].pid, "STOP");
@@ -216,6 +226,7 @@ fn a_node_that_hangs_does_not_keep_status_from_answering() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn may_stop_does_not_wait_for_a_majority_whose_disks_are_lost() {
     let cluster = Cluster::start();
     wait_for("the map", || {

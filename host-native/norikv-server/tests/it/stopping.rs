@@ -12,6 +12,7 @@ const UNIT: &str = include_str!("../../../../docs/deploy/norikv.service");
 /// The unit's own command starts the node. The signal arrives at the earliest moment at which a
 /// service manager could send it: while the node reports that it is ready.
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn service_manager_is_notified_of_ready_and_stopping() {
     let cluster = Cluster::start();
     let node = &cluster.nodes[2];
@@ -58,6 +59,7 @@ fn fill_queue(socket: &Path) -> usize {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn stopping_node_transfers_leadership_before_exit() {
     let cluster = Cluster::start();
     let other = &cluster.nodes[0].http;

@@ -39,6 +39,7 @@ fn work(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_has_at_most_300_series_after_a_mixed_workload() {
     let cluster = Cluster::start();
     work(&cluster);
@@ -101,6 +102,7 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_put_is_traced_through_forwarding_the_logs_and_the_answer() {
     let collector = Collector::start(([127, 0, 0, 1], 0).into());
     let cluster = traced(&collector.endpoint);
@@ -151,6 +153,7 @@ fn a_put_is_traced_through_forwarding_the_logs_and_the_answer() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn reads_and_refusals_are_spans_in_the_client_trace() {
     let collector = Collector::start(([127, 0, 0, 1], 0).into());
     let cluster = traced(&collector.endpoint);
@@ -174,6 +177,7 @@ fn reads_and_refusals_are_spans_in_the_client_trace() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn unreachable_collector_is_logged_once() {
     let nobody = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoint = format!("http://{}", nobody.local_addr().unwrap());
@@ -192,6 +196,7 @@ fn unreachable_collector_is_logged_once() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn edits_counts_and_range_deletions_have_spans_of_their_names() {
     let collector = Collector::start(([127, 0, 0, 1], 0).into());
     let cluster = Cluster::start_with(

@@ -54,6 +54,7 @@ fn healthy_node_verifies_after_clean_shutdown_and_after_kill() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_damaged_log_and_a_missing_one_are_found() {
     let folder = filled().stop();
     let log = folder.path().join("node-2/store/log");

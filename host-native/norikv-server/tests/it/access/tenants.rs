@@ -60,6 +60,7 @@ fn watch_sends_nothing_that_was_written_after_the_revocation() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn revocation_names_the_nodes_that_have_not_confirmed_it() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--groups", "1"]);
     let token = wait_for("a token", || {
@@ -143,6 +144,7 @@ fn flood_of_refusals_hides_no_change_from_the_log() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn messages_escape_the_control_characters_of_keys_and_columns() {
     let cluster = SecuredCluster::start(75);
     let name = "a\x1b[2J\u{9b}\nforged";

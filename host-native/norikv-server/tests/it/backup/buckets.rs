@@ -4,6 +4,7 @@ use super::bucket::{BUSY, Bucket, Fault};
 use super::*;
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn one_command_outlasts_refusals_stalls_and_a_lost_answer() {
     let (cluster, bucket) = (Closed::start(&[]), Bucket::start());
     cluster.ok("put a 1");
@@ -32,6 +33,7 @@ fn one_command_outlasts_refusals_stalls_and_a_lost_answer() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn what_could_not_be_read_is_not_damaged() {
     let (cluster, bucket) = (Closed::start(&[]), Bucket::start());
     let run = |line| bucket.used_by(cluster.command(line)).output().unwrap();
@@ -66,6 +68,7 @@ fn what_could_not_be_read_is_not_damaged() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_location_is_taken_as_written_or_refused() {
     let (cluster, bucket) = (Closed::start(&[]), Bucket::start());
     let create = |store| {
@@ -96,6 +99,7 @@ fn a_location_is_taken_as_written_or_refused() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_private_authority_is_trusted_once_it_is_named() {
     // The node stands in for a server with such a certificate. Its 401 shows that TLS worked.
     let (cluster, bucket) = (Closed::start(&[]), Bucket::start());

@@ -17,6 +17,7 @@ fn move_an_hour_ahead(store: &Path) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn values_keep_their_remaining_time_in_a_chain_that_began_ahead() {
     let (old, store) = (Cluster::start(), tempfile::tempdir().unwrap());
     let put = |key, ttl| assert!(old.run(&["put", key, "v", "--ttl", ttl]).status.success());

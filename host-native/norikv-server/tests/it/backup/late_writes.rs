@@ -93,6 +93,7 @@ impl PendingRequest {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn late_writes_of_an_interrupted_restore_overwrite_nothing() {
     let old = Cluster::start_with(TempDir::new().unwrap(), &["--nodes", "1"]);
     let (folder, file) = (TempDir::new().unwrap(), old.folder.path().join("table.tsv"));

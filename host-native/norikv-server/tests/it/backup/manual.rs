@@ -8,6 +8,7 @@ use crate::members::address;
 const PAGE: &str = include_str!("../../../../../docs/backup.md");
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn every_command_of_the_manual_works() {
     let old = Closed::start(&[]);
     old.ok("put cart:1 apple");

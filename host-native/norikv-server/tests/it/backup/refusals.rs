@@ -16,6 +16,7 @@ fn three_backups() -> (Cluster, TempDir) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_damaged_part_is_found_and_never_restored() {
     let (_old, store) = three_backups();
     let store = store.path();
@@ -38,6 +39,7 @@ fn a_damaged_part_is_found_and_never_restored() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn restore_requires_a_cluster_created_for_the_backup() {
     let (old, store) = three_backups();
     let store = store.path();
@@ -57,6 +59,7 @@ fn restore_requires_a_cluster_created_for_the_backup() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn pruning_keeps_the_bases_of_kept_backups() {
     let (cluster, store) = three_backups();
     let store = store.path();
@@ -78,6 +81,7 @@ fn pruning_keeps_the_bases_of_kept_backups() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn pruning_deletes_abandoned_parts_but_no_unrelated_files() {
     let (_cluster, store) = three_backups();
     let store = store.path();
@@ -116,6 +120,7 @@ fn pruning_deletes_abandoned_parts_but_no_unrelated_files() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn invalid_store_is_refused_with_a_hint() {
     let folder = TempDir::new().unwrap();
     let file = folder.path().join("file");

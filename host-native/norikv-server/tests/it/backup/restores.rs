@@ -81,6 +81,7 @@ fn a_prefix_comes_back_and_overwrites_only_on_request() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn memory_does_not_grow_with_the_chain() {
     let cluster = Closed::start(&[]);
     let table: String = (0..64)

@@ -11,6 +11,7 @@ use crate::cluster::{Started, next_line};
 use crate::wait_for;
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_series_moves_to_another_full_backup_from_that_backups_cursor() {
     let cluster = Closed::start(&[]);
     cluster.ok("put k1 old");
@@ -44,6 +45,7 @@ fn a_series_moves_to_another_full_backup_from_that_backups_cursor() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_damaged_manifest_costs_only_its_own_chain() {
     let cluster = Closed::start(&[]);
     for number in 1..=6 {
@@ -81,6 +83,7 @@ fn a_damaged_manifest_costs_only_its_own_chain() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn two_clusters_in_one_store_are_two_series() {
     let [one, other] = [(); 2].map(|()| Closed::start(&[]));
     one.ok("put k one");
@@ -104,6 +107,7 @@ fn two_clusters_in_one_store_are_two_series() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn backups_in_a_shared_directory_are_private_and_pass_over_other_files() {
     let cluster = Closed::start(&[]);
     cluster.ok("put k v");
@@ -132,6 +136,7 @@ fn backups_in_a_shared_directory_are_private_and_pass_over_other_files() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_backup_that_ends_last_has_the_newest_state() {
     let (cluster, bucket) = (Closed::start(&[]), Bucket::start());
     let command = |line| bucket.used_by(cluster.command(line));
@@ -162,6 +167,7 @@ fn a_backup_that_ends_last_has_the_newest_state() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_chain_that_lacks_a_part_is_named_and_neither_counted_nor_extended() {
     let cluster = Closed::start(&[]);
     cluster.ok("put k v");
@@ -184,6 +190,7 @@ fn a_chain_that_lacks_a_part_is_named_and_neither_counted_nor_extended() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_cluster_that_was_founded_again_starts_a_new_chain() {
     let mut cluster = Closed::start(&[]);
     cluster.ok("put old v");

@@ -17,6 +17,7 @@ fn code(answer: &Result<Version, Error>) -> Option<ErrorKind> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn idempotent_batch_is_applied_once_whether_client_or_node_splits_it() {
     let cluster = Cluster::start();
     let client = client_of(&[&cluster.nodes[0]]);
@@ -58,6 +59,7 @@ async fn idempotent_batch_is_applied_once_whether_client_or_node_splits_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn only_the_bad_writes_of_a_batch_fail() {
     let cluster = SecuredCluster::start(132);
     let client = shop(&cluster);

@@ -29,6 +29,7 @@ async fn write_each_group(client: &Client) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn client_with_one_endpoint_follows_leader_changes() {
     let cluster = Cluster::start();
     let client = client_of(&[&cluster.nodes[0]]);
@@ -48,6 +49,7 @@ async fn client_with_one_endpoint_follows_leader_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn calls_fail_over_from_a_stopped_or_killed_leader_before_their_timeout() {
     let cluster = Cluster::start();
     let client = client_of(&[&cluster.nodes[0]]);
@@ -62,6 +64,7 @@ async fn calls_fail_over_from_a_stopped_or_killed_leader_before_their_timeout() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn a_token_is_not_sent_in_clear_to_an_advertised_address() {
     // It accepts connections and never answers.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -91,6 +94,7 @@ async fn a_token_is_not_sent_in_clear_to_an_advertised_address() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn another_cluster_at_an_advertised_address_gets_no_call() {
     let other = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let cluster = advertising(&other.nodes[0].http);
@@ -109,6 +113,7 @@ async fn another_cluster_at_an_advertised_address_gets_no_call() {
 
 /// The first release closes a connection that begins with HTTP/2.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn a_node_without_http2_gets_every_call_over_http() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -11,6 +11,7 @@ use crate::norikv;
 const LOG: &str = "node-1/log/norikv.log";
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn the_unit_starts_a_node_reopens_its_log_and_restarts_it() {
     let (nodes, unit) = (Nodes::init(1), doc("deploy/norikv.service"));
     let value = |key| unit.lines().find_map(|it| it.strip_prefix(key)).unwrap();
@@ -46,6 +47,7 @@ fn the_unit_starts_a_node_reopens_its_log_and_restarts_it() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_full_log_replaces_the_one_before_it() {
     const FULL: u64 = 64 << 20;
     let (nodes, old) = (Nodes::init(1), format!("{LOG}.old"));
@@ -62,6 +64,7 @@ fn a_full_log_replaces_the_one_before_it() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn an_event_with_control_characters_is_one_line() {
     let (nodes, name) = (Nodes::init(1), "a\nforged\r\x1b[2J\u{9b}");
     fs::rename(nodes.path("node-1"), nodes.path(name)).unwrap();
@@ -79,6 +82,7 @@ fn an_event_with_control_characters_is_one_line() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn neither_a_low_nor_a_mistyped_level_silences_the_audit_log() {
     for level in ["warn", "warning"] {
         let nodes = Nodes::init(1);

@@ -20,6 +20,7 @@ fn settings(nodes: &Nodes, variables: &[(&str, &str)]) -> BTreeMap<String, Value
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn config_shows_each_value_with_its_origin() {
     let variables = [
         ("NORIKV_ZONE", "1"),
@@ -54,6 +55,7 @@ fn config_shows_each_value_with_its_origin() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn every_key_of_the_reference_has_a_variable() {
     let mut keys = BTreeSet::from(["log".to_owned()]);
     for section in doc("reference/configuration.md").split("\n## ").skip(1) {
@@ -73,6 +75,7 @@ fn every_key_of_the_reference_has_a_variable() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn the_variables_of_kubernetes_change_nothing() {
     let nodes = Nodes::init(1);
     let services = ["norikv", "norikv-http", "norikv-redis", "norikv-telemetry"];
@@ -84,6 +87,7 @@ fn the_variables_of_kubernetes_change_nothing() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_bad_variable_is_refused_by_name() {
     let nodes = Nodes::init(1);
     for (name, value, why) in [
@@ -107,6 +111,7 @@ fn a_bad_variable_is_refused_by_name() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_node_starts_without_a_file() {
     let nodes = Nodes::init(1);
     let file: toml::Table = nodes.read("node-1/norikv.toml").parse().unwrap();

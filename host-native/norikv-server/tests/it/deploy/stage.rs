@@ -34,7 +34,7 @@ impl Stage {
         ] {
             fs::write(folder.path().join(name), format!("{text}\n")).unwrap();
         }
-        symlink(env!("CARGO_BIN_EXE_norikv"), folder.path().join("norikv")).unwrap();
+        symlink(crate::binary(), folder.path().join("norikv")).unwrap();
         Self {
             folder,
             exports: String::new(),

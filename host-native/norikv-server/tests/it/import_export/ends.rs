@@ -1,9 +1,10 @@
 //! Expiry times in files.
 
-use super::one_node;
+use super::{Transfers, one_node};
 use crate::{http, output_text};
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn expiry_times_round_trip_through_export_and_import() {
     let cluster = one_node();
     for (key, ttl) in [("hour", "1h"), ("day", "86399999ms")] {
@@ -34,6 +35,7 @@ fn expiry_times_round_trip_through_export_and_import() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn expired_records_are_skipped_and_counted() {
     let cluster = one_node();
     let lines = "{\"key\":\"old\",\"value\":\"x\",\"expires_at_ms\":1}\n{\"key\":\"new\",\"value\":\"y\"}\n";

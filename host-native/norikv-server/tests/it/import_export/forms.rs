@@ -1,9 +1,10 @@
 //! The same content in the formats in which people save it.
 
-use super::one_node;
+use super::{Transfers, one_node};
 use crate::output_text;
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn the_records_are_the_same_however_the_file_was_saved() {
     let cluster = one_node();
     let json = "{\"id\":\"Zoë\"}\n{\"id\":\"b\"}\n";
@@ -44,6 +45,7 @@ fn the_records_are_the_same_however_the_file_was_saved() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn line_with_invalid_utf8_is_refused_unless_encoding_is_bytes() {
     let cluster = one_node();
     let text = b"a\tZo\xeb\nb\t2\n";
@@ -65,6 +67,7 @@ fn line_with_invalid_utf8_is_refused_unless_encoding_is_bytes() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn file_in_another_format_is_refused_before_any_write() {
     let cluster = one_node();
     let file = cluster.file("customers.csv", "id;name\n1;\"a;x\"\n2;b\n");
@@ -90,6 +93,7 @@ fn file_in_another_format_is_refused_before_any_write() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_dry_run_shows_records_and_needs_no_cluster() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("users.csv");
@@ -112,6 +116,7 @@ fn a_dry_run_shows_records_and_needs_no_cluster() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn oversized_records_are_reported_and_the_rest_is_written() {
     let cluster = one_node();
     let [line, value, key] = [20 << 20, 3 << 20, 100_000].map(|length| "x".repeat(length));

@@ -4,13 +4,14 @@ use std::fs;
 use std::io::Write;
 use std::process::Stdio;
 
-use super::{ndjson, one_node};
+use super::{Transfers, ndjson, one_node};
 use crate::cluster::{Cluster, Started};
 use crate::{output_text, wait_for};
 
 const KEYED: [&str; 4] = ["--format", "ndjson", "--key", "id"];
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn killed_import_resumes_from_its_checkpoint() {
     let cluster = Cluster::start();
     let text = ndjson(200_000, 1);
@@ -62,6 +63,7 @@ fn killed_import_resumes_from_its_checkpoint() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_file_that_is_imported_again_is_written_again() {
     let cluster = one_node();
     let text = "one\t1\ntwo\t2\n";
@@ -80,6 +82,7 @@ fn a_file_that_is_imported_again_is_written_again() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn import_from_a_pipe_completes_and_warns_that_it_cannot_resume() {
     let cluster = one_node();
     let output = cluster.import_piped(b"one\t1\ntwo\t2\n", &["--format", "tsv"]);
@@ -90,6 +93,7 @@ fn import_from_a_pipe_completes_and_warns_that_it_cannot_resume() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn the_records_of_a_pipe_are_written_while_it_stays_open() {
     let cluster = one_node();
     let mut import = cluster.command(&["import", "-", "--format", "tsv"]);
@@ -106,6 +110,7 @@ fn the_records_of_a_pipe_are_written_while_it_stays_open() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn import_succeeds_when_the_progress_file_is_unwritable() {
     let cluster = one_node();
     let file = cluster.file("records.tsv", "one\t1\n");
@@ -136,6 +141,7 @@ fn import_succeeds_when_the_progress_file_is_unwritable() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn truncated_file_is_imported_up_to_the_error() {
     let cluster = one_node();
     let text: String = (0..20_000_u64)

@@ -27,6 +27,7 @@ fn browse(scene: &Scene, node: u8, host: &'static str) -> io::Result<String> {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn further_hosts_are_certified_and_served_and_bad_ones_leave_nothing() {
     let mut scene = Scene::new(21);
     let refuses_bad_hosts = |scene: &Scene, command: &str| {

@@ -38,6 +38,7 @@ async fn keep_writing(client: Client, mut stop: oneshot::Receiver<()>) {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn authority_is_replaced_while_clients_write() {
     assert_eq!(PAGE.matches("```console").count(), 6, "each is run below");
     let (mut scene, runtime) = (Scene::new(24), Runtime::new().unwrap());
@@ -94,6 +95,7 @@ fn authority_is_replaced_while_clients_write() {
 }
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn certificate_that_comes_before_its_authority_locks_nobody_out() {
     let mut scene = Scene::new(25);
     scene.found("");

@@ -12,6 +12,7 @@ use super::scene::Scene;
 use crate::http;
 
 #[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn only_the_authoritys_own_key_recovers_a_token() {
     let mut scene = Scene::new(22);
     scene.found("");
@@ -42,6 +43,7 @@ fn only_the_authoritys_own_key_recovers_a_token() {
 }
 
 #[tokio::test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 async fn proof_is_good_for_one_cluster_one_challenge_and_one_token() {
     let mut scene = Scene::new(23);
     scene.found("");

@@ -12,34 +12,42 @@ use tempfile::TempDir;
 use crate::{http, norikv, wait_for};
 
 /// A running `norikv dev`; ended when it is dropped.
-pub(crate) struct Cluster {
-    pub(crate) folder: TempDir,
+#[derive(Debug)]
+pub struct Cluster {
+    /// The data directory of `dev`.
+    pub folder: TempDir,
     dev: Child,
     /// Kept open: `dev` goes on printing.
     lines: BufReader<ChildStdout>,
-    pub(crate) nodes: Vec<Node>,
+    /// The nodes that `dev` reported before it was ready.
+    pub nodes: Vec<Node>,
 }
 
 /// A node as `dev` reported it.
 #[derive(Debug, Clone)]
-pub(crate) struct Node {
-    pub(crate) number: u64,
-    pub(crate) pid: u32,
-    pub(crate) http: String,
-    pub(crate) folder: PathBuf,
+pub struct Node {
+    /// Its id.
+    pub number: u64,
+    /// Its process.
+    pub pid: u32,
+    /// Its address for clients.
+    pub http: String,
+    /// Its data directory.
+    pub folder: PathBuf,
 }
 
 /// A node started by hand; killed when it is dropped.
-pub(crate) struct Started(pub(crate) Child);
+#[derive(Debug)]
+pub struct Started(pub Child);
 
 impl Cluster {
     /// A new cluster of three.
-    pub(crate) fn start() -> Self {
+    pub fn start() -> Self {
         Self::start_with(tempfile::tempdir().unwrap(), &[])
     }
 
     /// The cluster in `folder`, which is created if there is none.
-    pub(crate) fn start_with(folder: TempDir, flags: &[&str]) -> Self {
+    pub fn start_with(folder: TempDir, flags: &[&str]) -> Self {
         let mut dev = norikv()
             .args(["dev", "--output", "json", "--data-dir"])
             .arg(folder.path())
@@ -75,7 +83,7 @@ impl Cluster {
     }
 
     /// Sends `dev` SIGTERM, waits for its end, and returns the folder.
-    pub(crate) fn stop(mut self) -> TempDir {
+    pub fn stop(mut self) -> TempDir {
         signal(self.dev.id(), "TERM");
         assert!(
             self.dev.wait().unwrap().success(),
@@ -85,7 +93,7 @@ impl Cluster {
     }
 
     /// Kills `dev` and every node at once, and returns the folder.
-    pub(crate) fn kill_all(mut self) -> TempDir {
+    pub fn kill_all(mut self) -> TempDir {
         for node in &self.nodes {
             signal(node.pid, "KILL");
         }
@@ -96,29 +104,29 @@ impl Cluster {
     }
 
     /// The process id of `dev`.
-    pub(crate) fn dev_pid(&self) -> u32 {
+    pub fn dev_pid(&self) -> u32 {
         self.dev.id()
     }
 
     /// The next line that `dev` prints.
-    pub(crate) fn next_report(&mut self) -> Value {
+    pub fn next_report(&mut self) -> Value {
         next_line(&mut self.lines).unwrap()
     }
 
     /// A client command against this cluster.
-    pub(crate) fn command(&self, args: &[&str]) -> std::process::Command {
+    pub fn command(&self, args: &[&str]) -> std::process::Command {
         let mut command = norikv();
         command.arg("--data-dir").arg(self.folder.path()).args(args);
         command
     }
 
     /// Runs a client command to its end.
-    pub(crate) fn run(&self, args: &[&str]) -> Output {
+    pub fn run(&self, args: &[&str]) -> Output {
         self.command(args).output().unwrap()
     }
 
     /// The leader of `group`, as the node `through` reports it.
-    pub(crate) fn leader(&self, group: usize, through: &Node) -> Option<Node> {
+    pub fn leader(&self, group: usize, through: &Node) -> Option<Node> {
         let seen = http::get(&through.http, "/meta/cluster")?.json();
         let leader = seen["groups"][group]["leader"].as_u64()?;
         self.nodes
@@ -128,7 +136,7 @@ impl Cluster {
     }
 
     /// A node other than `not`.
-    pub(crate) fn other(&self, not: &Node) -> Node {
+    pub fn other(&self, not: &Node) -> Node {
         self.nodes
             .iter()
             .find(|node| node.number != not.number)
@@ -152,7 +160,7 @@ impl Drop for Cluster {
 
 impl Node {
     /// Kills the process and waits for its end.
-    pub(crate) fn kill(&self) {
+    pub fn kill(&self) {
         signal(self.pid, "KILL");
         wait_for("the end of a killed node", || {
             (!alive(self.pid)).then_some(())
@@ -161,20 +169,20 @@ impl Node {
 
     /// Waits until its port is free: the threads of a killed process may hold its sockets for a
     /// moment after the process has gone.
-    pub(crate) fn wait_for_port(&self) {
+    pub fn wait_for_port(&self) {
         wait_for("its port to be free", || {
             TcpListener::bind(&self.http).ok().map(drop)
         });
     }
 
     /// Starts it again, by hand.
-    pub(crate) fn restart(&self) -> Started {
+    pub fn restart(&self) -> Started {
         self.wait_for_port();
         start(&self.folder.join("norikv.toml"))
     }
 
     /// Whether `/readyz` says that it can serve.
-    pub(crate) fn ready(&self) -> bool {
+    pub fn ready(&self) -> bool {
         http::get(&self.http, "/readyz").is_some_and(|reply| reply.status == 200)
     }
 }
@@ -187,7 +195,7 @@ impl Drop for Started {
 }
 
 /// `norikv start` on a configuration file.
-pub(crate) fn start(config: &Path) -> Started {
+pub fn start(config: &Path) -> Started {
     let child = norikv()
         .args(["start", "--config"])
         .arg(config)
@@ -200,7 +208,7 @@ pub(crate) fn start(config: &Path) -> Started {
 }
 
 /// Sends a signal by process id.
-pub(crate) fn signal(pid: u32, name: &str) {
+pub fn signal(pid: u32, name: &str) {
     let signal = match name {
         "CONT" => Signal::CONT,
         "INT" => Signal::INT,
@@ -215,7 +223,7 @@ pub(crate) fn signal(pid: u32, name: &str) {
 }
 
 /// Whether a process runs. A zombie does not.
-pub(crate) fn alive(pid: u32) -> bool {
+pub fn alive(pid: u32) -> bool {
     std::fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|stat| {
         !stat
             .rsplit(')')
@@ -226,7 +234,7 @@ pub(crate) fn alive(pid: u32) -> bool {
 }
 
 /// The next line of JSON that a command prints.
-pub(crate) fn next_line(lines: &mut BufReader<ChildStdout>) -> Option<Value> {
+pub fn next_line(lines: &mut BufReader<ChildStdout>) -> Option<Value> {
     let mut line = String::new();
     lines.read_line(&mut line).unwrap();
     serde_json::from_str(&line).ok()

@@ -8,15 +8,17 @@ use serde_json::Value;
 
 /// An answer.
 #[derive(Debug)]
-pub(crate) struct Reply {
-    pub(crate) status: u16,
+pub struct Reply {
+    /// The status code.
+    pub status: u16,
     headers: String,
-    pub(crate) body: Vec<u8>,
+    /// The bytes after the head.
+    pub body: Vec<u8>,
 }
 
 impl Reply {
     /// A header's value.
-    pub(crate) fn header(&self, name: &str) -> Option<&str> {
+    pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.lines().find_map(|line| {
             let (key, value) = line.split_once(':')?;
             key.eq_ignore_ascii_case(name).then(|| value.trim())
@@ -24,13 +26,13 @@ impl Reply {
     }
 
     /// The body as JSON.
-    pub(crate) fn json(&self) -> Value {
+    pub fn json(&self) -> Value {
         serde_json::from_slice(&self.body).unwrap()
     }
 }
 
 /// Asks `address`; `None` when nobody answers.
-pub(crate) fn ask(
+pub fn ask(
     address: &str,
     method: &str,
     path: &str,
@@ -66,11 +68,11 @@ pub(crate) fn ask(
 }
 
 /// `GET`.
-pub(crate) fn get(address: &str, path: &str) -> Option<Reply> {
+pub fn get(address: &str, path: &str) -> Option<Reply> {
     ask(address, "GET", path, &[], b"")
 }
 
 /// `PUT` without conditions.
-pub(crate) fn put(address: &str, path: &str, body: &[u8]) -> Option<Reply> {
+pub fn put(address: &str, path: &str, body: &[u8]) -> Option<Reply> {
     ask(address, "PUT", path, &[], body)
 }
