@@ -22,6 +22,14 @@ jobs:
       - run: cargo xtask nightly --seconds 120
 
   # An advisory can appear without a push.
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/tools
+      - run: cargo xtask test --all
+
   deny:
     runs-on: ubuntu-24.04
     steps:

@@ -16,7 +16,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools
       # The runner has neither the data of the releases nor the public cases, so their steps are skipped.
-      - run: cargo xtask test
+      - run: cargo test
+      - run: cargo xtask test --rest
 
   deny:
     runs-on: ubuntu-24.04

@@ -1,7 +1,8 @@
 //! Builds the tests and the programs that the steps run.
 //!
-//! **Invariant: a part of the workspace is always built with the same packages selected.** Cargo
-//! derives the features of every library from that selection, so another one would build them again.
+//! **Invariant: each library is built with one set of features.** Cargo derives the features from the
+//! selected packages. So the extras are built together with the core, and `norikv-harness` enables
+//! in the core what the extras need.
 
 use std::fs;
 use std::path::PathBuf;
@@ -42,11 +43,12 @@ impl Part {
         }
     }
 
-    /// Cargo's arguments that select the part.
-    pub(crate) fn selection(self, workspace: &Metadata) -> Vec<String> {
-        let packages = workspace.packages.iter();
-        let own = packages.filter(|package| Self::of(workspace, package) == Some(self));
-        own.map(|it| format!("--package={}", it.name)).collect()
+    /// Cargo's arguments that build the part.
+    pub(crate) const fn selection(self) -> &'static [&'static str] {
+        match self {
+            Self::Core => &[],
+            Self::Extras => &["--workspace", "--exclude=xtask"],
+        }
     }
 
     /// Builds the part's binaries and examples, and links them into [`programs`].
@@ -62,14 +64,14 @@ impl Part {
     /// Builds the tests at the lowest priority and without output, so that other tests can run
     /// meanwhile. [`build_tests`](Self::build_tests) reports the errors.
     pub(crate) fn prebuild(self, shell: &Shell) -> Result<()> {
-        let selection = self.selection(&workspace(shell)?);
+        let selection = self.selection();
         let build = cmd!(shell, "nice -n 19 cargo {BUILD...} --tests {selection...}");
         Ok(build.quiet().ignore_stderr().ignore_status().run()?)
     }
 
     fn build(self, shell: &Shell, targets: &[&str]) -> Result<Vec<TestBinary>> {
         let workspace = workspace(shell)?;
-        let selection = self.selection(&workspace);
+        let selection = self.selection();
         let messages = cmd!(
             shell,
             "cargo {BUILD...} {targets...} {selection...} --message-format json-render-diagnostics"
@@ -88,6 +90,9 @@ impl Part {
             else {
                 continue;
             };
+            if Self::of(&workspace, &workspace[&package_id]) != Some(self) {
+                continue;
+            }
             if profile.test {
                 tests.push(TestBinary {
                     package: workspace[&package_id].name.to_string(),
@@ -140,4 +145,27 @@ fn the_default_build_has_no_mutants() {
     };
     assert!(!tree("normal,build").contains("mutants"));
     assert!(tree("all").contains("mutants"));
+}
+
+#[test]
+fn the_extras_build_no_library_of_the_core_again() {
+    let shell = tools::at_root().expect("the repository's root");
+    let libraries = |part: Part| {
+        let (selection, format) = (part.selection(), "{p}|{f}");
+        let tree = cmd!(
+            shell,
+            "cargo tree {selection...} --prefix none --format {format}"
+        );
+        let tree = tree.quiet().read().expect("cargo resolves the features");
+        let lines = tree
+            .lines()
+            .map(|line| line.trim_end_matches(" (*)").to_owned());
+        lines.collect::<std::collections::BTreeSet<_>>()
+    };
+    let (core, all) = (libraries(Part::Core), libraries(Part::Extras));
+    let again = Vec::from_iter(core.difference(&all));
+    assert!(
+        again.is_empty(),
+        "the extras need more features of these; enable them in norikv-harness: {again:#?}"
+    );
 }

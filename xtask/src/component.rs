@@ -34,7 +34,7 @@ const APPLICATIONS: &str = "norikv-edge-guests";
 /// The workspace of the applications that use Spin's SDKs.
 pub(crate) const SPIN_SDK: &str = "host-wasm/norikv-edge-guests/spin-sdk";
 
-/// Builds every component; returns their paths.
+/// Builds the components of this workspace; returns their paths.
 pub(crate) fn build(shell: &Shell) -> Result<Vec<PathBuf>> {
     tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
     let mut built = Vec::new();
@@ -43,7 +43,12 @@ pub(crate) fn build(shell: &Shell) -> Result<Vec<PathBuf>> {
         built.push(write(shell, name, &component)?);
     }
     built.push(write(shell, "norikv_load_store", &compose(shell)?)?);
-    let folder = for_spin(shell, &["build"])?;
+    Ok(built)
+}
+
+/// Builds the applications of Spin's SDKs; returns their paths.
+pub(crate) fn build_for_spin(shell: &Shell) -> Result<Vec<PathBuf>> {
+    let (folder, mut built) = (for_spin(shell, &["build"])?, Vec::new());
     for name in ["spin_sdk5", "spin_sdk7"] {
         let component = shell.read_binary_file(folder.join(format!("{name}.wasm")))?;
         built.push(write(shell, name, &component)?);

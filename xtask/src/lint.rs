@@ -28,7 +28,7 @@ pub(crate) fn workspace(shell: &Shell) -> Result<()> {
         )
         .run()?;
     }
-    component::for_spin(shell, &["clippy", "--", "-D", "warnings"]).map(drop)
+    Ok(())
 }
 
 /// Builds every engine crate for targets without an operating system, one of them without 64-bit

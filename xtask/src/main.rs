@@ -1,6 +1,6 @@
 //! The project's own automation.
 //!
-//! `cargo xtask test` proves everything, `cargo xtask web` builds and serves the page, and
+//! `cargo xtask test` runs the checks of CI, `cargo xtask web` builds and serves the page, and
 //! `cargo xtask docs` the manual. `cargo xtask test` installs the tools that it can. For the others it
 //! names the command that does.
 #![forbid(unsafe_code)]
@@ -53,7 +53,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run everything that proves the project.
+    /// Run `cargo test`, the lints, and the tests that need other tools or more time.
     Test(prove::Options),
     /// Build the page and serve it; prints the address.
     Web {
@@ -159,7 +159,12 @@ fn main() -> anyhow::Result<ExitCode> {
         }
         Command::Component { name: None } => {
             guests::build(&shell)?;
-            for path in component::build(&shell)? {
+            for path in [
+                component::build(&shell)?,
+                component::build_for_spin(&shell)?,
+            ]
+            .concat()
+            {
                 println!("{}", path.display());
             }
             Ok(())

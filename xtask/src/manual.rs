@@ -38,12 +38,21 @@ use terminal::Terminal;
 
 /// Follows the pages, and checks the command lines in the prose of all pages.
 pub(crate) fn run(shell: &Shell) -> Result<()> {
-    let mut reports = read(shell, pages::PAGES)?;
-    for page in pages::ALONE.chunks(1) {
+    let followed = follow_all(shell, pages::PAGES, pages::ALONE);
+    check_prose(shell).and(followed)
+}
+
+/// Follows the pages whose commands measure, or search for faults.
+pub(crate) fn run_measurements(shell: &Shell) -> Result<()> {
+    follow_all(shell, pages::MEASUREMENTS, pages::MEASUREMENTS_ALONE)
+}
+
+fn follow_all(shell: &Shell, together: &[Page], alone: &[Page]) -> Result<()> {
+    let mut reports = read(shell, together)?;
+    for page in alone.chunks(1) {
         reports.extend(read(shell, page)?);
     }
-    let followed = judge(&reports);
-    check_prose(shell).and(followed)
+    judge(&reports)
 }
 
 /// Runs the blocks of `pages` with the programs in [`crate::artifacts::programs`].

@@ -63,6 +63,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     }
     steps.add("loom: the skiplist", || loom(shell));
     steps.add("a month of backups", || month_of_backups(shell));
+    steps.add("random inputs on stable Rust", || random_inputs(shell));
     // Listing the bodies compiles them.
     if (options.only.as_ref()).is_none_or(|part| part.starts_with("fuzz")) {
         for body in bodies(shell)? {
@@ -128,6 +129,12 @@ fn miri(shell: &Shell, package: &[&str], filter: &str) -> Result<()> {
         "cargo +nightly miri test -p {package...} {filter...}"
     )
     .run()?)
+}
+
+/// Runs the tests that replay a corpus, each with ten seconds of generated inputs.
+fn random_inputs(shell: &Shell) -> Result<()> {
+    let _seconds = shell.push_env("NORI_FUZZ_SECONDS", "10");
+    Ok(cmd!(shell, "cargo test --tests fuzz::").run()?)
 }
 
 fn loom(shell: &Shell) -> Result<()> {

@@ -1,4 +1,5 @@
-//! `cargo xtask test`: all checks of the project, or with `--quick` those that a change can affect.
+//! `cargo xtask test`: the checks of CI. With `--all` also those for a release, and with `--quick`
+//! only those that a change can affect.
 //!
 //! **Invariant: a step builds what it runs**, so that it tests the checkout's code even if it is
 //! the only step.
@@ -14,7 +15,7 @@ use crate::artifacts::{self, Part};
 use crate::changes::{self, Snapshot};
 use crate::setup::{self, CHROMIUM, CURL, GIT, GRPCURL, KILL, Missing, NODE, PYTHON};
 use crate::steps::{Background, Skipped, Steps};
-use crate::suite::{self, Suite};
+use crate::suite::{self, Scope, Suite};
 use crate::{
     clients, compat, component, javascript, lint, manual, mutants, outside, page, reference, site,
     tools,
@@ -29,7 +30,13 @@ pub(crate) struct Options {
     /// With --quick: what changed since this git revision.
     #[arg(long, value_name = "REV", requires = "quick")]
     since: Option<String>,
-    /// Only the steps whose name contains this.
+    /// Also run the checks for a release: packages, other systems, mutants, the site and more.
+    #[arg(long, conflicts_with = "quick")]
+    all: bool,
+    /// Leave out the tests that `cargo test` runs, since it has just passed.
+    #[arg(long, conflicts_with = "quick")]
+    rest: bool,
+    /// Only the steps whose name contains this, including those of --all.
     #[arg(long)]
     only: Option<String>,
     /// Print the steps and stop.
@@ -81,6 +88,8 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     };
     if let Some(part) = &options.only {
         steps.keep(part);
+    } else if !options.all {
+        steps.keep_everyday();
     }
     if options.list {
         steps.list();
@@ -88,7 +97,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     }
     let missing = setup::install(shell, steps.tools());
     let tally = steps.run(run.missing.get_or_init(|| missing))?;
-    let is_complete = options.only.is_none() && options.since.is_none();
+    let is_complete = options.only.is_none() && options.since.is_none() && !options.rest;
     if let (Ok(snapshot), true) = (snapshot, is_complete && tally.failed == 0) {
         snapshot.mark_passed(shell)?;
     }
@@ -115,15 +124,7 @@ impl Run<'_> {
             Ok(())
         });
         steps.add("no_std builds", || lint::no_std(shell));
-        steps.add("Windows and macOS", || lint::other_systems(shell));
         steps.add("layers", || layers(shell)).needs(&[GIT]);
-        steps.add("packages", || outside::packages(shell));
-        steps
-            .add("git URL", || outside::git(shell))
-            .needs(&[GIT, KILL]);
-        steps
-            .add("README examples", || outside::examples(shell))
-            .needs(&[GIT]);
         steps.add("components", || self.components.finish());
         steps
             .add("page builds", || self.page.finish())
@@ -137,7 +138,7 @@ impl Run<'_> {
         let clients = || {
             // The next steps mostly wait, and no longer need cargo's own copies of the programs.
             self.build_programs()?;
-            if self.is_whole() && self.missing().reason(GIT.name).is_none() {
+            if self.is_whole() && self.options.all && self.missing().reason(GIT.name).is_none() {
                 self.manual_builds.start();
             }
             clients::run(shell)
@@ -150,21 +151,66 @@ impl Run<'_> {
             .add("page in Chromium", || self.in_chromium())
             .needs(&[NODE, CHROMIUM]);
         steps
-            .add(NPM_TESTS, || self.npm_package())
+            .add(NPM_TESTS, || self.npm_package("test"))
             .needs(&NPM_TOOLS);
-        steps
-            .add("builds of the manual", || self.manual_builds.finish())
-            .needs(&[GIT])
-            .uses(&[setup::ROCKSDB]);
         steps.add("released", || released(shell)).needs(&[PYTHON]);
-        steps.add("mutants", || mutants::check(shell));
+        let commands = || self.prepare_manual().and_then(|()| manual::run(shell));
         steps
-            .add("commands of the manual", || self.commands_of_the_manual())
+            .add("commands of the manual", commands)
             .needs(&[CURL, GIT, KILL, NODE, PYTHON])
-            .uses(&[setup::PROMTOOL, setup::ROCKSDB]);
+            .uses(&[setup::PROMTOOL]);
         steps
             .add("references", || reference::run(shell, None, false))
             .needs(&[GIT]);
+        self.add_release_steps(&mut steps);
+        steps
+    }
+
+    /// The steps of `--all`. Each builds the workspace in a way of its own.
+    fn add_release_steps<'s>(&'s self, steps: &mut Steps<'s>) {
+        let shell = self.shell;
+        steps
+            .add("other bundlers and runtimes", || {
+                self.npm_package("test:bundlers")
+            })
+            .needs(&NPM_TOOLS)
+            .for_releases();
+        steps
+            .add("builds of the manual", || self.manual_builds.finish())
+            .needs(&[GIT])
+            .uses(&[setup::ROCKSDB])
+            .for_releases();
+        let measurements = || {
+            self.prepare_manual()?;
+            manual::builds::harness(shell)?;
+            manual::run_measurements(shell)
+        };
+        steps
+            .add("measurements of the manual", measurements)
+            .needs(&[CURL, GIT, KILL, NODE, PYTHON])
+            .uses(&[setup::ROCKSDB])
+            .for_releases();
+        steps
+            .add("Spin's SDKs", || self.spin_sdks())
+            .needs(&[CURL, KILL])
+            .for_releases();
+        steps
+            .add("Windows and macOS", || lint::other_systems(shell))
+            .for_releases();
+        steps
+            .add("packages", || outside::packages(shell))
+            .for_releases();
+        steps
+            .add("git URL", || outside::git(shell))
+            .needs(&[GIT, KILL])
+            .for_releases();
+        steps
+            .add("README examples", || outside::examples(shell))
+            .needs(&[GIT])
+            .for_releases();
+        steps
+            .add("mutants", || mutants::check(shell))
+            .for_releases();
         let site = || {
             self.page.finish()?;
             site::build(shell, Some(site::DEMO.as_ref())).map(drop)
@@ -172,8 +218,8 @@ impl Run<'_> {
         steps
             .add("site", site)
             .needs(&[GIT, NODE])
-            .uses(&[setup::MDBOOK]);
-        steps
+            .uses(&[setup::MDBOOK])
+            .for_releases();
     }
 
     /// The steps that a change of `files` calls for.
@@ -223,7 +269,7 @@ impl Run<'_> {
             |file: &String| file.starts_with(javascript::FOLDER) || file == "docs/javascript.md";
         if files.iter().any(is_npm) {
             steps
-                .add(NPM_TESTS, || self.npm_package())
+                .add(NPM_TESTS, || self.npm_package("test"))
                 .needs(&NPM_TOOLS);
         }
         Ok(steps)
@@ -239,14 +285,34 @@ impl Run<'_> {
         }
         let mut binaries = part.build_tests(shell)?;
         binaries.retain(|it| packages.is_none_or(|packages| packages.contains(&it.package)));
-        let doctests = suite::doctests(shell, part);
+        let scope = if self.options.quick {
+            Scope::Quick
+        } else if self.options.rest && part == Part::Core {
+            Scope::Rest
+        } else {
+            Scope::Whole
+        };
+        let doctests = match scope {
+            Scope::Rest => Ok(()),
+            _ => suite::doctests(shell, part),
+        };
         // Tests of real processes often wait, which leaves processor time for the next build.
         if part == Part::Core && self.is_whole() {
             self.extras.start();
         }
-        let (missing, is_quick) = (self.missing(), self.options.quick);
-        let tests = Suite { missing, is_quick }.run(shell, &binaries);
+        let missing = self.missing();
+        let tests = Suite { missing, scope }.run(shell, &binaries);
         doctests.and(tests)
+    }
+
+    /// Lints and builds the applications of Spin's SDKs, and runs the tests that need them.
+    fn spin_sdks(&self) -> Result<()> {
+        let shell = self.shell;
+        component::for_spin(shell, &["clippy", "--", "-D", "warnings"])?;
+        component::build_for_spin(shell)?;
+        self.build_programs()?;
+        let (missing, scope) = (self.missing(), Scope::Release);
+        Suite { missing, scope }.run(shell, &Part::Extras.build_tests(shell)?)
     }
 
     /// The page's own tests: they start the built page, drive it and keep a screenshot.
@@ -267,19 +333,17 @@ impl Run<'_> {
         Ok(tests.run()?)
     }
 
-    fn npm_package(&self) -> Result<()> {
+    fn npm_package(&self, script: &str) -> Result<()> {
         // The page's build includes the package, and may have begun.
         self.page.finish()?;
         Part::Core.build_programs(self.shell)?;
-        javascript::run(self.shell, "test")
+        javascript::run(self.shell, script)
     }
 
-    fn commands_of_the_manual(&self) -> Result<()> {
+    fn prepare_manual(&self) -> Result<()> {
         self.components.finish()?;
         self.page.finish()?;
-        self.build_programs()?;
-        manual::builds::harness(self.shell)?;
-        manual::run(self.shell)
+        self.build_programs()
     }
 
     fn build_programs(&self) -> Result<()> {

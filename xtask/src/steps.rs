@@ -21,6 +21,8 @@ pub(crate) struct Step<'a> {
     needs: Vec<Tool>,
     /// The step runs without these tools, but omits the checks that use them.
     uses: Vec<Tool>,
+    /// The step runs only before a release, or if it is asked for by name.
+    is_for_releases: bool,
     run: Box<dyn Fn() -> Result<()> + 'a>,
 }
 
@@ -51,6 +53,7 @@ impl<'a> Steps<'a> {
             name: name.into(),
             needs: Vec::new(),
             uses: Vec::new(),
+            is_for_releases: false,
             run: Box::new(run),
         })
     }
@@ -58,6 +61,11 @@ impl<'a> Steps<'a> {
     /// Keeps the steps whose name contains `part`.
     pub(crate) fn keep(&mut self, part: &str) {
         self.0.retain(|step| step.name.contains(part));
+    }
+
+    /// Leaves out the steps that run only before a release.
+    pub(crate) fn keep_everyday(&mut self) {
+        self.0.retain(|step| !step.is_for_releases);
     }
 
     /// Whether the name of a step contains `part`.
@@ -113,6 +121,11 @@ impl<'a> Steps<'a> {
 }
 
 impl Step<'_> {
+    pub(crate) const fn for_releases(&mut self) -> &mut Self {
+        self.is_for_releases = true;
+        self
+    }
+
     pub(crate) fn needs(&mut self, tools: &[Tool]) -> &mut Self {
         self.needs.extend(tools);
         self

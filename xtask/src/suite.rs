@@ -5,11 +5,16 @@
 //! | reason | runs |
 //! |---|---|
 //! | `needs NAME` | if the tool or the environment variable is there; otherwise it counts as skipped |
+//! | begins with `starts processes` | always |
 //! | names `cargo xtask test` | in the whole command, but not with `--quick` |
+//! | names `cargo xtask test --all` | in the step of `--all` that builds what it needs |
 //! | names `cargo xtask nightly`, or begins with `by hand` | never here |
 
-use std::env;
+use std::io::{Read, Seek};
+use std::process::Command;
+use std::sync::Mutex;
 use std::time::Instant;
+use std::{env, thread};
 
 use anyhow::{Result, bail, ensure};
 use xshell::{Shell, cmd};
@@ -28,12 +33,31 @@ pub(crate) const TOOLS: [Tool; 5] = [
     setup::UNSHARE,
 ];
 
-/// Which ignored tests run.
+/// A run of test binaries.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Suite<'a> {
     pub(crate) missing: &'a Missing,
-    /// Whether to leave out the tests with hundreds of seeds.
-    pub(crate) is_quick: bool,
+    pub(crate) scope: Scope,
+}
+
+/// Which tests run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// All but those with hundreds of seeds, and those for a release.
+    Quick,
+    /// All but those for a release.
+    Whole,
+    /// Those of `Whole` that plain `cargo test` ignores.
+    Rest,
+    /// Only those for a release.
+    Release,
+}
+
+/// The result of one binary.
+#[derive(Debug)]
+struct Outcome {
+    failed: Option<String>,
+    skipped: Vec<String>,
 }
 
 /// What happens to an ignored test.
@@ -47,46 +71,98 @@ enum Decision {
 
 impl Suite<'_> {
     /// Runs all `binaries`, even after a failure, and prints the time of each.
+    ///
+    /// The tests of the hosts often wait, and those of the engine only compute. So the engine's run
+    /// beside them, at a low priority.
     pub(crate) fn run(self, shell: &Shell, binaries: &[TestBinary]) -> Result<()> {
-        let components = tools::target_dir(shell).join("components");
-        let _components = shell.push_env("NORIKV_COMPONENTS", components);
-        let _norikv = shell.push_env("NORIKV_BIN", artifacts::programs(shell).join("norikv"));
-        let (mut failed, mut skipped) = (Vec::new(), Vec::new());
-        for binary in binaries {
-            let _folder = shell.push_dir(&binary.folder);
-            let _manifest = shell.push_env("CARGO_MANIFEST_DIR", &binary.folder);
-            let (path, name) = (
-                &binary.path,
-                format!("{} {}", binary.package, binary.target),
-            );
-            let mut left_out = Vec::new();
-            for (test, reason) in ignored(shell, binary)? {
-                match self.decide(&reason)? {
-                    Decision::Run => continue,
-                    Decision::Omit => println!("not a part of this run: {test} ({reason})"),
-                    Decision::Skip(why) => skipped.push(format!("{name}: {why}")),
-                }
-                left_out.push(format!("--skip={test}"));
-            }
-            let start = Instant::now();
-            let tests = cmd!(
-                shell,
-                "{path} --quiet --include-ignored --exact {left_out...}"
-            );
-            let outcome = tests.quiet().run();
-            println!("--- {name}: {:.1} s", start.elapsed().as_secs_f64());
-            failed.extend(outcome.is_err().then_some(name));
-        }
+        let engine = shell.current_dir().join("engine-core");
+        let (engine, hosts): (Vec<_>, Vec<_>) =
+            (binaries.iter()).partition(|binary| binary.folder.starts_with(&engine));
+        let engine = Mutex::new(engine.into_iter());
+        let run_engine = || -> Vec<_> {
+            let next = || engine.lock().ok()?.next();
+            (std::iter::from_fn(next).map(|binary| self.run_one(binary, "10"))).collect()
+        };
+        let outcomes = thread::scope(|scope| {
+            let beside = scope.spawn(run_engine);
+            let mut outcomes = Vec::from_iter(hosts.iter().map(|it| self.run_one(it, "0")));
+            outcomes.extend(run_engine());
+            outcomes.extend(beside.join().expect("the runner does not panic"));
+            outcomes
+        });
+        let outcomes = outcomes.into_iter().collect::<Result<Vec<_>>>()?;
+        let failed = Vec::from_iter(outcomes.iter().filter_map(|it| it.failed.as_deref()));
         ensure!(failed.is_empty(), "tests failed: {}", failed.join(", "));
-        Skipped::if_any(skipped)
+        Skipped::if_any(outcomes.into_iter().flat_map(|it| it.skipped))
+    }
+
+    fn run_one(self, binary: &TestBinary, niceness: &str) -> Result<Outcome> {
+        let shell = &tools::at_root()?;
+        let components = tools::target_dir(shell).join("components");
+        shell.set_var("NORIKV_COMPONENTS", components);
+        shell.set_var("NORIKV_BIN", artifacts::programs(shell).join("norikv"));
+        shell.set_var("CARGO_MANIFEST_DIR", &binary.folder);
+        shell.change_dir(&binary.folder);
+        let (path, name) = (
+            &binary.path,
+            format!("{} {}", binary.package, binary.target),
+        );
+        let mut outcome = Outcome {
+            failed: None,
+            skipped: Vec::new(),
+        };
+        let (mut chosen, mut left_out, mut report) = (Vec::new(), Vec::new(), String::new());
+        for (test, reason) in ignored(shell, binary)? {
+            match self.decide(&reason)? {
+                Decision::Run => {
+                    chosen.push(test);
+                    continue;
+                }
+                Decision::Omit => report += &format!("not a part of this run: {test} ({reason})\n"),
+                Decision::Skip(why) => outcome.skipped.push(format!("{name}: {why}")),
+            }
+            left_out.push(format!("--skip={test}"));
+        }
+        let filters = match self.scope {
+            Scope::Quick | Scope::Whole => left_out,
+            Scope::Rest | Scope::Release if chosen.is_empty() => return Ok(outcome),
+            Scope::Rest | Scope::Release => chosen,
+        };
+        let start = Instant::now();
+        let tests = cmd!(
+            shell,
+            "nice -n {niceness} {path} --quiet --include-ignored --exact {filters...}"
+        );
+        // A file, since a process that a test has left behind would keep a pipe open.
+        let mut log = tempfile::tempfile()?;
+        let status = Command::from(tests)
+            .stdout(log.try_clone()?)
+            .stderr(log.try_clone()?)
+            .status()?;
+        let mut said = Vec::new();
+        log.rewind()?;
+        log.read_to_end(&mut said)?;
+        let (said, seconds) = (
+            String::from_utf8_lossy(&said),
+            start.elapsed().as_secs_f64(),
+        );
+        println!("{report}{said}--- {name}: {seconds:.1} s");
+        outcome.failed = (!status.success()).then_some(name);
+        Ok(outcome)
     }
 
     fn decide(self, reason: &str) -> Result<Decision> {
+        let is_for_releases = reason.contains("`cargo xtask test --all`");
+        if is_for_releases || self.scope == Scope::Release {
+            let runs = is_for_releases && self.scope == Scope::Release;
+            return Ok(if runs { Decision::Run } else { Decision::Omit });
+        }
         let lacking = match reason.strip_prefix("needs ") {
             Some(TESTDATA) if env::var_os(TESTDATA).is_some() => None,
             Some(TESTDATA) => Some(format!("set {TESTDATA}; see docs/raft-conformance.md")),
             Some(tool) if TOOLS.iter().any(|it| it.name == tool) => self.missing.reason(tool),
-            None if reason.contains("`cargo xtask test`") && !self.is_quick => None,
+            None if reason.starts_with("starts processes") => None,
+            None if reason.contains("`cargo xtask test`") && self.scope != Scope::Quick => None,
             None if reason.contains("`cargo xtask ") || reason.starts_with("by hand") => {
                 return Ok(Decision::Omit);
             }
@@ -98,7 +174,7 @@ impl Suite<'_> {
 
 /// Runs the examples in the documentation of `part`.
 pub(crate) fn doctests(shell: &Shell, part: Part) -> Result<()> {
-    let selection = part.selection(&artifacts::workspace(shell)?);
+    let selection = part.selection();
     let doctests = cmd!(
         shell,
         "cargo test --quiet --no-fail-fast --doc {selection...}"
@@ -130,12 +206,20 @@ const TESTDATA: &str = "NORIKV_TESTDATA";
 #[test]
 fn the_reason_of_an_ignored_test_decides_whether_it_runs() {
     let missing = &Missing::default();
-    let decide = |is_quick, reason| Suite { missing, is_quick }.decide(reason).ok();
+    let decide = |scope, reason| Suite { missing, scope }.decide(reason).ok();
     let seeds = "hundreds of seeds; `cargo xtask test` runs it";
-    assert_eq!(decide(false, seeds), Some(Decision::Run));
-    assert_eq!(decide(true, seeds), Some(Decision::Omit));
-    assert_eq!(decide(false, "`cargo xtask nightly`"), Some(Decision::Omit));
-    assert_eq!(decide(true, "needs curl"), Some(Decision::Run));
-    assert_eq!(decide(false, "flaky"), None);
-    assert_eq!(decide(false, "needs luck"), None);
+    assert_eq!(decide(Scope::Whole, seeds), Some(Decision::Run));
+    assert_eq!(decide(Scope::Rest, seeds), Some(Decision::Run));
+    assert_eq!(decide(Scope::Quick, seeds), Some(Decision::Omit));
+    assert_eq!(decide(Scope::Release, seeds), Some(Decision::Omit));
+    let processes = "starts processes; `cargo xtask test` runs it";
+    assert_eq!(decide(Scope::Quick, processes), Some(Decision::Run));
+    let release = "`cargo xtask test --all` runs it";
+    assert_eq!(decide(Scope::Whole, release), Some(Decision::Omit));
+    assert_eq!(decide(Scope::Release, release), Some(Decision::Run));
+    let nightly = "`cargo xtask nightly`";
+    assert_eq!(decide(Scope::Whole, nightly), Some(Decision::Omit));
+    assert_eq!(decide(Scope::Quick, "needs curl"), Some(Decision::Run));
+    assert_eq!(decide(Scope::Whole, "flaky"), None);
+    assert_eq!(decide(Scope::Whole, "needs luck"), None);
 }

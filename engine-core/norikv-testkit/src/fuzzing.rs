@@ -1,8 +1,8 @@
-//! Runs fuzz targets (*bodies*) without a fuzzer, on stable Rust and for a limited time. The inputs
-//! are a corpus and seeded random bytes.
+//! Runs fuzz targets (*bodies*) without a fuzzer, on stable Rust. The inputs are a corpus and seeded
+//! random bytes.
 //!
-//! **Invariant: the name of a body and the number of an input determine the input.** Only the
-//! number of inputs depends on the clock.
+//! **Invariant: the name of a body and the number of an input determine the input.** Only with
+//! `NORI_FUZZ_SECONDS` does the number of inputs depend on the clock.
 
 use alloc::string::String;
 use alloc::vec;
@@ -13,11 +13,14 @@ use std::path::Path;
 use nori_env::{Clock, SystemClock};
 use norikv_types::Prng;
 
+/// The generated inputs of a run without a time.
+const GENERATED: u64 = 100;
+
 /// A fuzz body: its name, and the function that a fuzzer calls.
 type Body = (&'static str, fn(&[u8]));
 
 /// Runs the body called `name` on every file in `corpus/name` under the crate directory `folder`.
-/// Then runs it on mutated and random inputs for ten seconds (or `NORI_FUZZ_SECONDS`). If the body
+/// Then runs it on 100 mutated and random inputs, and on more for `NORI_FUZZ_SECONDS`. If the body
 /// panics, the input is printed in hex after the panic message.
 ///
 /// # Panics
@@ -26,11 +29,11 @@ pub fn fuzz(folder: &str, bodies: &[Body], name: &str) {
     let (_, body) = (bodies.iter().find(|(body, _)| *body == name)).expect("a body of that name");
     let corpus = corpus(&Path::new(folder).join("corpus").join(name));
     let seconds = std::env::var("NORI_FUZZ_SECONDS").ok();
-    let seconds = seconds.map_or(10, |text| text.parse().expect("a number of seconds"));
+    let seconds = seconds.map_or(0, |text| text.parse().expect("a number of seconds"));
     let now = || SystemClock.now().as_nanos();
     let start = now();
     let (mut before, mut tried) = (start, 0);
-    while before - start < seconds * 1_000_000_000 || tried < corpus.len() as u64 {
+    while before - start < seconds * 1_000_000_000 || tried < corpus.len() as u64 + GENERATED {
         let nth = usize::try_from(tried).unwrap_or(usize::MAX);
         let input = corpus.get(nth).cloned();
         let input = PrintOnPanic(input.unwrap_or_else(|| generate(&mut Prng::new(tried), &corpus)));

@@ -72,9 +72,17 @@ async function expectInChromium(url: string) {
 
 const slow = { timeout: 120_000 };
 
-test("Node and Deno", () => {
+const forReleases = {
+  ...slow,
+  skip: !process.env.NORIKV_ALL && "`cargo xtask test --all` runs it",
+};
+
+test("Node", () => {
   assert.equal(shown(MAIN)[0], "cart:7 3 apples");
   assert.deepEqual(run(process.execPath, "main.js"), shown(MAIN));
+});
+
+test("Deno", forReleases, () => {
   // Deno finds the count that Node has left.
   const again = [...shown(MAIN).slice(0, -1), "2"];
   assert.deepEqual(run(tool("deno"), "run", "--allow-read", "--allow-write", "main.js"), again);
@@ -85,7 +93,7 @@ test("Chromium, without a bundler", slow, async () => {
   await expectInChromium(`${await serve(project)}/plain.html`);
 });
 
-test("Chromium, built and served by Vite", slow, async () => {
+test("Chromium, built and served by Vite", forReleases, async () => {
   await vite.build({ root: project, logLevel: "error" });
   await expectInChromium(`${await serve(join(project, "dist"))}/index.html`);
   const address = { host: "127.0.0.1", port: 0 };
@@ -98,7 +106,7 @@ test("Chromium, built and served by Vite", slow, async () => {
   }
 });
 
-test("Chromium, built by webpack", slow, async () => {
+test("Chromium, built by webpack", forReleases, async () => {
   const output = { path: join(project, "packed") };
   const compiler = webpack({ context: project, entry: "./main.js", mode: "production", output });
   const stats = await promisify(compiler.run.bind(compiler))();
@@ -107,7 +115,7 @@ test("Chromium, built by webpack", slow, async () => {
   await expectInChromium(`${await serve(output.path)}/index.html`);
 });
 
-test("workerd, in memory only", slow, async () => {
+test("workerd, in memory only", forReleases, async () => {
   const refusal =
     'await open("durable").catch((error) => cache.put("http://it/refusal", error.code));';
   write("worker.js", code("In Cloudflare's workerd") + refusal);

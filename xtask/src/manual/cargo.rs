@@ -57,7 +57,7 @@ impl Workspace {
     }
 
     /// `command` with the built program in place of `cargo run` or `cargo xtask`. A line that
-    /// [`builds`] runs gives `None`.
+    /// [`builds`] or the step of the tests runs gives `None`.
     pub(super) fn without_cargo(
         &self,
         terminal: &Terminal,
@@ -67,7 +67,7 @@ impl Workspace {
         if words.first().is_none_or(|program| program != "cargo") {
             return Ok(Some(command.to_owned()));
         }
-        if builds::is_build(&words) {
+        if builds::is_build(&words) || words == ["cargo", "test"] {
             return Ok(None);
         }
         if let Some(arguments) = command.strip_prefix("cargo xtask ") {

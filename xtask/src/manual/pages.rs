@@ -9,15 +9,9 @@ use super::notes::Page;
 
 /// The pages that this step follows, the slowest first.
 pub(super) const PAGES: &[Page] = &[
-    tools::CHAOS,
-    tools::REAL_PROCESSES,
-    tools::MEMBERSHIP,
-    tools::BENCH,
     clusters::OPERATIONS,
     tools::SIMULATION,
     tools::SCENARIO,
-    tools::PERFORMANCE,
-    tools::RAFT_PERFORMANCE,
     tools::CONTRIBUTING,
     tools::WEB,
     tools::CONFORMANCE,
@@ -40,9 +34,19 @@ pub(super) const ALONE: &[Page] = &[
     clusters::HTTP,
     tools::EDGE,
     tools::EDGE_README,
-    tools::MUTANTS,
     tools::WEB_DEMO,
 ];
+
+/// The pages that only `--all` follows. They take minutes each, and some need builds of their own.
+pub(super) const MEASUREMENTS: &[Page] = &[
+    tools::CHAOS,
+    tools::REAL_PROCESSES,
+    tools::MEMBERSHIP,
+    tools::BENCH,
+    tools::PERFORMANCE,
+    tools::RAFT_PERFORMANCE,
+];
+pub(super) const MEASUREMENTS_ALONE: &[Page] = &[tools::MUTANTS];
 
 /// The blocks that a crate's tests run: the page, a part of the block, and the test's file.
 pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[

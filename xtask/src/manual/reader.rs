@@ -289,7 +289,10 @@ impl fmt::Display for Treatment {
         match self {
             Self::Run => write!(f, "run"),
             Self::ScaledDown => write!(f, "run, scaled down"),
-            Self::Built => write!(f, "run by the step `builds of the manual`"),
+            Self::Built => write!(
+                f,
+                "run by the steps of the tests and `builds of the manual`"
+            ),
             Self::Lacks(tool) => write!(f, "not run: {tool} is not installed"),
         }
     }

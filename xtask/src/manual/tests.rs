@@ -11,9 +11,15 @@ use super::*;
 use crate::{clients, outside};
 
 fn followed() -> impl Iterator<Item = &'static Page> {
-    [pages::PAGES, pages::ALONE, clients::PAGES]
-        .into_iter()
-        .flatten()
+    [
+        pages::PAGES,
+        pages::ALONE,
+        pages::MEASUREMENTS,
+        pages::MEASUREMENTS_ALONE,
+        clients::PAGES,
+    ]
+    .into_iter()
+    .flatten()
 }
 
 /// The pages that a crate includes as documentation, so that their Rust blocks are doctests.

@@ -30,6 +30,7 @@ fn get(server: &Server, path: &str) -> String {
 }
 
 #[test]
+#[ignore = "uses Spin's SDKs; `cargo xtask test --all` runs it"]
 fn counts_through_kill_in_a_directory_and_in_a_cluster() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), Cluster::start());
     let data = folder.path().to_str().unwrap();
@@ -49,6 +50,7 @@ fn counts_through_kill_in_a_directory_and_in_a_cluster() {
 }
 
 #[test]
+#[ignore = "uses Spin's SDKs; `cargo xtask test --all` runs it"]
 fn gets_only_the_variables_and_the_origins_that_it_is_granted() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("secret"), "from a file\r\n").unwrap();
@@ -84,6 +86,7 @@ fn gets_only_the_variables_and_the_origins_that_it_is_granted() {
 }
 
 #[test]
+#[ignore = "uses Spin's SDKs; `cargo xtask test --all` runs it"]
 fn believes_a_proxy_only_if_told_to_and_refuses_a_bad_host() {
     let proxied =
         "host: inner:81\r\nx-forwarded-proto: https\r\nx-forwarded-host: a.test, shop.test\r\n";
@@ -119,6 +122,7 @@ fn believes_a_proxy_only_if_told_to_and_refuses_a_bad_host() {
 }
 
 #[test]
+#[ignore = "uses Spin's SDKs; `cargo xtask test --all` runs it"]
 fn body_of_a_failed_instance_has_no_end() {
     let server = Server::start("spin_sdk7", &[""; 0]);
     let is_complete = |path| raw(&server, path, "1.1", "host: a\r\n").ends_with("\r\n0\r\n\r\n");
@@ -161,6 +165,7 @@ fn second_start_takes_compiled_code_from_the_cache_unless_it_is_damaged() {
 }
 
 #[test]
+#[ignore = "uses Spin's SDKs; `cargo xtask test --all` runs it"]
 fn shutdown_waits_for_an_instance_that_has_answered() {
     let folder = tempfile::tempdir().unwrap();
     let flags = ["--data".as_ref(), folder.path().as_os_str()];
@@ -174,6 +179,7 @@ fn shutdown_waits_for_an_instance_that_has_answered() {
 }
 
 #[test]
+#[ignore = "uses Spin's SDKs; `cargo xtask test --all` runs it"]
 fn shutdown_does_not_wait_for_ever_and_the_log_has_no_query() {
     let server = Server::start("spin_sdk7", &["--timeout", "2"]);
     let mut stalled = TcpStream::connect(&server.address).unwrap();

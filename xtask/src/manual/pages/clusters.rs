@@ -8,12 +8,7 @@ use crate::manual::notes::{ALL_OPEN, APPLICATION, ONE_NODE, Page};
 
 pub(super) const README: Page = Page {
     path: "README.md",
-    notes: &[
-        ALL_OPEN,
-        ("-- dev", &[Stays("ready; Ctrl-C")]),
-        // The whole command runs this step.
-        ("xtask test", &[Smaller("test", "test --only format")]),
-    ],
+    notes: &[ALL_OPEN, ("-- dev", &[Stays("ready; Ctrl-C")])],
     ..Page::PLAIN
 };
 
