@@ -151,7 +151,8 @@ fn a_disk_that_fills_up_raises_alerts_until_the_node_halts() {
     assert_fires("NorikvDiskAlmostFull", &before, &after, Then::Stays);
     assert_fires("NorikvDiskFull", &before, &after, Then::Stays);
 
-    // Deletes pass, until the log finds no byte.
+    // Deletes pass, until the log finds no byte. These fail their condition: tombstones could fill
+    // the memtables first, and the node would then refuse further deletes.
     let keys = format!(
         "https://{}/kv/{}[1-500]",
         nodes.addresses[0],
@@ -159,7 +160,8 @@ fn a_disk_that_fills_up_raises_alerts_until_the_node_halts() {
     );
     wait_until("the node to fail", || {
         while filler.write_all(&[0; 8_192]).is_ok() {}
-        delete(&nodes, &keys).arg("--fail-early").output().unwrap();
+        let condition = ["--header", "If-Match: \"1-1\""];
+        delete(&nodes, &keys).args(condition).output().unwrap();
         nodes.read("node-1/stderr").contains("for a last scrape")
     });
     let status = |path| http::get(&nodes.addresses[0], path).unwrap().status;
