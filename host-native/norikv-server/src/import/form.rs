@@ -11,7 +11,7 @@ mod json;
 
 use std::io::Cursor;
 
-use super::frame::{Envelope, Frame, Frames, Framing, Position, Rows};
+use super::frame::{Frame, Frames, Framing, Position, Rows};
 use crate::records::{Dump, Reading};
 
 /// The part of a text that determines its format.
@@ -103,11 +103,8 @@ impl Form {
                 if let Some(other) = dump::guess(sample.text).filter(|found| found != wanted) {
                     return Err(dump::advice(other));
                 }
-                let framing = if dump::has_envelope(sample.text) {
-                    Framing::Envelope(Envelope::default())
-                } else {
-                    json::framing(sample.text, line_end)
-                };
+                let framing = dump::framing(sample.text).filter(|_| *wanted == Dump::Etcd);
+                let framing = framing.unwrap_or_else(|| json::framing(sample.text, line_end));
                 form(framing, Reading::Dump(*wanted))
             }
             Shape::Tsv => {

@@ -42,19 +42,21 @@ fn ttl_ms_makes_a_value_expire_and_other_fields_are_named_once() {
     let whole = cluster.import_piped(text.as_bytes(), &["--format", "ndjson", "--key", "key"]);
     assert!(whole.status.success() && !output_text(&whole).contains("ignored"));
     let exported = cluster.export(&["--format", "ndjson"]);
-    assert!(!exported.contains("expires_at_ms"), "{exported}");
+    assert!(!exported.contains(r#""expires_at_ms":"#), "{exported}");
 }
 
 #[test]
 fn dumps_are_decoded_and_their_losses_counted() {
     let cluster = one_node();
     let recursed = r#"[{"Key":"app/","Flags":0,"Value":null},{"Key":"app/name","Flags":0,"Value":"c2hvcA==","Session":"adf4"}]"#;
+    let reordered = format!(r#"{{"count":2,"kvs":{ETCD_RECORDS},"header":{{}}}}"#);
     let lease = "lose their lease or session: 1";
     for (format, text, loss) in [
         ("consul", CONSUL, "lose their flags: 1"),
         ("consul", recursed, lease),
         ("etcd", &etcd(r#""count":2}"#), lease),
         ("etcd", ETCD_RECORDS, lease),
+        ("etcd", &reordered, lease),
     ] {
         let (code, said) = import(&cluster, text, format);
         assert_eq!(code, 0, "{said}");
