@@ -15,6 +15,7 @@ mod cluster;
 pub mod gossip;
 mod recording;
 mod scenario;
+mod short_sort;
 pub mod storage;
 mod tally;
 mod trace;

@@ -119,8 +119,9 @@ fn around<M: Model>(
         call.output
             .is_some_and(|output| model.is_read(call.input, output))
     };
-    before.sort_by_key(|&nth| !is_read(&prefix[nth]));
-    order.append(&mut before);
+    for reads in [true, false] {
+        order.extend(before.iter().filter(|&&nth| is_read(&prefix[nth]) == reads));
+    }
     order
 }
 
