@@ -148,9 +148,6 @@ impl Run<'_> {
             .needs(&[CURL, KILL, NODE, PYTHON, setup::REDIS])
             .uses(&[GRPCURL]);
         steps
-            .add("page in Chromium", || self.in_chromium())
-            .needs(&[NODE, CHROMIUM]);
-        steps
             .add(NPM_TESTS, || self.npm_package("test"))
             .needs(&NPM_TOOLS);
         steps.add("released", || released(shell)).needs(&[PYTHON]);
@@ -166,9 +163,13 @@ impl Run<'_> {
         steps
     }
 
-    /// The steps of `--all`. Each builds the workspace in a way of its own.
+    /// The steps of `--all`. They take long, and most build the workspace in a way of their own.
     fn add_release_steps<'s>(&'s self, steps: &mut Steps<'s>) {
         let shell = self.shell;
+        steps
+            .add("page in Chromium", || self.in_chromium())
+            .needs(&[NODE, CHROMIUM])
+            .for_releases();
         steps
             .add("other bundlers and runtimes", || {
                 self.npm_package("test:bundlers")
