@@ -17,7 +17,7 @@ REFUSALS = [
     (400, r"^a change of the expiry takes one version"),
     (400, r"^the expiry is missing"),
     (400, r"^`from` is above `to`"),
-    (400, r"^this would delete every key"),
+    (400, r"^(`from` is empty, so )?this would delete every key"),
     (413, r"^a transaction of \d+ parts is over the limit"),
     (400, r"^node \d+ is (both added and removed|named twice)"),
     (400, r"^an admin token cannot be limited to prefixes"),
