@@ -29,6 +29,7 @@ use std::thread;
 use anyhow::{Result, ensure};
 use xshell::Shell;
 
+use crate::artifacts::Part;
 use crate::steps::Skipped;
 use crate::tools;
 use cargo::Workspace;
@@ -36,15 +37,13 @@ use notes::Page;
 use reader::{Reader, Report, Treatment};
 use terminal::Terminal;
 
-/// Follows the pages, and checks the command lines in the prose of all pages.
-pub(crate) fn run(shell: &Shell) -> Result<()> {
-    let followed = follow_all(shell, pages::PAGES, pages::ALONE);
-    check_prose(shell).and(followed)
-}
-
-/// Follows the pages whose commands measure, or search for faults.
-pub(crate) fn run_measurements(shell: &Shell) -> Result<()> {
-    follow_all(shell, pages::MEASUREMENTS, pages::MEASUREMENTS_ALONE)
+/// Follows the pages about `part`, and checks its command lines in the prose of all pages.
+pub(crate) fn run(shell: &Shell, part: Part) -> Result<()> {
+    let followed = match part {
+        Part::Core => follow_all(shell, pages::PAGES, pages::ALONE),
+        Part::Extras => follow_all(shell, pages::EXTRAS, pages::EXTRAS_ALONE),
+    };
+    check_prose(shell, part).and(followed)
 }
 
 fn follow_all(shell: &Shell, together: &[Page], alone: &[Page]) -> Result<()> {
@@ -98,8 +97,8 @@ fn judge(reports: &[Report]) -> Result<()> {
     Skipped::if_any(lacking.map(|(why, count)| format!("{count} commands were {why}")))
 }
 
-/// Checks each command line in backticks with its program's parser, without running it.
-fn check_prose(shell: &Shell) -> Result<()> {
+/// Checks each command line of `part` in backticks with its program's parser, without running it.
+fn check_prose(shell: &Shell, part: Part) -> Result<()> {
     let workspace = Workspace::load(shell.current_dir(), tools::target_dir(shell))?;
     let terminal = Terminal::open(&workspace, 0)?;
     let mut checked = BTreeSet::new();
@@ -108,6 +107,7 @@ fn check_prose(shell: &Shell) -> Result<()> {
         for span in markdown::spans(&shell.read_file(&page)?) {
             for command in span.text.split(" && ") {
                 if workspace.knows(command)
+                    && workspace.part_of(command) == part
                     && checked.insert(command.to_owned())
                     && let Err(why) = workspace.check(&terminal, command)
                 {

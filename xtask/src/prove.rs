@@ -30,7 +30,7 @@ pub(crate) struct Options {
     /// With --quick: what changed since this git revision.
     #[arg(long, value_name = "REV", requires = "quick")]
     since: Option<String>,
-    /// Also run the checks for a release: packages, other systems, mutants, the site and more.
+    /// Also run the checks for a release: edge, packages, other systems, mutants, the site and more.
     #[arg(long, conflicts_with = "quick")]
     all: bool,
     /// Leave out the tests that `cargo test` runs, since it has just passed.
@@ -125,22 +125,14 @@ impl Run<'_> {
         });
         steps.add("no_std builds", || lint::no_std(shell));
         steps.add("layers", || layers(shell)).needs(&[GIT]);
-        steps.add("components", || self.components.finish());
         steps
             .add("page builds", || self.page.finish())
             .needs(&[NODE]);
         steps
             .add(CORE_TESTS, || self.tests(Part::Core, None))
             .uses(&suite::TOOLS);
-        steps
-            .add(EXTRA_TESTS, || self.tests(Part::Extras, None))
-            .needs(&[CURL, KILL]);
         let clients = || {
-            // The next steps mostly wait, and no longer need cargo's own copies of the programs.
-            self.build_programs()?;
-            if self.is_whole() && self.options.all && self.missing().reason(GIT.name).is_none() {
-                self.manual_builds.start();
-            }
+            Part::Core.build_programs(shell)?;
             clients::run(shell)
         };
         steps
@@ -151,7 +143,11 @@ impl Run<'_> {
             .add(NPM_TESTS, || self.npm_package("test"))
             .needs(&NPM_TOOLS);
         steps.add("released", || released(shell)).needs(&[PYTHON]);
-        let commands = || self.prepare_manual().and_then(|()| manual::run(shell));
+        let commands = || {
+            self.page.finish()?;
+            Part::Core.build_programs(shell)?;
+            manual::run(shell, Part::Core)
+        };
         steps
             .add("commands of the manual", commands)
             .needs(&[CURL, GIT, KILL, NODE, PYTHON])
@@ -167,7 +163,22 @@ impl Run<'_> {
     fn add_release_steps<'s>(&'s self, steps: &mut Steps<'s>) {
         let shell = self.shell;
         steps
-            .add("page in Chromium", || self.in_chromium())
+            .add("components", || self.components.finish())
+            .for_releases();
+        steps
+            .add(EXTRA_TESTS, || self.tests(Part::Extras, None))
+            .needs(&[CURL, KILL])
+            .for_releases();
+        let page = || {
+            // The next steps mostly wait, and no longer need cargo's own copies of the programs.
+            self.build_programs()?;
+            if self.runs_all() && self.missing().reason(GIT.name).is_none() {
+                self.manual_builds.start();
+            }
+            self.in_chromium()
+        };
+        steps
+            .add("page in Chromium", page)
             .needs(&[NODE, CHROMIUM])
             .for_releases();
         steps
@@ -181,13 +192,14 @@ impl Run<'_> {
             .needs(&[GIT])
             .uses(&[setup::ROCKSDB])
             .for_releases();
-        let measurements = || {
-            self.prepare_manual()?;
+        let commands = || {
+            self.components.finish()?;
+            self.build_programs()?;
             manual::builds::harness(shell)?;
-            manual::run_measurements(shell)
+            manual::run(shell, Part::Extras)
         };
         steps
-            .add("measurements of the manual", measurements)
+            .add("commands of edge and the harnesses", commands)
             .needs(&[CURL, GIT, KILL, NODE, PYTHON])
             .uses(&[setup::ROCKSDB])
             .for_releases();
@@ -298,7 +310,7 @@ impl Run<'_> {
             _ => suite::doctests(shell, part),
         };
         // Tests of real processes often wait, which leaves processor time for the next build.
-        if part == Part::Core && self.is_whole() {
+        if part == Part::Core && self.runs_all() {
             self.extras.start();
         }
         let missing = self.missing();
@@ -341,12 +353,6 @@ impl Run<'_> {
         javascript::run(self.shell, script)
     }
 
-    fn prepare_manual(&self) -> Result<()> {
-        self.components.finish()?;
-        self.page.finish()?;
-        self.build_programs()
-    }
-
     fn build_programs(&self) -> Result<()> {
         if self.programs.get().is_none() {
             Part::Core.build_programs(self.shell)?;
@@ -359,7 +365,9 @@ impl Run<'_> {
     /// Starts the builds for WebAssembly. They mostly use one core, as do the steps before them.
     fn start_wasm_builds(&self) -> Result<()> {
         tools::ensure_targets(self.shell, &[tools::WASM_TARGET])?;
-        self.components.start();
+        if self.options.all {
+            self.components.start();
+        }
         if self.missing().reason(NODE.name).is_none() {
             self.page.start();
         }
@@ -370,7 +378,11 @@ impl Run<'_> {
         self.missing.get_or_init(Missing::default)
     }
 
-    /// Whether all steps run, so that one of them may start the work of a later one.
+    fn runs_all(&self) -> bool {
+        self.is_whole() && self.options.all
+    }
+
+    /// Whether a whole tier runs, so that one step may start the work of a later one.
     fn is_whole(&self) -> bool {
         !self.options.quick && self.options.only.is_none()
     }

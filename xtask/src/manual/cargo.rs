@@ -8,20 +8,26 @@ use cargo_metadata::{MetadataCommand, Package, Target};
 
 use super::builds;
 use super::terminal::{Ended, Terminal, foreign_host};
+use crate::artifacts::Part;
 
 /// The checkout, its packages, and its target directory.
 pub(super) struct Workspace {
     pub(super) root: PathBuf,
     pub(super) target: PathBuf,
     packages: Vec<Package>,
+    /// The names of the packages in [`Part::Extras`].
+    extras: Vec<String>,
 }
 
 impl Workspace {
     pub(super) fn load(root: PathBuf, target: PathBuf) -> Result<Self> {
         let metadata = MetadataCommand::new().current_dir(&root).no_deps().exec()?;
+        let is_extra = |package: &&Package| Part::of(&metadata, package) == Some(Part::Extras);
+        let extras = metadata.packages.iter().filter(is_extra);
         Ok(Self {
             root,
             target,
+            extras: extras.map(|package| package.name.to_string()).collect(),
             packages: metadata.packages,
         })
     }
@@ -32,6 +38,15 @@ impl Workspace {
             [cargo, verb, ..] if cargo == "cargo" => VERBS.contains(&&**verb),
             [program, _, ..] => self.programs().any(|it| it.name == *program),
             _ => false,
+        }
+    }
+
+    /// The part whose programs `command` needs.
+    pub(super) fn part_of(&self, command: &str) -> Part {
+        if words(command).iter().any(|word| self.extras.contains(word)) {
+            Part::Extras
+        } else {
+            Part::Core
         }
     }
 

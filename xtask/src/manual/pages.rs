@@ -12,10 +12,7 @@ pub(super) const PAGES: &[Page] = &[
     clusters::OPERATIONS,
     tools::SIMULATION,
     tools::SCENARIO,
-    tools::CONTRIBUTING,
     tools::WEB,
-    tools::CONFORMANCE,
-    tools::CONFORMANCE_README,
     clusters::GETTING_STARTED,
     clusters::IMPORT_EXPORT,
     clusters::KEYS_AND_VALUES,
@@ -29,24 +26,21 @@ pub(super) const PAGES: &[Page] = &[
 ];
 
 /// The pages that run `cargo xtask`. It rewrites files that other pages read, so each is followed alone.
-pub(super) const ALONE: &[Page] = &[
-    clusters::README,
-    clusters::HTTP,
-    tools::EDGE,
-    tools::EDGE_README,
-    tools::WEB_DEMO,
-];
+pub(super) const ALONE: &[Page] = &[clusters::README, clusters::HTTP, tools::WEB_DEMO];
 
-/// The pages that only `--all` follows. They take minutes each, and some need builds of their own.
-pub(super) const MEASUREMENTS: &[Page] = &[
+/// The pages that only `--all` follows. They take minutes each, or need the programs of the extras.
+pub(super) const EXTRAS: &[Page] = &[
     tools::CHAOS,
     tools::REAL_PROCESSES,
     tools::MEMBERSHIP,
     tools::BENCH,
     tools::PERFORMANCE,
     tools::RAFT_PERFORMANCE,
+    tools::CONTRIBUTING,
+    tools::CONFORMANCE,
+    tools::CONFORMANCE_README,
 ];
-pub(super) const MEASUREMENTS_ALONE: &[Page] = &[tools::MUTANTS];
+pub(super) const EXTRAS_ALONE: &[Page] = &[tools::MUTANTS, tools::EDGE, tools::EDGE_README];
 
 /// The blocks that a crate's tests run: the page, a part of the block, and the test's file.
 pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[

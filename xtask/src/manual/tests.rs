@@ -14,8 +14,8 @@ fn followed() -> impl Iterator<Item = &'static Page> {
     [
         pages::PAGES,
         pages::ALONE,
-        pages::MEASUREMENTS,
-        pages::MEASUREMENTS_ALONE,
+        pages::EXTRAS,
+        pages::EXTRAS_ALONE,
         clients::PAGES,
     ]
     .into_iter()

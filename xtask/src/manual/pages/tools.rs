@@ -152,7 +152,7 @@ pub(super) const WEB_DEMO: Page = Page {
     path: "web-demo/README.md",
     notes: &[
         ("xtask web", SERVES_THE_PAGE),
-        // `cargo xtask test` runs the step itself.
+        // `cargo xtask test --all` runs the step itself.
         (
             "page in",
             &[
