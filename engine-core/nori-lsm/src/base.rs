@@ -35,6 +35,8 @@ pub(crate) struct Context {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) entropy: Arc<dyn Entropy>,
     pub(crate) options: Options,
+    /// No job writes a larger table. It is low on a small volume, and bounds `options.table_bytes`.
+    pub(crate) table_bytes_max: u64,
     pub(crate) events: Events,
     /// Where idle worker threads wait; woken whenever there may be work.
     pub(crate) work: Arc<Park>,
@@ -46,13 +48,16 @@ impl Context {
         id: StoreId,
         clock: Arc<dyn Clock>,
         entropy: Arc<dyn Entropy>,
-        options: Options,
+        mut options: Options,
+        table_bytes_max: u64,
     ) -> Self {
+        options.table_bytes = options.table_bytes.min(table_bytes_max);
         Self {
             id,
             clock,
             entropy,
             options,
+            table_bytes_max,
             events: Events::default(),
             work: Arc::new(Park::new()),
             is_closed: AtomicBool::new(false),

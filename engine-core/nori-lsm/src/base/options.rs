@@ -34,7 +34,8 @@ pub struct Options {
     /// How many times larger each further level may be; at least 2.
     pub level_ratio: u32,
     /// Size in bytes at which a compaction finishes a table or a value file. This is also the
-    /// target size of a slot, a key range of a level that is compacted independently.
+    /// target size of a slot, a key range of a level that is compacted independently. A store
+    /// with its own log lowers it to a 32nd of its volume when it opens, but not below 1 MiB.
     pub table_bytes: u64,
     /// Bytes of the block cache that all tables share.
     pub cache_bytes: u64,

@@ -3,8 +3,9 @@
 //!
 //! **Invariant: the newer of two versions of a key wins, and a tombstone is dropped only if no
 //! older version can exist below.** In the upper level, every table in the key range is an input,
-//! so no older version is left above a newer one. In the lower level, either all tables of a slot
-//! are inputs or none are. If none are, the new tables are stacked on top of the slot's tables.
+//! or only one of the oldest run. So no older version is left above a newer one.
+//! In the lower level, either all tables of a slot are inputs or none are. If none are, the new
+//! tables are stacked on top of the slot's tables.
 //!
 //! A [purge](super::purge) stays in its level, and also drops what newer runs hide.
 
@@ -255,8 +256,12 @@ impl Compaction {
 
     /// The bytes that the next step may write.
     fn room(&self, scheduler: &Scheduler) -> Result<u64, Error> {
+        let frees_space = matches!(
+            self.plan.action,
+            Action::Purge(Reason::Dead | Reason::Values)
+        );
         match &self.work {
-            Work::Rewrite(rewrite) if self.plan.action != Action::Purge(Reason::Dead) => {
+            Work::Rewrite(rewrite) if !frees_space => {
                 match scheduler.room_for_compaction() {
                     // It may drop all that it reads.
                     Err(_) if rewrite.out.is_empty() => Ok(0),

@@ -12,9 +12,9 @@ use nori_skiplist::Position;
 use nori_sstable::{RangeTombstones, SeqNo};
 
 use crate::Error;
+use crate::base::Context;
 use crate::base::event::Event;
 use crate::base::layout::{JobProgress, TreeKey};
-use crate::base::options::Options;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
 use crate::jobs::compaction::filter_bits;
@@ -45,15 +45,16 @@ impl Flush {
     pub(crate) fn new(
         memtables: &[Arc<Memtable>],
         levels: &Levels,
-        options: &Options,
+        context: &Context,
         is_short: bool,
     ) -> Self {
+        let options = &context.options;
         let base = Shape::of(levels, options).base;
         let bytes = memtables.iter().map(|memtable| memtable.bytes()).sum();
         let bits = filter_bits(levels, bytes, options);
         let ranges = Vec::from_iter(memtables.iter().map(|it| it.ranges().newest()));
         let ranges = RangeTombstones::newest(ranges.iter().flat_map(RangeTombstones::iter));
-        let out = RunWriter::new(u64::MAX)
+        let out = RunWriter::new(context.table_bytes_max)
             .above_level(levels, base, options)
             .with_filter(bits)
             .with_ranges(ranges.clone());

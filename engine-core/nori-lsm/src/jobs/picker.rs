@@ -7,6 +7,7 @@
 //! The unit is a slot of the level below and the tables above it. If tables cross its borders, the
 //! neighbouring slots are included.
 
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -41,6 +42,8 @@ pub(crate) struct Picker {
     /// A caller is waiting for the store to settle. Compactions then minimise space instead of
     /// write amplification.
     settling: bool,
+    /// While space is short in a store that keeps a reserve: what one compaction should write at most.
+    room: Option<u64>,
     /// The generation and heat epoch at which no compaction was due. The search is skipped until
     /// either changes.
     idle_at: Option<(u64, u64)>,
@@ -113,6 +116,23 @@ impl Plan {
         self.bytes() / HUGE_TABLES > options.table_bytes && self.bytes() > stored / HUGE_FRACTION
     }
 
+    /// The part of a merge out of level 0 that takes only the oldest table down. The newer runs may
+    /// stay, since they remain above it.
+    fn for_oldest_table(mut self, levels: &Levels) -> Self {
+        let is_fresh = self.inputs.first().is_some_and(|(level, _)| *level == 0);
+        let mut runs = levels.level0.iter().rev();
+        let oldest = runs.find_map(|run| run.touching(&self.range).first());
+        if let Some(oldest) = oldest.filter(|_| is_fresh && self.action == Action::Rewrite) {
+            let slots = levels.slots(self.output);
+            let touched = slots.of_table(oldest.meta());
+            self.inputs.retain(|(level, table)| match level {
+                0 => table.number == oldest.number,
+                _ => touched.contains(&slots.of(&table.meta().smallest)),
+            });
+        }
+        self
+    }
+
     /// Bytes of the inputs.
     pub(crate) fn bytes(&self) -> u64 {
         self.inputs.iter().map(|(_, table)| table.meta().size).sum()
@@ -169,6 +189,15 @@ impl Picker {
             if blocked.iter().any(|wide| wide.includes(&candidate)) {
                 continue;
             }
+            // The reserve has room for a purge, but perhaps not for a merge.
+            if candidate.rewrites
+                && self.has_little_room()
+                && let Some((level, table)) = self.most_due_values(levels)
+                && let Some(plan) =
+                    self.plan_purge(levels, &Purge::new(level, &[table], Reason::Values))
+            {
+                return Some(self.reserve(levels, options, level, plan));
+            }
             match self.plan(levels, options, &shape, &candidate) {
                 Ok(plan)
                     if is_short || plan.is_cheap_to_split() || plan.is_huge(levels, options) =>
@@ -212,6 +241,20 @@ impl Picker {
     pub(crate) const fn settle(&mut self, settling: bool) {
         self.settling = settling;
         self.idle_at = None;
+    }
+
+    /// Tells the bytes that compactions may write while space is short, and `None` otherwise.
+    pub(crate) fn set_room(&mut self, room: Option<u64>) {
+        if self.room.is_some() != room.is_some() {
+            self.idle_at = None;
+        }
+        // The other half is for flushes.
+        self.room = room.map(|bytes| bytes / 2);
+    }
+
+    /// Whether space was short at the last pick.
+    pub(crate) const fn has_little_room(&self) -> bool {
+        self.room.is_some()
     }
 
     /// Whether a caller waits for the store to settle.
@@ -295,7 +338,8 @@ impl Picker {
     }
 
     /// `plan`, unless it is large because a table of `level` ties several slots together. Then the
-    /// plan that splits this table, or `None` if that cannot run now.
+    /// plan that splits this table, or `None` if that cannot run now. On a full disk, only a part of
+    /// `plan`.
     fn bounded(&self, levels: &Levels, options: &Options, level: u8, plan: Plan) -> Option<Plan> {
         let is_large = plan.bytes() / BOUNDED_TABLES > options.table_bytes.max(batch_bytes(levels));
         let slots = levels.slots(plan.output);
@@ -304,6 +348,9 @@ impl Picker {
                 levels,
                 &Purge::new(level, &[wide], Reason::Split(plan.output)),
             ),
+            _ if self.room.is_some_and(|room| plan.bytes() > room) => {
+                Some(plan.for_oldest_table(levels))
+            }
             _ => Some(plan),
         }
     }
@@ -410,28 +457,18 @@ impl Picker {
             output: plan.output,
             range: plan.range.clone(),
         });
-        let reclaimed = levels.values.due(self.garbage_one_in());
+        let reclaimed = self.files_due(levels);
         Compaction::new(plan, Arc::clone(levels), options, reclaimed)
     }
 
     /// Once there is enough garbage, adds a candidate for the slot whose table points to the most
     /// bytes in value files that are due to be reclaimed.
     fn garbage_due(&self, levels: &Levels, shape: &Shape, due: &mut Vec<Candidate>) {
-        let one_in = self.garbage_one_in();
-        let percent = levels.values.garbage_percent(one_in);
-        if percent == 0 || (percent < GARBAGE_PERCENT && !self.settling) {
+        let percent = levels.values.garbage_percent(self.garbage_one_in());
+        if percent == 0 || (percent < GARBAGE_PERCENT && !self.saves_space()) {
             return;
         }
-        let files = levels.values.due(one_in);
-        let tables =
-            (0..=LEVEL_MAX).flat_map(|level| levels.tables(level).map(move |t| (level, t)));
-        let tables =
-            tables.map(|(level, table)| (value_usage::due_bytes(table, &files), level, table));
-        // On a tie, prefer the lowest level, where values stay longest.
-        let best = tables.max_by_key(|(bytes, level, _)| (*bytes, *level));
-        if let Some((bytes, level, table)) = best
-            && bytes > 0
-        {
+        if let Some((level, table)) = self.most_due_values(levels) {
             let folds = level > 0;
             let slots = levels.slots(if folds { level } else { shape.base });
             due.push(Candidate {
@@ -445,10 +482,32 @@ impl Picker {
         }
     }
 
+    /// The table that points to the most bytes in value files that are due, with its level.
+    fn most_due_values<'a>(&self, levels: &'a Levels) -> Option<(u8, &'a Arc<TableFile>)> {
+        let files = self.files_due(levels);
+        let tables =
+            (0..=LEVEL_MAX).flat_map(|level| levels.tables(level).map(move |t| (level, t)));
+        let tables =
+            tables.map(|(level, table)| (value_usage::due_bytes(table, &files), level, table));
+        // On a tie, prefer the lowest level, where values stay longest.
+        let (bytes, level, table) = tables.max_by_key(|(bytes, level, _)| (*bytes, *level))?;
+        (bytes > 0).then_some((level, table))
+    }
+
+    fn files_due(&self, levels: &Levels) -> BTreeSet<u64> {
+        let room = self.room.unwrap_or(u64::MAX);
+        levels.values.due(self.garbage_one_in(), room)
+    }
+
+    /// Whether space counts more than write amplification.
+    const fn saves_space(&self) -> bool {
+        self.settling || self.has_little_room()
+    }
+
     /// A value file is reclaimed once one byte in this many is garbage.
     const fn garbage_one_in(&self) -> u64 {
-        if self.settling {
-            GARBAGE_ONE_IN_SETTLED
+        if self.saves_space() {
+            GARBAGE_ONE_IN_SAVING
         } else {
             GARBAGE_ONE_IN
         }
@@ -612,9 +671,9 @@ const SPLIT_FRACTION: u64 = 32;
 /// A compaction is huge above this many `table_bytes` and this part of the store.
 const HUGE_TABLES: u64 = 8;
 const HUGE_FRACTION: u64 = 3;
-/// A value file is reclaimed once half of it is garbage; while the store settles, an eighth.
+/// A value file is reclaimed once half of it is garbage; to save space, an eighth.
 const GARBAGE_ONE_IN: u64 = 2;
-const GARBAGE_ONE_IN_SETTLED: u64 = 8;
+const GARBAGE_ONE_IN_SAVING: u64 = 8;
 /// Tables are rewritten to move their values once the garbage in reclaimable files reaches this
 /// percentage of the referenced value bytes.
 const GARBAGE_PERCENT: u64 = 30;

@@ -109,7 +109,7 @@ impl Scheduler {
             return Ok(());
         }
         // Deletes are the way out of a full disk. They do not wait for compactions that lack room.
-        if batch.only_deletes() && self.current.view().waiting.is_empty() && self.is_short() {
+        if batch.only_deletes() && self.waits_only_for_compactions() && self.is_short() {
             return Ok(());
         }
         match self.make_room(batch.bytes()) {
@@ -127,6 +127,11 @@ impl Scheduler {
             }
             other => other,
         }
+    }
+
+    fn waits_only_for_compactions(&self) -> bool {
+        let view = self.current.view();
+        view.waiting.is_empty() && view.levels.level0_depth > self.context.options.fresh_runs_min
     }
 
     /// Waits or does work before a batch of `bytes`, as the current pressure demands.

@@ -35,6 +35,8 @@ pub(crate) struct Purge {
 pub(crate) enum Reason {
     /// Much of them is dead.
     Dead,
+    /// They point into value files with much garbage, and space is short.
+    Values,
     /// They are many and small.
     Small,
     /// They are cut at the guards of this level, so that they can go there slot by slot.

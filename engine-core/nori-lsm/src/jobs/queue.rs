@@ -293,6 +293,8 @@ impl Queue {
     fn next(&mut self, scheduler: &Scheduler, urgent: bool) -> Option<(JobKind, Work)> {
         let view = scheduler.current.view();
         let is_short = scheduler.context.clock.now() < self.short_until;
+        let room = is_short.then(|| scheduler.room_for_compaction().unwrap_or(0));
+        self.picker.set_room(room.filter(|room| *room < u64::MAX));
         let flush = |jobs: &mut Self| jobs.flush(scheduler, &view, urgent);
         let collect = |jobs: &mut Self| jobs.collect(scheduler);
         let compact = |jobs: &mut Self| {
@@ -328,19 +330,19 @@ impl Queue {
                 self.flushing = true;
                 let is_short = scheduler.context.clock.now() < self.short_until;
                 self.flushes_all = is_short && !self.flushes_all;
-                let options = &scheduler.context.options;
+                let context = &scheduler.context;
                 let flush = if self.flushes_all {
                     // The deletes that would make this flush fit may be in the active memtable.
                     if self.failures > 0 && !urgent && scheduler.writer.log().is_some() {
                         scheduler.writer.rotate_unless_empty();
                     }
                     let view = scheduler.current.view();
-                    Flush::new(&view.waiting, &view.levels, options, is_short)
+                    Flush::new(&view.waiting, &view.levels, context, is_short)
                 } else {
                     Flush::new(
                         core::slice::from_ref(oldest),
                         &view.levels,
-                        options,
+                        context,
                         is_short,
                     )
                 };
@@ -479,7 +481,7 @@ impl Scheduler {
     }
 
     /// Reserves the most urgent work that no thread has taken. During the pause after a failure,
-    /// only log work is reserved unless `urgent` is set.
+    /// only log work, and on a full disk the deletion of files, is reserved unless `urgent` is set.
     pub(super) fn reserve(&self, urgent: bool) -> Reserved {
         let mut jobs = self.jobs.lock();
         if !jobs.syncing && self.writer.is_log_work_due() {
@@ -490,7 +492,12 @@ impl Scheduler {
             return Reserved::Nothing;
         }
         if !urgent && jobs.failures > 0 && self.context.clock.now() < jobs.retry_at {
-            return Reserved::Nothing;
+            // Writers need the room that the failed job has taken.
+            let frees_room = jobs.picker.has_little_room() && jobs.failed != Some(JobKind::Collect);
+            return match frees_room.then(|| jobs.collect(self)).flatten() {
+                Some((kind, work)) => Reserved::Work(jobs.start(kind, work)),
+                None => Reserved::Nothing,
+            };
         }
         let (kind, work) = match jobs.next(self, urgent) {
             Some(next) => next,
@@ -533,6 +540,11 @@ impl Scheduler {
         jobs.short_until = now + SHORTAGE;
         jobs.reclaimer.end_rest(now);
         self.context.work.wake();
+    }
+
+    /// Ends the pause after a failed job.
+    pub(super) fn end_pause(&self) {
+        self.jobs.lock().retry_at = Mono::ZERO;
     }
 
     /// Whether a job or a write has lacked space lately.

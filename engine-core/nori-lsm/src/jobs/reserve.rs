@@ -8,8 +8,8 @@
 //! The reserve is no file, so it costs no writes. It needs a block store that knows its free space. A
 //! host with a log of its own keeps its own reserve.
 
-use nori_env::Geometry;
 use nori_env::sync::{AtomicU64, Mutex, Ordering};
+use nori_env::{BlockStore, Geometry};
 use norikv_types::Mono;
 
 use crate::Error;
@@ -18,6 +18,7 @@ use crate::jobs::purge;
 use crate::memory::batch::{Batch, WriteKind};
 use crate::read::view::View;
 use crate::tree::levels::Levels;
+use crate::tree::version_edit::LiveSet;
 
 /// What the writers know about the free space.
 #[derive(Debug)]
@@ -83,6 +84,18 @@ impl Reserve {
             shortage: Mutex::default(),
         }
     }
+}
+
+/// The largest table that suits the volume of a store with the tables `live`. A job needs room for a
+/// few tables, so large ones would keep a small volume half empty.
+pub(crate) fn table_bytes_max(store: &dyn BlockStore, live: &LiveSet) -> u64 {
+    let Some(available) = store.available_bytes() else {
+        return u64::MAX;
+    };
+    let tables = live.tables.values().map(|table| table.meta.size);
+    let values = live.values.values().map(|file| file.meta.size);
+    let volume = tables.chain(values).fold(available, u64::saturating_add);
+    (volume / TABLES_PER_VOLUME_MIN).max(SMALL_TABLE_BYTES)
 }
 
 impl Scheduler {
@@ -237,7 +250,13 @@ impl Scheduler {
         } else {
             shortage.deletes > 2 * shortage.deletes_tried
         };
-        has_news || !self.tree.garbage.is_empty() || shortage.retry_at <= self.context.clock.now()
+        let retry_at = shortage.retry_at;
+        drop(shortage);
+        if has_news {
+            // A job that lacked room may fit now.
+            self.end_pause();
+        }
+        has_news || !self.tree.garbage.is_empty() || retry_at <= self.context.clock.now()
     }
 
     /// Frees what needs no job, and asks for the jobs that free more.
@@ -290,11 +309,8 @@ impl Scheduler {
     /// # Errors
     /// `Reserve`, if there are none.
     pub(super) fn room_for_compaction(&self) -> Result<u64, Error> {
-        let available = self
-            .writer
-            .log()
-            .and_then(|_| self.tree.store.available_bytes());
-        let Some(available) = available else {
+        let log = self.writer.log();
+        let Some(available) = log.and_then(|_| self.tree.store.available_bytes()) else {
             return Ok(u64::MAX);
         };
         let needed = self.log_share() + self.margin_bytes();
@@ -340,5 +356,8 @@ const MARGIN_BYTES_MAX: u64 = 64 << 10;
 const MARGIN_PADDINGS: u64 = 8;
 /// The size of the segment in which a log continues after it has shrunk.
 const SMALL_SEGMENT_BYTES: u64 = 1 << 20;
+const TABLES_PER_VOLUME_MIN: u64 = 32;
+/// A small volume lowers the size of tables no further.
+const SMALL_TABLE_BYTES: u64 = 1 << 20;
 /// A flush of all memtables, a flush of the oldest, and a compaction.
 const FAILED_JOBS_MAX: u32 = 3;

@@ -18,7 +18,7 @@ use crate::base::options::{Log, OpenMode, Options};
 use crate::base::rules::Rules;
 use crate::base::store_id::StoreId;
 use crate::jobs::Scheduler;
-use crate::jobs::fifo;
+use crate::jobs::{fifo, reserve};
 use crate::read::Current;
 use crate::read::view::View;
 use crate::store::Engine;
@@ -44,13 +44,6 @@ pub(crate) fn open(
 ) -> Result<Arc<Engine>, Error> {
     options.check();
     let id = StoreId::next(&*store, directory);
-    let context = Arc::new(Context::new(id, clock, entropy, options));
-    let Context {
-        clock,
-        entropy,
-        options,
-        ..
-    } = &*context;
     let owner = options.owner.unwrap_or_else(|| Owner(entropy.draw()));
     let writable = options.mode == OpenMode::ReadWrite;
     let mut locks = Vec::new();
@@ -77,6 +70,17 @@ pub(crate) fn open(
         None => false,
     };
     let mut recovered = manifest::recover(&*store, has_log)?;
+    let table_bytes_max = match log {
+        Some(_) => reserve::table_bytes_max(&*store, &recovered.live),
+        None => u64::MAX,
+    };
+    let context = Arc::new(Context::new(id, clock, entropy, options, table_bytes_max));
+    let Context {
+        clock,
+        entropy,
+        options,
+        ..
+    } = &*context;
     fifo::stamp(&mut recovered.live, options, clock.wall());
     let cache = BlockCache::new(options.cache_bytes);
     let garbage = Arc::new(Garbage::new(&context.work));

@@ -82,10 +82,18 @@ impl ValueUsage {
         }
     }
 
-    /// Uids of the files of which one byte in `one_in` or more is garbage.
-    pub(crate) fn due(&self, one_in: u64) -> BTreeSet<u64> {
-        let due = self.by_number.values().filter(|used| used.is_due(one_in));
-        due.map(|used| used.values.meta().uid).collect()
+    /// Uids of the files of which one byte in `one_in` or more is garbage: the oldest, and as many
+    /// more as `room` takes the live values of.
+    pub(crate) fn due(&self, one_in: u64, room: u64) -> BTreeSet<u64> {
+        let (mut due, mut bytes) = (BTreeSet::new(), 0);
+        for used in self.by_number.values().filter(|used| used.is_due(one_in)) {
+            bytes += used.referenced;
+            if bytes > room && !due.is_empty() {
+                break;
+            }
+            due.insert(used.values.meta().uid);
+        }
+        due
     }
 
     /// The garbage in the files that are due at `one_in`, as a percentage of the referenced bytes

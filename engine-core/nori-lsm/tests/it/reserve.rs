@@ -37,12 +37,15 @@ impl Host {
         }
     }
 
-    /// Stores a value that cannot be compressed.
-    fn put(&self, number: u64) -> Result<(), Error> {
+    /// A value that cannot be compressed.
+    fn value(&self, number: u64) -> Vec<u8> {
         let mut prng = Prng::new(number);
         let words = (0..self.value_bytes / 8).map(|_| prng.below(u64::MAX).to_le_bytes());
-        let value = words.collect::<Vec<_>>().concat();
-        self.lsm.put(&key(number), &value).map(drop)
+        words.collect::<Vec<_>>().concat()
+    }
+
+    fn put(&self, number: u64) -> Result<(), Error> {
+        self.lsm.put(&key(number), &self.value(number)).map(drop)
     }
 
     /// Stores the keys from `first` on until the disk is full, and returns their number.
@@ -145,6 +148,51 @@ fn default_sizes_leave_most_of_a_small_disk_to_the_data() {
         host.lsm.compact_range(b"", None).unwrap();
         let second = host.fill(first);
         assert!(second * 100_000 > disk_bytes / 3, "{second} after {first}");
+    }
+}
+
+/// The runs of level 0 then hold more than the disk has free, and each value file is mostly live.
+#[test]
+fn deleting_a_third_lets_compactions_and_writes_go_on() {
+    let cases = [
+        (512 << 10, 5, None),
+        (64 << 20, 2, None),
+        (512 << 10, 1, Some(500)),
+        (64 << 20, 3, Some(500)),
+    ];
+    for (memtable_bytes, keyspaces, value_separation) in cases {
+        let case = format!("{memtable_bytes}, {keyspaces}, {value_separation:?}");
+        let options = Options {
+            memtable_bytes,
+            value_separation,
+            ..Options::default()
+        };
+        let host = Host::new(24 << 20, 30_000, options);
+        let spaces = (0..keyspaces).map(|it| host.lsm.keyspace(&format!("k{it}")).unwrap());
+        let spaces = Vec::from_iter(spaces);
+        let space = |number: u64| &spaces[usize::try_from(number % keyspaces).unwrap()];
+        let fill = |first: u64| {
+            let put = |number: &u64| space(*number).put(&key(*number), &host.value(*number));
+            (first..).find(|it| put(it).is_err()).unwrap() - first
+        };
+        let first = fill(0);
+        assert!(first * 30_000 > 12 << 20, "{case}: {first} fit");
+        let is_deleted = |number: &u64| (number / keyspaces).is_multiple_of(3);
+        for number in (0..first).filter(is_deleted) {
+            space(number).delete(&key(number)).unwrap();
+        }
+        for space in &spaces {
+            assert_eq!(space.compact_range(b"", None), Ok(()), "{case}");
+        }
+        let second = fill(first);
+        assert!(second > first / 6, "{case}: {second} after {first}");
+        for number in 0..first {
+            let expected = (!is_deleted(&number)).then(|| host.value(number).into());
+            assert!(
+                space(number).get(&key(number)).unwrap() == expected,
+                "{case}: {number}"
+            );
+        }
     }
 }
 
