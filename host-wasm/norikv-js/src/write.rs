@@ -21,7 +21,8 @@ pub enum Written {
     No,
     /// It is in the log.
     Yes,
-    /// It is in the log, and asks for a sync. A failure of that must not look like one of the write.
+    /// It is accepted, and asks for a sync or waits for room in the log. A failure of that sync
+    /// must not look like one of the write.
     NeedsSync,
 }
 
@@ -38,6 +39,10 @@ impl Engine {
         mut message: &[u8],
     ) -> Result<Written, Failure> {
         let (lsm, keyspaces) = (&self.lsm, &mut self.keyspaces);
+        // An expectation must see a write that still waits for room in the log.
+        if lsm.staged_seqno() > lsm.visible_seqno() {
+            lsm.sync()?;
+        }
         let (mut batch, mut written) = (WriteBatch::with_capacity(message.len()), Written::Yes);
         while !message.is_empty() {
             let change;
@@ -82,8 +87,14 @@ impl Engine {
             let receipts = keyspaces.get_or_create(lsm, RECEIPTS)?;
             batch.put_in(receipts, &encode(client), &encode(sequence));
         }
-        lsm.try_write(batch)?;
-        Ok(written)
+        match lsm.try_write(batch) {
+            Ok(_) => Ok(written),
+            // It is too late to refuse this write: the next sync completes it.
+            Err(error) if error.is_no_space() && lsm.staged_seqno() > lsm.visible_seqno() => {
+                Ok(Written::NeedsSync)
+            }
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// Whether the write `sequence` of `client` has a receipt.

@@ -29,10 +29,49 @@ const SCRIPT = `
   await db.close();
   console.log(JSON.stringify({ first, kept, second }));`;
 
-test("a full disk is named, loses nothing, and ends with deletes", () => {
+/** Another program fills the disk, so that the log is the first to find no room. */
+const TAKEN = `
+  const { open } = await import(${JSON.stringify(NODE_ENTRY)});
+  const { rmSync, writeFileSync } = await import("node:fs");
+  const [store, other] = [process.argv[1] + "/store", process.argv[1] + "/other"];
+  let db = await open(store);
+  await db.put("first", "value");
+  try {
+    writeFileSync(other, new Uint8Array(100 << 20));
+  } catch {}
+  const outcomes = [];
+  for (const key of ["a", "b", "c"]) {
+    const value = crypto.getRandomValues(new Uint8Array(50_000));
+    outcomes.push([key, await db.put(key, value).then(() => "stored", (error) => error.code)]);
+  }
+  const before = await db.keys().toArray();
+  rmSync(other);
+  await db.close();
+  db = await open(store);
+  console.log(JSON.stringify({ outcomes, before, after: await db.keys().toArray() }));
+  await db.close();`;
+
+function onSmallDisk(script: string): string {
   const line = 'mount -t tmpfs -o size=96m none "$1" && exec "$2" --input-type=module -e "$3" "$1"';
-  const args = ["-rm", "sh", "-c", line, "sh", folder(), process.execPath, SCRIPT];
-  const output = execFileSync("unshare", args, { encoding: "utf8" });
+  const args = ["-rm", "sh", "-c", line, "sh", folder(), process.execPath, script];
+  return execFileSync("unshare", args, { encoding: "utf8" });
+}
+
+test("a put that was refused for lack of room does not appear later", () => {
+  const output = onSmallDisk(TAKEN);
+  const { outcomes, before, after } = JSON.parse(output) as {
+    outcomes: [string, string][];
+    before: string[];
+    after: string[];
+  };
+  assert.equal(outcomes.at(-1)?.[1], "QUOTA", output);
+  const stored = outcomes.filter(([, outcome]) => outcome !== "QUOTA").map(([key]) => key);
+  assert.deepEqual(before, [...stored, "first"], output);
+  assert.deepEqual(after, before, output);
+});
+
+test("a full disk is named, loses nothing, and ends with deletes", () => {
+  const output = onSmallDisk(SCRIPT);
   interface Fill {
     count: number;
     code: string;

@@ -181,7 +181,7 @@ impl Lsm {
     }
 
     /// The most urgent job that no thread has taken; `None` when there is none, or during the pause
-    /// after a failure.
+    /// after a failure. On a full disk, files are deleted during that pause too.
     #[must_use]
     pub fn next_job(&self) -> Option<Job> {
         if self.engine.context.is_closed() {
@@ -222,6 +222,14 @@ impl Lsm {
     /// Any error of the flush. Unflushed writes stay in memory and in the log.
     pub fn flush(&self) -> Result<(), Error> {
         self.engine.scheduler.flush_all()
+    }
+
+    /// The seqno of the last write that the store has accepted. It stays above
+    /// [`visible_seqno`](Self::visible_seqno) after a write has found no room in the log. Once there is
+    /// room, the next write or [`sync`](Self::sync) completes that write.
+    #[must_use]
+    pub fn staged_seqno(&self) -> SeqNo {
+        self.engine.writer.staged_seqno()
     }
 
     /// Every write at or below this seqno is in tables and survives a crash without any log.

@@ -102,11 +102,7 @@ impl Writer {
         self.prove_manifest()?;
         let (end, last) = {
             let mut staging = self.staging.lock();
-            if staging.commit_failed {
-                // Commit the staged batches before anything new.
-                self.add_committed(wal.commit()?);
-                staging.commit_failed = false;
-            }
+            self.repeat_failed_commit(wal, &mut staging)?;
             batch.check_keyspaces(|| Arc::clone(&self.current.view().rules))?;
             if watch.is_some_and(Watch::is_hit) {
                 drop(staging);
@@ -137,6 +133,24 @@ impl Writer {
                 Err(error.into())
             }
         }
+    }
+
+    /// Commits the batches that found no room in the log, and makes them visible.
+    pub(super) fn repeat_failed_commit(
+        &self,
+        wal: &Wal,
+        staging: &mut Staging,
+    ) -> Result<(), Error> {
+        if staging.commit_failed {
+            self.add_committed(wal.commit()?);
+            staging.commit_failed = false;
+        }
+        Ok(())
+    }
+
+    /// See [`Lsm::staged_seqno`](crate::Lsm::staged_seqno).
+    pub(crate) fn staged_seqno(&self) -> SeqNo {
+        self.staging.lock().last
     }
 
     /// Moves every staged batch that is committed into the memtable.

@@ -91,6 +91,7 @@ impl Writer {
     /// Makes everything visible durable.
     pub(crate) fn sync_all(&self) -> Result<SeqNo, Error> {
         if let Some(wal) = &self.wal {
+            self.repeat_failed_commit(wal, &mut self.staging.lock())?;
             let newest = self.newest_logged();
             wal.sync()?;
             self.note_durable(wal, newest);

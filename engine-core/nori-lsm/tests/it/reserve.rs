@@ -263,6 +263,28 @@ fn host_that_steps_the_jobs_itself_gets_the_space_back() {
     assert!(first > 100 && second > first / 2, "{second} after {first}");
 }
 
+#[test]
+fn sync_completes_a_write_that_found_no_room_in_the_log() {
+    let options = Options {
+        sync: SyncPolicy::Never,
+        ..options()
+    };
+    let host = Host::new(4 << 20, 3_000, options);
+    host.put(0).unwrap();
+    let others = host.disk.available_bytes().unwrap();
+    host.disk.create(ObjectId::meta(1), Some(others)).unwrap();
+    let mut batch = WriteBatch::new();
+    for number in 0..1_000 {
+        batch.delete(&key(number));
+    }
+    assert!(host.lsm.write(batch).unwrap_err().is_no_space());
+    assert!(host.lsm.staged_seqno() > host.lsm.visible_seqno());
+    assert_eq!(host.count(), 1);
+    host.disk.delete(ObjectId::meta(1)).unwrap();
+    assert_eq!(host.lsm.sync(), Ok(host.lsm.staged_seqno()));
+    assert_eq!(host.count(), 0);
+}
+
 /// As after an earlier release, or another program, has filled the disk.
 #[test]
 fn deletes_overtake_memtables_that_no_longer_fit() {
