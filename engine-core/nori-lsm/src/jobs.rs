@@ -10,6 +10,7 @@
 mod collect;
 mod compaction;
 mod counters;
+mod due;
 pub(crate) mod fifo;
 mod flush;
 pub(crate) mod manual;
@@ -17,6 +18,7 @@ pub(crate) mod manual;
 mod mutants;
 mod neighbours;
 mod picker;
+mod plan;
 #[cfg(any(unix, windows))]
 pub(crate) mod pool;
 pub(crate) mod pressure;

@@ -24,7 +24,7 @@ use crate::jobs::Scheduler;
 #[cfg(feature = "mutants")]
 use crate::jobs::mutants;
 use crate::jobs::neighbours::Neighbours;
-use crate::jobs::picker::{Action, Plan};
+use crate::jobs::plan::{Action, Plan};
 use crate::jobs::purge::Reason;
 use crate::jobs::reconcile::{Caller, Reconcile};
 use crate::read::merging_iter::MergingIter;

@@ -20,7 +20,7 @@ use norikv_types::{Mono, WallMs};
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction, Options};
 use crate::jobs::Scheduler;
-use crate::jobs::picker::Action;
+use crate::jobs::plan::Action;
 use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
 use crate::tree::version_edit::LiveSet;

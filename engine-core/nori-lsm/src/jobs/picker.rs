@@ -18,14 +18,15 @@ use norikv_types::WallMs;
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::compaction::Compaction;
+use crate::jobs::due::{Candidate, DUE, below, level_due, level0_due};
 use crate::jobs::fifo;
 use crate::jobs::manual::ManualCompaction;
 #[cfg(feature = "mutants")]
 use crate::jobs::mutants;
+use crate::jobs::plan::{Action, Plan};
 use crate::jobs::purge::{Purge, Reason};
 use crate::jobs::shape::{self, Shape};
 use crate::read::view::View;
-use crate::tree::cells::{Cell, cells};
 use crate::tree::guards::{KeyRange, Slots};
 use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
@@ -56,87 +57,6 @@ struct Reservation {
     level: u8,
     output: u8,
     range: KeyRange,
-}
-
-/// A compaction that is due.
-#[derive(Debug)]
-struct Candidate {
-    /// How urgent it is, [`DUE`] at least.
-    score: u64,
-    /// Bytes it moves down for each 1,024 it reads.
-    gain: u64,
-    level: u8,
-    range: KeyRange,
-    /// Merges the lanes of its level instead of moving anything down.
-    folds: bool,
-    /// Moves values out of files with much garbage: its tables are rewritten in any case.
-    rewrites: bool,
-}
-
-/// A compaction as it will run.
-#[derive(Debug)]
-pub(crate) struct Plan {
-    pub(crate) id: u64,
-    pub(crate) output: u8,
-    pub(crate) range: KeyRange,
-    /// The input tables, each with its level.
-    pub(crate) inputs: Vec<(u8, Arc<TableFile>)>,
-    pub(crate) action: Action,
-}
-
-/// What a compaction does with its inputs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Action {
-    /// They become new tables.
-    Rewrite,
-    /// They become new tables in the same place, without what newer runs hide.
-    Purge(Reason),
-    /// They stay as they are and only change their level or their run.
-    Move,
-    /// They are dropped, with all that is in them.
-    Drop,
-}
-
-impl Candidate {
-    fn includes(&self, other: &Self) -> bool {
-        (self.level, self.folds) == (other.level, other.folds) && self.range.overlaps(&other.range)
-    }
-}
-
-impl Plan {
-    /// Whether the inputs of the upper level are so small that writing them twice hardly counts.
-    fn is_cheap_to_split(&self) -> bool {
-        let above = self.inputs.iter().filter(|(level, _)| *level < self.output);
-        above.map(|(_, table)| table.meta().size).sum::<u64>() < self.bytes() / SPLIT_FRACTION
-    }
-
-    /// Whether its outputs would raise the store's size by much until the inputs are deleted.
-    fn is_huge(&self, levels: &Levels, options: &Options) -> bool {
-        let stored: u64 = (0..=LEVEL_MAX).map(|level| levels.bytes(level)).sum();
-        self.bytes() / HUGE_TABLES > options.table_bytes && self.bytes() > stored / HUGE_FRACTION
-    }
-
-    /// The part of a merge out of level 0 that takes only the oldest table down. The newer runs may
-    /// stay, since they remain above it.
-    fn for_oldest_table(mut self, levels: &Levels) -> Self {
-        let is_fresh = self.inputs.first().is_some_and(|(level, _)| *level == 0);
-        let mut runs = levels.level0.iter().rev();
-        let oldest = runs.find_map(|run| run.touching(&self.range).first());
-        if let Some(oldest) = oldest.filter(|_| is_fresh && self.action == Action::Rewrite) {
-            let slots = levels.slots(self.output);
-            let touched = slots.of_table(oldest.meta());
-            self.inputs.retain(|(level, table)| match level {
-                0 => table.number == oldest.number,
-                _ => touched.contains(&slots.of(&table.meta().smallest)),
-            });
-        }
-        self
-    }
-
-    /// Bytes of the inputs.
-    pub(crate) fn bytes(&self) -> u64 {
-        self.inputs.iter().map(|(_, table)| table.meta().size).sum()
-    }
 }
 
 impl Picker {
@@ -520,11 +440,6 @@ fn batch_bytes(levels: &Levels) -> u64 {
     levels.bytes(LEVEL_MAX) / 64
 }
 
-/// The level that `level` is compacted into, if nothing is in between.
-fn below(shape: &Shape, level: u8) -> u8 {
-    shape.base.max(level + 1)
-}
-
 /// `range`, widened to slots of `slots` until no table of `level` crosses its borders.
 fn closure(levels: &Levels, level: u8, slots: &Slots, range: &KeyRange) -> KeyRange {
     let mut touched = slots.of_range(range);
@@ -561,121 +476,11 @@ fn is_movable(levels: &Levels, above: &[Arc<TableFile>], output: u8, slots: &Slo
     disjoint && fits && tombstones_stay
 }
 
-/// Adds the compactions that are due in level 0 to `due`.
-fn level0_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Candidate>) {
-    let slots = levels.slots(shape.base);
-    let level0 = cells(levels, 0, slots);
-    let below = cells(levels, shape.base, slots);
-    for (slot, (cell, below)) in level0.into_iter().zip(below).enumerate() {
-        let range = slots.range(slot..slot + 1);
-        let limit = shape::level0_trigger(levels, options, &range, cell, below.bytes);
-        if cell.runs >= limit {
-            due.push(Candidate {
-                score: cell.runs * DUE / limit,
-                gain: gain(cell, below),
-                level: 0,
-                range,
-                folds: false,
-                rewrites: false,
-            });
-        }
-    }
-    // Many runs that share no keys make no slot due, so the oldest run is compacted.
-    if let Some(oldest) = levels.level0.last()
-        && levels.level0.len() as u64 >= u64::from(options.fresh_runs_max)
-        && let Some(table) = oldest.tables.first()
-    {
-        due.push(Candidate {
-            score: levels.level0.len() as u64 * DUE / u64::from(options.fresh_runs_max),
-            gain: 0,
-            level: 0,
-            range: slots.range(slots.of_table(table.meta())),
-            folds: false,
-            rewrites: false,
-        });
-    }
-}
-
-/// Adds the compactions that are due in `level` to `due`. `level` is not 0.
-fn level_due(
-    levels: &Levels,
-    options: &Options,
-    shape: &Shape,
-    level: u8,
-    due: &mut Vec<Candidate>,
-) {
-    if levels.lanes(level).is_empty() {
-        return;
-    }
-    let is_last = level == LEVEL_MAX;
-    let slots = levels.slots(if is_last { level } else { below(shape, level) });
-    let above = cells(levels, level, slots);
-    let below = if is_last {
-        alloc::vec![Cell::default(); slots.len()]
-    } else {
-        cells(levels, below(shape, level), slots)
-    };
-    let candidate = |slot: usize, score: u64, folds: bool| Candidate {
-        score,
-        gain: gain(above[slot], below[slot]),
-        level,
-        range: slots.range(slot..slot + 1),
-        folds,
-        rewrites: false,
-    };
-    for (slot, cell) in above.iter().enumerate().filter(|(_, cell)| cell.runs > 1) {
-        let range = slots.range(slot..slot + 1);
-        let limit = shape::lanes_max(levels, options, level, &range, 0, 0);
-        match options.compaction {
-            Style::Tiered { .. } if cell.runs >= limit => {
-                due.push(candidate(slot, DUE + cell.runs, is_last));
-            }
-            Style::Adaptive if !is_last && !shape::is_worth_folding(levels, &range, *cell) => {}
-            Style::Tiered { .. } => {}
-            _ => due.push(candidate(slot, DUE, true)),
-        }
-    }
-    if is_last {
-        return;
-    }
-    let tombstone_heavy = levels.tables(level).filter(|table| {
-        let meta = table.meta();
-        meta.tombstones.saturating_mul(TOMBSTONES_ONE_IN) >= meta.entries
-    });
-    for table in tombstone_heavy {
-        let slot = slots.of_table(table.meta()).start;
-        due.push(candidate(slot, DUE, false));
-    }
-    let (bytes, budget) = (levels.bytes(level), shape.budget(level));
-    if bytes > budget {
-        // A level above the base is emptied, but with the lowest urgency.
-        let score = if level < shape.base {
-            DUE
-        } else {
-            bytes.saturating_mul(DUE) / budget.max(1)
-        };
-        let filled = (0..slots.len()).filter(|slot| above[*slot].bytes > 0);
-        due.extend(filled.map(|slot| candidate(slot, score, false)));
-    }
-}
-
-/// Bytes moved down for each 1,024 read.
-fn gain(above: Cell, below: Cell) -> u64 {
-    (above.bytes << 10) / (above.bytes + below.bytes).max(1)
-}
-
-const DUE: u64 = 1_000;
 /// Where space matters, a compaction of more than this many `table_bytes` goes slot by slot.
 const BOUNDED_TABLES: u64 = 2;
-const SPLIT_FRACTION: u64 = 32;
-/// A compaction is huge above this many `table_bytes` and this part of the store.
-const HUGE_TABLES: u64 = 8;
-const HUGE_FRACTION: u64 = 3;
 /// A value file is reclaimed once half of it is garbage; to save space, an eighth.
 const GARBAGE_ONE_IN: u64 = 2;
 const GARBAGE_ONE_IN_SAVING: u64 = 8;
 /// Tables are rewritten to move their values once the garbage in reclaimable files reaches this
 /// percentage of the referenced value bytes.
 const GARBAGE_PERCENT: u64 = 30;
-/// A table is due for compaction once half of its entries are tombstones.
-const TOMBSTONES_ONE_IN: u64 = 2;
