@@ -111,7 +111,7 @@ impl Picker {
             }
             // The reserve has room for a purge, but perhaps not for a merge.
             if candidate.rewrites
-                && self.has_little_room()
+                && self.works_in_pieces()
                 && let Some((level, table)) = self.most_due_values(levels)
                 && let Some(plan) =
                     self.plan_purge(levels, &Purge::new(level, &[table], Reason::Values))
@@ -165,16 +165,23 @@ impl Picker {
 
     /// Tells the bytes that compactions may write while space is short, and `None` otherwise.
     pub(crate) fn set_room(&mut self, room: Option<u64>) {
-        if self.room.is_some() != room.is_some() {
-            self.idle_at = None;
-        }
+        let worked_in_pieces = self.works_in_pieces();
         // The other half is for flushes.
         self.room = room.map(|bytes| bytes / 2);
+        if self.works_in_pieces() != worked_in_pieces {
+            self.idle_at = None;
+        }
     }
 
     /// Whether space was short at the last pick.
     pub(crate) const fn has_little_room(&self) -> bool {
         self.room.is_some()
+    }
+
+    /// Whether space is short, but not used up. Until their last piece, small jobs take more room than
+    /// they free, and the rest belongs to the log.
+    const fn works_in_pieces(&self) -> bool {
+        matches!(self.room, Some(1..))
     }
 
     /// Whether a caller waits for the store to settle.
@@ -268,7 +275,7 @@ impl Picker {
                 levels,
                 &Purge::new(level, &[wide], Reason::Split(plan.output)),
             ),
-            _ if self.room.is_some_and(|room| plan.bytes() > room) => {
+            _ if self.works_in_pieces() && Some(plan.bytes()) > self.room => {
                 Some(plan.for_oldest_table(levels))
             }
             _ => Some(plan),
@@ -421,7 +428,7 @@ impl Picker {
 
     /// Whether space counts more than write amplification.
     const fn saves_space(&self) -> bool {
-        self.settling || self.has_little_room()
+        self.settling || self.works_in_pieces()
     }
 
     /// A value file is reclaimed once one byte in this many is garbage.
