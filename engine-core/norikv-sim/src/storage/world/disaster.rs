@@ -110,6 +110,7 @@ impl World<'_> {
                 self.disk
                     .set_capacity(Some(self.disk.used() + u64::from(*free)));
                 self.capacity_limit_until = Some(number + operations);
+                self.was_small = true;
                 self.capacity_limit_unreached = true;
                 return Ok(());
             }

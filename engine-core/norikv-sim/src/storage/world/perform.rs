@@ -350,6 +350,7 @@ impl World<'_> {
             }
             // The job may have failed earlier, when a stalled writer stepped it.
             Err(_) if self.life().had_io_error => Ok(()),
+            Err(Error::Reserve { .. }) if self.was_small => Ok(()),
             Err(error) => self.check_error("a job", fired, &error),
         }
     }
