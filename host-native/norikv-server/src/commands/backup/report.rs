@@ -267,3 +267,23 @@ const fn exit_code(is_success: bool) -> ExitCode {
         ExitCode::FAILURE
     }
 }
+
+#[test]
+fn keys_and_changes_are_counted_apart() {
+    let content = |since: Option<u64>, runs: &[u64]| {
+        let run =
+            |keys: u64| serde_json::json!([{"name": "", "bytes": 1, "hash": "", "keys": keys}]);
+        let manifest = serde_json::json!({
+            "format": 1, "number": 2, "since": since, "made_at_ms": 0, "cluster": "", "cursor": "",
+            "highest": {"term": 1, "index": 1}, "time_ms": 0,
+            "runs": Vec::from_iter(runs.iter().copied().map(run)),
+        });
+        Line::of(&serde_json::from_str(&manifest.to_string()).expect("a manifest")).content()
+    };
+    assert_eq!(content(None, &[40]), "40 keys");
+    assert_eq!(
+        content(None, &[40, 20, 1]),
+        "40 keys and 21 changes made meanwhile"
+    );
+    assert_eq!(content(Some(1), &[40, 20]), "60 changes");
+}
