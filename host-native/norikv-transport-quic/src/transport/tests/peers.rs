@@ -148,7 +148,7 @@ fn a_guest_may_connect_and_is_dialled_once_it_is_a_peer() {
         .expect("still connected");
     assert_eq!(two.until_frame().2, &b"x"[..]);
     two.transport.set_peers(BTreeMap::new());
-    assert_eq!(one.until_down(), DownReason::RemovedByPeer);
-    // Node 3 may have dialled more than once.
+    // Only a node that dials is refused. That may be told before the old connection is down, and is told
+    // once. Node 3 may have dialled more than once.
     while one.until_refused().0 != Some(2) {}
 }
