@@ -1,7 +1,7 @@
 //! A cluster that `norikv dev` runs, and nodes that are started by hand.
 
 use std::io::{BufRead, BufReader, Read};
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Output, Stdio};
 
@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::{http, norikv, wait_for};
+use crate::{http, norikv, ports, wait_for};
 
 /// A running `norikv dev`; ended when it is dropped.
 #[derive(Debug)]
@@ -32,6 +32,8 @@ pub struct Node {
     pub pid: u32,
     /// Its address for clients.
     pub http: String,
+    /// Its address for peers.
+    pub quic: String,
     /// Its data directory.
     pub folder: PathBuf,
 }
@@ -67,12 +69,15 @@ impl Cluster {
             if line["ready"] == true {
                 break;
             }
-            nodes.push(Node {
+            let node = Node {
                 number: line["node"].as_u64().unwrap(),
                 pid: u32::try_from(line["pid"].as_u64().unwrap()).unwrap(),
                 http: line["http"].as_str().unwrap().to_owned(),
+                quic: line["quic"].as_str().unwrap().to_owned(),
                 folder: line["data_dir"].as_str().unwrap().into(),
-            });
+            };
+            ports::reserve(&node);
+            nodes.push(node);
         }
         Self {
             folder,
@@ -167,11 +172,12 @@ impl Node {
         });
     }
 
-    /// Waits until its port is free: the threads of a killed process may hold its sockets for a
+    /// Waits until its ports are free: the threads of a killed process may hold its sockets for a
     /// moment after the process has gone.
     pub fn wait_for_port(&self) {
-        wait_for("its port to be free", || {
-            TcpListener::bind(&self.http).ok().map(drop)
+        wait_for("its ports to be free", || {
+            TcpListener::bind(&self.http).ok()?;
+            UdpSocket::bind(&self.quic).ok().map(drop)
         });
     }
 

@@ -10,6 +10,7 @@
 mod binary;
 pub mod cluster;
 pub mod http;
+mod ports;
 
 use std::process::Output;
 use std::time::{Duration, Instant};

@@ -146,7 +146,8 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
     let left = Node {
         number: 4,
         pid: again.0.id(),
-        http: fourth,
+        http: fourth.clone(),
+        quic: fourth,
         folder,
     };
     wait_until_removed(&left);

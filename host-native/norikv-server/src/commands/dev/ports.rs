@@ -23,12 +23,20 @@ impl Ports {
     /// When binding fails for a reason other than the port being in use, or when nearly all ports
     /// are in use.
     pub(super) fn draw(&mut self) -> Result<(SocketAddr, SocketAddr)> {
-        let http = free(TcpListener::bind)?;
-        let quic = free(UdpSocket::bind)?;
-        let addresses = (http.local_addr()?, quic.local_addr()?);
-        self.held.push((http, quic));
-        Ok(addresses)
+        Ok((self.hold(free(bind_both)?)?, self.hold(free(bind_both)?)?))
     }
+
+    fn hold(&mut self, sockets: (TcpListener, UdpSocket)) -> Result<SocketAddr> {
+        let address = sockets.0.local_addr()?;
+        self.held.push(sockets);
+        Ok(address)
+    }
+}
+
+/// A port counts as free only if both protocols have it free. So a program can reserve the port of a
+/// node that is down, by binding it for the protocol that the node does not use.
+fn bind_both(address: SocketAddr) -> std::io::Result<(TcpListener, UdpSocket)> {
+    Ok((TcpListener::bind(address)?, UdpSocket::bind(address)?))
 }
 
 /// Binds a socket to a random free port.

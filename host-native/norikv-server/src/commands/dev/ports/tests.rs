@@ -1,5 +1,7 @@
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::ErrorKind;
+use std::net::{TcpListener, UdpSocket};
 
 use super::Ports;
 
@@ -21,5 +23,15 @@ fn ports_are_distinct_and_below_the_ephemeral_range() {
             http.port() < lowest && quic.port() < lowest,
             "{http} {quic} {lowest}"
         );
+    }
+}
+
+#[test]
+fn a_drawn_port_was_free_for_both_protocols() {
+    let mut ports = Ports::default();
+    for address in <[_; 2]>::from(ports.draw().expect("free ports")) {
+        let (tcp, udp) = (TcpListener::bind(address), UdpSocket::bind(address));
+        let refusals = [tcp.err(), udp.err()].map(|why| why.map(|why| why.kind()));
+        assert_eq!(refusals, [Some(ErrorKind::AddrInUse); 2], "{address}");
     }
 }
