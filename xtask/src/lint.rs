@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
-use crate::{component, guests, tools};
+use crate::{artifacts, component, guests, tools};
 
 /// Lints the default members: the engine and the server.
 pub(crate) fn core(shell: &Shell) -> Result<()> {
@@ -52,6 +52,16 @@ pub(crate) fn no_std(shell: &Shell) -> Result<()> {
             "cargo build --quiet --lib {packages...} --target {target}"
         )
         .run()?;
+    }
+    Ok(())
+}
+
+/// Compiles each crate of the engine and the server without the features that the others enable.
+/// The manual's builds and the components do this for the extras.
+pub(crate) fn each_alone(shell: &Shell) -> Result<()> {
+    for package in artifacts::workspace(shell)?.workspace_default_packages() {
+        let name = package.name.as_str();
+        cmd!(shell, "cargo check --quiet --package {name}").run()?;
     }
     Ok(())
 }

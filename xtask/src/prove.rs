@@ -211,6 +211,9 @@ impl Run<'_> {
             .add("Windows and macOS", || lint::other_systems(shell))
             .for_releases();
         steps
+            .add("each crate alone", || lint::each_alone(shell))
+            .for_releases();
+        steps
             .add("packages", || outside::packages(shell))
             .for_releases();
         steps
