@@ -150,11 +150,11 @@ fn the_default_build_has_no_mutants() {
 #[test]
 fn the_extras_build_no_library_of_the_core_again() {
     let shell = tools::at_root().expect("the repository's root");
-    let libraries = |part: Part| {
+    let libraries = |part: Part, edges: &str| {
         let (selection, format) = (part.selection(), "{p}|{f}");
         let tree = cmd!(
             shell,
-            "cargo tree {selection...} --prefix none --format {format}"
+            "cargo tree {selection...} --edges {edges} --prefix none --format {format}"
         );
         let tree = tree.quiet().read().expect("cargo resolves the features");
         let lines = tree
@@ -162,10 +162,19 @@ fn the_extras_build_no_library_of_the_core_again() {
             .map(|line| line.trim_end_matches(" (*)").to_owned());
         lines.collect::<std::collections::BTreeSet<_>>()
     };
-    let (core, all) = (libraries(Part::Core), libraries(Part::Extras));
+    let parts = [Part::Core, Part::Extras];
+    let [core, all] = parts.map(|part| libraries(part, "normal,build,dev"));
     let again = Vec::from_iter(core.difference(&all));
     assert!(
         again.is_empty(),
         "the extras need more features of these; enable them in norikv-harness: {again:#?}"
+    );
+
+    // Cargo builds a library of macros in another way if a program links it too.
+    let [in_core, in_all] = parts.map(|part| libraries(part, "normal,dev,no-proc-macro"));
+    let again = Vec::from_iter(in_all.difference(&in_core).filter(|it| core.contains(*it)));
+    assert!(
+        again.is_empty(),
+        "only the extras link these; add them to norikv-harness: {again:#?}"
     );
 }
