@@ -203,11 +203,14 @@ resolver = "3"
 members = ["packages/*"]
 "#;
 
-/// A new user's manifest: no features.
+/// A new user's manifest: no features. `[workspace]` keeps cargo from reading the manifests above the
+/// temporary folder.
 const PROJECT: &str = r#"
 [package]
 name = "first"
 edition = "2024"
+
+[workspace]
 
 [dependencies]
 "#;
