@@ -57,8 +57,8 @@ pub(super) struct World<'a> {
     backups: Backups,
     /// The number of the operation before which the disk has room again.
     capacity_limit_until: Option<u32>,
-    /// Whether the disk's capacity was ever reduced.
-    was_small: bool,
+    /// Whether a held job may have begun before the disk had room again.
+    jobs_met_small_disk: bool,
     /// Whether no write has been refused since the disk's capacity was reduced.
     capacity_limit_unreached: bool,
     next_fault: usize,
@@ -116,7 +116,7 @@ impl<'a> World<'a> {
                 Arc::new(SimEntropy::new(config.seed ^ 0x4241_434b)),
             ),
             capacity_limit_until: None,
-            was_small: false,
+            jobs_met_small_disk: false,
             capacity_limit_unreached: false,
             next_fault: 0,
             steps: 0,

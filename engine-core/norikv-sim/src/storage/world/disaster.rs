@@ -110,7 +110,7 @@ impl World<'_> {
                 self.disk
                     .set_capacity(Some(self.disk.used() + u64::from(*free)));
                 self.capacity_limit_until = Some(number + operations);
-                self.was_small = true;
+                self.jobs_met_small_disk = true;
                 self.capacity_limit_unreached = true;
                 return Ok(());
             }

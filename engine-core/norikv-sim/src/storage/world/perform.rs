@@ -324,6 +324,9 @@ impl World<'_> {
     }
 
     fn step_job(&mut self, nth: u32, budget: u64) -> Checked {
+        if self.life().jobs.is_empty() {
+            self.jobs_met_small_disk = self.capacity_limit_until.is_some();
+        }
         let life = self.life();
         let Some(nth) = index(nth, life.jobs.len()) else {
             if let Some(job) = life.lsm.next_job() {
@@ -350,7 +353,7 @@ impl World<'_> {
             }
             // The job may have failed earlier, when a stalled writer stepped it.
             Err(_) if self.life().had_io_error => Ok(()),
-            Err(Error::Reserve { .. }) if self.was_small => Ok(()),
+            Err(Error::Reserve { .. }) if self.jobs_met_small_disk => Ok(()),
             Err(error) => self.check_error("a job", fired, &error),
         }
     }
