@@ -56,6 +56,14 @@ enum AttemptError {
     Foreign(Error),
 }
 
+/// Why a call has not succeeded so far.
+enum Reason {
+    /// A node returned an error that allows a retry.
+    Refused(Box<ErrorBody>),
+    /// An endpoint gave no answer. Holds the endpoint and the cause.
+    Failed(String),
+}
+
 impl Client {
     /// Retries the call until it succeeds, fails with a non-retryable error, or times out.
     pub(crate) async fn call<A: Rpc>(&self, rpc: &A) -> Result<A::Output, Error> {
@@ -65,7 +73,8 @@ impl Client {
         let deadline = now + config.timeout;
         let mut backoff = config.backoff;
         let mut maybe_applied = false;
-        let mut last: Option<Error> = None;
+        let mut last: Option<Reason> = None;
+        let full_attempt = config.attempt_timeout.min(config.timeout);
         // The link that the previous attempt used. The next attempt avoids it.
         let mut previous_link: Option<Arc<Link>> = None;
         let mut attempts = 0;
@@ -93,19 +102,12 @@ impl Client {
             match answered {
                 Ok(output) => return Ok(output),
                 Err(AttemptError::Foreign(error)) => return Err(error),
-                Err(AttemptError::Refused(mut body)) => {
+                Err(AttemptError::Refused(body)) => {
                     maybe_applied |= body.applied == Applied::Unknown;
-                    // This attempt had no effect, but an earlier unanswered one may still be
-                    // applied.
-                    let may_still_apply = rpc.is_write() && !is_final(body.code);
-                    if maybe_applied && may_still_apply && body.applied == Applied::No {
-                        body.applied = Applied::Unknown;
-                        body.next = next_step(body.code, body.applied).to_owned();
-                    }
                     if body.code.remedy() != Remedy::Retry {
-                        return Err(Error::Refused(body));
+                        return Err(refusal(body, maybe_applied && rpc.is_write()));
                     }
-                    last = Some(Error::Refused(body));
+                    last = Some(Reason::Refused(body));
                 }
                 Err(AttemptError::Failed(failed)) => {
                     let (lost, what) = match failed {
@@ -113,7 +115,12 @@ impl Client {
                         Failed::Lost(what) => (true, what),
                     };
                     maybe_applied |= lost && rpc.is_write();
-                    last = Some(self.timeout_error(maybe_applied, format!("{endpoint}: {what}")));
+                    // The deadline can leave the last attempt a few milliseconds. Its silence must
+                    // not hide an earlier cause, such as an untrusted certificate.
+                    let cut_short = remaining < full_attempt / 2 && Instant::now() >= deadline;
+                    if !cut_short || last.is_none() {
+                        last = Some(Reason::Failed(format!("{endpoint}: {what}")));
+                    }
                 }
             }
             if endpoint == preferred {
@@ -129,8 +136,11 @@ impl Client {
             }
             now = Instant::now();
         }
-        Err(last
-            .unwrap_or_else(|| self.timeout_error(maybe_applied, "the timeout is zero".to_owned())))
+        Err(match last {
+            Some(Reason::Refused(body)) => refusal(body, maybe_applied && rpc.is_write()),
+            Some(Reason::Failed(why)) => self.timeout_error(maybe_applied, why),
+            None => self.timeout_error(maybe_applied, "the timeout is zero".to_owned()),
+        })
     }
 
     /// Makes one attempt at the node of `route`, on the link's stream if possible.
@@ -215,6 +225,16 @@ impl Rpc for Call {
     fn of_http(endpoint: &str, answer: Answer) -> Result<Self::Output, String> {
         Ok((endpoint.to_owned(), answer))
     }
+}
+
+/// The error for a refused attempt. That attempt had no effect, but another, unanswered attempt of
+/// the same write may still be applied.
+fn refusal(mut body: Box<ErrorBody>, write_may_apply: bool) -> Error {
+    if write_may_apply && !is_final(body.code) && body.applied == Applied::No {
+        body.applied = Applied::Unknown;
+        body.next = next_step(body.code, body.applied).to_owned();
+    }
+    Error::Refused(body)
 }
 
 /// Whether the error is the group's final result for a write with an idempotency key. Every retry

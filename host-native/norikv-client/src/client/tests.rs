@@ -15,6 +15,8 @@ enum Reaction {
     HangUp,
     /// Says no: nothing was applied.
     Refuse(ErrorKind),
+    /// Takes it and never answers.
+    Ignore,
 }
 
 /// A node that reacts to its requests in this order, and for ever as to the last.
@@ -44,6 +46,9 @@ async fn react(mut stream: TcpStream, reaction: Reaction) -> String {
         let read = stream.read_buf(&mut request).await.unwrap();
         assert!(read > 0, "the request ends early");
     }
+    if let Reaction::Ignore = reaction {
+        std::future::pending::<()>().await;
+    }
     if let Reaction::Refuse(code) = reaction {
         let body = serde_json::to_string(&ErrorBody::refused(code, "no")).unwrap();
         let answer = format!(
@@ -56,9 +61,13 @@ async fn react(mut stream: TcpStream, reaction: Reaction) -> String {
     String::from_utf8(request).unwrap()
 }
 
+/// Puts a key with time for two attempts. The second has less than half of the call's time.
 async fn put(reactions: &'static [Reaction]) -> Error {
     let mut config = Config::new([node(reactions).await]);
-    config.timeout = Duration::from_millis(300);
+    config.timeout = Duration::from_secs(2);
+    config.attempt_timeout = config.timeout;
+    config.backoff = Duration::from_millis(1_050);
+    config.backoff_max = config.backoff;
     Client::new(config)
         .put(b"key", "value", Expect::Absent)
         .await
@@ -89,6 +98,19 @@ async fn refusal_after_lost_response_leaves_outcome_unknown_unless_final() {
         assert!(matches!(&error, Error::Refused(body) if body.code == kind));
         assert_eq!(error.applied(), applied, "{error}");
     }
+}
+
+#[tokio::test]
+async fn attempt_that_the_deadline_cuts_short_hides_no_earlier_cause() {
+    let (refused, lost) = tokio::join!(
+        put(&[Reaction::Refuse(ErrorKind::NoLeader), Reaction::Ignore]),
+        put(&[Reaction::HangUp, Reaction::Ignore]),
+    );
+    let no_leader = matches!(&refused, Error::Refused(body) if body.code == ErrorKind::NoLeader);
+    assert!(no_leader, "{refused}");
+    assert!(lost.to_string().contains("connection closed"), "{lost}");
+    // The node has taken the second attempt, and may apply it.
+    assert_eq!([refused.applied(), lost.applied()], [Applied::Unknown; 2]);
 }
 
 #[tokio::test]

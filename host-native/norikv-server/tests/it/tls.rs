@@ -12,9 +12,10 @@ use std::path::{Path, PathBuf};
 use crate::cluster::Cluster;
 use crate::{norikv, output_text, wait_for};
 
-/// Reads a key from the first node, trusting what `authority` issued.
+/// Reads a key from the first node, trusting what `authority` issued. A refused certificate is
+/// reported only when the timeout ends.
 fn get(cluster: &Cluster, endpoint: &str, authority: &Path) -> String {
-    let args = ["--timeout", "1", "get", "hello", "--endpoint", endpoint];
+    let args = ["--timeout", "4", "get", "hello", "--endpoint", endpoint];
     let mut get = norikv();
     get.args(args).arg("--ca").arg(authority);
     get.env("NORIKV_DATA_DIR", cluster.folder.path());
