@@ -73,12 +73,7 @@ impl World<'_> {
                 }
             }
             Operation::TakeJob => {
-                let life = self.life();
-                if life.jobs.len() < JOBS_MAX
-                    && let Some(job) = life.lsm.next_job()
-                {
-                    life.jobs.push(job);
-                }
+                self.take_job();
                 Ok(())
             }
             Operation::StepJob { nth, budget } => self.step_job(nth, budget),
@@ -323,15 +318,22 @@ impl World<'_> {
         }
     }
 
-    fn step_job(&mut self, nth: u32, budget: u64) -> Checked {
+    fn take_job(&mut self) {
         if self.life().jobs.is_empty() {
             self.jobs_met_small_disk = self.capacity_limit_until.is_some();
         }
         let life = self.life();
+        if life.jobs.len() < JOBS_MAX
+            && let Some(job) = life.lsm.next_job()
+        {
+            life.jobs.push(job);
+        }
+    }
+
+    fn step_job(&mut self, nth: u32, budget: u64) -> Checked {
+        let life = self.life();
         let Some(nth) = index(nth, life.jobs.len()) else {
-            if let Some(job) = life.lsm.next_job() {
-                life.jobs.push(job);
-            }
+            self.take_job();
             return Ok(());
         };
         let mut job = life.jobs.swap_remove(nth);
