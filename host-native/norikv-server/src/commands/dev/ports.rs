@@ -23,38 +23,33 @@ impl Ports {
     /// When binding fails for a reason other than the port being in use, or when nearly all ports
     /// are in use.
     pub(super) fn draw(&mut self) -> Result<(SocketAddr, SocketAddr)> {
-        Ok((self.hold(free(bind_both)?)?, self.hold(free(bind_both)?)?))
+        Ok((self.hold_one()?, self.hold_one()?))
     }
 
-    fn hold(&mut self, sockets: (TcpListener, UdpSocket)) -> Result<SocketAddr> {
-        let address = sockets.0.local_addr()?;
-        self.held.push(sockets);
-        Ok(address)
-    }
-}
-
-/// A port counts as free only if both protocols have it free. So a program can reserve the port of a
-/// node that is down, by binding it for the protocol that the node does not use.
-fn bind_both(address: SocketAddr) -> std::io::Result<(TcpListener, UdpSocket)> {
-    Ok((TcpListener::bind(address)?, UdpSocket::bind(address)?))
-}
-
-/// Binds a socket to a random free port.
-fn free<S>(bind: impl Fn(SocketAddr) -> std::io::Result<S>) -> Result<S> {
-    for _ in 0..TRIES {
-        let port = FIRST + u16::try_from(config::draw()? % u64::from(END - FIRST))?;
-        match bind((Ipv4Addr::LOCALHOST, port).into()) {
-            Ok(socket) => return Ok(socket),
-            // Some systems reserve ports.
-            Err(why)
-                if matches!(
-                    why.kind(),
-                    ErrorKind::AddrInUse | ErrorKind::PermissionDenied
-                ) => {}
-            Err(why) => return Err(why).context("looking for a free port"),
+    /// Binds a random port that is free for both protocols. So a program can reserve the port of a
+    /// node that is down, by binding it for the protocol that the node does not use.
+    fn hold_one(&mut self) -> Result<SocketAddr> {
+        for _ in 0..TRIES {
+            let port = FIRST + u16::try_from(config::draw()? % u64::from(END - FIRST))?;
+            let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+            match TcpListener::bind(address).and_then(|tcp| Ok((tcp, UdpSocket::bind(address)?))) {
+                Ok(sockets) => {
+                    self.held.push(sockets);
+                    return Ok(address);
+                }
+                // Some systems reserve ports.
+                Err(why)
+                    if matches!(
+                        why.kind(),
+                        ErrorKind::AddrInUse | ErrorKind::PermissionDenied
+                    ) => {}
+                Err(why) => return Err(why).context("looking for a free port"),
+            }
         }
+        bail!(
+            "looking for a free port: {TRIES} random ports between {FIRST} and {END} are all taken"
+        )
     }
-    bail!("looking for a free port: {TRIES} random ports between {FIRST} and {END} are all taken")
 }
 
 /// The lowest port to use. It is above the ports of well-known services.
