@@ -104,7 +104,7 @@ impl Cluster {
         }
         signal(self.dev.id(), "KILL");
         self.dev.wait().unwrap();
-        self.nodes.iter().for_each(Node::wait_for_port);
+        self.nodes.iter().for_each(Node::wait_for_ports);
         std::mem::replace(&mut self.folder, tempfile::tempdir().unwrap())
     }
 
@@ -174,7 +174,7 @@ impl Node {
 
     /// Waits until its ports are free: the threads of a killed process may hold its sockets for a
     /// moment after the process has gone.
-    pub fn wait_for_port(&self) {
+    pub fn wait_for_ports(&self) {
         wait_for("its ports to be free", || {
             TcpListener::bind(&self.http).ok()?;
             UdpSocket::bind(&self.quic).ok().map(drop)
@@ -183,7 +183,7 @@ impl Node {
 
     /// Starts it again, by hand.
     pub fn restart(&self) -> Started {
-        self.wait_for_port();
+        self.wait_for_ports();
         start(&self.folder.join("norikv.toml"))
     }
 

@@ -11,7 +11,7 @@ use crate::{http, norikv, wait_for};
 
 /// Starts a node by hand with `flags`; what it says on standard error goes to a file in its folder.
 pub(crate) fn start(node: &Node, flags: &[&str]) -> Started {
-    node.wait_for_port();
+    node.wait_for_ports();
     let stderr_log = File::create(node.folder.join("told")).unwrap();
     let child = norikv()
         .arg("start")

@@ -36,7 +36,7 @@ impl SmallNode {
     }
 
     fn start(&self) -> Started {
-        self.node.wait_for_port();
+        self.node.wait_for_ports();
         let mut nsenter = Command::new("nsenter");
         nsenter.args(["--user", "--mount", "--preserve-credentials", "--target"]);
         nsenter.arg(self.namespace.0.id().to_string());

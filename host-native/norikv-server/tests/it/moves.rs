@@ -113,7 +113,7 @@ fn node_with_a_lost_disk_votes_again_after_replacement() {
         wait_for("a write", || (put()?.status == 200).then_some(()));
     }
     lost.kill();
-    lost.wait_for_port();
+    lost.wait_for_ports();
     let config = lost.folder.join("norikv.toml");
     let refused = norikv()
         .args(["start", "--replace", "--config"])

@@ -17,7 +17,7 @@ fn service_manager_is_notified_of_ready_and_stopping() {
     let cluster = Cluster::start();
     let node = &cluster.nodes[2];
     node.kill();
-    node.wait_for_port();
+    node.wait_for_ports();
     let socket = node.folder.join("notify");
     let manager = UnixDatagram::bind(&socket).unwrap();
     manager
@@ -73,7 +73,7 @@ fn stopping_node_transfers_leadership_before_exit() {
     });
     let node = &cluster.nodes[usize::try_from(leaving).unwrap() - 1];
     signal(node.pid, "TERM");
-    node.wait_for_port();
+    node.wait_for_ports();
     wait_for("others to lead", || (led(leaving)? == 0).then_some(()));
     let log = std::fs::read_to_string(node.folder.join("log/norikv.log")).unwrap();
     assert!(
