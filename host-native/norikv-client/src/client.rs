@@ -19,7 +19,6 @@ mod watch;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::Full;
@@ -45,7 +44,7 @@ pub use self::scan::Scan;
 pub use self::transactions::{Removed, StoredValue, Transacted};
 pub use self::watch::{Watch, Watched};
 use crate::config::{Scheme, split};
-use crate::exchange::{Answer, Connections, Failed, exchange};
+use crate::exchange::{Answer, Connections, Failed, Timeouts, exchange};
 use crate::routes::{Routes, Target};
 use crate::{Config, Error, Security};
 
@@ -288,14 +287,15 @@ impl Client {
         self.uri(endpoint, "/meta/cluster")?;
         let timeout = self.config().attempt_timeout.min(self.config().timeout);
         let call = Call::get("/meta/cluster");
-        match self.attempt(endpoint, &call, false, timeout).await {
+        let timeouts = Timeouts::within(timeout);
+        match self.attempt(endpoint, &call, false, timeouts).await {
             Ok(answer) if answer.status.is_success() => serde_json::from_slice(&answer.body)
                 .map_err(|why| foreign(endpoint, why.to_string())),
             Ok(answer) => Err(Error::Refused(Box::new(error_body(endpoint, &answer)?))),
-            Err(Failed::NotSent(last) | Failed::Lost(last)) => Err(Error::Unreachable {
+            Err(failed) => Err(Error::Unreachable {
                 endpoints: endpoint.to_owned(),
                 seconds: timeout.as_secs(),
-                last,
+                last: failed.into_cause(),
             }),
         }
     }
@@ -310,9 +310,9 @@ impl Client {
 
     /// Whether the node at `endpoint` reports that it is ready. Does not retry and needs no token.
     pub async fn is_ready(&self, endpoint: &str) -> bool {
-        let timeout = self.inner.config.attempt_timeout;
+        let timeouts = Timeouts::within(self.inner.config.attempt_timeout);
         let call = Call::get("/readyz");
-        let answer = self.attempt(endpoint, &call, false, timeout).await;
+        let answer = self.attempt(endpoint, &call, false, timeouts).await;
         answer.is_ok_and(|answer| answer.status.is_success())
     }
 
@@ -351,7 +351,7 @@ impl Client {
         endpoint: &str,
         call: &Call,
         maybe_applied: bool,
-        timeout: Duration,
+        timeouts: Timeouts,
     ) -> Result<Answer, Failed> {
         let uri = self.uri(endpoint, &call.path_and_query);
         let uri = uri.map_err(|why| Failed::NotSent(why.to_string()))?;
@@ -362,14 +362,14 @@ impl Client {
         }
         if let Some(idempotency_key) = &call.idempotency_key {
             request = request.header(IDEMPOTENCY_KEY, &idempotency_key.text);
-            if let Some(age_ms) = idempotency_key.age_ms(maybe_applied, timeout) {
+            if let Some(age_ms) = idempotency_key.age_ms(maybe_applied, timeouts.silence) {
                 request = request.header(IDEMPOTENCY_KEY_AGE, age_ms.to_string());
             }
         }
         let request = request
             .body(Full::new(call.body.clone()))
             .map_err(|why| Failed::NotSent(why.to_string()))?;
-        exchange(&self.inner.connections, request, timeout).await
+        exchange(&self.inner.connections, request, timeouts).await
     }
 
     /// The endpoint to ask first, and its index.

@@ -16,7 +16,9 @@ pub struct Config {
     pub endpoints: Vec<String>,
     /// The total time limit of a call, including retries.
     pub timeout: Duration,
-    /// How long one node may take to answer before the next one is asked.
+    /// How long one node may be silent before the next one is asked. An HTTP response that keeps
+    /// arriving may take longer. Once every endpoint has exceeded this time, a call doubles it, at
+    /// most twice.
     pub attempt_timeout: Duration,
     /// The delay before a retry. It doubles up to `backoff_max`.
     pub backoff: Duration,

@@ -36,6 +36,17 @@ pub enum Error {
         /// Why the last attempt failed.
         last: String,
     },
+    /// The answer to a read was still arriving when the timeout ended.
+    #[error(
+        "the answer did not arrive whole within {}: {last}; ask for less at once, or allow more time",
+        format_seconds(*seconds)
+    )]
+    TooSlow {
+        /// The timeout, in whole seconds.
+        seconds: u64,
+        /// The endpoint, and how much has arrived from it.
+        last: String,
+    },
     /// An endpoint of the [`Config`](crate::Config) is not a valid address; no request was sent.
     #[error("the endpoint {endpoint:?} cannot be used: {why}")]
     Endpoint {
@@ -72,9 +83,10 @@ impl Error {
     pub fn applied(&self) -> Applied {
         match self {
             Self::Refused(body) => body.applied,
-            Self::Unreachable { .. } | Self::Endpoint { .. } | Self::Authority { .. } => {
-                Applied::No
-            }
+            Self::Unreachable { .. }
+            | Self::TooSlow { .. }
+            | Self::Endpoint { .. }
+            | Self::Authority { .. } => Applied::No,
             Self::Unanswered { .. } | Self::Foreign { .. } => Applied::Unknown,
         }
     }

@@ -9,6 +9,7 @@ use hyper::{Request, Response, StatusCode};
 use hyper_rustls::HttpsConnector;
 use hyper_util::client::legacy::Client as Pool;
 use hyper_util::client::legacy::connect::HttpConnector;
+use tokio::time::{Instant, timeout, timeout_at};
 
 /// Connections to all nodes, kept between calls.
 pub(crate) type Connections = Pool<HttpsConnector<HttpConnector>, Full<Bytes>>;
@@ -28,6 +29,27 @@ pub(crate) enum Failed {
     NotSent(String),
     /// The node may have received the request.
     Lost(String),
+    /// The answer was still arriving when the time was up.
+    Unfinished(String),
+}
+
+/// The time limits of one attempt.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Timeouts {
+    /// How long the node may take to begin its answer, and to continue it.
+    pub(crate) silence: Duration,
+    /// How long the whole attempt may take; at least `silence`.
+    pub(crate) total: Duration,
+}
+
+impl Timeouts {
+    /// One limit for the whole attempt.
+    pub(crate) const fn within(total: Duration) -> Self {
+        Self {
+            silence: total,
+            total,
+        }
+    }
 }
 
 impl Failed {
@@ -35,38 +57,53 @@ impl Failed {
     pub(crate) fn after(timeout: Duration) -> Self {
         Self::Lost(format!("nothing within {} ms", timeout.as_millis()))
     }
+
+    pub(crate) fn into_cause(self) -> String {
+        let (Self::NotSent(cause) | Self::Lost(cause) | Self::Unfinished(cause)) = self;
+        cause
+    }
 }
 
-/// Sends `request` and reads the complete response. Times out after `timeout`.
+/// Sends `request` and reads the complete response. A slow line is no failure while bytes arrive.
 pub(crate) async fn exchange(
     connections: &Connections,
     request: Request<Full<Bytes>>,
-    timeout: Duration,
+    Timeouts { silence, total }: Timeouts,
 ) -> Result<Answer, Failed> {
-    let round_trip = async {
-        let response: Response<Incoming> = connections.request(request).await.map_err(|why| {
-            if why.is_connect() {
-                Failed::NotSent(cause(&why))
-            } else {
-                Failed::Lost(cause(&why))
+    let deadline = Instant::now() + total;
+    let response = timeout(silence, connections.request(request)).await;
+    let response = response.map_err(|_elapsed| Failed::after(silence))?;
+    let response: Response<Incoming> = response.map_err(|why| {
+        if why.is_connect() {
+            Failed::NotSent(cause(&why))
+        } else {
+            Failed::Lost(cause(&why))
+        }
+    })?;
+    let (head, mut body) = response.into_parts();
+    let mut chunks = Vec::new();
+    loop {
+        let silent_at = Instant::now() + silence;
+        match timeout_at(silent_at.min(deadline), body.frame()).await {
+            Ok(Some(Ok(frame))) => chunks.extend(frame.into_data()),
+            Ok(Some(Err(why))) => return Err(Failed::Lost(cause(&why))),
+            Ok(None) => break,
+            Err(_elapsed) if silent_at <= deadline => return Err(Failed::after(silence)),
+            Err(_elapsed) => {
+                let kib = chunks.iter().map(Bytes::len).sum::<usize>() >> 10;
+                return Err(Failed::Unfinished(format!("only {kib} KiB have arrived")));
             }
-        })?;
-        let (head, body) = response.into_parts();
-        let body = body
-            .collect()
-            .await
-            .map_err(|why| Failed::Lost(cause(&why)))?
-            .to_bytes();
-        Ok(Answer {
-            status: head.status,
-            headers: head.headers,
-            body,
-        })
-    };
-    match tokio::time::timeout(timeout, round_trip).await {
-        Ok(outcome) => outcome,
-        Err(_elapsed) => Err(Failed::after(timeout)),
+        }
     }
+    let body = match <[Bytes; 1]>::try_from(chunks) {
+        Ok([whole]) => whole,
+        Err(chunks) => chunks.concat().into(),
+    };
+    Ok(Answer {
+        status: head.status,
+        headers: head.headers,
+        body,
+    })
 }
 
 /// The root cause of an error. The HTTP client's outer errors add no information.

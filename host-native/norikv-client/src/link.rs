@@ -104,7 +104,7 @@ impl Link {
         // requests never answers the probe, and so is never sent real operations.
         match link.rpc(None).await {
             Ok(_refusal) => Ok(link),
-            Err(Failed::NotSent(why) | Failed::Lost(why)) => Err(why.into()),
+            Err(failed) => Err(failed.into_cause().into()),
         }
     }
 

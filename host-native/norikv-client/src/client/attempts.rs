@@ -9,7 +9,7 @@ use norikv_types::{Applied, ErrorKind, Remedy};
 
 use super::{Call, Client, error_body, foreign};
 use crate::Error;
-use crate::exchange::{Answer, Failed};
+use crate::exchange::{Answer, Failed, Timeouts};
 use crate::link::{Link, wire};
 use crate::routes::{Route, Target};
 
@@ -62,6 +62,8 @@ enum Reason {
     Refused(Box<ErrorBody>),
     /// An endpoint gave no answer. Holds the endpoint and the cause.
     Failed(String),
+    /// The answer to a read was still arriving. Holds the endpoint and the progress.
+    TooSlow(String),
 }
 
 impl Client {
@@ -77,10 +79,15 @@ impl Client {
         let full_attempt = config.attempt_timeout.min(config.timeout);
         // The link that the previous attempt used. The next attempt avoids it.
         let mut previous_link: Option<Arc<Link>> = None;
-        let mut attempts = 0;
+        let (mut attempts, mut silences) = (0, 0);
         while now < deadline {
             let remaining = deadline - now;
-            let attempt_timeout = remaining.min(config.attempt_timeout);
+            // If every node seems silent, the line may be too slow for the request.
+            let doublings = (silences / config.endpoints.len()).min(DOUBLINGS_MAX);
+            let timeouts = Timeouts {
+                silence: remaining.min(config.attempt_timeout.saturating_mul(1 << doublings)),
+                total: remaining,
+            };
             let (at, preferred) = self.preferred();
             let is_new = |route: &Route| {
                 previous_link
@@ -91,11 +98,11 @@ impl Client {
             let endpoint = (route.as_ref()).map_or(preferred, |route| &route.link.endpoint);
             let answered = match &route {
                 Some(route) => {
-                    self.attempt_via_route(route, rpc, maybe_applied, attempt_timeout)
+                    self.attempt_via_route(route, rpc, maybe_applied, timeouts)
                         .await
                 }
                 None => {
-                    self.attempt_via_http(endpoint, rpc, maybe_applied, attempt_timeout)
+                    self.attempt_via_http(endpoint, rpc, maybe_applied, timeouts)
                         .await
                 }
             };
@@ -109,12 +116,13 @@ impl Client {
                     }
                     last = Some(Reason::Refused(body));
                 }
+                Err(AttemptError::Failed(Failed::Unfinished(progress))) if !rpc.is_write() => {
+                    last = Some(Reason::TooSlow(format!("{endpoint}: {progress}")));
+                }
                 Err(AttemptError::Failed(failed)) => {
-                    let (lost, what) = match failed {
-                        Failed::NotSent(what) => (false, what),
-                        Failed::Lost(what) => (true, what),
-                    };
-                    maybe_applied |= lost && rpc.is_write();
+                    maybe_applied |= rpc.is_write() && !matches!(failed, Failed::NotSent(_));
+                    silences += usize::from(now.elapsed() >= timeouts.silence);
+                    let what = failed.into_cause();
                     // The deadline can leave the last attempt a few milliseconds. Its silence must
                     // not hide an earlier cause, such as an untrusted certificate.
                     let cut_short = remaining < full_attempt / 2 && Instant::now() >= deadline;
@@ -139,6 +147,10 @@ impl Client {
         Err(match last {
             Some(Reason::Refused(body)) => refusal(body, maybe_applied && rpc.is_write()),
             Some(Reason::Failed(why)) => self.timeout_error(maybe_applied, why),
+            Some(Reason::TooSlow(last)) => Error::TooSlow {
+                seconds: config.timeout.as_secs(),
+                last,
+            },
             None => self.timeout_error(maybe_applied, "the timeout is zero".to_owned()),
         })
     }
@@ -149,13 +161,16 @@ impl Client {
         route: &Route,
         rpc: &A,
         maybe_applied: bool,
-        timeout: Duration,
+        timeouts: Timeouts,
     ) -> Result<A::Output, AttemptError> {
         let (link, endpoint) = (&route.link, &route.link.endpoint);
+        let streamed = rpc.streamed(maybe_applied, timeouts.silence);
+        // An HTTP request times the silence itself.
+        let timeout = (streamed.as_ref()).map_or(Duration::MAX, |_| timeouts.silence);
         let answered = async {
-            let Some(request) = rpc.streamed(maybe_applied, timeout) else {
+            let Some(request) = streamed else {
                 return self
-                    .attempt_via_http(endpoint, rpc, maybe_applied, timeout)
+                    .attempt_via_http(endpoint, rpc, maybe_applied, timeouts)
                     .await;
             };
             let malformed = |what: String| AttemptError::Foreign(foreign(endpoint, what));
@@ -191,11 +206,11 @@ impl Client {
         endpoint: &str,
         rpc: &A,
         maybe_applied: bool,
-        timeout: Duration,
+        timeouts: Timeouts,
     ) -> Result<A::Output, AttemptError> {
         // Boxed to keep the future small for calls that use a stream instead.
         let call = Box::new(rpc.http());
-        let answer = Box::pin(self.attempt(endpoint, &call, maybe_applied, timeout)).await;
+        let answer = Box::pin(self.attempt(endpoint, &call, maybe_applied, timeouts)).await;
         let answer = answer.map_err(AttemptError::Failed)?;
         if answer.status.is_success() {
             let output = A::of_http(endpoint, answer);
@@ -248,3 +263,7 @@ const fn is_final(code: ErrorKind) -> bool {
             | ErrorKind::Overflow
     )
 }
+
+/// How often the timeout of an attempt doubles within one call. It counts towards the age of a
+/// write's idempotency key.
+const DOUBLINGS_MAX: usize = 2;

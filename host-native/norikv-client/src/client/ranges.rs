@@ -168,7 +168,9 @@ impl RangeDeletion {
         }
         let note = |why| format!("{why}; earlier requests of the deletion removed {keys} keys");
         match error {
-            Error::Unreachable { seconds, last, .. } | Error::Unanswered { seconds, last } => {
+            Error::Unreachable { seconds, last, .. }
+            | Error::Unanswered { seconds, last }
+            | Error::TooSlow { seconds, last } => {
                 let last = note(last);
                 Error::Unanswered { seconds, last }
             }

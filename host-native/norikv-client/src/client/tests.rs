@@ -204,3 +204,43 @@ async fn idempotency_key_with_a_line_break_is_invalid() {
         "{error}"
     );
 }
+
+/// Reads a value of `bytes` from a node that sends one byte every 100 ms.
+async fn get_slowly(bytes: usize, timeout: Duration) -> Result<Option<(Bytes, Version)>, Error> {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut config = Config::new([listener.local_addr().unwrap().to_string()]);
+    (config.timeout, config.attempt_timeout) = (timeout, Duration::from_secs(2));
+    let answer = move |mut stream: TcpStream| async move {
+        stream.read_buf(&mut Vec::new()).await?;
+        let etag = norikv_api::etag::format(Version::default());
+        let head = format!("HTTP/1.1 200 OK\r\netag: {etag}\r\ncontent-length: {bytes}\r\n\r\n");
+        stream.write_all(head.as_bytes()).await?;
+        for _ in 0..bytes {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            stream.write_all(b"v").await?;
+        }
+        stream.read_to_end(&mut Vec::new()).await
+    };
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            tokio::spawn(answer(stream));
+        }
+    });
+    let client = Client::new(config).without_routing();
+    client.get(b"key", Consistency::Linearizable).await
+}
+
+#[tokio::test]
+async fn answer_may_take_longer_than_an_attempt_but_not_than_the_call() {
+    // The first answer outlasts even an attempt whose timeout was doubled twice.
+    let (whole, cut) = tokio::join!(
+        get_slowly(90, Duration::from_secs(60)),
+        get_slowly(600, Duration::from_secs(3)),
+    );
+    assert_eq!(whole.unwrap().unwrap().0.len(), 90);
+    let error = cut.unwrap_err();
+    assert!(
+        matches!(error, Error::TooSlow { seconds: 3, .. }),
+        "{error}"
+    );
+}

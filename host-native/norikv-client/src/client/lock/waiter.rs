@@ -148,7 +148,7 @@ impl<'a> Waiter<'a> {
     /// Whether the same call may succeed later.
     fn can_pass(&self, error: &Error) -> bool {
         match error {
-            Error::Unreachable { .. } | Error::Unanswered { .. } => true,
+            Error::Unreachable { .. } | Error::Unanswered { .. } | Error::TooSlow { .. } => true,
             // A proxy answers in its own way while the nodes behind it are down.
             Error::Foreign { .. } => self.has_answer,
             Error::Refused(body) => {
