@@ -30,7 +30,9 @@ impl Status {
             .chain()
             .find_map(|cause| cause.downcast_ref::<Error>())?
         {
-            Error::Unreachable { .. } | Error::Unanswered { .. } => Some(Self::NoAnswer),
+            Error::Unreachable { .. } | Error::Unanswered { .. } | Error::TooSlow { .. } => {
+                Some(Self::NoAnswer)
+            }
             Error::Refused(body) => match body.code {
                 ErrorKind::PreconditionFailed => Some(Self::CompareFailed),
                 ErrorKind::TimedOut | ErrorKind::NoLeader | ErrorKind::NotLeader => {

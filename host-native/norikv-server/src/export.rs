@@ -8,6 +8,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
 use norikv_client::{Client, Consistency};
 
+use crate::pacing::Pages;
 use crate::records::{Format, Record};
 pub(crate) use destination::{Destination, INCOMPLETE};
 
@@ -30,22 +31,15 @@ impl Export<'_> {
     ) -> Result<u64> {
         let prefix = self.prefix;
         let format = self.format;
-        let fetch = |after: Option<Bytes>| {
-            let (client, prefix) = (client.clone(), prefix.to_vec());
-            tokio::spawn(async move {
-                let page = client.scan(&prefix, after.as_deref(), PAGE, Consistency::Linearizable);
-                page.await
-            })
-        };
-        let mut next = Some(fetch(None));
-        let (mut after, mut lines) = (None, Vec::new());
+        let fetch = |mut pages: Pages| tokio::spawn(async move { (pages.next().await, pages) });
+        let mut next = Some(fetch(Pages::new(client, prefix, Consistency::Linearizable)));
+        let mut lines = Vec::new();
         let mut omitted_expiries = 0;
         while let Some(page) = next {
-            let page = page.await??;
+            let (page, pages) = page.await?;
+            let page = page?;
             // The cluster reads the next page while this one is written.
-            let last = page.items.last().map(|item| item.key.clone());
-            after = last.or(after);
-            next = page.more.then(|| fetch(after.clone()));
+            next = page.more.then(|| fetch(pages));
             lines.clear();
             let count = page.items.len() as u64;
             for item in page.items {
@@ -85,6 +79,3 @@ fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
     }
     Ok(key.slice(prefix.len()..))
 }
-
-/// Number of keys requested per scan page.
-const PAGE: u32 = 2_000;

@@ -25,6 +25,7 @@ use anyhow::{Context, Result, anyhow};
 use norikv_client::Client;
 use tokio::sync::mpsc;
 
+use crate::pacing::Window;
 use crate::records::{Parsed, Record};
 use checkpoint::{Checkpoint, Settings};
 use chunk::Chunk;
@@ -168,8 +169,9 @@ impl Import {
             client: client.clone(),
             name: checkpoint.run.clone(),
             ttl: self.ttl,
+            window: Window::new(self.in_flight.into()).into(),
         };
-        let workers = Workers::start(&run, chunk.lanes(), self.in_flight, &results_tx);
+        let workers = Workers::start(&run, chunk.lanes(), &results_tx);
         drop(results_tx);
 
         let mut watermark = Watermark::new(begins, checkpoint.counts);

@@ -18,6 +18,7 @@ mod invitation;
 mod key_syntax;
 mod log;
 mod output;
+mod pacing;
 mod records;
 mod recovery;
 mod shell;

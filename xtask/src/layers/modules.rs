@@ -71,12 +71,13 @@ const PARTS: [&str; 29] = [
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
-const SERVER: [&str; 19] = [
+const SERVER: [&str; 20] = [
     "atomic_file",
     "exit",
     "output",
     "key_syntax",
     "shell",
+    "pacing",
     "records",
     "config",
     "health",

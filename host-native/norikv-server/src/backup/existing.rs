@@ -1,18 +1,20 @@
 //! A cursor over the records that a cluster already holds, in key order.
 
 use anyhow::Result;
-use norikv_client::{Client, Consistency, Item, Scan};
+use norikv_client::{Client, Consistency, Item};
+
+use crate::pacing::Pages;
 
 pub(super) struct Existing {
     /// `None` after the last page, so that a restore does not read its own writes.
-    scan: Option<Scan>,
+    scan: Option<Pages>,
     page: std::vec::IntoIter<Item>,
 }
 
 impl Existing {
     pub(super) fn of(client: &Client, prefix: &[u8]) -> Self {
         Self {
-            scan: Some(client.scan_all(prefix, Consistency::Linearizable)),
+            scan: Some(Pages::new(client, prefix, Consistency::Linearizable)),
             page: Vec::new().into_iter(),
         }
     }
@@ -22,10 +24,11 @@ impl Existing {
         while self.page.as_slice().is_empty()
             && let Some(scan) = &mut self.scan
         {
-            match scan.next(PAGE).await? {
-                Some(page) => self.page = page.into_iter(),
-                None => self.scan = None,
+            let page = scan.next().await?;
+            if !page.more {
+                self.scan = None;
             }
+            self.page = page.items.into_iter();
         }
         Ok(self.page.as_slice().first())
     }
@@ -40,6 +43,3 @@ impl Existing {
         Ok(None)
     }
 }
-
-/// Number of keys requested per scan page.
-const PAGE: u32 = 2_000;

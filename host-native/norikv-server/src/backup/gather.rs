@@ -12,6 +12,7 @@ use super::names::ObjectNames;
 use super::run::RunWriter;
 use super::seen::Seen;
 use super::{Progress, Store};
+use crate::pacing::Pages;
 use crate::records::Change;
 
 /// Collects all changes since the backup `base`. Returns `None` if the cluster no longer has them.
@@ -116,11 +117,10 @@ async fn scan(
     progress: &impl Progress,
 ) -> Result<(Vec<Object>, Positions, Seen)> {
     let mut run = RunWriter::new(store, names);
-    let mut after = None;
+    // A follower read takes load off the leader and is still up to date.
+    let mut pages = Pages::new(client, b"", Consistency::Follower);
     loop {
-        // A follower read takes load off the leader and is still up to date.
-        let page = client.scan(b"", after.as_deref(), PAGE, Consistency::Follower);
-        let page = page.await?;
+        let page = pages.next().await?;
         for (own, (_, index)) in read_at.iter_mut().zip(&page.cursor) {
             own.1 = own.1.max(*index);
         }
@@ -130,7 +130,6 @@ async fn scan(
             if let Some(end) = item.expires_at {
                 seen.end(&item.key, item.version, end);
             }
-            after = Some(item.key.clone());
             let change = Change {
                 key: item.key,
                 value: Some(item.value),
@@ -168,7 +167,5 @@ fn is_compacted(error: &anyhow::Error) -> bool {
     matches!(refused, Some(Error::Refused(body)) if body.code == ErrorKind::Compacted)
 }
 
-/// Number of keys requested per scan page.
-const PAGE: u32 = 2_000;
 /// Maximum number of attempts at a full backup.
 const ATTEMPTS: u32 = 3;

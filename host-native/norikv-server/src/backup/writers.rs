@@ -1,6 +1,7 @@
 //! Writes many keys with concurrent transactions, each for one group.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Result, bail, ensure};
@@ -13,6 +14,7 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::config;
+use crate::pacing::Window;
 use crate::records::Record;
 
 /// What to do about a key that has another value in the cluster.
@@ -49,6 +51,8 @@ pub(super) struct Writers {
     buffered_bytes: usize,
     /// Each task returns how many of its records it skipped.
     in_flight: JoinSet<Result<u64>>,
+    /// How many of the tasks write at once.
+    window: Arc<Window>,
 }
 
 #[derive(Debug, Default)]
@@ -67,6 +71,7 @@ impl Writers {
             batches: BTreeMap::new(),
             buffered_bytes: 0,
             in_flight: JoinSet::new(),
+            window: Arc::new(Window::new(IN_FLIGHT_MAX)),
         }
     }
 
@@ -94,11 +99,8 @@ impl Writers {
         let bytes = 2 * record.key.len() + record.value.len();
         // Transactions do not support an absolute expiry.
         if record.expires_at_ms.is_some() || bytes > BATCHED_RECORD_BYTES_MAX {
-            self.wait_for_capacity().await?;
-            let client = self.client.clone();
-            self.in_flight
-                .spawn(write_single(client, record, self.conflict));
-            return Ok(());
+            let write = write_single(self.client.clone(), record, self.conflict);
+            return self.start(write).await;
         }
         let group = self.placement.group_of(shard_of(&record.key));
         let batch = self.batches.entry(group).or_default();
@@ -137,17 +139,20 @@ impl Writers {
         if batch.records.is_empty() {
             return Ok(());
         }
-        self.wait_for_capacity().await?;
-        let client = self.client.clone();
-        self.in_flight
-            .spawn(write_batch(client, batch.records, self.conflict));
-        Ok(())
+        let write = write_batch(self.client.clone(), batch.records, self.conflict);
+        self.start(write).await
     }
 
-    async fn wait_for_capacity(&mut self) -> Result<()> {
+    /// Starts a task for `write` once there are few enough.
+    async fn start(
+        &mut self,
+        write: impl Future<Output = Result<u64>> + Send + 'static,
+    ) -> Result<()> {
         while self.in_flight.len() >= IN_FLIGHT_MAX {
             self.wait().await?;
         }
+        let window = Arc::clone(&self.window);
+        self.in_flight.spawn(async move { window.run(write).await });
         Ok(())
     }
 

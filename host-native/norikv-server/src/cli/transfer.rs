@@ -43,7 +43,7 @@ pub(crate) struct ImportArgs {
     /// Show the first records and write nothing.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Requests in flight; each has up to 128 records.
+    /// The most requests in flight; each has up to 128 records. A slow line gets fewer.
     #[arg(long, default_value_t = 64)]
     pub(crate) in_flight: u16,
 }

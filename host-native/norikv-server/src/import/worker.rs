@@ -6,10 +6,11 @@ use std::time::{Duration, SystemTime};
 
 use norikv_client::{Client, Error, Expect, Expiry, PutOptions, Write, WriteOptions};
 use norikv_types::{Remedy, Version};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 
 use super::Counts;
 use super::chunk::PositionedRecord;
+use crate::pacing::Window;
 
 /// The outcome of a part that was passed to [`Workers::write`].
 #[derive(Debug)]
@@ -37,6 +38,8 @@ pub(super) struct Run {
     pub(super) name: String,
     /// Time to live of values without an expiry of their own.
     pub(super) ttl: Option<Duration>,
+    /// How many of the workers write at once.
+    pub(super) window: Arc<Window>,
 }
 
 /// One worker for each lane, with its queue.
@@ -44,18 +47,15 @@ pub(super) struct Run {
 pub(super) struct Workers(Vec<mpsc::UnboundedSender<(u64, Vec<PositionedRecord>)>>);
 
 impl Workers {
-    /// Starts `lanes` workers, of which at most `in_flight` write concurrently. The workers exit
-    /// when the returned value is dropped.
+    /// Starts `lanes` workers. They exit when the returned value is dropped.
     pub(super) fn start(
         run: &Run,
         lanes: usize,
-        in_flight: u16,
         ended: &mpsc::UnboundedSender<PartResult>,
     ) -> Self {
-        let turns = Arc::new(Semaphore::new(in_flight.max(1).into()));
         let start = |_| {
             let (queue, parts) = mpsc::unbounded_channel();
-            tokio::spawn(work(run.clone(), parts, Arc::clone(&turns), ended.clone()));
+            tokio::spawn(work(run.clone(), parts, ended.clone()));
             queue
         };
         Self((0..lanes).map(start).collect())
@@ -71,11 +71,9 @@ impl Workers {
 async fn work(
     run: Run,
     mut parts: mpsc::UnboundedReceiver<(u64, Vec<PositionedRecord>)>,
-    turns: Arc<Semaphore>,
     ended: mpsc::UnboundedSender<PartResult>,
 ) {
     while let Some((sequence, part)) = parts.recv().await {
-        let _turn = turns.acquire().await;
         let outcome = run.write(&part).await;
         let failed = outcome.is_err();
         if ended.send(PartResult { sequence, outcome }).is_err() || failed {
@@ -134,10 +132,9 @@ impl Run {
                 None => Write::put(key, value),
             });
         }
-        let answers = self
-            .client
-            .batch_with(writes, WriteOptions::default().with_idempotency_key(name))
-            .await?;
+        let options = WriteOptions::default().with_idempotency_key(name);
+        let answers = self.client.batch_with(writes, options);
+        let answers = self.window.run(answers).await?;
         let mut answers = batch.iter().zip(answers);
         answers.try_for_each(|(positioned, answer)| summary.count(positioned.line, answer))
     }
@@ -173,7 +170,7 @@ impl Run {
                 .with_expiry(expiry)
                 .with_idempotency_key(name),
         );
-        summary.count(positioned.line, put.await)
+        summary.count(positioned.line, self.window.run(put).await)
     }
 }
 
