@@ -58,7 +58,8 @@ pub(crate) trait Progress {
     fn restarted(&self);
 }
 
-fn now_ms() -> u64 {
+/// The time of day, in milliseconds since 1970.
+pub(crate) fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     u64::try_from(since.unwrap_or_default().as_millis()).unwrap_or(u64::MAX)
 }

@@ -50,7 +50,7 @@ impl Catalog {
     }
 
     /// Forgets the manifests that are gone, and reads those that are new or have changed.
-    pub(super) async fn refresh(&mut self, store: &Store) -> Result<()> {
+    pub(crate) async fn refresh(&mut self, store: &Store) -> Result<()> {
         let listed = store.manifests().await?.into_iter();
         let tags = BTreeMap::from_iter(listed.map(|(number, it)| (number, it.tag)));
         self.backups
@@ -132,7 +132,7 @@ impl Catalog {
     }
 
     /// The backups of `cluster`, the newest first.
-    pub(super) fn series(&self, cluster: &str) -> impl Iterator<Item = &Manifest> {
+    pub(crate) fn series(&self, cluster: &str) -> impl Iterator<Item = &Manifest> {
         self.backups
             .values()
             .rev()

@@ -59,6 +59,11 @@ impl Changes {
         }
     }
 
+    /// Continues through another `client`, from the same position.
+    pub(super) fn watch_with(&mut self, client: &Client) {
+        self.watch = client.watch(b"", &self.cursor);
+    }
+
     /// Waits for the next changes and adds them. Cancel safe: dropping the future loses no changes.
     ///
     /// # Errors

@@ -5,7 +5,8 @@
 //! cursor, and so does the first backup after a failure.
 
 use anyhow::Result;
-use norikv_client::Client;
+use norikv_client::{Client, Error};
+use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
 use super::changes::Changes;
@@ -27,9 +28,12 @@ pub(crate) struct Created {
 
 /// Makes the backups of one cluster. It watches the cluster between two of them, so nodes need not
 /// retain the changes.
-#[derive(Debug)]
-pub(crate) struct Series {
+pub(crate) struct Series<'a> {
     client: Client,
+    /// Makes a client with the token that is in the token file now.
+    connect: &'a dyn Fn() -> Result<Client>,
+    /// The interval between two backups, if there is more than one.
+    every_ms: Option<u64>,
     store: Store,
     /// The number of backups in a complete chain.
     chain_length: usize,
@@ -53,10 +57,19 @@ enum Plan {
     Full { because: Option<&'static str> },
 }
 
-impl Series {
-    pub(crate) fn new(client: Client, store: Store, chain_length: usize) -> Self {
+impl<'a> Series<'a> {
+    /// A series that begins with `client`. It calls `connect` whenever its token is refused.
+    pub(crate) fn new(
+        client: Client,
+        connect: &'a dyn Fn() -> Result<Client>,
+        store: Store,
+        chain_length: usize,
+        every_ms: Option<u64>,
+    ) -> Self {
         Self {
             client,
+            connect,
+            every_ms,
             store,
             chain_length,
             catalog: Catalog::default(),
@@ -80,6 +93,28 @@ impl Series {
         full: bool,
         progress: &impl Progress,
     ) -> Result<Created> {
+        match self.try_back_up(full, progress).await {
+            Err(why) if self.reconnect_if_refused(&why)? => self.try_back_up(full, progress).await,
+            made => made,
+        }
+    }
+
+    /// Reads the token again if the cluster has refused it. Returns whether it did.
+    fn reconnect_if_refused(&mut self, error: &anyhow::Error) -> Result<bool> {
+        let is_refused = matches!(
+            error.downcast_ref(),
+            Some(Error::Refused(body)) if body.code == ErrorKind::Unauthenticated
+        );
+        if is_refused {
+            self.client = (self.connect)()?;
+            if let Some(tip) = &mut self.tip {
+                tip.changes.watch_with(&self.client);
+            }
+        }
+        Ok(is_refused)
+    }
+
+    async fn try_back_up(&mut self, full: bool, progress: &impl Progress) -> Result<Created> {
         self.catalog.refresh(&self.store).await?;
         let leftovers = core::mem::take(&mut self.leftovers);
         let _left_to_prune = self.store.delete_all(leftovers.iter()).await;
@@ -98,7 +133,9 @@ impl Series {
         };
         let tokens = tokens::fetch(&self.client).await;
         let (client, store, held) = (&self.client, &self.store, tokens.as_deref().ok());
-        let manifest = publish(client, store, &report, &chain, &mut changes, held).await?;
+        let every_ms = self.every_ms;
+        let manifest =
+            publish(client, store, &report, &chain, &mut changes, held, every_ms).await?;
         self.known_full = match manifest.since {
             None => Some(manifest.number),
             Some(_) => self.catalog.newest_full(cluster),
@@ -114,13 +151,22 @@ impl Series {
 
     /// Collects changes until the next backup is `due`.
     pub(crate) async fn wait(&mut self, due: Instant) {
-        if let Some(tip) = &mut self.tip
-            && tip.changes.follow(due).await.is_err()
-        {
+        let followed = match self.follow(due).await {
+            Err(why) if self.reconnect_if_refused(&why).unwrap_or(false) => self.follow(due).await,
+            followed => followed,
+        };
+        if followed.is_err() {
             // The next backup reports the cause, if it lasts.
             self.tip = None;
         }
         tokio::time::sleep_until(due).await;
+    }
+
+    async fn follow(&mut self, due: Instant) -> Result<()> {
+        match &mut self.tip {
+            Some(tip) => tip.changes.follow(due).await,
+            None => Ok(()),
+        }
     }
 
     async fn plan(&self, cluster: &str, directories: &[String], tip: Option<Tip>) -> Result<Plan> {

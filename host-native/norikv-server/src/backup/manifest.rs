@@ -23,6 +23,9 @@ pub(crate) struct Manifest {
     /// When the backup finished, in milliseconds since 1970, by the clock of the machine that made
     /// it.
     pub(crate) made_at_ms: u64,
+    /// The interval of the series that made it, in milliseconds. `None` for a single backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) every_ms: Option<u64>,
     /// The cluster id, as 16 hexadecimal digits.
     pub(crate) cluster: String,
     /// The ids of the cluster's data directories; empty if its release does not report them.

@@ -22,6 +22,7 @@ pub(super) async fn publish(
     chain: &[&Manifest],
     changes: &mut Changes,
     tokens: Option<&[HashedTokenBody]>,
+    every_ms: Option<u64>,
 ) -> Result<Manifest> {
     let base = chain.last();
     let same_tokens = tokens.is_some() && tokens == tokens::of(chain);
@@ -30,6 +31,7 @@ pub(super) async fn publish(
         number: base.map_or(0, |base| base.number),
         since: base.map(|base| base.number),
         made_at_ms: 0,
+        every_ms,
         cluster: cluster.view.cluster.clone(),
         directories: cluster.directories.clone(),
         cursor: String::new(),

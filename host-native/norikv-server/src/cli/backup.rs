@@ -1,6 +1,7 @@
 //! Arguments of `backup`.
 
 use std::ffi::OsString;
+use std::path::PathBuf;
 
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, Subcommand};
@@ -25,6 +26,9 @@ pub(crate) enum Backup {
         /// frees such a chain only as a whole.
         #[arg(long, value_name = "NUMBER", default_value_t = 144, value_parser = number(1..=u32::MAX))]
         chain_length: u32,
+        /// From the first backup on, write metrics to this file, in the text format of Prometheus.
+        #[arg(long, value_name = "FILE")]
+        metrics_file: Option<PathBuf>,
     },
     /// Show the backups.
     List {

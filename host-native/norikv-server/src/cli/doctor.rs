@@ -4,7 +4,7 @@ use clap::Args;
 
 #[derive(Debug, Args)]
 pub(crate) struct Doctor {
-    /// Also check that this folder of backups is private to its owner.
+    /// Also check these backups: that a series of them goes on, and that their folder is private.
     #[arg(long, value_name = "STORE", env = "NORIKV_BACKUPS")]
     pub(crate) backups: Option<String>,
     /// The same as --output json.

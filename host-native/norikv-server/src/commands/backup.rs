@@ -2,6 +2,7 @@
 
 mod bar;
 mod create;
+mod metrics;
 mod report;
 
 use std::os::unix::ffi::OsStringExt;
@@ -19,7 +20,7 @@ use bar::Bar;
 
 /// Carries out the command. `client` is called only if the command needs the cluster.
 pub(super) async fn run(
-    client: impl FnOnce() -> Result<Client>,
+    client: impl Fn() -> Result<Client>,
     command: Backup,
     output: Output,
 ) -> Result<ExitCode> {
@@ -29,11 +30,13 @@ pub(super) async fn run(
             full,
             every,
             chain_length,
+            metrics_file,
         } => {
-            let client = client()?;
+            let first = client()?;
             let store = Store::open(&store.store, true).await?;
-            let series = Series::new(client, store, usize::try_from(chain_length)?);
-            create::run(series, full, every.map(Duration::from_millis), output).await?;
+            let series = Series::new(first, &client, store, usize::try_from(chain_length)?, every);
+            let every = every.map(Duration::from_millis);
+            create::run(series, full, every, metrics_file.as_deref(), output).await?;
             Ok(ExitCode::SUCCESS)
         }
         Backup::List { store } => {

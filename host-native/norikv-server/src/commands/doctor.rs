@@ -3,6 +3,7 @@
 //! **Invariant: exit code 0 means that no check found a problem.** The command changes nothing. It
 //! deletes the temporary file with which it measures a disk.
 
+mod backups;
 pub(super) mod certificates;
 mod configuration;
 mod disk;
@@ -49,12 +50,16 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
         // Removed nodes may serve apart from the cluster.
         target.endpoints.extend(members.removed);
     }
+    let mut cluster = None;
     // If there are neither folders nor endpoints, `client` fails with an error that names the
     // options to use.
     if files.is_empty() || !target.endpoints.is_empty() {
         let client = super::client(&target)?;
         match Survey::take(&client).await {
-            Ok(survey) => findings.extend(survey.findings()),
+            Ok(survey) => {
+                findings.extend(survey.findings());
+                cluster = Some(survey.seen.cluster);
+            }
             Err(Error::Refused(why)) if matches!(why.code, Forbidden | Unauthenticated) => {
                 findings.push(Finding::problem(
                     "nodes",
@@ -70,6 +75,9 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
                 "start the nodes that are down, or name a member with --endpoint; see each one's log/norikv.log",
             )),
         }
+    }
+    if let Some(location) = args.backups.as_deref().filter(|it| !it.is_empty()) {
+        findings.extend(backups::check(location, cluster.as_deref()).await);
     }
     if !files
         .iter()

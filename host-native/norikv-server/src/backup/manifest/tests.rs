@@ -6,6 +6,7 @@ pub(crate) fn manifest() -> Manifest {
         number: 2,
         since: Some(1),
         made_at_ms: 1_767_225_600_000,
+        every_ms: None,
         cluster: "00000000000000ff".to_owned(),
         directories: Vec::new(),
         cursor: "AQIABQGsAg".to_owned(),

@@ -1,25 +1,31 @@
 //! `backup create`: one backup, or one at every interval.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Result;
 use tokio::time::Instant;
 
 use super::bar::Bar;
-use super::report;
-use crate::backup::{Created, Series};
+use super::{metrics, report};
+use crate::backup::{Created, Manifest, Series};
 use crate::output::{self, Output};
 
 /// Only a failure of the first backup ends the command, since its cause may be a typing error.
 pub(super) async fn run(
-    mut series: Series,
+    mut series: Series<'_>,
     full: bool,
     every: Option<Duration>,
+    metrics_file: Option<&Path>,
     output: Output,
 ) -> Result<()> {
+    let write_metrics = |last: &Manifest, failures| {
+        metrics_file.map_or(Ok(()), |path| metrics::write(path, last, failures))
+    };
     let mut began = Instant::now();
     let first = series.back_up(full, &Bar::new()?).await?;
     announce(&series, &first, true, output)?;
+    write_metrics(&first.manifest, 0)?;
     let Some(every) = every else {
         return Ok(());
     };
@@ -51,11 +57,19 @@ pub(super) async fn run(
                 ));
             }
         }
+        if let Err(why) = write_metrics(&last, failures) {
+            output::note(output::sentence(&why));
+        }
     }
 }
 
 /// A lasting problem is repeated once for each chain.
-fn announce(series: &Series, created: &Created, had_tokens: bool, output: Output) -> Result<()> {
+fn announce(
+    series: &Series<'_>,
+    created: &Created,
+    had_tokens: bool,
+    output: Output,
+) -> Result<()> {
     let is_full = created.manifest.since.is_none();
     if is_full {
         report::unusable(series.catalog());

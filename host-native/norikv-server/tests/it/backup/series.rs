@@ -205,3 +205,53 @@ fn a_cluster_that_was_founded_again_starts_a_new_chain() {
             .contains("backup 2: every key")
     );
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn a_series_takes_a_rotated_token_and_is_missed_when_it_ends() {
+    let cluster = Closed::start(&[]);
+    cluster.ok("token create backup --scope admin --out backup.token");
+    let tokens = cluster.json("token list");
+    let old = tokens.iter().find(|it| it["name"] == "backup").unwrap();
+    let mut every = cluster.command(
+        "backup create b --every 200ms --chain-length 9999 --token-file backup.token --metrics-file b.prom",
+    );
+    let service = Started(every.stdout(Stdio::null()).spawn().unwrap());
+    let newest = || {
+        let metrics = fs::read_to_string(cluster.path("b.prom")).ok()?;
+        let is_sample = |line: &&str| line.starts_with("norikv_backup_timestamp_seconds{");
+        Some(metrics.lines().find(is_sample)?.to_owned())
+    };
+    wait_for("the first backup", newest);
+    let mode = fs::metadata(cluster.path("b.prom"))
+        .unwrap()
+        .permissions()
+        .mode();
+    assert_eq!(mode & 0o777, 0o644);
+
+    cluster.ok("token create backup --scope admin --out next.token");
+    fs::rename(cluster.path("next.token"), cluster.path("backup.token")).unwrap();
+    cluster.ok(&format!("token revoke {}", old["id"].as_str().unwrap()));
+    cluster.ok("put after rotation");
+    // The first of them may have begun before the revocation.
+    for _ in 0..2 {
+        let before = newest();
+        wait_for("another backup", || {
+            newest().filter(|it| Some(it) != before.as_ref())
+        });
+    }
+    drop(service);
+    cluster.ok("del after");
+    cluster.ok("backup restore b --prefix after");
+    assert_eq!(cluster.ok("get after").trim(), "rotation");
+
+    wait_for("`doctor` to miss the series", || {
+        let said = cluster
+            .command("doctor --json --backups b")
+            .output()
+            .unwrap();
+        let said = String::from_utf8(said.stdout).unwrap();
+        let finding = said.lines().find(|it| it.contains("due every 200ms"))?;
+        finding.contains("--every` again").then_some(())
+    });
+}

@@ -1,0 +1,52 @@
+//! Checks that a series of backups goes on.
+
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::Finding;
+use crate::backup::{self, Catalog, Store};
+use crate::output;
+
+/// Checks the series of `cluster` at `location`; if the cluster is unknown, that of the newest
+/// backup. Finds nothing if no backup there belongs to a series.
+pub(super) async fn check(location: &str, cluster: Option<&str>) -> Option<Finding> {
+    let catalog = match read(location).await {
+        Ok(catalog) => catalog,
+        Err(why) => {
+            let found = format!("the backups cannot be read: {}", output::sentence(&why));
+            let remedy = "run `doctor` with the user and the variables of the backup service";
+            return Some(Finding::problem(CHECK, location, found, remedy));
+        }
+    };
+    let newest = catalog.backups.values().next_back()?;
+    let cluster = cluster.unwrap_or(&newest.cluster);
+    let newest = catalog.series(cluster).next()?;
+    // A single backup in between does not end a series.
+    let every_ms = catalog.series(cluster).find_map(|backup| backup.every_ms)?;
+    let age_ms = backup::now_ms().saturating_sub(newest.made_at_ms);
+    let found = format!(
+        "the newest backup, {}, is {} s old, and one is due every {:?}",
+        newest.number,
+        age_ms / 1_000,
+        Duration::from_millis(every_ms)
+    );
+    Some(if age_ms > every_ms.saturating_mul(INTERVALS_MAX) {
+        let remedy = "start `norikv backup create --every` again; if it runs, its standard error says why it fails";
+        Finding::problem(CHECK, location, found, remedy)
+    } else {
+        Finding::healthy(CHECK, location, found)
+    })
+}
+
+async fn read(location: &str) -> Result<Catalog> {
+    let mut catalog = Catalog::default();
+    catalog
+        .refresh(&Store::open(location, false).await?)
+        .await?;
+    Ok(catalog)
+}
+
+const CHECK: &str = "backups";
+/// One attempt may fail, and a full backup may take longer than an interval.
+const INTERVALS_MAX: u64 = 3;
