@@ -133,6 +133,10 @@ pub enum Event {
         /// The group.
         group: GroupId,
     },
+    /// A call of the disk is late. The node hands its leaderships to voters that make progress.
+    DiskStalled,
+    /// The disk answers in time again. The node gets its leaderships back after a probation.
+    DiskResumed,
 }
 
 /// Why a frame was dropped.

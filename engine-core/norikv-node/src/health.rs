@@ -32,8 +32,12 @@ pub struct GroupHealth {
     live: BTreeSet<NodeId>,
     /// Those of them that have a leader.
     led: BTreeSet<NodeId>,
-    /// The nodes to which the leader cannot stream entries.
+    /// The nodes to which the leader cannot stream entries, or that lack many committed ones.
     lagging: BTreeSet<NodeId>,
+    /// The nodes whose disks are stalled.
+    stalled: Vec<NodeId>,
+    /// See [`cut_links`].
+    cut_links: Vec<[NodeId; 2]>,
     /// The nodes that do not answer, although other nodes hear them.
     unreachable: BTreeSet<NodeId>,
 }
@@ -60,8 +64,9 @@ impl GroupHealth {
         let data = views.first().map_or(&[][..], |view| &view.groups);
         let map = views.iter().find_map(|view| view.map.as_ref());
         let groups = data.iter().chain(map.map(|map| &map.group));
+        let cut_links = cut_links(views);
         groups
-            .map(|own| Self::of(own.group, &own.replicas, views, &unreachable))
+            .map(|own| Self::of(own.group, &own.replicas, views, &unreachable, &cut_links))
             .collect()
     }
 
@@ -70,6 +75,7 @@ impl GroupHealth {
         plan: &[NodeId],
         views: &[NodeStatus],
         unreachable: &BTreeSet<NodeId>,
+        cut_links: &[[NodeId; 2]],
     ) -> Self {
         let running = views.iter().filter(|view| !view.halted);
         let held = replicas_of(running, group).filter(|(_, own)| !own.in_doubt);
@@ -85,7 +91,12 @@ impl GroupHealth {
         let leaders = held.clone().filter(|(_, own)| own.role == Role::Leader);
         let leader = leaders.max_by_key(|(_, own)| own.term);
         let peers = leader.iter().flat_map(|(_, own)| &own.peers);
-        let lagging = peers.filter(|peer| peer.state != PeerState::Replicate);
+        let committed = leader.map_or(0, |(_, own)| own.commit_index.0);
+        let lagging = peers.filter(|peer| {
+            let lag = committed.saturating_sub(peer.match_index.0);
+            peer.state != PeerState::Replicate || lag > LAG_MAX
+        });
+        let stalled = views.iter().filter(|view| view.disk_stall.is_some());
         let health = Self {
             group,
             earlier: in_force.filter(|own| **own != members).cloned().collect(),
@@ -96,6 +107,8 @@ impl GroupHealth {
                 .filter_map(|(node, own)| own.ready.then_some(node))
                 .collect(),
             lagging: lagging.map(|peer| peer.id).collect(),
+            stalled: stalled.map(|view| view.node).collect(),
+            cut_links: cut_links.to_vec(),
             unreachable: unreachable.clone(),
         };
         #[cfg(feature = "mutants")]
@@ -132,17 +145,59 @@ impl GroupHealth {
         &self.voters() - &self.live
     }
 
-    /// Whether the group keeps a majority that has caught up, if `node` stops now.
+    /// Whether the group has its voters, but can commit nothing without one whose disk is stalled.
+    #[must_use]
+    pub fn waits_for_disks(&self) -> bool {
+        let is_live = |voter| self.live.contains(&voter);
+        let makes_progress = |voter| is_live(voter) && !self.stalled.contains(&voter);
+        has_majority(&self.members, is_live) && !has_majority(&self.members, makes_progress)
+    }
+
+    /// Whether a voter's disk is stalled, or two voters do not reach each other.
+    #[must_use]
+    pub fn is_impaired(&self) -> bool {
+        let votes = |node: &NodeId| self.members.is_voter(*node);
+        let mut cut_links = self.cut_links.iter();
+        self.stalled.iter().any(votes) || cut_links.any(|ends| ends.iter().all(votes))
+    }
+
+    /// Whether the group keeps a majority if `node` stops now. Its voters must have caught up, make
+    /// progress, and reach one among them that can be their leader.
     #[must_use]
     pub fn can_spare(&self, node: NodeId) -> bool {
-        let is_current = |voter| self.led.contains(&voter) && !self.lagging.contains(&voter);
+        let is_current = |voter| {
+            self.led.contains(&voter)
+                && !self.lagging.contains(&voter)
+                && !self.stalled.contains(&voter)
+        };
         #[cfg(feature = "mutants")]
         let is_current = |voter| is_current(voter) || mutants::may_stop_by_plan();
+        let remains = |voter| voter != node && is_current(voter);
+        let is_cut = |a: NodeId, b: NodeId| self.cut_links.contains(&[a.min(b), a.max(b)]);
         self.earlier.iter().chain([&self.members]).all(|members| {
-            !members.is_voter(node)
-                || has_majority(members, |voter| voter != node && is_current(voter))
+            let can_lead = |leader: &NodeId| {
+                let follows = |voter| remains(voter) && !is_cut(*leader, voter);
+                remains(*leader) && has_majority(members, follows)
+            };
+            !members.is_voter(node) || members.voters.iter().any(can_lead)
         })
     }
+}
+
+/// The pairs of nodes that both answer, but do not hear each other; the lower id is first. A
+/// connection needs both directions, so both ends notice a link that is cut one way. One end alone
+/// may only have missed that the other has just started.
+#[must_use]
+pub fn cut_links(views: &[NodeStatus]) -> Vec<[NodeId; 2]> {
+    let mut links = Vec::new();
+    for one in views {
+        for other in views.iter().filter(|other| one.node < other.node) {
+            if one.unheard.contains(&other.node) && other.unheard.contains(&one.node) {
+                links.push([one.node, other.node]);
+            }
+        }
+    }
+    links
 }
 
 /// The members that do not answer, and that some node sees in a state that `counts`.
@@ -191,6 +246,10 @@ fn replicas_of<'a>(
             .then_some((view.node, replica))
     })
 }
+
+/// A follower that lacks more committed entries has not caught up. One that keeps up under load
+/// lacks those of a sync or two.
+const LAG_MAX: u64 = 1_024;
 
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft as raft;
@@ -183,6 +184,27 @@ pub enum Input {
         /// [`unflushed_bytes_max`](crate::config::NodeConfig::unflushed_bytes_max).
         reserve_bytes: u64,
     },
+    /// How long the oldest unfinished call of the disk has waited; zero if there is none. Report it
+    /// about twice a second. Time only the calls themselves: a long queue is no stall. Without any
+    /// report the disk counts as sound.
+    DiskWait(Duration),
+    /// The [forward lane](Lane::Forward) to a peer is full and the host holds its further frames
+    /// back, or that has ended. Meanwhile the node sends that peer no new request, and starts none
+    /// of its requests. [`Input::PeerDown`] ends it too.
+    Congested {
+        /// The peer.
+        peer: NodeId,
+        /// Whether frames are held back.
+        is_congested: bool,
+    },
+    /// A message for the host of a peer, which gets it as [`Output::FromHost`]. It may be lost, and
+    /// older releases get none.
+    ToHost {
+        /// The peer.
+        to: NodeId,
+        /// The message. The node does not interpret it.
+        bytes: Bytes,
+    },
 }
 
 /// An output of a node. After every input drain them all, in order.
@@ -323,6 +345,13 @@ pub enum Output {
     },
     /// Something happened; for observers.
     Event(Event),
+    /// A peer's [`Input::ToHost`] has arrived.
+    FromHost {
+        /// The peer.
+        from: NodeId,
+        /// The message.
+        bytes: Bytes,
+    },
 }
 
 /// A host's id for a call.

@@ -282,6 +282,17 @@ impl Node {
                 free_bytes,
                 reserve_bytes,
             } => space::handle_sample(cx, replicas, free_bytes, reserve_bytes),
+            Input::DiskWait(wait) => {
+                if (self.liveness).handle_disk_wait(cx, &self.founding, &self.map, wait) {
+                    self.place_all();
+                }
+            }
+            Input::Congested { peer, is_congested } => {
+                self.liveness.set_congested(peer, is_congested);
+            }
+            Input::ToHost { to, bytes } => {
+                self.liveness.send_to_host(cx, &self.founding, to, bytes);
+            }
         }
     }
 
@@ -350,11 +361,7 @@ impl Node {
             }
             self.liveness.send_alive(&mut self.cx, &self.map);
         }
-        self.cx.frames.take(|to, lane, frame| {
-            if !self.founding.refuses(to) {
-                self.cx.outbox.push_back(Output::Send { to, lane, frame });
-            }
-        });
+        self.cx.finish_frames(|to| !self.founding.refuses(to));
         let calls = i64::try_from(self.requests.table().len()).unwrap_or(i64::MAX);
         self.cx.metrics.calls.set(calls);
     }

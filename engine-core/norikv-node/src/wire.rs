@@ -116,6 +116,20 @@ pub(crate) enum Item {
     Sent { at: Mono },
     /// The space on the sender's volume.
     Space(SpaceReport),
+    /// The sender's disk is slow, or has recently stalled. Like all items below, only for nodes
+    /// whose introduction [announces it](Introduction::items).
+    Disk { is_slow: bool },
+    /// A message from the sender's host to the receiver's.
+    Host { bytes: Bytes },
+}
+
+impl Item {
+    /// The number of [`Item::Disk`] in a frame.
+    pub(crate) const DISK: u16 = 21;
+    /// The number of [`Item::Host`].
+    pub(crate) const HOST: u16 = 22;
+    /// How many kinds of items there are.
+    pub(crate) const COUNT: u16 = 23;
 }
 
 /// See [`Input::Space`](crate::io::Input::Space).

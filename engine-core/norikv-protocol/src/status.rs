@@ -1,6 +1,7 @@
 //! The status of a node.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use norikv_types::{GroupId, NodeId};
 
@@ -30,6 +31,10 @@ pub struct NodeStatus {
     pub map: Option<MapStatus>,
     /// Bytes that the groups take on this node's disk, where its host says so; else 0.
     pub stored_bytes: u64,
+    /// For how long the calls of its disk have been late; `None` while the disk makes progress.
+    pub disk_stall: Option<Duration>,
+    /// The members from which nothing has arrived for some seconds, in order of ids.
+    pub unheard: Vec<NodeId>,
 }
 
 /// The cluster's map as this node sees it.
@@ -79,6 +84,8 @@ impl NodeStatus {
             members: Vec::new(),
             map: None,
             stored_bytes: 0,
+            disk_stall: None,
+            unheard: Vec::new(),
         }
     }
 }

@@ -1,5 +1,5 @@
 use bytes::Bytes;
-use norikv_protocol::{GroupStatus, MapStatus, Member};
+use norikv_protocol::{GroupStatus, MapStatus, Member, PeerStatus};
 
 use super::*;
 
@@ -70,4 +70,26 @@ fn a_recovery_that_has_only_recovered_the_map_still_gives_up_the_lost_nodes() {
     assert!(gives_up(&[3], [1, 3, 4]));
     assert!(!gives_up(&[], [1, 4, 5]), "it is done");
     assert!(!gives_up(&[2, 3], [1, 2, 4]), "no majority was lost");
+}
+
+#[test]
+fn a_follower_that_streams_but_lacks_many_entries_has_not_caught_up() {
+    let may_stop = |lag: u64| {
+        let views = [1, 2, 3].map(|node| {
+            let mut group = GroupStatus::new(GroupId(0), Vec::new(), None);
+            let replica = group.replica.get_or_insert_default();
+            replica.configuration = Some(members(&[1, 2, 3], &[]));
+            (replica.ready, replica.commit_index.0) = (true, 5_000);
+            if node == 1 {
+                let mut peer = PeerStatus::new(NodeId(3));
+                (peer.state, peer.match_index.0) = (PeerState::Replicate, 5_000 - lag);
+                (replica.role, replica.peers) = (Role::Leader, [peer].into());
+            }
+            let mut view = NodeStatus::new(NodeId(node), 0);
+            view.groups.push(group);
+            view
+        });
+        GroupHealth::of_all(&views)[0].can_spare(NodeId(2))
+    };
+    assert!(may_stop(LAG_MAX) && !may_stop(LAG_MAX + 1));
 }

@@ -54,6 +54,8 @@ pub enum Task {
     },
     /// [`Output::Event`], for observers.
     Event(Event),
+    /// [`Output::FromHost`], for the host.
+    FromHost { from: NodeId, bytes: Bytes },
 }
 
 /// [`Output::Persist`], for the [`LogWorker`](super::LogWorker).
@@ -191,5 +193,6 @@ pub fn route(output: Output) -> Task {
         Output::Datagram { to, packet } => Task::Datagram { to, packet },
         Output::Reply { request, result } => Task::Reply { request, result },
         Output::Event(event) => Task::Event(event),
+        Output::FromHost { from, bytes } => Task::FromHost { from, bytes },
     }
 }

@@ -21,6 +21,7 @@ impl Node {
             self.start_own_task(MapGoal::Lookup);
         }
         self.readiness.refresh(&self.cx, &self.replicas, &self.map);
+        (self.requests).refresh_relays(&mut self.cx, &self.replicas, &self.liveness, &self.map);
         self.planner.note_gone(&self.cx, &self.liveness, &self.map);
         if let Some(change) =
             readiness::own_entry_update(&self.cx, &self.replicas, &self.map, &self.planner)

@@ -5,8 +5,9 @@ use norikv_protocol::{Member, MemberState};
 use norikv_types::{NodeId, Term, Version};
 
 use super::Node;
+use crate::io::Output;
 use crate::parts::requests::Action;
-use crate::parts::{clocks, lifecycle, limits, space};
+use crate::parts::{clocks, lifecycle, space};
 use crate::wire::{FrameReader, Item, Reply, Request};
 use crate::{Event, FrameRefusal};
 
@@ -38,7 +39,7 @@ impl Node {
             .founding
             .handle_introduction(cx, version, peer, introduction)
         {
-            return self.liveness.disconnect(peer);
+            return self.liveness.disconnect(cx.now, peer);
         }
         if self.liveness.connect(peer) {
             self.resume_all_parked();
@@ -51,7 +52,7 @@ impl Node {
 
     /// The connection is lost: requests that were forwarded to that node may never be answered.
     pub(super) fn peer_down(&mut self, peer: NodeId) {
-        self.liveness.disconnect(peer);
+        self.liveness.disconnect(self.cx.now, peer);
         self.map.peer_down(peer);
         self.cx.clocks.disconnect(peer);
         self.liveness
@@ -149,19 +150,16 @@ impl Node {
             Item::Sent { at } => clocks::handle_sent(cx, from, at),
             Item::Space(report) => space::handle_report(cx, replicas, from, report),
             Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
+            Item::Disk { is_slow } => self.liveness.handle_disk_report(cx.now, from, is_slow),
+            Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }
 
     fn handle_request(&mut self, from: NodeId, request: Request) {
-        if !self.requests.is_new(from, &request) {
-            return;
+        let (calls, cx) = (self.call_count(), &mut self.cx);
+        if let Some(id) = (self.requests).accept(cx, &self.replicas, calls, from, request) {
+            self.advance(id, Action::Dispatch);
         }
-        if let Err(failure) = limits::check_request(&self.cx, self.call_count(), &request) {
-            let leader = self.replicas.leader_of(request.group);
-            return self.cx.refuse_request(from, &request, leader, failure);
-        }
-        let id = self.requests.accept(&self.cx, from, request);
-        self.advance(id, Action::Dispatch);
     }
 
     fn handle_reply(&mut self, from: NodeId, reply: Reply) {

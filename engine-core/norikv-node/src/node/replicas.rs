@@ -11,9 +11,8 @@ use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::requests::{Action, NewRequest};
-use crate::parts::{changes, lifecycle};
-use crate::wire::Item;
-use crate::{Event, Lane, PortError, SessionId};
+use crate::parts::{changes, lifecycle, liveness};
+use crate::{Event, PortError, SessionId};
 
 impl Node {
     pub(super) fn drain_raft(&mut self, group: GroupId) {
@@ -270,22 +269,17 @@ impl Node {
         if self.lifecycle.is_vote_for_earlier(group, &message) {
             return;
         }
-        if self
-            .lifecycle
-            .must_report(&self.cx, &self.replicas, group, &message)
-        {
-            let boot = self.cx.config.boot;
-            self.cx
-                .frames
-                .push(from, Lane::Control, &Item::NoReplica { group, boot });
+        let (cx, replicas) = (&mut self.cx, &self.replicas);
+        if (self.lifecycle).report_no_replica(cx, replicas, from, group, &message) {
             #[cfg(feature = "mutants")]
             if mutants::erases_voter_in_doubt() {
                 self.remove_replica(group);
             }
         }
-        lifecycle::notify_removed_candidate(&mut self.cx, &self.replicas, from, group, &message);
-        self.replicas
-            .input(&mut self.cx, group, raft::Input::Receive { from, message });
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        lifecycle::notify_removed_candidate(cx, replicas, from, group, &message);
+        liveness::wake_challenged_leader(cx, replicas, from, group, &message);
+        replicas.input(cx, group, raft::Input::Receive { from, message });
     }
 
     /// Handles a proposal or a read that Raft refused.

@@ -7,7 +7,7 @@ use norikv_types::{GroupId, Mono, WallMs};
 use super::Node;
 use crate::ReadToken;
 use crate::config::NodeConfig;
-use crate::parts::{readiness, report};
+use crate::parts::report;
 
 impl Node {
     /// The newest map of the cluster that this node knows.
@@ -35,13 +35,12 @@ impl Node {
     /// Each of its replicas must have a leader and have applied an entry of that leader's term, except
     /// the map's and those that a move is filling. So a node in a minority is not ready. A node that
     /// lost its disk, or whose votes are in doubt, must also vote again in every group of its plan.
+    /// Across a cut link, a relay counts as a leader. A stalled node among sound ones is not ready.
     #[must_use]
     pub fn ready(&self) -> bool {
-        let takes_part =
-            self.halted.is_none() && !self.cx.is_undecided() && !self.map.is_dismissed();
-        takes_part
-            && !readiness::is_regaining_votes(&self.cx, &self.replicas, &self.map, &self.planner)
-            && (self.readiness).has_replicas_ready(&self.cx, &self.replicas, &self.map)
+        let (cx, replicas, liveness, map) = (&self.cx, &self.replicas, &self.liveness, &self.map);
+        self.halted.is_none()
+            && (self.readiness).is_ready(cx, replicas, liveness, map, &self.requests, &self.planner)
     }
 
     /// Whether it has a replica of a group.

@@ -136,6 +136,15 @@ impl Context {
         (0..self.router.groups()).map(GroupId)
     }
 
+    /// Closes the frames, and sends them to the peers that are accepted.
+    pub(crate) fn finish_frames(&mut self, is_accepted: impl Fn(NodeId) -> bool) {
+        self.frames.take(|to, lane, frame| {
+            if is_accepted(to) {
+                self.outbox.push_back(Output::Send { to, lane, frame });
+            }
+        });
+    }
+
     /// Frees the memory that a burst of outputs needed. Under load the queue grows again, so this
     /// is for the node's timeouts, not for each drain.
     pub(crate) fn trim(&mut self) {

@@ -107,6 +107,11 @@ impl Founding {
         matches!(self.peers.get(&peer), Some(Peer::Known(theirs)) if theirs.is_extended)
     }
 
+    /// Whether a peer has announced that it reads the item with this number.
+    pub(crate) fn reads(&self, peer: NodeId, item: u16) -> bool {
+        matches!(self.peers.get(&peer), Some(Peer::Known(theirs)) if item < theirs.items)
+    }
+
     /// Whether a node without a map has evidence that the cluster has none yet. An empty directory
     /// is no evidence, and neither is a founder's missing copy of the map.
     pub(crate) fn precedes_map(&self, directory: &Directory) -> bool {

@@ -9,6 +9,9 @@
 //! Requests that were forwarded to a silent node go to another one if repeating them is harmless:
 //! the connection to a dead machine is given up only seconds later.
 
+mod links;
+mod stalls;
+
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -16,8 +19,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_protocol::{Member, MemberState};
-use norikv_types::{Mono, NodeId};
+use norikv_types::{GroupId, Mono, NodeId};
 
+use self::stalls::Stalls;
 use super::context::Context;
 use super::founding::Founding;
 use super::map::MapCopy;
@@ -33,8 +37,10 @@ use crate::{Lane, Membership, MembershipOutput};
 #[derive(Debug)]
 pub(crate) struct Liveness {
     membership: Box<dyn Membership>,
-    /// Peers to which there is no connection.
-    down: BTreeSet<NodeId>,
+    /// Peers to which there is no connection, and since when.
+    down: BTreeMap<NodeId, Mono>,
+    congested: BTreeSet<NodeId>,
+    stalls: Stalls,
     heard: BTreeMap<NodeId, PeerLiveness>,
     /// When to send the next `Alive`; `None` if groups never sleep.
     heartbeat_at: Option<Mono>,
@@ -90,31 +96,38 @@ impl Liveness {
     pub(crate) fn new(cx: &Context, membership: Box<dyn Membership>, nodes: &[NodeId]) -> Self {
         let options = &cx.config.raft;
         let first_beat = raft::next_beat(options.heartbeat_interval, cx.now);
-        Self {
+        let mut liveness = Self {
             membership,
-            down: nodes
-                .iter()
-                .copied()
-                .filter(|node| *node != cx.config.id)
-                .collect(),
+            down: BTreeMap::new(),
+            congested: BTreeSet::new(),
+            stalls: Stalls::default(),
             heard: BTreeMap::new(),
             heartbeat_at: options.quiesce_after.map(|_| first_beat),
             heartbeat_due: false,
+        };
+        for node in nodes.iter().filter(|node| **node != cx.config.id) {
+            liveness.disconnect(cx.now, *node);
         }
+        liveness
     }
 
     /// Notes a new connection. Returns whether the peer had none.
     pub(crate) fn connect(&mut self, peer: NodeId) -> bool {
-        self.down.remove(&peer)
+        self.down.remove(&peer).is_some()
     }
 
-    pub(crate) fn disconnect(&mut self, peer: NodeId) {
-        self.down.insert(peer);
+    pub(crate) fn disconnect(&mut self, now: Mono, peer: NodeId) {
+        self.congested.remove(&peer);
+        if !self.is_down(peer) {
+            self.down.insert(peer, now);
+        }
     }
 
     /// Introduces the cluster's `nodes` to SWIM. There is no connection to the `unconnected` ones.
     pub(crate) fn meet(&mut self, now: Mono, nodes: &[NodeId], unconnected: Vec<NodeId>) {
-        self.down.extend(unconnected);
+        for node in unconnected {
+            self.disconnect(now, node);
+        }
         self.membership.meet(now, nodes);
     }
 
@@ -161,7 +174,7 @@ impl Liveness {
 
     /// Whether there is no connection to a peer.
     pub(crate) fn is_down(&self, peer: NodeId) -> bool {
-        self.down.contains(&peer)
+        self.down.contains_key(&peer)
     }
 
     /// The nodes that are in one of these states, according to SWIM.
@@ -302,6 +315,19 @@ impl Liveness {
         }
     }
 
+    /// Sends the host's message to a peer, if that can read it and has room for it.
+    pub(crate) fn send_to_host(
+        &self,
+        cx: &mut Context,
+        founding: &Founding,
+        to: NodeId,
+        bytes: Bytes,
+    ) {
+        if founding.reads(to, Item::HOST) && !self.is_down(to) && !self.is_congested(to) {
+            cx.frames.push(to, Lane::Forward, &Item::Host { bytes });
+        }
+    }
+
     /// Tells the Rafts of a node that is disconnected or considered dead, and wakes its groups.
     pub(crate) fn mark_unreachable(
         &self,
@@ -334,6 +360,26 @@ impl Liveness {
         }
         members.sort_by_key(|member| member.node);
         members
+    }
+}
+
+/// Wakes the leader of a sleeping follower that gets a pre-vote from a third node. Only the link
+/// between those two may be cut. A leader that slept on would be deposed without learning of it.
+pub(crate) fn wake_challenged_leader(
+    cx: &mut Context,
+    replicas: &mut LocalReplicas,
+    from: NodeId,
+    group: GroupId,
+    message: &raft::Message,
+) {
+    let follows_other =
+        |replica: &LocalReplica| ![NodeId(0), from].contains(&replica.watched_leader);
+    if matches!(message.body, raft::Body::PreVote { .. })
+        && replicas.get(group).is_some_and(follows_other)
+    {
+        // A follower's read reaches the leader in every release. No request has the id 0.
+        let (read, mode) = (raft::ReadId(0), raft::ReadMode::Follower { lease: false });
+        replicas.input(cx, group, raft::Input::Read { read, mode });
     }
 }
 

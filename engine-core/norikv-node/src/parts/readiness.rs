@@ -16,9 +16,11 @@ use norikv_placement::{ClusterMap, MapChange, NodeEntry, NodeRole};
 use norikv_types::GroupId;
 
 use super::context::Context;
+use super::liveness::Liveness;
 use super::map::MapCopy;
 use super::planner::Planner;
 use super::replicas::{LocalReplica, LocalReplicas};
+use super::requests::Requests;
 use crate::FoundingRole;
 
 /// The groups in which this node should vote but does not yet, as far as this process knows why.
@@ -57,13 +59,38 @@ impl Readiness {
             .retain(|group, _| lacks_vote(cx, replicas, map, *group));
     }
 
+    /// See `Node::ready`, for a node that has not halted.
+    pub(crate) fn is_ready(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        map: &MapCopy,
+        requests: &Requests,
+        planner: &Planner,
+    ) -> bool {
+        let has_cut_link = liveness.has_cut_link(cx, map);
+        let is_relayed = |replica: &LocalReplica| {
+            let via = requests.relay_of(replica.id).filter(|_| has_cut_link);
+            via.is_some_and(|via| liveness.is_live(cx, via)) && !replica.is_in_doubt()
+        };
+        let is_stalled = liveness.stalled_since().is_some();
+        let is_dispensable = is_stalled && liveness.has_sound_majority(cx, map.nodes());
+        !cx.is_undecided()
+            && !map.is_dismissed()
+            && !is_dispensable
+            && !is_regaining_votes(cx, replicas, map, planner)
+            && self.has_replicas_ready(cx, replicas, map, is_relayed)
+    }
+
     /// Whether no erased replica awaits its vote, and all others can serve, except those that a move
     /// is filling.
-    pub(crate) fn has_replicas_ready(
+    fn has_replicas_ready(
         &self,
         cx: &Context,
         replicas: &LocalReplicas,
         map: &MapCopy,
+        is_relayed: impl Fn(&LocalReplica) -> bool,
     ) -> bool {
         let own = cx.config.id;
         let is_filling = |replica: &LocalReplica| {
@@ -79,7 +106,7 @@ impl Readiness {
         let mut lost = causes.filter(|(_, cause)| **cause == Cause::LostVote);
         let mut data = replicas.iter().filter(|replica| replica.id != GroupId::MAP);
         !lost.any(|(group, _)| lacks_vote(cx, replicas, map, *group))
-            && data.all(|replica| replica.ready() || is_filling(replica))
+            && data.all(|replica| replica.ready() || is_filling(replica) || is_relayed(replica))
     }
 }
 

@@ -27,6 +27,8 @@ pub(crate) fn node_status(
     status.boot = cx.config.boot;
     status.groups = cx.data_groups().map(group_status).collect();
     status.members = liveness.members(map);
+    status.unheard = liveness.unheard(cx.now, map);
+    status.disk_stall = liveness.stalled_since().map(|since| cx.now.since(since));
     status.map = map_status(cx, replicas, map, planner);
     status
 }

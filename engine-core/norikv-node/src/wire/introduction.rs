@@ -11,7 +11,7 @@ use norikv_types::NodeId;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::append;
+use super::{Item, append};
 use crate::config::NodeConfig;
 use crate::{Beginning, Directory, DirectoryId, FoundingRole};
 
@@ -30,6 +30,8 @@ pub(crate) struct Introduction {
     /// Whether the node reads the items from `Item::Clock` on, and founds the map without
     /// initial nodes that never came.
     pub(crate) is_extended: bool,
+    /// The node reads the items with a lower number; 0 if it does not say.
+    pub(crate) items: u16,
 }
 
 /// The fields that every introduction has.
@@ -64,6 +66,11 @@ impl Introduction {
             directory: config.directory.clone(),
             version_max: config.version_max,
             is_extended: config.version_max > 1,
+            items: if config.version_max > 1 {
+                Item::COUNT
+            } else {
+                0
+            },
         }
     }
 
@@ -76,6 +83,7 @@ impl Introduction {
             directory,
             version_max,
             is_extended,
+            items,
         } = self.clone();
         let founding = Founding {
             nodes,
@@ -97,7 +105,7 @@ impl Introduction {
                     founders,
                 },
             );
-            append(&mut bytes, &(beginning, is_extended));
+            append(&mut bytes, &(beginning, is_extended, items));
         }
         bytes.into()
     }
@@ -121,7 +129,8 @@ impl Introduction {
             _ => postcard::take_from_bytes(rest).ok()?,
         };
         let (beginning, rest) = take_appended(rest)?;
-        let (is_extended, _later_fields) = take_appended(rest)?;
+        let (is_extended, rest) = take_appended(rest)?;
+        let (items, _later_fields) = take_appended(rest)?;
         (format == FORMAT).then_some(Self {
             nodes: founding.nodes,
             groups: founding.groups,
@@ -135,6 +144,7 @@ impl Introduction {
             },
             version_max: map.version_max,
             is_extended,
+            items,
         })
     }
 }

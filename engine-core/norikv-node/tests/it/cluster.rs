@@ -35,6 +35,8 @@ pub(crate) struct Cluster {
     pub(crate) replies: BTreeMap<RequestId, (Mono, Result<Answer, Failure>)>,
     requests: u64,
     pub(crate) events: Vec<(NodeId, Event)>,
+    /// The messages between hosts, with sender and receiver.
+    pub(crate) host_messages: Vec<(NodeId, NodeId, Bytes)>,
     boots: u64,
     pub(crate) duplicate_ppm: u32,
     pub(crate) delay_max: Duration,
@@ -50,6 +52,8 @@ pub(crate) struct Cluster {
     /// A node whose applier stands still, and what waits for it.
     pub(crate) stalled: Option<NodeId>,
     pub(crate) unapplied: Vec<ApplyTask>,
+    /// The nodes whose syncs do not return, and the writes that wait for them.
+    pub(crate) hung: BTreeMap<NodeId, Vec<PersistTask>>,
     /// How long a lookup in the storage takes, in milliseconds.
     pub(crate) lookup_ms: u64,
     /// If set, no node is told when another one stops or starts.
@@ -103,6 +107,7 @@ impl Cluster {
             replies: BTreeMap::new(),
             requests: 0,
             events: Vec::new(),
+            host_messages: Vec::new(),
             boots: 0,
             duplicate_ppm: 0,
             delay_max: Duration::from_millis(3),
@@ -113,6 +118,7 @@ impl Cluster {
             records: Vec::new(),
             stalled: None,
             unapplied: Vec::new(),
+            hung: BTreeMap::new(),
             lookup_ms: 1,
             silent: false,
             paused: None,
@@ -405,8 +411,12 @@ impl Cluster {
                     assert!(before.is_none(), "{request:?} was answered twice");
                 }
                 Task::Event(event) => self.events.push((id, event)),
+                Task::FromHost { from, bytes } => self.host_messages.push((from, id, bytes)),
                 task => panic!("the test cluster cannot run {task:?}"),
             }
+        }
+        if let Some(waiting) = self.hung.get_mut(&id) {
+            waiting.append(&mut batch);
         }
         let running = self.servers.get_mut(&id).unwrap().running.as_mut().unwrap();
         inputs.extend(running.log.run(&batch).into_iter().map(|input| (1, input)));
@@ -425,6 +435,15 @@ impl Cluster {
             if let Some(input) = running.unwrap().apply.run(&task) {
                 self.input_later(id, input, Duration::from_millis(2));
             }
+        }
+    }
+
+    /// Lets the syncs of a hung disk return.
+    pub(crate) fn resume_disk(&mut self, id: NodeId) {
+        let waiting = self.hung.remove(&id).unwrap();
+        let running = self.servers.get_mut(&id).unwrap().running.as_mut().unwrap();
+        for input in running.log.run(&waiting) {
+            self.input(id, input);
         }
     }
 

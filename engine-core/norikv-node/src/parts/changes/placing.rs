@@ -81,9 +81,19 @@ impl Changes {
         if plan.is_empty() || map.is_removed(cx) {
             return Step::Done;
         }
+        let can_lead = |node: &&NodeId| can_lead(cx, liveness, replica, **node);
+        if liveness.stalled_since().is_some() {
+            // An election needs durable votes. Without a sound majority nobody would win it.
+            let voters = configuration.voters();
+            if !liveness.has_sound_majority(cx, voters) {
+                return Step::Done;
+            }
+            let mut others = plan.iter().chain(voters).filter(|node| **node != own);
+            let next = others.find(|node| voters.contains(node) && can_lead(node));
+            return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
+        }
         if self.is_leaving {
-            let mut others = plan.iter().filter(|node| **node != own);
-            let next = others.find(|node| can_lead(liveness, replica, **node));
+            let next = plan.iter().filter(|node| **node != own).find(can_lead);
             return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }
         let members = configuration.members().into_iter();
@@ -100,17 +110,17 @@ impl Changes {
         }
         let mut stay = plan.iter();
         let next = if plan.contains(&own) {
-            stay.next()
-                .filter(|node| can_lead(liveness, replica, **node))
+            let is_sound = |node: &&NodeId| !liveness.yields_leadership(cx.now, **node);
+            stay.next().filter(is_sound).filter(can_lead)
         } else {
-            stay.find(|node| can_lead(liveness, replica, **node))
+            stay.find(can_lead)
         };
         next.map_or(Step::Done, |node| Step::TransferLeadership(*node))
     }
 }
 
 /// Whether a node can take over at once.
-fn can_lead(liveness: &Liveness, replica: &LocalReplica, node: NodeId) -> bool {
+fn can_lead(cx: &Context, liveness: &Liveness, replica: &LocalReplica, node: NodeId) -> bool {
     let status = replica.raft.status();
     let peer = status.peers.iter().find(|peer| peer.id == node);
     let caught_up = peer.is_some_and(|peer| {
@@ -118,7 +128,7 @@ fn can_lead(liveness: &Liveness, replica: &LocalReplica, node: NodeId) -> bool {
         peer.state == nori_raft::PeerState::Replicate && lag <= LAG_MAX
     });
     let alive = liveness.nodes_in(&[MemberState::Alive]).contains(&node);
-    caught_up && alive && !liveness.is_down(node)
+    caught_up && alive && !liveness.is_down(node) && !liveness.is_slow(cx.now, node)
 }
 
 /// The maximum number of groups led by one node that may move replicas at the same time.

@@ -37,6 +37,7 @@ pub(crate) struct NodeMetrics {
     pub(crate) halted: Gauge,
     pub(crate) disk_full: Gauge,
     pub(crate) disk_reserve: Gauge,
+    pub(crate) disk_stalled: Gauge,
     pub(crate) clock_ahead: Gauge,
     commits: Counter,
     committed: BTreeMap<GroupId, LogIndex>,
@@ -112,6 +113,10 @@ impl NodeMetrics {
             disk_reserve: gauge(
                 "norikv_disk_reserve_bytes",
                 "Free bytes that the node keeps for deletes, flushes and compactions.",
+            )?,
+            disk_stalled: gauge(
+                "norikv_disk_stalled",
+                "1 while calls of this node's disk are late.",
             )?,
             clock_ahead: gauge(
                 "norikv_clock_ahead_seconds",
@@ -196,6 +201,8 @@ impl NodeMetrics {
             Event::Member(_)
             | Event::Settled(_)
             | Event::MapFounded
+            | Event::DiskStalled
+            | Event::DiskResumed
             | Event::MapLearnt { .. }
             | Event::Dismissed
             | Event::ClockOutvoted { .. }

@@ -4,26 +4,34 @@
 //! start the Raft. Each write is durable before the next step.
 
 use nori_raft as raft;
-use norikv_types::{GroupId, Term, Version};
+use norikv_types::{GroupId, NodeId, Term, Version};
 
 use super::{Lifecycle, Transition, persist_state};
-use crate::Origin;
 use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
+use crate::wire::Item;
+use crate::{Lane, Origin};
 
 impl Lifecycle {
-    /// Whether to tell the sender of `message` that the group has no replica here: it leads, and
-    /// there is none, or one whose vote is in doubt.
-    pub(crate) fn must_report(
+    /// Answers a leader's `message` with `NoReplica` if the group has no intact replica here.
+    /// Returns whether it did.
+    pub(crate) fn report_no_replica(
         &self,
-        cx: &Context,
+        cx: &mut Context,
         replicas: &LocalReplicas,
+        from: NodeId,
         group: GroupId,
         message: &raft::Message,
     ) -> bool {
         let leads = matches!(message.body, raft::Body::Append(_) | raft::Body::Quiesce(_));
-        leads && self.awaits_invitation(cx, replicas, group)
+        let must_report = leads && self.awaits_invitation(cx, replicas, group);
+        if must_report {
+            let boot = cx.config.boot;
+            cx.frames
+                .push(from, Lane::Control, &Item::NoReplica { group, boot });
+        }
+        must_report
     }
 
     /// Whether the group exists, and has no intact replica here and none in transition.

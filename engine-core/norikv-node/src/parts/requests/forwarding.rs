@@ -17,7 +17,9 @@ use crate::command::Command;
 use crate::parts::context::Context;
 use crate::parts::founding::Founding;
 use crate::parts::ids::PendingId;
+use crate::parts::limits;
 use crate::parts::liveness::Liveness;
+use crate::parts::replicas::LocalReplicas;
 use crate::wire::{FrameReader, Item, Reply, Request, Work};
 
 /// The tokens of recent requests, by sender and boot. Used to drop duplicates.
@@ -95,6 +97,9 @@ impl Requests {
             let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
             return Some(Action::Finish(Err(failure)));
         }
+        if liveness.is_congested(to) {
+            return Some(Action::RetryLater);
+        }
         self.send(cx, id, to);
         None
     }
@@ -130,7 +135,7 @@ impl Requests {
     }
 
     /// Records a peer's request. Returns whether it arrives for the first time.
-    pub(crate) fn is_new(&mut self, from: NodeId, request: &Request) -> bool {
+    fn is_new(&mut self, from: NodeId, request: &Request) -> bool {
         self.seen.record_if_new(from, request.boot, request.token)
     }
 
@@ -150,8 +155,23 @@ impl Requests {
         }
     }
 
-    /// Registers a peer's request. The caller dispatches it.
-    pub(crate) fn accept(&mut self, cx: &Context, from: NodeId, request: Request) -> PendingId {
+    /// Registers a peer's request, unless it is a duplicate or is refused. `calls` are in progress.
+    /// The caller dispatches it.
+    pub(crate) fn accept(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        calls: usize,
+        from: NodeId,
+        request: Request,
+    ) -> Option<PendingId> {
+        if !self.is_new(from, &request) {
+            return None;
+        }
+        if let Err(failure) = limits::check_request(cx, calls, &request) {
+            cx.refuse_request(from, &request, replicas.leader_of(request.group), failure);
+            return None;
+        }
         let client = Client::Peer {
             node: from,
             boot: request.boot,
@@ -159,8 +179,8 @@ impl Requests {
         };
         let deadline = cx.now + Duration::from_nanos(request.remaining_ns);
         let new = NewRequest::new(request.group, request.work, client, deadline);
-        self.table
-            .insert(PendingRequest::new(cx, new, request.hops))
+        let pending = PendingRequest::new(cx, new, request.hops);
+        Some(self.table.insert(pending))
     }
 
     /// The request that waits for this reply, and its group.

@@ -16,7 +16,8 @@ use super::{NewRequest, Requests};
 use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;
-use crate::parts::replicas::LocalReplica;
+use crate::parts::map::MapCopy;
+use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Work;
 
 /// The search for a way to a group's leader.
@@ -88,6 +89,34 @@ impl Requests {
             self.query_leader(cx, replica, liveness, next.ask_at);
         }
         None
+    }
+
+    /// While a link is cut, looks for a relay for each replica without a leader, and checks those
+    /// that it has. So no request waits for the search, and readiness does not depend on traffic.
+    pub(crate) fn refresh_relays(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        map: &MapCopy,
+    ) {
+        if !liveness.has_cut_link(cx, map) {
+            return;
+        }
+        for replica in replicas.iter().filter(|replica| replica.leader().is_none()) {
+            let next = Relay::new(cx);
+            let relay = self.relays.entry(replica.id).or_insert(next);
+            relay.via = relay.via.filter(|via| liveness.is_live(cx, *via));
+            if relay.ask_at <= cx.now {
+                relay.ask_at = next.ask_at;
+                self.query_leader(cx, replica, liveness, next.ask_at);
+            }
+        }
+    }
+
+    /// The node through which the group's requests reach its leader, if they need one.
+    pub(crate) fn relay_of(&self, group: GroupId) -> Option<NodeId> {
+        self.relays.get(&group)?.via
     }
 
     /// Asks the other members for their position in the group, since every answer names the leader.

@@ -31,6 +31,10 @@ impl Requests {
         if pending.deadline <= cx.now {
             return Some(Action::Expire);
         }
+        // A peer's request starts only when the lane has room for answers.
+        if matches!(pending.client, Client::Peer { node, .. } if liveness.is_congested(node)) {
+            return Some(Action::RetryLater);
+        }
         let replica = replicas.get(pending.group);
         let leads = replica.is_some_and(LocalReplica::leads);
         let is_leaders_own = match pending.client {

@@ -36,7 +36,7 @@ const BEGINNING: Beginning = Beginning {
 
 #[test]
 fn an_introduction_is_written_as_the_documented_bytes() {
-    let golden = [&FOUNDING[..], &MAP, &[0x00, 0x01]].concat();
+    let golden = [&FOUNDING[..], &MAP, &[0x00, 0x01, 0x17]].concat();
     assert_eq!(crate::tests::example_of_peer_frames(0), golden);
     assert_eq!(introduction().encode()[..], golden);
     assert_eq!(Introduction::decode(&golden), Some(introduction()));
@@ -46,7 +46,7 @@ fn an_introduction_is_written_as_the_documented_bytes() {
 fn introduction_without_a_map_omits_the_map_fields() {
     let mut older = introduction();
     older.version_max = 1;
-    older.is_extended = false;
+    (older.is_extended, older.items) = (false, 0);
     older.directory.map_founders.clear();
     assert_eq!(older.encode()[..], FOUNDING);
     assert_eq!(Introduction::decode(&FOUNDING), Some(older));
@@ -56,15 +56,18 @@ fn introduction_without_a_map_omits_the_map_fields() {
 fn beginning_of_a_restored_cluster_follows_the_map_fields() {
     let mut restored = introduction();
     restored.beginning = Some(BEGINNING);
-    let end = [0x01, 0x07, 0xac, 0x02, 0xe8, 0x07, 0x01];
+    let end = [0x01, 0x07, 0xac, 0x02, 0xe8, 0x07, 0x01, 0x17];
     let golden = [&FOUNDING[..], &MAP, &end].concat();
     assert_eq!(restored.encode()[..], golden);
     assert_eq!(Introduction::decode(&golden), Some(restored));
 }
 
 #[test]
-fn released_introduction_is_not_extended() {
+fn released_introductions_announce_only_what_they_read() {
     let mut released = introduction();
+    released.items = 0;
+    let bytes = [&FOUNDING[..], &MAP, &[0x00, 0x01]].concat();
+    assert_eq!(Introduction::decode(&bytes).as_ref(), Some(&released));
     released.is_extended = false;
     let bytes = [&FOUNDING[..], &MAP].concat();
     assert_eq!(Introduction::decode(&bytes), Some(released));
