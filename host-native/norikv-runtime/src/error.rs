@@ -1,4 +1,4 @@
-//! Errors that prevent a node from starting.
+//! Errors that prevent a node from starting, or from stopping cleanly.
 
 use core::fmt;
 use std::io;
@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use nori_env::IoError;
 use norikv_node::PortError;
 
-/// Why a node was not started. After an error, nothing is running and nothing is locked. Files that
-/// were already created remain.
+/// Why a node was not started, or did not stop cleanly. After an error other than `Stalled`, nothing
+/// is running and nothing is locked. Files that were already created remain.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -78,6 +78,15 @@ pub enum Error {
     /// The operating system cannot create a thread.
     #[error("cannot start a thread: {0}")]
     Thread(io::Error),
+    /// A call of the disk did not return during a shutdown. The threads that wait for it run on,
+    /// and the directory stays locked until they end.
+    #[error(
+        "the disk has not answered for {seconds} s; no acknowledged write is lost, but check the disk before the next start"
+    )]
+    Stalled {
+        /// How long the call has waited.
+        seconds: u64,
+    },
 }
 
 impl Error {

@@ -1,7 +1,7 @@
 //! The task that owns the node.
 //!
 //! **Invariant: this task waits only for its inbox and its clock**, except while the node's
-//! founding or a new map is stored. It does work itself only if that needs no disk. `now` is read
+//! founding is stored, and briefly for a new map. It does work itself only if that needs no disk. `now` is read
 //! for each input, not once per turn, so that a lease is never checked against an outdated time.
 
 use std::pin::{Pin, pin};
@@ -21,8 +21,10 @@ use norikv_types::{Mono, NodeId};
 use slab::Slab;
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{spawn_blocking, yield_now};
-use tokio::time::{Instant, Sleep, sleep};
+use tokio::time::{Instant, Sleep, sleep, timeout};
 
+use crate::backlog::Backlog;
+use crate::disk_calls::DiskCalls;
 use crate::inbox::{Message, Reply};
 use crate::peers::Peers;
 use crate::shared::Shared;
@@ -49,8 +51,10 @@ pub(crate) struct EventLoop {
     pub(crate) traces: Option<Proposals>,
     /// Reply channels of unanswered calls. A call's slot is its [`RequestId`].
     pub(crate) waiting: Slab<Reply>,
-    /// When to pass the time of day to the node again.
+    /// When to pass the time of day and the disk's wait to the node again.
     pub(crate) wall_due: Mono,
+    pub(crate) disk_calls: Arc<DiskCalls>,
+    pub(crate) backlog: Backlog,
     /// When this process first had a connection to a peer.
     pub(crate) first_connected: Option<Mono>,
     /// Outputs of the current turn, collected so that they are sent together at its end.
@@ -136,9 +140,12 @@ impl EventLoop {
                 alarm.timer.as_mut().reset(Instant::now() + wait);
                 alarm.set_to = Some(deadline);
             }
+            // Lazy, so that a turn without a backlog creates no timer.
+            let retry = async { sleep(Backlog::RETRY_INTERVAL).await };
             tokio::select! {
                 biased;
                 message = self.inbox.recv() => return message.unwrap_or(Message::Stop),
+                () = retry, if !self.backlog.is_empty() => return Message::Inputs(Vec::new()),
                 () = &mut alarm.timer, if deadline.is_some() => alarm.set_to = None,
             }
         }
@@ -217,6 +224,7 @@ impl EventLoop {
                 self.feed(Input::PeerUp { peer, introduction });
             }
             Inbound::Down { peer, reason } => {
+                self.backlog.forget(peer);
                 self.feed(Input::PeerDown(peer));
                 self.shared.notify(Notice::PeerDown { peer, reason });
             }
@@ -250,10 +258,13 @@ impl EventLoop {
     fn feed(&mut self, input: Input) {
         let now = self.clock.now();
         if now >= self.wall_due {
+            let elapsed = now.since(self.wall_due) + WALL_INTERVAL;
             self.wall_due = now + WALL_INTERVAL;
             let wall = Input::Wall(self.clock.wall());
             self.node.handle_input(now, wall);
             self.shared.set_time(now, self.node.wall());
+            let wait = Input::DiskWait(self.disk_calls.step(elapsed));
+            self.node.handle_input(now, wait);
         }
         self.node.handle_input(now, input);
     }
@@ -271,7 +282,10 @@ impl EventLoop {
                 if self.node.map().is_none() {
                     self.shared.set_access(self.node.access());
                 }
-                return self.flush();
+                self.flush();
+            }
+            if self.out.results.is_empty() {
+                return;
             }
             let mut results = core::mem::take(&mut self.out.results);
             self.handle_results(results.drain(..));
@@ -315,6 +329,7 @@ impl EventLoop {
                 }
             }
             Task::Event(event) => self.emit_event(event),
+            Task::FromHost { from, bytes } => self.shared.peer_reports.receive(from, &bytes),
             task => unreachable!("the runtime has no worker for {task:?}"),
         }
     }
@@ -326,7 +341,9 @@ impl EventLoop {
     )]
     async fn adopt(&mut self, map: Arc<ClusterMap>) {
         let (store_map, stored) = (Arc::clone(&self.store_map), Arc::clone(&map));
-        run_blocking(move || store_map(&stored)).await;
+        let stored = run_blocking(move || store_map(&stored));
+        // The write goes on. A stalled disk must not silence the node.
+        let _late = timeout(MAP_WRITE_WAIT, stored).await;
         let own = self.node.config().id;
         self.peers.connect(&*self.transport, own, Some(&map));
         self.shared.set_directories(&self.node);
@@ -356,11 +373,24 @@ impl EventLoop {
             let next = Vec::with_capacity(self.out.log.len());
             self.queues.log(core::mem::replace(&mut self.out.log, next));
         }
-        for (to, lane, frame) in self.out.frames.drain(..) {
-            match self.transport.send(to, lane, frame) {
+        let send = |to, lane: Lane, frame| {
+            let sent = self.transport.send(to, lane, frame);
+            match sent {
                 // The node may still send to a removed member for a moment.
                 Ok(()) | Err(SendError::NotConnected(_) | SendError::UnknownPeer(_)) => {}
+                Err(SendError::Full(_)) if lane == Lane::Forward => {}
                 Err(error) => tracing::warn!(lane = lane.word(), %error, "frame not sent"),
+            }
+            sent
+        };
+        let forward = |to, frame| send(to, Lane::Forward, frame);
+        self.backlog.retry(forward, &mut self.out.results);
+        for (to, lane, frame) in self.out.frames.drain(..) {
+            if lane == Lane::Forward {
+                let congested = self.backlog.send(to, frame, forward);
+                self.out.results.extend(congested);
+            } else {
+                let _logged = send(to, lane, frame);
             }
         }
         if let Some(traces) = &mut self.traces {
@@ -396,7 +426,9 @@ const ID_IN_USE_REMEDY: &str = "if this machine is a copy, delete its data direc
 const NEWCOMER_PERIOD: Duration = Duration::from_secs(5);
 /// The timer is never set further ahead, so that a distant deadline cannot overflow it.
 const WAIT_MAX: Duration = Duration::from_secs(3_600);
-/// How often the node gets the time of day while it has inputs.
+/// How long the node waits for the write of a new map.
+const MAP_WRITE_WAIT: Duration = Duration::from_secs(1);
+/// How often the node gets the time of day and the disk's wait, while it has inputs.
 const WALL_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum number of times that the sockets are read before a turn, as long as they deliver
 /// more input.

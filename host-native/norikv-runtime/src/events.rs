@@ -55,6 +55,8 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::Dismissed => tracing::warn!("{own} {DISMISSED}"),
         Event::ClockOutvoted { ahead_ms } => tracing::warn!(ahead_ms, "{CLOCK_OUTVOTED}"),
         Event::RolledBack { group } => tracing::warn!(group = group.0, "{ROLLED_BACK}"),
+        Event::DiskStalled => tracing::error!("{DISK_STALLED}"),
+        Event::DiskResumed => tracing::info!(target: "lifecycle", "the disk answers in time again"),
         Event::Split { peer } => tracing::error!("{own} and {peer} {SPLIT}"),
         Event::FrameRefused { from, reason } => {
             tracing::warn!(from = from.0, ?reason, "frame refused");
@@ -80,3 +82,6 @@ const SPLIT: &str = "have each removed the other, and both sides may take writes
 /// Logged when a replica's storage has gone back in time.
 const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, as on an old copy of \
     the disk; its leader replaces it, so stop no other node until this one is ready";
+/// Logged when a call of the disk is late.
+const DISK_STALLED: &str = "the disk is stalled: a call has not returned for seconds. If it stays \
+    hung, `norikv doctor` says whether to stop this node";

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
+use bytes::Bytes;
 use nori_env::Clock;
 use nori_observe::Meter;
 use norikv_node::io::Input;
@@ -226,6 +227,28 @@ impl RuntimeHandle {
             .as_ref()
             .map(|transport| transport.stats())
             .unwrap_or_default()
+    }
+
+    /// Asks `peer` over the nodes' connection for what it passes to
+    /// [`answer_peers`](Self::answer_peers). `None` if there is no connection. The query may be
+    /// lost, and older releases get none, so the caller must set a timeout.
+    pub async fn report_of(&self, peer: NodeId) -> Option<Bytes> {
+        let Inner { shared, inbox, .. } = &*self.0;
+        // A transport need not have statistics.
+        if self.peers().iter().any(|own| own.peer == peer && !own.up) {
+            return None;
+        }
+        shared.peer_reports.ask(inbox, peer).await
+    }
+
+    /// Answers each peer's [`report_of`](Self::report_of) with a fresh `report`, until the future
+    /// is dropped.
+    pub async fn answer_peers<F>(&self, report: impl Fn() -> F)
+    where
+        F: Future<Output = Option<Bytes>>,
+    {
+        let Inner { shared, inbox, .. } = &*self.0;
+        shared.peer_reports.answer(inbox, report).await;
     }
 
     /// Uses `tls` for new connections to peers. Does nothing once the node has stopped.

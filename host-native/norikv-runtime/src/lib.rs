@@ -9,9 +9,11 @@
 
 mod applier;
 mod atomic_file;
+mod backlog;
 mod compaction;
 mod compat;
 mod config;
+mod disk_calls;
 mod error;
 mod event_loop;
 mod events;
@@ -21,6 +23,7 @@ mod identity;
 mod inbox;
 mod kept_map;
 mod metrics;
+mod peer_reports;
 mod peers;
 mod ports;
 mod queued_read;

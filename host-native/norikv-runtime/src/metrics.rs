@@ -40,7 +40,7 @@ impl HostMetrics {
     /// # Panics
     /// When the metrics are already registered in `meter`.
     pub(crate) fn register(meter: &Meter) -> Self {
-        let help = "Frames that this node did not send: dropped from a full queue, refused, or lost with a connection.";
+        let help = "Frames that this node did not send: dropped from a full queue, or lost with a connection.";
         let dropped = Lane::ALL.map(|lane| {
             let labels = [("lane", lane.word())];
             (

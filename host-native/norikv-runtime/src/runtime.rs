@@ -17,6 +17,8 @@ use norikv_types::Mono;
 use slab::Slab;
 use tokio::sync::{mpsc, oneshot};
 
+use crate::backlog::Backlog;
+use crate::disk_calls::DiskCalls;
 use crate::event_loop::{EventLoop, TurnOutputs};
 use crate::executor::{self, Executor};
 use crate::inbox::{Inbox, Message};
@@ -115,6 +117,8 @@ impl Runtime {
             shared: Arc::clone(&shared),
             waiting: Slab::new(),
             wall_due: Mono::ZERO,
+            disk_calls: Arc::clone(&stores.disk_calls),
+            backlog: Backlog::default(),
             first_connected: None,
             out: TurnOutputs::default(),
         };
@@ -154,12 +158,14 @@ impl Runtime {
     ///
     /// # Errors
     /// When the storage could not be flushed or the log could not be closed. No acknowledged write
-    /// is lost, but the next start has to read more of the log. The directory is still released.
+    /// is lost, but the next start has to read more of the log. The directory is still released,
+    /// unless the disk is [`Stalled`](Error::Stalled).
     pub async fn shutdown(mut self) -> Result<(), Error> {
         let transport = self.handle.close();
         let threads = core::mem::take(&mut self.threads);
         let stores = self.stores.take();
         let executor = self.executor.take();
+        let disk_calls = stores.as_ref().map(|own| Arc::clone(&own.disk_calls));
         let clean = self.handle.failure().is_none();
         let (done, finished) = oneshot::channel();
         // These steps block, so they run on a separate thread.
@@ -181,7 +187,28 @@ impl Runtime {
                 let _gone = done.send(closed);
             })
             .map_err(Error::Thread)?;
-        finished.await.unwrap_or(Ok(()))
+        // A thread has the timer, since the caller's executor need not have one.
+        let (stall, stalled) = oneshot::channel();
+        let watchdog = thread::Builder::new().name("norikv-close".to_owned());
+        let watch = move || report_stall(&disk_calls.unwrap_or_default(), stall);
+        watchdog.spawn(watch).map_err(Error::Thread)?;
+        tokio::select! {
+            biased;
+            closed = finished => closed.unwrap_or(Ok(())),
+            Ok(seconds) = stalled => Err(Error::Stalled { seconds }),
+        }
+    }
+}
+
+/// Sends the seconds that a call has waited once they are too many, unless the shutdown ends first.
+fn report_stall(calls: &DiskCalls, stall: oneshot::Sender<u64>) {
+    while !stall.is_closed() {
+        thread::sleep(STALL_POLL_INTERVAL);
+        let wait = calls.step(STALL_POLL_INTERVAL);
+        if wait >= STALL_TIMEOUT {
+            let _ended = stall.send(wait.as_secs());
+            return;
+        }
     }
 }
 
@@ -257,6 +284,9 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum time for the flush at shutdown. If the flush is incomplete, the next start reads more of
 /// the log.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
+/// A shutdown gives up on a disk whose call has waited this long.
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
+const STALL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Bytes written in one step of the flush at shutdown.
 const FLUSH_STEP_BYTES: u64 = 16 << 20;
 

@@ -18,6 +18,7 @@ use tokio::sync::{broadcast, watch};
 use crate::Traces;
 use crate::compaction::CompactionSlot;
 use crate::metrics::HostMetrics;
+use crate::peer_reports::PeerReports;
 
 /// An event that a node reports to its subscribers.
 #[derive(Debug, Clone, PartialEq)]
@@ -65,6 +66,7 @@ pub(crate) struct Shared {
     access: watch::Sender<Arc<KnownAccess>>,
     pub(crate) directories: Mutex<BTreeSet<u64>>,
     pub(crate) compaction: Mutex<CompactionSlot>,
+    pub(crate) peer_reports: PeerReports,
     /// The members that the audit log last named.
     members: Mutex<Vec<u64>>,
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
@@ -84,6 +86,7 @@ impl Shared {
             access: watch::Sender::default(),
             directories: Mutex::default(),
             compaction: Mutex::default(),
+            peer_reports: PeerReports::default(),
             members: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
         }

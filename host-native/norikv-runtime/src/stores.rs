@@ -26,7 +26,9 @@ use norikv_node::ports::Storage;
 use norikv_node::{Directory, DirectoryId, PortError, PortErrorKind, ReplicatedLog};
 use norikv_placement::ClusterMap;
 use norikv_types::GroupId;
+use parking_lot::Mutex;
 
+use crate::disk_calls::{DiskCalls, TimedStore};
 use crate::identity::{DATA, Identity, LOG};
 use crate::volume::Volume;
 use crate::{Error, Settings, kept_map, supplied};
@@ -52,9 +54,26 @@ pub(crate) struct Stores {
     pub(crate) wal: Option<Arc<WalLog>>,
     /// `None` if its size is unknown, or if the caller supplies the storage.
     pub(crate) volume: Option<Volume>,
+    /// The calls of the standard log and storage, and the writes of the map.
+    pub(crate) disk_calls: Arc<DiskCalls>,
     directory: PathBuf,
     /// Holds the lock.
     _root: DirStore,
+}
+
+/// What the log and the storage share.
+#[derive(Clone, Copy)]
+struct Disk<'a> {
+    owner: Owner,
+    volume: Option<&'a Volume>,
+    calls: &'a Arc<DiskCalls>,
+}
+
+impl Disk<'_> {
+    fn open(self, path: &Path) -> Result<Arc<TimedStore<DirStore>>, Error> {
+        let (store, calls) = (open_locked(path, self.owner)?, Arc::clone(self.calls));
+        Ok(Arc::new(TimedStore { store, calls }))
+    }
 }
 
 impl Stores {
@@ -91,13 +110,19 @@ impl Stores {
         })?;
 
         let volume = storage.is_none().then(|| Volume::open(config)).flatten();
+        let disk_calls = Arc::<DiskCalls>::default();
+        let disk = Disk {
+            owner,
+            volume: volume.as_ref(),
+            calls: &disk_calls,
+        };
         let (log, wal) = match log {
             Some(log) => {
                 supplied::record(&directory.join(LOG))?;
                 (log, None)
             }
             None => {
-                let wal = Arc::new(Self::open_log(config, owner, volume.as_ref())?);
+                let wal = Arc::new(Self::open_log(config, disk)?);
                 (Arc::clone(&wal) as Arc<dyn ReplicatedLog>, Some(wal))
             }
         };
@@ -106,7 +131,7 @@ impl Stores {
                 supplied::record(&directory.join(DATA))?;
                 storage
             }
-            None => Arc::new(Self::open_storage(config, owner, &router, volume.as_ref())?),
+            None => Arc::new(Self::open_storage(config, disk, &router)?),
         };
         Ok(Self {
             log,
@@ -116,24 +141,25 @@ impl Stores {
             map,
             wal,
             volume,
+            disk_calls,
             directory: config.data_dir.clone(),
             _root: root,
         })
     }
 
-    fn open_log(config: &Settings, owner: Owner, volume: Option<&Volume>) -> Result<WalLog, Error> {
+    fn open_log(config: &Settings, disk: Disk<'_>) -> Result<WalLog, Error> {
         let path = config.data_dir.join(LOG);
-        let store = Arc::new(open_locked(&path, owner)?);
+        let store = disk.open(&path)?;
         let segment_bytes = config.storage.segment_bytes;
         let defaults = nori_wal::Options::default();
         let mut options = nori_wal::Options {
             segment_bytes,
             first_segment_bytes: defaults.first_segment_bytes.min(segment_bytes),
             spares_max: 1,
-            owner: Some(owner),
+            owner: Some(disk.owner),
             ..defaults
         };
-        if let Some(volume) = volume {
+        if let Some(volume) = disk.volume {
             volume.fit_log(&mut options, config.node.limits.value_bytes_max);
         }
         let wal =
@@ -166,20 +192,19 @@ impl Stores {
 
     fn open_storage(
         config: &Settings,
-        owner: Owner,
+        disk: Disk<'_>,
         router: &PlacementRouter,
-        volume: Option<&Volume>,
     ) -> Result<LsmStorage, Error> {
         let path = config.data_dir.join(DATA);
-        let store = Arc::new(open_locked(&path, owner)?);
+        let store = disk.open(&path)?;
         let mut options = nori_lsm::Options {
             memtable_bytes: config.storage.memtable_bytes,
             table_bytes: TABLE_BYTES,
             cache_bytes: config.storage.cache_bytes,
-            owner: Some(owner),
+            owner: Some(disk.owner),
             ..nori_lsm::Options::default()
         };
-        if let Some(volume) = volume {
+        if let Some(volume) = disk.volume {
             volume.fit_tables(&mut options);
         }
         let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
@@ -213,11 +238,18 @@ impl Stores {
         })
     }
 
-    /// Returns a function that stores a newer map for the next start.
+    /// Returns a function that stores a newer map for the next start. Its calls may overlap, and
+    /// the newest map remains.
     pub(crate) fn store_map(&self) -> StoreMap {
-        let path = self.directory.clone();
+        let (path, calls) = (self.directory.clone(), Arc::clone(&self.disk_calls));
+        let newest = Mutex::new(None);
         Arc::new(move |map| {
-            if let Err(error) = kept_map::write(&path, map) {
+            let mut newest = newest.lock();
+            if *newest > Some(map.revision) {
+                return;
+            }
+            *newest = Some(map.revision);
+            if let Err(error) = calls.time(|| kept_map::write(&path, map)) {
                 // The next start asks the peers listed in the configuration file.
                 tracing::warn!(path = %path.display(), %error, "cannot store the cluster map");
             }

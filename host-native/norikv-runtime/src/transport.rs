@@ -57,7 +57,8 @@ pub trait Transport: Send + Sync + fmt::Debug {
     /// Queues a frame.
     ///
     /// # Errors
-    /// When the frame was dropped.
+    /// When the frame was not queued. After [`SendError::Full`] on the forward lane, the runtime
+    /// sends it again.
     fn send(&self, to: NodeId, lane: Lane, frame: Bytes) -> Result<(), SendError>;
 
     /// Sends a packet of the membership protocol, which may be lost.

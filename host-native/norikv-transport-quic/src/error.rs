@@ -93,7 +93,7 @@ pub enum SendError {
     /// There is no connection now.
     #[error("no connection to {0}")]
     NotConnected(NodeId),
-    /// The lane's queue is full.
+    /// The lane's queue is full. The same frame may be sent again later.
     #[error("the queue to {0} is full")]
     Full(NodeId),
     /// The frame or packet exceeds the size limit.

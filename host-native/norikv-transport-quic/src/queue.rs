@@ -66,10 +66,10 @@ impl LaneQueue {
             && (waiting.frames.len() >= self.frames_max
                 || waiting.bytes + frame.len() > self.bytes_max)
         {
-            self.dropped.fetch_add(1, Ordering::Relaxed);
             if !self.drop_oldest {
                 return Err(Full);
             }
+            self.dropped.fetch_add(1, Ordering::Relaxed);
             if let Some(oldest) = waiting.frames.pop_front() {
                 waiting.bytes -= oldest.len();
             }
@@ -134,7 +134,7 @@ impl LaneQueue {
         self.dropped.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Number of frames that were dropped, refused or cleared.
+    /// Number of frames that were dropped or cleared. The caller keeps a frame that [`Full`] refuses.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped.load(Ordering::Relaxed)
     }

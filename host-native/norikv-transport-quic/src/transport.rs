@@ -93,7 +93,7 @@ pub struct PeerStats {
     pub address: String,
     /// Whether there is a connection.
     pub up: bool,
-    /// Frames that were not sent, by lane: dropped from a full queue, refused, or lost with a
+    /// Frames that were not sent, by lane: dropped from a full queue, or lost with a
     /// connection.
     pub dropped: [(Lane, u64); 4],
     /// Queued bytes, by lane.

@@ -11,7 +11,7 @@ use norikv_node::config::NodeConfig;
 use norikv_protocol::{Answer, Call, Consistency, Failure, Get, Put};
 use norikv_runtime::transport::{MemoryNetwork, Quic};
 use norikv_runtime::{Error, Ports, Runtime, RuntimeHandle, Settings, StorageOptions};
-use norikv_transport_quic::Authority;
+use norikv_transport_quic::{Authority, Limits};
 use norikv_types::NodeId;
 use tempfile::TempDir;
 
@@ -25,6 +25,7 @@ pub(crate) struct Cluster {
     folder: TempDir,
     pub(crate) authority: Authority,
     addresses: BTreeMap<NodeId, SocketAddr>,
+    pub(crate) limits: Limits,
     /// `None`: the nodes use QUIC.
     memory: Option<MemoryNetwork>,
 }
@@ -44,6 +45,7 @@ impl Cluster {
             folder: tempfile::tempdir().expect("a folder"),
             authority: Authority::create(CLUSTER).expect("an authority"),
             addresses,
+            limits: Limits::default(),
             memory: None,
         }
     }
@@ -83,7 +85,9 @@ impl Cluster {
             Some(network) => Ports::new(network.clone()),
             None => {
                 let tls = self.authority.issue(id, &[]).expect("issued");
-                Ports::new(Quic::new(self.address(id.0), tls))
+                let mut quic = Quic::new(self.address(id.0), tls);
+                quic.limits = self.limits.clone();
+                Ports::new(quic)
             }
         };
         Runtime::compose(settings, ports)

@@ -264,3 +264,33 @@ async fn put_with_retry(node: &RuntimeHandle, key: &str, value: &str) {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_full_forward_lane_loses_neither_requests_nor_answers() {
+    let mut cluster = Cluster::on_quic(3);
+    cluster.limits.queue_frames_max = 2;
+    let nodes = start(&cluster);
+    all_ready(&nodes).await;
+    let value = "v".repeat(100_000);
+    put(nodes[0].handle(), "key", &value)
+        .await
+        .expect("written");
+    // Two of the nodes forward. Each burst fills a lane several times, in one direction each.
+    let mut calls = tokio::task::JoinSet::new();
+    for node in nodes.iter().cycle().take(180) {
+        let (reader, writer) = (node.handle().clone(), node.handle().clone());
+        let (expected, value) = (value.clone(), Bytes::from(value.clone()));
+        calls.spawn(async move { assert_eq!(get(&reader, "key").await, Some(expected)) });
+        calls.spawn(async move {
+            let put = Put::new("key".into(), value).with_idempotency(Some("the same".into()));
+            writer
+                .execute(Call::Put(put), TIMEOUT)
+                .await
+                .expect("written");
+        });
+    }
+    calls.join_all().await;
+    for node in nodes {
+        node.shutdown().await.expect("clean");
+    }
+}

@@ -61,7 +61,7 @@ fn full_lossless_queue_refuses_the_new_frame() {
     queue.push(frame(1, 8)).expect("room");
     assert_eq!(queue.push(frame(2, 3)), Err(Full));
     queue.push(frame(3, 2)).expect("room");
-    assert_eq!(queue.dropped(), 1);
+    assert_eq!(queue.dropped(), 0, "its sender can try again");
     assert_eq!(queue.bytes(), 10);
 }
 

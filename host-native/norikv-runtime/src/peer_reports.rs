@@ -1,0 +1,97 @@
+//! Asks peers for their reports, and answers them, over the connections between the nodes.
+//!
+//! A message is a byte for its kind, a token of 8 bytes that pairs an answer with its query, and in
+//! an answer the report. The runtime does not interpret reports.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use bytes::Bytes;
+use norikv_node::io::Input;
+use norikv_types::NodeId;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, oneshot};
+
+use crate::inbox::Inbox;
+
+/// The queries in progress, in both directions.
+#[derive(Debug, Default)]
+pub(crate) struct PeerReports {
+    next_token: AtomicU64,
+    /// This node's queries, by peer and token.
+    asked: Mutex<BTreeMap<Query, oneshot::Sender<Bytes>>>,
+    /// The peers' queries that have no answer yet.
+    waiting: Mutex<Vec<Query>>,
+    arrived: Notify,
+}
+
+type Query = (NodeId, u64);
+
+/// Forgets a query when its caller stops waiting.
+struct Asking<'a>(&'a PeerReports, Query);
+
+impl PeerReports {
+    /// Waits for the report of `peer`, without a time limit.
+    pub(crate) async fn ask(&self, inbox: &Inbox, peer: NodeId) -> Option<Bytes> {
+        let query = (peer, self.next_token.fetch_add(1, Ordering::Relaxed));
+        let (answer, answered) = oneshot::channel();
+        self.asked.lock().insert(query, answer);
+        let _asking = Asking(self, query);
+        inbox.put_inputs(vec![message(QUERY, query, &[])]);
+        answered.await.ok()
+    }
+
+    /// Answers the peers' queries for ever. One report serves all that came before it was made.
+    pub(crate) async fn answer<F>(&self, inbox: &Inbox, report: impl Fn() -> F)
+    where
+        F: Future<Output = Option<Bytes>>,
+    {
+        loop {
+            self.arrived.notified().await;
+            let queries = std::mem::take(&mut *self.waiting.lock());
+            if let Some(report) = report().await {
+                let answer = |query| message(ANSWER, query, &report);
+                inbox.put_inputs(queries.into_iter().map(answer).collect());
+            }
+        }
+    }
+
+    /// Takes a peer's message. One of an unknown kind may come from a later release.
+    pub(crate) fn receive(&self, from: NodeId, message: &Bytes) {
+        let Some(([kind, token @ ..], report)) = message.split_first_chunk::<9>() else {
+            return;
+        };
+        let query = (from, u64::from_le_bytes(*token));
+        match *kind {
+            QUERY => {
+                let mut waiting = self.waiting.lock();
+                if waiting.len() < WAITING_MAX {
+                    waiting.push(query);
+                    self.arrived.notify_one();
+                }
+            }
+            ANSWER => {
+                if let Some(answer) = self.asked.lock().remove(&query) {
+                    let _gone = answer.send(message.slice_ref(report));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Drop for Asking<'_> {
+    fn drop(&mut self) {
+        self.0.asked.lock().remove(&self.1);
+    }
+}
+
+fn message(kind: u8, (to, token): Query, report: &[u8]) -> Input {
+    let bytes = [&[kind][..], &token.to_le_bytes(), report].concat().into();
+    Input::ToHost { to, bytes }
+}
+
+const QUERY: u8 = 0;
+const ANSWER: u8 = 1;
+/// Further queries are dropped, also at a host that answers none.
+const WAITING_MAX: usize = 32;
