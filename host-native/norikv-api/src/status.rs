@@ -94,6 +94,13 @@ pub struct ReportBody {
     /// files has none of its former ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub directories: Vec<String>,
+    /// For how many milliseconds the calls of its disk have been late; absent while the disk makes
+    /// progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_stall_ms: Option<u64>,
+    /// The members from which it has heard nothing for some seconds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unheard: Vec<u64>,
 }
 
 impl From<ClusterBody> for ReportBody {
@@ -103,6 +110,8 @@ impl From<ClusterBody> for ReportBody {
             disk: None,
             seconds_ahead: BTreeMap::new(),
             directories: Vec::new(),
+            disk_stall_ms: None,
+            unheard: Vec::new(),
         }
     }
 }

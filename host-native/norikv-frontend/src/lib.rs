@@ -16,6 +16,7 @@ pub mod keys;
 mod origin;
 mod port;
 pub mod reply;
+mod report;
 mod service;
 mod walk;
 mod watch;
@@ -29,6 +30,7 @@ pub use connections::{
 };
 pub use guarded::Guarded;
 pub use port::{Api, DirectApi, DirectRoutes, ErrorFormat, Port, refuse_operators};
+pub use report::report;
 pub use service::Service;
 pub use walk::{Deletion, Progress, RangeWalk};
 pub use watch::{Pages, Stopping};

@@ -2,6 +2,7 @@
 //! result into words.
 
 mod findings;
+mod members;
 pub(crate) mod moves;
 mod overview;
 mod problems;
@@ -16,6 +17,7 @@ use norikv_types::GroupId;
 
 pub(crate) use self::findings::Finding;
 pub(crate) use self::findings::space::check_space;
+pub(crate) use self::members::Peers;
 pub(crate) use self::overview::Overview;
 pub(crate) use self::survey::{Clock, Survey, first_answer};
 pub(crate) use self::views::status_of;
@@ -44,6 +46,13 @@ pub(crate) fn name_groups(groups: impl IntoIterator<Item = GroupId>) -> String {
     } else {
         named
     }
+}
+
+/// `node 3` or `nodes 1, 2`, for a sentence.
+fn name_nodes(nodes: impl IntoIterator<Item = u64>) -> String {
+    let nodes = Vec::from_iter(nodes.into_iter().map(|node| node.to_string()));
+    let plural = if nodes.len() == 1 { "" } else { "s" };
+    format!("node{plural} {}", nodes.join(", "))
 }
 
 /// Formats group numbers for a table cell. Three or more consecutive groups are shown as

@@ -10,7 +10,7 @@ use norikv_api::{
     WrittenBody, cursor, path,
 };
 use norikv_frontend::Charged;
-pub(crate) use norikv_frontend::reply::{json, now, of_error, refused, with_status};
+pub(crate) use norikv_frontend::reply::{json, of_error, refused, with_status};
 use norikv_protocol::{Answer, Failure, Item, Page};
 use norikv_types::{ErrorKind, Version};
 

@@ -7,8 +7,8 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, Response, StatusCode};
 use axum::response::IntoResponse;
-use norikv_api::{ClusterBody, ErrorBody, ProcessBody, ReportBody};
-use norikv_frontend::Service;
+use norikv_api::ErrorBody;
+use norikv_frontend::{Service, report};
 use norikv_protocol::{KnownAccess, NodeStatus};
 use norikv_types::ErrorKind;
 
@@ -17,25 +17,7 @@ use crate::reply;
 pub(crate) async fn cluster<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
     match service.status().await {
         Some(status) if was_removed(&status) => removed(&status),
-        Some(status) => {
-            let process = ProcessBody {
-                version: env!("CARGO_PKG_VERSION").to_owned(),
-                now_ms: reply::now().0,
-            };
-            let mut body = ReportBody::from(ClusterBody {
-                process: Some(process),
-                ..ClusterBody::new(&status, service.founders())
-            });
-            body.disk = service.disk().await;
-            let directories = service.directories().into_iter();
-            body.directories = directories.map(|id| format!("{id:016x}")).collect();
-            let ahead = status
-                .groups
-                .iter()
-                .filter_map(|own| Some((own.group.0, own.replica.as_ref()?.time_ahead.as_secs())));
-            body.seconds_ahead = ahead.filter(|(_, seconds)| *seconds > 0).collect();
-            reply::json(StatusCode::OK, &body)
-        }
+        Some(status) => reply::json(StatusCode::OK, &report(&*service, &status).await),
         None => reply::refused(ErrorKind::Internal, "the node has stopped"),
     }
 }
@@ -51,6 +33,7 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
             StatusCode::SERVICE_UNAVAILABLE,
         ),
         Some(status) if was_removed(&status) => removed(&status),
+        Some(status) if status.disk_stall.is_some() => stalled(),
         Some(status) if any_in_doubt(&status) => reply::refused(
             ErrorKind::NoLeader,
             "votes of this node may be lost because its log is damaged or an old copy; it counts \
@@ -86,6 +69,12 @@ fn removed(status: &NodeStatus) -> Response<Body> {
     let message = format!("{} was removed from the cluster", status.node);
     let mut body = ErrorBody::refused(ErrorKind::NoLeader, message);
     "stop this node, and ask a member".clone_into(&mut body.next);
+    reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
+}
+
+fn stalled() -> Response<Body> {
+    let mut body = ErrorBody::refused(ErrorKind::NoLeader, "the disk of this node is stalled");
+    "ask another node; `norikv doctor` says whether to stop this one".clone_into(&mut body.next);
     reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
 }
 

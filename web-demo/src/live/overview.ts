@@ -42,7 +42,7 @@ export interface Replica {
 }
 
 export interface Outage {
-  condition: Exclude<Condition, "serves" | "degraded">;
+  condition: Exclude<Condition, "serves" | "degraded"> | "stalled" | "full";
   groups: string;
 }
 

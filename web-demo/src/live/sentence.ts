@@ -16,6 +16,8 @@ const OUTAGES: Record<Outage["condition"], [verdict: string, why: string]> = {
   no_majority: ["cannot serve", "Without a majority, nothing there can be read or written."],
   unknown: ["may not serve", "Too few replicas can be reached from this node to tell."],
   no_leader: ["must elect a leader", "A majority is there. Requests wait for the election."],
+  stalled: ["cannot take writes", "No majority has disks that answer."],
+  full: ["cannot take new data", "A disk is full. Reads and deletions still work."],
 };
 
 export function sentence(

@@ -197,6 +197,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         () = signals.received() => None,
         () = end_of_stdin(), if args.until_stdin_ends => None,
         why = handle.failed() => Some(why),
+        () = service.answer_peers() => None,
     };
     tracing::info!(node, "stopping");
     // After this notice systemd would not wait for the last scrape of a failed node.

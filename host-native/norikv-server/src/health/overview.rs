@@ -6,7 +6,8 @@
 mod group;
 mod node;
 
-use norikv_node::health::Condition;
+use norikv_node::health::{Condition, GroupHealth};
+use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use self::group::Group;
@@ -20,7 +21,7 @@ pub(crate) struct Overview {
     cluster: String,
     nodes: Vec<Node>,
     groups: Vec<Group>,
-    /// The groups that are not known to serve, the worst first.
+    /// The groups that are not known to serve every request, the worst first.
     outages: Vec<Outage>,
     findings: Vec<Finding>,
 }
@@ -38,17 +39,26 @@ impl Overview {
         let map = survey.map.as_ref().filter(|_| survey.serves());
         let moves = map.map(|map| moves::outstanding(map, &survey.groups));
         let moves = moves.unwrap_or_default();
-        let outage = |condition| {
-            let groups = survey.groups_in(condition);
-            Some(Outage {
-                condition: survey.condition_word(groups.first()?),
-                groups: name_groups(groups.iter().map(|own| own.group)),
+        let outage = |condition, has_it: &dyn Fn(&GroupHealth) -> bool| {
+            let groups = survey.groups.iter().filter(|own| has_it(own));
+            let groups = Vec::from_iter(groups.map(|own| own.group));
+            (!groups.is_empty()).then(|| Outage {
+                condition,
+                groups: name_groups(groups),
             })
         };
-        let conditions = [
-            Condition::NoMajority,
-            Condition::Unknown,
-            Condition::NoLeader,
+        let has_full_voter = |own: &GroupHealth| {
+            let mut full = survey.disks.iter().filter(|(_, disk)| disk.is_full());
+            own.group != GroupId::MAP && full.any(|(node, _)| own.members.is_voter(NodeId(*node)))
+        };
+        let outages = [
+            outage("no_majority", &|own| {
+                own.condition() == Condition::NoMajority
+            }),
+            outage("stalled", &GroupHealth::waits_for_disks),
+            outage("unknown", &|own| own.condition() == Condition::Unknown),
+            outage("no_leader", &|own| own.condition() == Condition::NoLeader),
+            outage("full", &has_full_voter),
         ];
         let (members, groups) = (survey.seen.members.iter(), survey.groups.iter());
         Self {
@@ -58,7 +68,7 @@ impl Overview {
                 .filter_map(|own| Node::of(survey, own.node))
                 .collect(),
             groups: groups.map(|own| Group::of(survey, own, &moves)).collect(),
-            outages: conditions.into_iter().filter_map(outage).collect(),
+            outages: outages.into_iter().flatten().collect(),
             findings: survey.findings(),
         }
     }

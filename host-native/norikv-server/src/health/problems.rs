@@ -1,4 +1,4 @@
-//! Says what is wrong with the groups, and what mends it.
+//! Says what is wrong with disks, links and groups, and what mends it.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -7,30 +7,33 @@ use norikv_api::next_step;
 use norikv_node::health::{Condition, GroupHealth};
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
 
-use super::{Survey, name_groups};
+use super::{Survey, name_groups, name_nodes};
 
-/// A problem that some groups share.
+/// A problem that some nodes or groups share.
 #[derive(Debug)]
 pub(crate) struct Problem {
-    pub(crate) groups: String,
+    /// The check of `doctor` that reports it.
+    pub(crate) check: &'static str,
+    pub(crate) place: String,
     pub(crate) found: String,
-    pub(crate) remedy: &'static str,
+    pub(crate) remedy: String,
 }
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}; {}", self.groups, self.found, self.remedy)
+        write!(f, "{}: {}; {}", self.place, self.found, self.remedy)
     }
 }
 
 impl Survey {
-    /// The problems of the groups, the worst last.
+    /// The problems, the worst last.
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let mut few = self.groups_in(Condition::Serves);
         few.extend(self.groups_in(Condition::NoLeader));
         few.retain(|own| self.lacks_voters(own));
         few.sort_by_key(|own| own.group);
         let rivals = Vec::from_iter(self.rivals.iter().map(u64::to_string));
+        let waiting = self.groups.iter().filter(|own| own.waits_for_disks());
         let problems = [
             problem(
                 &few,
@@ -48,19 +51,60 @@ impl Survey {
                 "ask again in a moment, or from a machine that reaches all nodes",
             ),
             problem(
+                &Vec::from_iter(waiting),
+                "no majority has disks that answer, so writes wait",
+                "look for a cause that the stalled disks share, and stop no node",
+            ),
+            problem(
                 &self.groups_in(Condition::NoMajority),
                 "there is no majority, so nothing can be read or written",
                 "start the nodes that are away; if they or their disks are lost, see `norikv cluster recover --help`",
             ),
             (!rivals.is_empty()).then(|| Problem {
-                groups: "the cluster".to_owned(),
+                check: "groups",
+                place: "the cluster".to_owned(),
                 found: format!("it is split: another side takes writes too (node {})", rivals.join(", ")),
-                remedy: "stop the nodes of one side for good; `norikv export --endpoint` saves their keys first",
+                remedy: "stop the nodes of one side for good; `norikv export --endpoint` saves their keys first".to_owned(),
             }),
         ];
         let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
         let full = full.map(|(node, _)| self.full_disk(NodeId(*node)));
-        full.chain(problems).flatten().collect()
+        let links = self.cut_links.iter().map(|ends| Some(self.cut_link(*ends)));
+        let machines = links.chain([self.stalled_disks()]).chain(full);
+        machines.chain(problems).flatten().collect()
+    }
+
+    fn cut_link(&self, ends: [NodeId; 2]) -> Problem {
+        let others = self.views.iter().map(|view| view.node);
+        let others = others.filter(|node| !ends.contains(&NodeId(*node)));
+        let needed = Vec::from_iter(others.filter(|node| !self.may_stop(*node).may_stop));
+        let until_then = if needed.is_empty() {
+            String::new()
+        } else {
+            format!("; until then {} must not stop", name_nodes(needed))
+        };
+        Problem {
+            check: "links",
+            place: format!("nodes {} and {}", ends[0].0, ends[1].0),
+            found: "they do not reach each other".to_owned(),
+            remedy: format!("let UDP pass between them in both directions{until_then}"),
+        }
+    }
+
+    fn stalled_disks(&self) -> Option<Problem> {
+        let seconds = self.stalls.values().max()?.as_secs();
+        let may_stop = |node: &u64| self.may_stop(*node).may_stop;
+        let remedy = if self.stalls.keys().all(may_stop) {
+            "if the disk stays hung, stop this node, and no other"
+        } else {
+            "check the disk and its connection; some groups cannot do without it, so stop no node"
+        };
+        Some(Problem {
+            check: "disk",
+            place: name_nodes(self.stalls.keys().copied()),
+            found: format!("the disk is stalled: its calls have been late for {seconds} s"),
+            remedy: remedy.to_owned(),
+        })
     }
 
     /// The problem of the groups in which a full `node` votes.
@@ -77,25 +121,27 @@ impl Survey {
             ""
         };
         (!groups.is_empty()).then(|| Problem {
-            groups: name_groups(groups),
+            check: "groups",
+            place: name_groups(groups),
             found: format!(
                 "new data is refused, since the disk of node {} is full{lag}",
                 node.0
             ),
-            remedy: next_step(ErrorKind::NoSpace, Applied::No),
+            remedy: next_step(ErrorKind::NoSpace, Applied::No).to_owned(),
         })
     }
 }
 
-fn problem(groups: &[&GroupHealth], found: &str, remedy: &'static str) -> Option<Problem> {
+fn problem(groups: &[&GroupHealth], found: &str, remedy: &str) -> Option<Problem> {
     let missing: BTreeSet<_> = groups.iter().flat_map(|own| own.missing()).collect();
     let missing: Vec<String> = missing.iter().map(|node| node.0.to_string()).collect();
     (!groups.is_empty()).then(|| Problem {
-        groups: name_groups(groups.iter().map(|own| own.group)),
+        check: "groups",
+        place: name_groups(groups.iter().map(|own| own.group)),
         found: match missing.as_slice() {
             [] => found.to_owned(),
             nodes => format!("{found} (missing: node {})", nodes.join(", ")),
         },
-        remedy,
+        remedy: remedy.to_owned(),
     })
 }

@@ -30,7 +30,7 @@ impl Survey {
             )
         } else if lasting.is_empty() {
             format!(
-                "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing",
+                "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing, and `norikv shard list` who lags",
                 name_groups(needing.iter().map(|own| own.group))
             )
         } else {

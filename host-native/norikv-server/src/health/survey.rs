@@ -3,12 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use futures::future::{join_all, select_all};
-use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody, ReportBody};
+use futures::future::select_all;
+use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody};
 use norikv_client::{Client, Error};
-use norikv_node::health::{Condition, GroupHealth};
+use norikv_node::health::{Condition, GroupHealth, cut_links};
+use norikv_types::NodeId;
 
+use super::members::{Peers, Reports, ask_members};
 use super::status_of;
+use super::views::status_of_report;
 
 pub(crate) struct Survey {
     /// The view of the first node that answered.
@@ -23,6 +26,10 @@ pub(crate) struct Survey {
     pub(crate) seconds_ahead: BTreeMap<u32, u64>,
     /// The disk of each node that reports it.
     pub(crate) disks: Vec<(u64, DiskBody)>,
+    /// The nodes whose disks are stalled, and for how long.
+    pub(crate) stalls: BTreeMap<u64, Duration>,
+    /// The pairs of nodes that answer, but do not reach each other.
+    pub(crate) cut_links: Vec<[NodeId; 2]>,
     pub(crate) groups: Vec<GroupHealth>,
     /// Nodes that serve apart from this cluster: each side has given the other up.
     pub(crate) rivals: BTreeSet<u64>,
@@ -38,15 +45,13 @@ pub(crate) struct Clock {
     pub(crate) error_ms: i64,
 }
 
-/// The answers, by node.
-type Reports = BTreeMap<u64, (ReportBody, Option<Clock>)>;
-
 impl Survey {
     /// Asks all members at once. The first node that answers asks those that only it can reach.
     pub(crate) async fn take(client: &Client) -> Result<Self, Error> {
         let (endpoint, seen) = first_answer(client).await?;
         let first = client.at(endpoint);
-        let (map, mut reports) = tokio::join!(map_at(&first, &seen), ask_members(client, &seen));
+        let (map, mut reports) =
+            tokio::join!(map_at(&first, &seen), ask_members(client, None, &seen));
         let mut alive = seen.members.iter().filter(|own| own.state == "alive");
         if alive.any(|own| !reports.contains_key(&own.node)) {
             let (sent_ms, start) = (unix_ms(), Instant::now());
@@ -60,9 +65,13 @@ impl Survey {
 
     /// The answer of `GET /admin/health` at the node that `client` is for. `map` is that node's,
     /// since the client may have no right to read it.
-    pub(crate) async fn gather(client: &Client, map: Option<MapBody>) -> Result<HealthBody, Error> {
+    pub(crate) async fn gather(
+        client: &Client,
+        peers: Peers<'_>,
+        map: Option<MapBody>,
+    ) -> Result<HealthBody, Error> {
         let (_, seen) = first_answer(client).await?;
-        let reports = ask_members(client, &seen).await;
+        let reports = ask_members(client, Some(peers), &seen).await;
         let mut body = HealthBody::default();
         body.reports = reports.values().map(|(report, _)| report.clone()).collect();
         let survey = Self::new(seen, map, reports);
@@ -78,21 +87,27 @@ impl Survey {
     }
 
     /// The survey behind [`gather`](Self::gather).
-    pub(crate) async fn at_node(client: &Client, map: Option<MapBody>) -> Result<Self, Error> {
+    pub(crate) async fn at_node(
+        client: &Client,
+        peers: Peers<'_>,
+        map: Option<MapBody>,
+    ) -> Result<Self, Error> {
         let (_, seen) = first_answer(client).await?;
-        let reports = ask_members(client, &seen).await;
+        let reports = ask_members(client, Some(peers), &seen).await;
         Ok(Self::new(seen, map, reports))
     }
 
     fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
         let (mut rivals, mut seconds_ahead) = (BTreeSet::new(), BTreeMap::new());
+        let mut statuses = Vec::new();
         for (node, (report, clock)) in reports {
             if !has_member(&seen, node) {
                 let theirs = report.view.members.iter().map(|own| own.node);
                 rivals.extend(theirs.filter(|node| report.view.ready && !has_member(&seen, *node)));
                 continue;
             }
+            statuses.push(status_of_report(&report));
             clocks.extend(clock);
             seconds_ahead.extend(report.seconds_ahead);
             disks.extend(report.disk.map(|disk| (node, disk)));
@@ -101,9 +116,14 @@ impl Survey {
         if views.iter().all(|view| view.node != seen.node) {
             // It has answered only the first request.
             views.push(seen.clone());
+            statuses.push(status_of(&seen));
         }
+        let stalls = statuses.iter();
+        let stalls = stalls.filter_map(|own| Some((own.node.0, own.disk_stall?)));
         Self {
-            groups: GroupHealth::of_all(&Vec::from_iter(views.iter().map(status_of))),
+            groups: GroupHealth::of_all(&statuses),
+            stalls: stalls.collect(),
+            cut_links: cut_links(&statuses),
             rivals,
             seconds_ahead,
             disks,
@@ -140,10 +160,10 @@ impl Survey {
         !group.missing().is_empty() || group.voters().len() < wanted
     }
 
-    /// The group's condition, with `degraded` for one that serves but lacks voters.
+    /// The group's condition, with `degraded` for one that serves but lacks voters or is impaired.
     pub(crate) fn condition_word(&self, group: &GroupHealth) -> &'static str {
         match group.condition() {
-            Condition::Serves if self.lacks_voters(group) => "degraded",
+            Condition::Serves if self.lacks_voters(group) || group.is_impaired() => "degraded",
             Condition::Serves => "serves",
             Condition::NoLeader => "no_leader",
             Condition::NoMajority => "no_majority",
@@ -161,6 +181,7 @@ impl Survey {
 
     pub(crate) fn serves(&self) -> bool {
         self.groups_in(Condition::Serves).len() == self.groups.len()
+            && !self.groups.iter().any(GroupHealth::waits_for_disks)
     }
 }
 
@@ -189,7 +210,7 @@ pub(crate) async fn first_answer(client: &Client) -> Result<(&str, ClusterBody),
     }
 }
 
-fn has_member(view: &ClusterBody, node: u64) -> bool {
+pub(super) fn has_member(view: &ClusterBody, node: u64) -> bool {
     view.members.iter().any(|own| own.node == node)
 }
 
@@ -198,27 +219,10 @@ async fn map_at(client: &Client, seen: &ClusterBody) -> Option<MapBody> {
     client.map().await.ok()
 }
 
-async fn ask_members(client: &Client, seen: &ClusterBody) -> Reports {
-    // The given endpoints may reach a node whose advertised address does not.
-    let mut addresses = BTreeSet::from_iter(client.endpoints());
-    addresses.extend(seen.members.iter().filter_map(|own| own.http.as_ref()));
-    let mut asked = Vec::new();
-    for address in addresses {
-        asked.push(async move {
-            let (sent_ms, start) = (unix_ms(), Instant::now());
-            let report = client.report_of(address).await.ok()?;
-            let (node, clock) = (report.view.node, Clock::of(&report.view, sent_ms, start));
-            let counts = has_member(seen, node) || !has_member(&report.view, seen.node);
-            (counts && report.view.cluster == seen.cluster).then_some((node, (report, clock)))
-        });
-    }
-    join_all(asked).await.into_iter().flatten().collect()
-}
-
 impl Clock {
     /// Estimates the offset of the clock in a view that has just arrived. The request left at
     /// `start`, when the local time was `sent_ms`.
-    fn of(view: &ClusterBody, sent_ms: i64, start: Instant) -> Option<Self> {
+    pub(super) fn of(view: &ClusterBody, sent_ms: i64, start: Instant) -> Option<Self> {
         let reported_ms = view.process.as_ref()?.now_ms;
         let half = i64::try_from(start.elapsed().as_millis() / 2).unwrap_or(i64::MAX);
         Some(Self {
@@ -229,7 +233,7 @@ impl Clock {
     }
 }
 
-fn unix_ms() -> i64 {
+pub(super) fn unix_ms() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     since.map_or(0, |since| {
         i64::try_from(since.as_millis()).unwrap_or(i64::MAX)

@@ -1,7 +1,9 @@
 //! Turns a node's JSON view back into the status that the health model reads.
 
+use std::time::Duration;
+
 use bytes::Bytes;
-use norikv_api::{ClusterBody, MemberBody, PeerBody, ReplicaBody, ReplicasBody};
+use norikv_api::{ClusterBody, MemberBody, PeerBody, ReplicaBody, ReplicasBody, ReportBody};
 use norikv_protocol::{
     Configuration, GroupStatus, MapStatus, Member, MemberState, NodeStatus, PeerState, PeerStatus,
     ReplicaStatus, Role,
@@ -21,6 +23,14 @@ pub(crate) fn status_of(view: &ClusterBody) -> NodeStatus {
         let own = group(GroupId::MAP, &map.replicas, map.replica.as_ref());
         MapStatus::new(map.revision, map.version, own)
     });
+    status
+}
+
+/// Like [`status_of`], with the node's disk and links.
+pub(super) fn status_of_report(report: &ReportBody) -> NodeStatus {
+    let mut status = status_of(&report.view);
+    status.disk_stall = report.disk_stall_ms.map(Duration::from_millis);
+    status.unheard = nodes(&report.unheard);
     status
 }
 
@@ -69,6 +79,7 @@ fn configuration(body: &ReplicasBody) -> Configuration {
 
 fn peer(body: &PeerBody) -> PeerStatus {
     let mut status = PeerStatus::new(NodeId(body.node));
+    status.match_index = LogIndex(body.match_index);
     if body.state == PeerState::Replicate.word() {
         status.state = PeerState::Replicate;
     }

@@ -37,6 +37,7 @@ mod moves;
 mod open_files;
 mod operations;
 mod operators;
+mod partial;
 mod rate;
 mod recover;
 mod redis;

@@ -17,7 +17,7 @@ use norikv_types::{ErrorKind, NodeId};
 use super::last_scrape::Scrapes;
 use super::wildcard;
 use crate::config::NodeFile;
-use crate::health::{Overview, Survey};
+use crate::health::{Overview, Peers, Survey};
 use crate::telemetry::Telemetry;
 
 pub(super) struct Node {
@@ -69,12 +69,12 @@ impl Node {
         Ok(Client::secured(config, security.with_token(token.clone())))
     }
 
-    /// The client and the map for a survey that ends within `timeout`.
+    /// The client, the peers and the map for a survey that ends within `timeout`.
     async fn prepare_survey(
         &self,
         caller: &Caller,
         timeout: Duration,
-    ) -> Result<(Client, Option<MapBody>), Failure> {
+    ) -> Result<(Client, Peers<'_>, Option<MapBody>), Failure> {
         // There are two rounds: this node's view, then those of its members.
         let client = self.client_for(caller, timeout / 2);
         let client =
@@ -83,7 +83,11 @@ impl Node {
             Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
             _ => None,
         };
-        Ok((client, map))
+        let peers = Peers {
+            node: &self.handle,
+            timeout: timeout / 2,
+        };
+        Ok((client, peers, map))
     }
 
     /// The data of the live page, for an administrator or a monitor.
@@ -93,9 +97,19 @@ impl Node {
         timeout: Duration,
     ) -> Result<Overview, Failure> {
         caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
-        let (client, map) = self.prepare_survey(caller, timeout).await?;
-        let survey = Survey::at_node(&client, map).await;
+        let (client, peers, map) = self.prepare_survey(caller, timeout).await?;
+        let survey = Survey::at_node(&client, peers, map).await;
         Ok(Overview::of(&survey.map_err(survey_failure)?))
+    }
+
+    /// Gives its report to each peer that surveys the cluster, until the future is dropped. The
+    /// peer has checked the rights of its caller.
+    pub(super) async fn answer_peers(&self) {
+        let report = || async {
+            let report = norikv_frontend::report(self, &self.status().await?).await;
+            serde_json::to_vec(&report).ok().map(Into::into)
+        };
+        self.handle.answer_peers(report).await;
     }
 
     /// From now on the node reports that it is not ready.
@@ -142,7 +156,8 @@ impl Service for Node {
     async fn disk(&self) -> Option<norikv_api::DiskBody> {
         let store = self.folder.join("store");
         let measured = tokio::task::spawn_blocking(move || crate::health::disk_of(&store));
-        let mut disk = measured.await.ok()??;
+        let measured = tokio::time::timeout(DISK_TIMEOUT, measured).await.ok()?;
+        let mut disk = measured.ok()??;
         disk.reserve_bytes = self.reserve_bytes;
         Some(disk)
     }
@@ -152,8 +167,10 @@ impl Service for Node {
         caller: &Caller,
         timeout: Duration,
     ) -> Result<HealthBody, Failure> {
-        let (client, map) = self.prepare_survey(caller, timeout).await?;
-        Survey::gather(&client, map).await.map_err(survey_failure)
+        let (client, peers, map) = self.prepare_survey(caller, timeout).await?;
+        Survey::gather(&client, peers, map)
+            .await
+            .map_err(survey_failure)
     }
 
     fn cluster_time(&self) -> norikv_types::WallMs {
@@ -188,3 +205,6 @@ fn survey_failure(error: norikv_client::Error) -> Failure {
         _ => Failure::refused(ErrorKind::TimedOut, "this node gave no status in time"),
     }
 }
+
+/// A report goes without the free space, rather than wait for a disk that hangs.
+const DISK_TIMEOUT: Duration = Duration::from_secs(1);

@@ -1,4 +1,4 @@
-//! Checks for groups with too few live replicas, and for replica moves that are blocked.
+//! Reports the problems that `cluster status` names too, and replica moves that are blocked.
 
 use super::Finding;
 use crate::health::{Survey, moves};
@@ -6,9 +6,9 @@ use crate::health::{Survey, moves};
 pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let problems = survey.problems().into_iter();
     let mut findings: Vec<Finding> = problems
-        .map(|it| Finding::problem("groups", it.groups, it.found, it.remedy))
+        .map(|it| Finding::problem(it.check, it.place, it.found, it.remedy))
         .collect();
-    if findings.is_empty() {
+    if findings.iter().all(|it| it.check != "groups") {
         let found = format!("all {} have their replicas", survey.seen.groups.len());
         findings.push(Finding::healthy("groups", "groups", found));
     }

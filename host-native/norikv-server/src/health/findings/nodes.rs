@@ -22,7 +22,7 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
             Some(Finding::problem("nodes", place, found, remedy))
         })
         .collect();
-    if findings.is_empty() {
+    if findings.is_empty() && survey.stalls.is_empty() {
         let nodes = survey.views.iter().map(|view| view.node.to_string());
         let nodes: Vec<String> = nodes.collect();
         let found = format!("every node serves: {}", nodes.join(", "));
@@ -37,13 +37,16 @@ fn diagnose(
     member: &MemberBody,
     view: Option<&ClusterBody>,
 ) -> Option<(String, String)> {
+    // The first node's link to it may be cut.
+    let mut beliefs = survey.views.iter().flat_map(|view| &view.members);
+    let is_alive = beliefs.any(|own| own.node == member.node && own.state == "alive");
     let (found, remedy) = match view {
-        None if member.state == "alive" && member.http.is_none() => (
+        None if is_alive && member.http.is_none() => (
             "it does not advertise a client address",
             "write `http` under [advertise] in its norikv.toml",
         ),
         // It may have stopped a moment ago, or only this machine cannot reach it.
-        None if member.state == "alive" => (
+        None if is_alive => (
             "it does not answer; others see it as alive",
             "ask again in a few seconds; if that stays so, check the way from here to its client address",
         ),
@@ -55,7 +58,8 @@ fn diagnose(
             "it stopped for a failure of its disk",
             "see its log/norikv.log, replace the disk, and start it again",
         ),
-        Some(view) if !view.ready => (
+        // A stalled disk is a finding of its own.
+        Some(view) if !view.ready && !survey.stalls.contains_key(&view.node) => (
             "it cannot serve",
             "wait a moment, then see what its /readyz says",
         ),

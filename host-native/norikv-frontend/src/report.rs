@@ -1,0 +1,30 @@
+//! A node's report on itself, for clients and for its peers.
+
+use norikv_api::{ClusterBody, ProcessBody, ReportBody};
+use norikv_protocol::NodeStatus;
+
+use crate::{Service, reply};
+
+/// The answer of `/meta/cluster`: the `status` of `service`, and what only its host knows.
+pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody {
+    let process = ProcessBody {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        now_ms: reply::now().0,
+    };
+    let mut body = ReportBody::from(ClusterBody {
+        process: Some(process),
+        ..ClusterBody::new(status, service.founders())
+    });
+    body.disk = service.disk().await;
+    let directories = service.directories().into_iter();
+    body.directories = directories.map(|id| format!("{id:016x}")).collect();
+    let ahead = status
+        .groups
+        .iter()
+        .filter_map(|own| Some((own.group.0, own.replica.as_ref()?.time_ahead.as_secs())));
+    body.seconds_ahead = ahead.filter(|(_, seconds)| *seconds > 0).collect();
+    let millis = status.disk_stall.map(|stall| stall.as_millis());
+    body.disk_stall_ms = millis.map(|millis| u64::try_from(millis).unwrap_or(u64::MAX));
+    body.unheard = status.unheard.iter().map(|node| node.0).collect();
+    body
+}
