@@ -81,6 +81,11 @@ impl Replica {
         self.activate().skip_to(index);
     }
 
+    /// See [`Raft::abandon_install`].
+    pub fn abandon_install(&mut self) {
+        self.activate().abandon_install();
+    }
+
     /// See [`Raft::poll_output`].
     pub fn poll_output(&mut self) -> Option<Output> {
         let State::Active(raft) = &mut self.state else {

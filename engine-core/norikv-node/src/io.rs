@@ -138,7 +138,8 @@ pub enum Input {
     Installed {
         /// Its session.
         session: SessionId,
-        /// The newest configuration in the snapshot, or why it was not installed.
+        /// The newest configuration in the snapshot, or why it was not installed. `NoSpace` fails
+        /// only the transfer; any other error stops the node.
         result: Result<Option<raft::Configuration>, PortError>,
         /// The replicated time of the snapshot; 0 if not known.
         time: WallMs,

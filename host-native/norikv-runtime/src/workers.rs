@@ -265,7 +265,14 @@ fn run_snapshots(
             inbox.put_inputs(vec![Input::Staged { session, result }]);
             continue;
         }
-        inbox.put_inputs(worker.run(&task).into_iter().collect());
+        let answer = worker.run(&task);
+        if let Some(Input::Installed {
+            result: Err(error), ..
+        }) = &answer
+        {
+            tracing::warn!(%error, "snapshot not installed");
+        }
+        inbox.put_inputs(answer.into_iter().collect());
         if matches!(task, SnapshotTask::Install { .. }) {
             jobs.wake();
         }

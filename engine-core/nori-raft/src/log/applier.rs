@@ -127,6 +127,11 @@ impl Applier {
         }
     }
 
+    /// The host has given its snapshot up: application continues where it stopped.
+    pub(crate) const fn abandon_install(&mut self) {
+        self.installing = None;
+    }
+
     /// The snapshot is installed: application continues after it.
     pub(crate) fn installed(&mut self, snapshot: SnapshotMeta) {
         assert!(

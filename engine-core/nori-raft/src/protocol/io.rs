@@ -274,7 +274,8 @@ pub enum Output {
         to: NodeId,
     },
     /// Install the snapshot that was received, after all entries handed out before. Answered by
-    /// [`Input::SnapshotInstalled`]; no entry is handed out until then.
+    /// [`Input::SnapshotInstalled`], or with [`Raft::abandon_install`](crate::Raft::abandon_install);
+    /// no entry is handed out until then.
     InstallSnapshot {
         /// The snapshot's position.
         snapshot: SnapshotMeta,

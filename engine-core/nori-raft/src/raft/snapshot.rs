@@ -56,6 +56,14 @@ impl Raft {
         self.acknowledge(self.follower.round(), false);
     }
 
+    /// Answers an [`Output::InstallSnapshot`](crate::Output::InstallSnapshot) that the host could
+    /// not carry out. Its state must be as it was. The leader sends another snapshot, as after a
+    /// crash.
+    pub fn abandon_install(&mut self) {
+        self.applier.abandon_install();
+        self.dirty = true;
+    }
+
     /// The snapshot is installed and durable.
     pub(super) fn snapshot_installed(
         &mut self,

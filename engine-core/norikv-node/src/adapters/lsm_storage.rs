@@ -71,6 +71,7 @@ struct Inner {
     lsm: Lsm,
     store: Arc<dyn BlockStore>,
     entropy: Arc<dyn Entropy>,
+    table_bytes: u64,
     /// Only a planted bug reads a clock here.
     #[cfg(feature = "mutants")]
     local_clock: Arc<dyn Clock>,
@@ -122,6 +123,7 @@ impl LsmStorage {
         keyspace.or_default().compaction_filter = Some(Arc::<ExpiryFilter>::clone(&expiry_filter));
         #[cfg(feature = "mutants")]
         let local_clock = Arc::clone(&clock);
+        let table_bytes = options.table_bytes;
         let lsm = Lsm::open_in(Arc::clone(&store), clock, Arc::clone(&entropy), options)
             .map_err(from_lsm)?;
         for id in store.list().map_err(from_io)? {
@@ -155,6 +157,7 @@ impl LsmStorage {
                 lsm,
                 store,
                 entropy,
+                table_bytes,
                 #[cfg(feature = "mutants")]
                 local_clock,
                 placement,

@@ -44,9 +44,7 @@ impl Node {
                 _ => self.start_survey(),
             }
         }
-        if readiness::may_be_leaving_groups(&self.cx, &self.map, &self.planner)
-            && readiness::is_regaining_votes(&self.cx, &self.replicas, &self.map, &self.planner)
-        {
+        if readiness::needs_survey(&self.cx, &self.replicas, &self.map, &self.planner) {
             self.start_survey();
         }
         self.place_all();

@@ -12,7 +12,7 @@ use crate::parts::lifecycle::Completed;
 use crate::parts::mutants;
 use crate::parts::requests::{Action, NewRequest};
 use crate::parts::{changes, lifecycle, liveness};
-use crate::{Event, PortError, SessionId};
+use crate::{Event, PortError, PortErrorKind, SessionId};
 
 impl Node {
     pub(super) fn drain_raft(&mut self, group: GroupId) {
@@ -197,17 +197,16 @@ impl Node {
         };
         let (group, snapshot) = (installed.group, installed.snapshot);
         let configuration = match result {
-            Ok(configuration) => configuration,
-            // Raft waits for this snapshot and cannot request another one.
-            Err(error) => return self.halt(error),
+            Err(error) if error.kind != PortErrorKind::NoSpace => return self.halt(error),
+            result => result,
         };
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
-        if self
-            .lifecycle
-            .note_completed(cx, replicas, group, Completed::Install)
-        {
+        if (self.lifecycle).note_completed(cx, replicas, group, Completed::Install) {
             return;
         }
+        let Ok(configuration) = configuration else {
+            return replicas.abandon_install(group);
+        };
         let (own, version) = (cx.config.id, snapshot.version());
         let is_member = configuration.as_ref().map(|members| members.contains(own));
         let (proposals, reads) = replicas.skip_to_snapshot(cx, group, version, time, is_member);

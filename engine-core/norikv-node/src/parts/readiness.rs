@@ -121,7 +121,7 @@ fn lacks_vote(cx: &Context, replicas: &LocalReplicas, map: &MapCopy, group: Grou
 
 /// Whether this node started empty in an existing cluster, and a group still lacks the vote that
 /// was lost with its disk.
-pub(crate) fn is_regaining_votes(
+fn is_regaining_votes(
     cx: &Context,
     replicas: &LocalReplicas,
     map: &MapCopy,
@@ -146,9 +146,19 @@ pub(crate) fn is_regaining_votes(
 
 /// Whether a group may still list this node although its plan does not, as during a drain. Such
 /// a group removes this node in the change that promotes its successor.
-pub(crate) fn may_be_leaving_groups(cx: &Context, map: &MapCopy, planner: &Planner) -> bool {
+fn may_be_leaving_groups(cx: &Context, map: &MapCopy, planner: &Planner) -> bool {
     let is_unplanned = |group| !map.plan_of(cx, group).contains(&cx.config.id);
     map.get().is_some() && !planner.is_only_where_planned() && cx.all_groups().any(is_unplanned)
+}
+
+/// Whether only a survey of the groups can tell that this node has regained its votes.
+pub(crate) fn needs_survey(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    planner: &Planner,
+) -> bool {
+    may_be_leaving_groups(cx, map, planner) && is_regaining_votes(cx, replicas, map, planner)
 }
 
 /// The change that updates this node's entry in the map: the node may be new, or have another

@@ -197,6 +197,13 @@ impl LocalReplicas {
         raft.map_or(Ok(()), |raft| raft.handle_input(now, input))
     }
 
+    /// Tells a group's Raft that its snapshot did not fit. The leader offers another.
+    pub(crate) fn abandon_install(&mut self, group: GroupId) {
+        if let Some(raft) = self.raft_mut(group) {
+            raft.abandon_install();
+        }
+    }
+
     /// A group's Raft, for a change. It is drained afterwards.
     pub(crate) fn raft_mut(&mut self, group: GroupId) -> Option<&mut raft::Replica> {
         let replica = self.by_group.get_mut(&group)?;

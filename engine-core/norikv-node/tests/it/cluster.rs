@@ -13,9 +13,12 @@ use norikv_node::host::{
 };
 use norikv_node::io::Input;
 use norikv_node::node::Node;
-use norikv_node::{Directory, DirectoryId, Event, FoundingRole, Lane, Maintenance, RequestId};
+use norikv_node::{
+    Directory, DirectoryId, Event, FoundingRole, Lane, Maintenance, PortError, PortErrorKind,
+    RequestId, SessionId,
+};
 use norikv_protocol::{Answer, Call, Consistency, Expect, Failure, Get, NodeStatus, Put};
-use norikv_types::{GroupId, Mono, NodeId, Prng, Version};
+use norikv_types::{GroupId, Mono, NodeId, Prng, Version, WallMs};
 
 use crate::allocator;
 use crate::memory::{MemoryLog, MemoryStorage};
@@ -54,6 +57,8 @@ pub(crate) struct Cluster {
     pub(crate) unapplied: Vec<ApplyTask>,
     /// The nodes whose syncs do not return, and the writes that wait for them.
     pub(crate) hung: BTreeMap<NodeId, Vec<PersistTask>>,
+    /// How many of the next installs find no space.
+    pub(crate) installs_without_space: u32,
     /// How long a lookup in the storage takes, in milliseconds.
     pub(crate) lookup_ms: u64,
     /// If set, no node is told when another one stops or starts.
@@ -119,6 +124,7 @@ impl Cluster {
             stalled: None,
             unapplied: Vec::new(),
             hung: BTreeMap::new(),
+            installs_without_space: 0,
             lookup_ms: 1,
             silent: false,
             paused: None,
@@ -382,6 +388,13 @@ impl Cluster {
                     server.lookups += u64::from(is_lookup);
                     let millis = if is_lookup { self.lookup_ms } else { 1 };
                     inputs.push((millis, running.read.run(&task)));
+                }
+                Task::Snapshot(SnapshotTask::Install { session, .. })
+                    if self.installs_without_space > 0 =>
+                {
+                    self.installs_without_space -= 1;
+                    running.snapshot.run(&SnapshotTask::Abandon { session });
+                    inputs.push((3, not_installed(session)));
                 }
                 Task::Snapshot(task) => {
                     inputs.extend(running.snapshot.run(&task).map(|input| (3, input)));
@@ -661,6 +674,14 @@ impl Cluster {
             Ok(Answer::Absent) => None,
             other => panic!("{other:?}"),
         }
+    }
+}
+
+fn not_installed(session: SessionId) -> Input {
+    Input::Installed {
+        session,
+        result: Err(PortError::new(PortErrorKind::NoSpace, "a table")),
+        time: WallMs(0),
     }
 }
 

@@ -417,3 +417,14 @@ fn replicas_converge_under_random_faults_without_mixing_chunks() {
     println!("{resumes} went on, {restarts} began anew");
     assert!(resumes > 5 && restarts > 5);
 }
+
+#[test]
+fn an_install_without_space_fails_the_transfer_and_not_the_node() {
+    for seed in 0..4 {
+        let mut cluster = with_lagging_node(seed, 2, 1);
+        cluster.installs_without_space = 5;
+        until_installed(&mut cluster);
+        assert_eq!(cluster.installs_without_space, 0);
+        assert!(!cluster.status(RECEIVER).halted);
+    }
+}

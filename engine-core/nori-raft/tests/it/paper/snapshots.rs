@@ -101,6 +101,15 @@ fn a_snapshot_that_was_lost_after_its_arrival_is_sent_again() {
     assert_eq!(exports(&bench.receive(2, 1, accepted(3, 0, 0))), 1);
 }
 
+#[test]
+fn a_follower_that_gave_a_snapshot_up_installs_the_next_one() {
+    let mut bench = Bench::with_log(3, &[1, 1]);
+    assert_eq!(installs(&received(&mut bench, 1, (1, 5))), 1);
+    assert_eq!(installs(&received(&mut bench, 1, (1, 6))), 0);
+    bench.raft.abandon_install();
+    assert_eq!(installs(&received(&mut bench, 1, (1, 6))), 1);
+}
+
 /// §7: "if the follower … receives a snapshot that describes a prefix of its log …, entries following
 /// the snapshot are still valid and must be retained".
 #[test]

@@ -1,7 +1,8 @@
 //! The chunks of an incoming snapshot, on disk.
 //!
 //! **Invariant: a snapshot takes about as much space as its tables, also while it is installed.**
-//! Chunks are compressed as tables are, and each file is deleted as soon as it has been read.
+//! Chunks are compressed as tables are. Each file is about as large as a table at most, and is
+//! deleted as soon as it has been read.
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
@@ -19,6 +20,8 @@ use crate::{PortError, PortErrorKind};
 #[derive(Debug)]
 pub(super) struct Spool {
     store: Arc<dyn BlockStore>,
+    /// A file of this size takes no further chunk.
+    file_bytes: u64,
     files: VecDeque<File>,
     chunk_count: usize,
     /// The rest of the chunk that was read last.
@@ -35,9 +38,11 @@ struct File {
 }
 
 impl Spool {
-    pub(super) const fn new(store: Arc<dyn BlockStore>) -> Self {
+    /// An empty spool for a store whose tables have `table_bytes`.
+    pub(super) fn new(store: Arc<dyn BlockStore>, table_bytes: u64) -> Self {
         Self {
             store,
+            file_bytes: table_bytes.max(FILE_BYTES_MIN),
             files: VecDeque::new(),
             chunk_count: 0,
             items: None,
@@ -50,8 +55,11 @@ impl Spool {
     }
 
     pub(super) fn push(&mut self, chunk: &[u8], entropy: &dyn Entropy) -> Result<(), PortError> {
+        let has_room = |file: &File| {
+            file.chunks.len() < FILE_CHUNKS_MAX && file.written_bytes < self.file_bytes
+        };
         let file = match self.files.back_mut() {
-            Some(file) if file.chunks.len() < FILE_CHUNKS_MAX => file,
+            Some(file) if has_room(file) => file,
             _ => {
                 let id = ObjectId {
                     kind: ObjectKind::Incoming,
@@ -132,3 +140,5 @@ impl File {
 
 /// Chunks of the default size make files of 8 MiB.
 const FILE_CHUNKS_MAX: usize = 32;
+/// Smaller files would save little space, and each costs a creation and a deletion.
+const FILE_BYTES_MIN: u64 = 256 << 10;

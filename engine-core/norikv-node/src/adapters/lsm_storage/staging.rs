@@ -41,7 +41,7 @@ impl LsmStaging {
     /// An empty staging area for a snapshot of `group`.
     pub(super) fn new(inner: Arc<Inner>, group: GroupId) -> Self {
         Self {
-            spool: Spool::new(Arc::clone(&inner.store)),
+            spool: Spool::new(Arc::clone(&inner.store), inner.table_bytes),
             inner,
             group,
             last_key: None,

@@ -258,3 +258,25 @@ fn corrupt_staged_chunk_is_reported_and_not_installed() {
     assert_eq!(target.applied(), Version::default());
     assert_eq!(target.incoming(), 0);
 }
+
+#[test]
+fn install_needs_little_room_beside_the_staged_chunks() {
+    let (source, mut prng) = (Replica::new(), Prng::new(1));
+    for (index, key) in (1..).zip(keys(64)) {
+        let words = (0..4_000).map(|_| prng.below(u64::MAX).to_le_bytes());
+        let entry = put(index, &key, Vec::from_iter(words).as_flattened());
+        source.storage.apply(GROUP, &[entry]).unwrap();
+        source.maintain();
+    }
+    let (at, chunks) = source.export();
+
+    let target = Replica::new();
+    let mut staging = target.storage.stage(GROUP).unwrap();
+    for chunk in &chunks {
+        staging.chunk(chunk).unwrap();
+    }
+    let staged_bytes = target.disk.used();
+    target.disk.set_capacity(Some(staged_bytes * 4 / 3));
+    staging.install(at).unwrap();
+    assert_eq!(target.export(), (at, chunks));
+}
