@@ -137,6 +137,8 @@ pub enum Event {
     DiskStalled,
     /// The disk answers in time again. The node gets its leaderships back after a probation.
     DiskResumed,
+    /// A read or a scrub has found damage in the storage. Reported once after each start.
+    StorageDamaged(PortError),
 }
 
 /// Why a frame was dropped.

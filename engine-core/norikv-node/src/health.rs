@@ -36,6 +36,8 @@ pub struct GroupHealth {
     lagging: BTreeSet<NodeId>,
     /// The nodes whose disks are stalled.
     stalled: Vec<NodeId>,
+    /// The nodes that have found damage in their storage.
+    damaged: Vec<NodeId>,
     /// See [`cut_links`].
     cut_links: Vec<[NodeId; 2]>,
     /// The nodes that do not answer, although other nodes hear them.
@@ -97,6 +99,7 @@ impl GroupHealth {
             peer.state != PeerState::Replicate || lag > LAG_MAX
         });
         let stalled = views.iter().filter(|view| view.disk_stall.is_some());
+        let damaged = views.iter().filter(|view| view.damage.is_some());
         let health = Self {
             group,
             earlier: in_force.filter(|own| **own != members).cloned().collect(),
@@ -108,6 +111,7 @@ impl GroupHealth {
                 .collect(),
             lagging: lagging.map(|peer| peer.id).collect(),
             stalled: stalled.map(|view| view.node).collect(),
+            damaged: damaged.map(|view| view.node).collect(),
             cut_links: cut_links.to_vec(),
             unreachable: unreachable.clone(),
         };
@@ -153,16 +157,24 @@ impl GroupHealth {
         has_majority(&self.members, is_live) && !has_majority(&self.members, makes_progress)
     }
 
-    /// Whether a voter's disk is stalled, or two voters do not reach each other.
+    /// Whether a voter's disk is stalled or damaged, or two voters do not reach each other.
     #[must_use]
     pub fn is_impaired(&self) -> bool {
         let votes = |node: &NodeId| self.members.is_voter(*node);
         let mut cut_links = self.cut_links.iter();
-        self.stalled.iter().any(votes) || cut_links.any(|ends| ends.iter().all(votes))
+        let mut unsound = self.stalled.iter().chain(&self.damaged);
+        unsound.any(votes) || cut_links.any(|ends| ends.iter().all(votes))
+    }
+
+    /// Whether `node` votes, and all other voters have found damage in their storage.
+    #[must_use]
+    pub fn has_only_damaged_peers(&self, node: NodeId) -> bool {
+        let mut others = self.members.voters.iter().filter(|voter| **voter != node);
+        self.members.is_voter(node) && others.all(|voter| self.damaged.contains(voter))
     }
 
     /// Whether the group keeps a majority if `node` stops now. Its voters must have caught up, make
-    /// progress, and reach one among them that can be their leader.
+    /// progress, and reach an undamaged one among them that can be their leader.
     #[must_use]
     pub fn can_spare(&self, node: NodeId) -> bool {
         let is_current = |voter| {
@@ -177,7 +189,7 @@ impl GroupHealth {
         self.earlier.iter().chain([&self.members]).all(|members| {
             let can_lead = |leader: &NodeId| {
                 let follows = |voter| remains(voter) && !is_cut(*leader, voter);
-                remains(*leader) && has_majority(members, follows)
+                remains(*leader) && !self.damaged.contains(leader) && has_majority(members, follows)
             };
             !members.is_voter(node) || members.voters.iter().any(can_lead)
         })

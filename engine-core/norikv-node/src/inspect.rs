@@ -59,7 +59,7 @@ fn describe(item: Item) -> FrameItem {
         Item::Sent { .. } => Notice("timestamp"),
         Item::LostEntries(_) => Notice("lost entries"),
         Item::Space(_) => Notice("space"),
-        Item::Disk { .. } => Notice("slow disk"),
+        Item::Disk(_) => Notice("disk report"),
         Item::Host { .. } => Notice("report"),
     }
 }

@@ -189,6 +189,8 @@ pub enum Input {
     /// about twice a second. Time only the calls themselves: a long queue is no stall. Without any
     /// report the disk counts as sound.
     DiskWait(Duration),
+    /// A scrub has found damage in the storage. The node runs on, and lets sound peers lead.
+    StorageDamaged(PortError),
     /// The [forward lane](Lane::Forward) to a peer is full and the host holds its further frames
     /// back, or that has ended. Meanwhile the node sends that peer no new request, and starts none
     /// of its requests. [`Input::PeerDown`] ends it too.

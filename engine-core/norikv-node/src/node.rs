@@ -287,6 +287,7 @@ impl Node {
                     self.place_all();
                 }
             }
+            Input::StorageDamaged(error) => self.liveness.note_damage(cx, &error),
             Input::Congested { peer, is_congested } => {
                 self.liveness.set_congested(peer, is_congested);
             }

@@ -19,7 +19,7 @@
 //! | `scrub` | rereads the log to find damage |
 //! | `founding` | whether the cluster exists, and which peers are accepted |
 //! | `map` | this node's copy of the cluster's map |
-//! | `liveness` | connections, silent nodes, SWIM, stalled disks; wakes sleeping groups |
+//! | `liveness` | connections, silent nodes, SWIM, stalled and damaged disks; wakes sleeping groups |
 //! | `snapshots` | transfers out and in |
 //! | `idle_log` | releases the entries that a quiet node keeps for nobody |
 //! | `lifecycle` | creation and removal of replicas |

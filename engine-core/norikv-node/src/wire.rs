@@ -116,9 +116,9 @@ pub(crate) enum Item {
     Sent { at: Mono },
     /// The space on the sender's volume.
     Space(SpaceReport),
-    /// The sender's disk is slow, or has recently stalled. Like all items below, only for nodes
-    /// whose introduction [announces it](Introduction::items).
-    Disk { is_slow: bool },
+    /// The sender's disk is slow or damaged, or has recently stalled. Like all items below, only for
+    /// nodes whose introduction [announces it](Introduction::items).
+    Disk(DiskReport),
     /// A message from the sender's host to the receiver's.
     Host { bytes: Bytes },
 }
@@ -130,6 +130,13 @@ impl Item {
     pub(crate) const HOST: u16 = 22;
     /// How many kinds of items there are.
     pub(crate) const COUNT: u16 = 23;
+}
+
+/// Why a node should not lead. Without either flag it is on probation after a stall.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DiskReport {
+    pub(crate) is_slow: bool,
+    pub(crate) is_damaged: bool,
 }
 
 /// See [`Input::Space`](crate::io::Input::Space).

@@ -1,5 +1,6 @@
 //! The status of a node.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -33,6 +34,8 @@ pub struct NodeStatus {
     pub stored_bytes: u64,
     /// For how long the calls of its disk have been late; `None` while the disk makes progress.
     pub disk_stall: Option<Duration>,
+    /// The first damage that it has found in its storage since its start.
+    pub damage: Option<String>,
     /// The members from which nothing has arrived for some seconds, in order of ids.
     pub unheard: Vec<NodeId>,
 }
@@ -85,6 +88,7 @@ impl NodeStatus {
             map: None,
             stored_bytes: 0,
             disk_stall: None,
+            damage: None,
             unheard: Vec::new(),
         }
     }

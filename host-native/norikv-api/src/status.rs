@@ -98,6 +98,9 @@ pub struct ReportBody {
     /// progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_stall_ms: Option<u64>,
+    /// The first damage that it has found in its tables since its start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub damage: Option<String>,
     /// The members from which it has heard nothing for some seconds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unheard: Vec<u64>,
@@ -111,6 +114,7 @@ impl From<ClusterBody> for ReportBody {
             seconds_ahead: BTreeMap::new(),
             directories: Vec::new(),
             disk_stall_ms: None,
+            damage: None,
             unheard: Vec::new(),
         }
     }

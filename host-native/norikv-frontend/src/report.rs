@@ -25,6 +25,7 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
     body.seconds_ahead = ahead.filter(|(_, seconds)| *seconds > 0).collect();
     let millis = status.disk_stall.map(|stall| stall.as_millis());
     body.disk_stall_ms = millis.map(|millis| u64::try_from(millis).unwrap_or(u64::MAX));
+    body.damage.clone_from(&status.damage);
     body.unheard = status.unheard.iter().map(|node| node.0).collect();
     body
 }

@@ -201,6 +201,7 @@ impl Stores {
             memtable_bytes: config.storage.memtable_bytes,
             table_bytes: TABLE_BYTES,
             cache_bytes: config.storage.cache_bytes,
+            scrub_bytes_per_second: SCRUB_BYTES_PER_SECOND,
             owner: Some(disk.owner),
             ..nori_lsm::Options::default()
         };
@@ -309,3 +310,5 @@ fn open_locked(path: &Path, owner: Owner) -> Result<DirStore, Error> {
 
 /// As large as the default memtable. A compaction needs room for a few tables.
 const TABLE_BYTES: u64 = 32 << 20;
+/// One piece each time that the idle job thread wakes.
+const SCRUB_BYTES_PER_SECOND: u64 = 256 << 10;

@@ -32,8 +32,8 @@ use bytes::Bytes;
 use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectKind};
 use nori_lsm::{
-    BATCH_BYTES_MAX, CompactionProgress, DEFAULT_KEYSPACE, Job, JobState, Log, Lsm, PressureLevel,
-    Stats,
+    BATCH_BYTES_MAX, CompactionProgress, DEFAULT_KEYSPACE, Job, JobKind, JobState, Log, Lsm,
+    PressureLevel, Stats,
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
@@ -84,6 +84,8 @@ struct Inner {
     job: Mutex<Option<Job>>,
     /// The last compaction that an operator asked for.
     compaction: Mutex<Option<CompactionProgress>>,
+    /// Whether the scrub has read a piece since [`Storage::take_damage`].
+    has_scrubbed: Mutex<bool>,
 }
 
 /// The in-memory state of one group.
@@ -167,6 +169,7 @@ impl LsmStorage {
                 spare: Mutex::default(),
                 job: Mutex::new(None),
                 compaction: Mutex::new(None),
+                has_scrubbed: Mutex::new(false),
             }),
         })
     }
@@ -332,11 +335,24 @@ impl Storage for LsmStorage {
         let Some(mut job) = kept.take().or_else(|| self.inner.lsm.next_job()) else {
             return Ok(Maintenance::Idle);
         };
-        match job.step(budget_bytes).map_err(from_lsm)? {
-            JobState::More => *kept = Some(job),
-            JobState::Done => {}
+        let is_scrub = job.kind() == JobKind::Scrub;
+        *self.inner.has_scrubbed.lock() |= is_scrub;
+        match job.step(budget_bytes) {
+            Ok(JobState::More) => *kept = Some(job),
+            Err(error) if !is_scrub => return Err(from_lsm(error)),
+            // Nothing waits for a scrub. Its next pass reads the piece again.
+            Ok(JobState::Done) | Err(_) => {}
         }
         Ok(Maintenance::More)
+    }
+
+    fn take_damage(&self) -> Option<PortError> {
+        // Listing the findings visits every table.
+        if !core::mem::take(&mut *self.inner.has_scrubbed.lock()) {
+            return None;
+        }
+        let finding = self.inner.lsm.scrubbed().findings.pop()?;
+        Some(from_lsm(finding.error))
     }
 
     fn build_indexes(&self) -> Result<Maintenance, PortError> {

@@ -121,6 +121,7 @@ impl JobWorker {
             }
         };
         let mut inputs = self.newly_flushed();
+        inputs.extend(self.storage.take_damage().map(Input::StorageDamaged));
         let pressure = self.storage.pressure();
         if pressure != self.pressure {
             self.pressure = pressure;

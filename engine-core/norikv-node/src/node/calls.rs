@@ -1,6 +1,5 @@
 //! Passes calls to the parts, and runs each pending request until it waits or ends.
 
-use alloc::format;
 use alloc::vec::Vec;
 
 use norikv_protocol::{Answer, Call, Failure};
@@ -10,7 +9,7 @@ use super::Node;
 use crate::io::Output;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{PendingId, WatchId};
-use crate::parts::requests::{Action, Client, NewRequest};
+use crate::parts::requests::{Action, Client, NewRequest, read_failure};
 use crate::parts::scans::ScanEffect;
 use crate::parts::watches::Watch;
 use crate::parts::{calls, limits};
@@ -191,9 +190,7 @@ impl Node {
     }
 
     pub(super) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
-        let result = result.map_err(|error| {
-            Failure::refused(error.error_kind(), format!("reading failed: {error}"))
-        });
+        let result = result.map_err(|error| read_failure(&mut self.cx, &mut self.liveness, &error));
         if let Some(watch) = WatchId::of(read) {
             let effect = self
                 .watches
@@ -209,7 +206,8 @@ impl Node {
             let tick = self.requests.await_tick(id);
             self.start(tick);
         } else {
-            let action = self.requests.after_read(id, result);
+            let action =
+                (self.requests).after_read(&self.cx, &self.liveness, &self.map, id, result);
             self.advance(id, action);
         }
         self.lifecycle.note_read_completed(&mut self.cx, read);

@@ -150,7 +150,7 @@ impl Node {
             Item::Sent { at } => clocks::handle_sent(cx, from, at),
             Item::Space(report) => space::handle_report(cx, replicas, from, report),
             Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
-            Item::Disk { is_slow } => self.liveness.handle_disk_report(cx.now, from, is_slow),
+            Item::Disk(report) => self.liveness.handle_disk_report(cx.now, from, report),
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }

@@ -9,6 +9,7 @@
 //! Requests that were forwarded to a silent node go to another one if repeating them is harmless:
 //! the connection to a dead machine is given up only seconds later.
 
+mod damage;
 mod links;
 mod stalls;
 
@@ -31,7 +32,7 @@ use super::replicas::{LocalReplica, LocalReplicas};
 use crate::config::RaftOptions;
 use crate::io::Output;
 use crate::wire::Item;
-use crate::{Lane, Membership, MembershipOutput};
+use crate::{Lane, Membership, MembershipOutput, PortError};
 
 /// What this node knows of its peers' health, and when it next sends `Alive`.
 #[derive(Debug)]
@@ -41,6 +42,8 @@ pub(crate) struct Liveness {
     down: BTreeMap<NodeId, Mono>,
     congested: BTreeSet<NodeId>,
     stalls: Stalls,
+    /// The first damage that was found in this node's storage.
+    damage: Option<PortError>,
     heard: BTreeMap<NodeId, PeerLiveness>,
     /// When to send the next `Alive`; `None` if groups never sleep.
     heartbeat_at: Option<Mono>,
@@ -101,6 +104,7 @@ impl Liveness {
             down: BTreeMap::new(),
             congested: BTreeSet::new(),
             stalls: Stalls::default(),
+            damage: None,
             heard: BTreeMap::new(),
             heartbeat_at: options.quiesce_after.map(|_| first_beat),
             heartbeat_due: false,

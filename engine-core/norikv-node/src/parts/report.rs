@@ -28,6 +28,7 @@ pub(crate) fn node_status(
     status.groups = cx.data_groups().map(group_status).collect();
     status.members = liveness.members(map);
     status.unheard = liveness.unheard(cx.now, map);
+    status.damage = liveness.damage().map(|error| error.detail.clone());
     status.disk_stall = liveness.stalled_since().map(|since| cx.now.since(since));
     status.map = map_status(cx, replicas, map, planner);
     status

@@ -38,6 +38,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId, Version};
 use self::forwarding::SeenRequests;
 use self::pending::Stage;
 pub(crate) use self::pending::{Client, PendingRequest, PendingRequests};
+pub(crate) use self::reads::read_failure;
 use self::relays::Relay;
 use super::context::Context;
 use super::ids::PendingId;

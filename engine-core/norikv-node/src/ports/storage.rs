@@ -97,6 +97,12 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// I/O; the work is undone and may be asked for again.
     fn maintain(&self, budget_bytes: u64) -> Result<Maintenance, PortError>;
 
+    /// Takes the damage that [`maintain`](Self::maintain) has come across without failing, as in a
+    /// scrub.
+    fn take_damage(&self) -> Option<PortError> {
+        None
+    }
+
     /// Whether applied data waits for [`maintain`](Self::maintain). While it does not, an
     /// occasional call is enough. A storage that cannot tell returns true.
     fn wants_maintenance(&self) -> bool {

@@ -144,7 +144,7 @@ fn the_layout_of_protocol_1_is_as_written_in_docs() {
 #[test]
 fn announced_items_have_their_documented_numbers() {
     let number = |item: &Item| u16::from(postcard::to_allocvec(item).unwrap()[0]);
-    assert_eq!(number(&Item::Disk { is_slow: true }), Item::DISK);
+    assert_eq!(number(&Item::Disk(DiskReport::default())), Item::DISK);
     let bytes = Bytes::new();
     assert_eq!(number(&Item::Host { bytes }), Item::HOST);
     let decodes = |number: u16| {

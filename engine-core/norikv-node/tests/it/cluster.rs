@@ -57,6 +57,8 @@ pub(crate) struct Cluster {
     pub(crate) unapplied: Vec<ApplyTask>,
     /// The nodes whose syncs do not return, and the writes that wait for them.
     pub(crate) hung: BTreeMap<NodeId, Vec<PersistTask>>,
+    /// The nodes on which every lookup meets damage.
+    pub(crate) rotten: BTreeSet<NodeId>,
     /// How many of the next installs find no space.
     pub(crate) installs_without_space: u32,
     /// How long a lookup in the storage takes, in milliseconds.
@@ -124,6 +126,7 @@ impl Cluster {
             stalled: None,
             unapplied: Vec::new(),
             hung: BTreeMap::new(),
+            rotten: BTreeSet::new(),
             installs_without_space: 0,
             lookup_ms: 1,
             silent: false,
@@ -382,6 +385,10 @@ impl Cluster {
                     inputs.extend(running.apply.run(&task).map(|input| (2, input)));
                     let pressure = running.apply.pressure();
                     inputs.extend(pressure.map(|input| (2, input)));
+                }
+                Task::Read(ReadTask::Query { read, .. }) if self.rotten.contains(&id) => {
+                    let result = Err(PortError::new(PortErrorKind::Corrupt, "a block"));
+                    inputs.push((1, Input::ReadDone { read, result }));
                 }
                 Task::Read(task) => {
                     let is_lookup = matches!(task, ReadTask::Query { .. });

@@ -15,7 +15,7 @@ use crate::map::{change, join, running, until_known, until_placed};
 const SICK: NodeId = NodeId(3);
 const SAMPLE: Duration = Duration::from_millis(500);
 
-fn placed(nodes: u64, seed: u64) -> Cluster {
+pub(crate) fn placed(nodes: u64, seed: u64) -> Cluster {
     let mut cluster = Cluster::with_map(nodes, seed, |config| {
         config.replication = nodes as u32;
         config.raft.quiesce_after = seed.is_multiple_of(2).then_some(Duration::from_secs(1));
@@ -46,15 +46,15 @@ fn hang(cluster: &mut Cluster, nodes: &[NodeId], seconds: u32) {
     });
 }
 
-fn make_progress(cluster: &mut Cluster, seconds: u32) {
+pub(crate) fn make_progress(cluster: &mut Cluster, seconds: u32) {
     measure(cluster, seconds, |_, _| Duration::ZERO);
 }
 
-fn leaders(cluster: &Cluster) -> Vec<Option<NodeId>> {
+pub(crate) fn leaders(cluster: &Cluster) -> Vec<Option<NodeId>> {
     (0..8).map(|group| cluster.leader(GroupId(group))).collect()
 }
 
-fn health(cluster: &Cluster) -> Vec<GroupHealth> {
+pub(crate) fn health(cluster: &Cluster) -> Vec<GroupHealth> {
     let views = running(cluster).into_iter().map(|id| cluster.status(id));
     GroupHealth::of_all(&Vec::from_iter(views))
 }

@@ -70,7 +70,10 @@ impl Survey {
         let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
         let full = full.map(|(node, _)| self.full_disk(NodeId(*node)));
         let links = self.cut_links.iter().map(|ends| Some(self.cut_link(*ends)));
-        let machines = links.chain([self.stalled_disks()]).chain(full);
+        let damaged = self.damage.iter();
+        let damaged = damaged.map(|(node, damage)| Some(self.damaged_table(*node, damage)));
+        let disks = damaged.chain([self.stalled_disks()]).chain(full);
+        let machines = links.chain(disks);
         machines.chain(problems).flatten().collect()
     }
 
@@ -88,6 +91,28 @@ impl Survey {
             place: format!("nodes {} and {}", ends[0].0, ends[1].0),
             found: "they do not reach each other".to_owned(),
             remedy: format!("let UDP pass between them in both directions{until_then}"),
+        }
+    }
+
+    fn damaged_table(&self, node: u64, damage: &str) -> Problem {
+        let groups = self.groups.iter();
+        let last_copies = groups.filter(|own| own.has_only_damaged_peers(NodeId(node)));
+        let last_copies = Vec::from_iter(last_copies.map(|own| own.group));
+        let remedy = if last_copies.is_empty() {
+            format!(
+                "once `norikv cluster may-stop {node}` allows it, stop this node, move its folder `store` aside, and start it; its peers fill it again"
+            )
+        } else {
+            format!(
+                "no undamaged node holds {}, so keep every folder; save the keys that `norikv export --prefix` can read, and restore a backup into a new cluster",
+                name_groups(last_copies)
+            )
+        };
+        Problem {
+            check: "disk",
+            place: name_nodes([node]),
+            found: format!("a table is damaged: {damage}"),
+            remedy,
         }
     }
 

@@ -21,12 +21,19 @@ impl Survey {
             .collect();
         let dead = needing.iter().filter(|own| has_lost_its_data(self, own));
         let dead = Vec::from_iter(dead.map(|own| own.group));
+        let is_last_copy = |own: &&&GroupHealth| own.has_only_damaged_peers(NodeId(node));
+        let last_copies = Vec::from_iter(needing.iter().filter(is_last_copy).map(|own| own.group));
         let reason = if needing.is_empty() {
             format!("node {node} may stop now: it costs no group its majority")
         } else if !dead.is_empty() {
             format!(
                 "waiting cannot help: most voters of {} have lost their data; see `norikv cluster recover --help`",
                 name_groups(dead.iter().copied())
+            )
+        } else if lasting.is_empty() && !last_copies.is_empty() {
+            format!(
+                "node {node} must not stop now: the other voters of {} have damaged tables; see `norikv doctor`",
+                name_groups(last_copies)
             )
         } else if lasting.is_empty() {
             format!(

@@ -28,6 +28,8 @@ pub(crate) struct Survey {
     pub(crate) disks: Vec<(u64, DiskBody)>,
     /// The nodes whose disks are stalled, and for how long.
     pub(crate) stalls: BTreeMap<u64, Duration>,
+    /// The nodes that have found damage in their tables, and the first of it.
+    pub(crate) damage: BTreeMap<u64, String>,
     /// The pairs of nodes that answer, but do not reach each other.
     pub(crate) cut_links: Vec<[NodeId; 2]>,
     pub(crate) groups: Vec<GroupHealth>,
@@ -120,7 +122,10 @@ impl Survey {
         }
         let stalls = statuses.iter();
         let stalls = stalls.filter_map(|own| Some((own.node.0, own.disk_stall?)));
+        let damage = statuses.iter();
+        let damage = damage.filter_map(|own| Some((own.node.0, own.damage.clone()?)));
         Self {
+            damage: damage.collect(),
             groups: GroupHealth::of_all(&statuses),
             stalls: stalls.collect(),
             cut_links: cut_links(&statuses),

@@ -30,6 +30,7 @@ pub(crate) fn status_of(view: &ClusterBody) -> NodeStatus {
 pub(super) fn status_of_report(report: &ReportBody) -> NodeStatus {
     let mut status = status_of(&report.view);
     status.disk_stall = report.disk_stall_ms.map(Duration::from_millis);
+    status.damage.clone_from(&report.damage);
     status.unheard = nodes(&report.unheard);
     status
 }

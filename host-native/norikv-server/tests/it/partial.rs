@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use norikv_types::Prng;
 use serde_json::json;
 
 use crate::cluster::{Cluster, Node, Started, signal};
@@ -95,6 +96,67 @@ fn node_with_a_hung_disk_hands_over_is_named_and_ends_on_sigterm() {
     until_ready(&nodes);
     let read = http::get(&nodes[2].http, "/kv/k23").unwrap();
     assert_eq!(read.body, b"v");
+}
+
+/// Overwrites some bytes in the middle of the largest table of a stopped node.
+fn rot_a_table(node: &Node) {
+    let files = fs::read_dir(node.folder.join("store/data")).unwrap();
+    let files = files.map(|file| file.unwrap().path());
+    let tables = files.filter(|path| path.extension().is_some_and(|it| it == "sst"));
+    let table = tables.max_by_key(|path| path.metadata().unwrap().len());
+    let table = table.unwrap();
+    let mut bytes = fs::read(&table).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle..middle + 32].fill(b'X');
+    fs::write(table, bytes).unwrap();
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn damaged_table_is_found_unread_costs_no_key_and_goes_by_the_advice() {
+    let cluster = Cluster::start();
+    let mut prng = Prng::new(1);
+    let mut value = || String::from_iter((0..12).map(|_| prng.below(u64::MAX).to_string()));
+    let records = (0..1_000).map(|number| format!("key{number:03}\t{}\n", value()));
+    let records = String::from_iter(records);
+    let file = cluster.folder.path().join("all");
+    fs::write(&file, &records).unwrap();
+    let import = ["import", file.to_str().unwrap(), "--format", "tsv"];
+    for args in [&import[..], &["compact"]] {
+        let done = cluster.run(args);
+        assert!(done.status.success(), "{}", output_text(&done));
+    }
+    let nodes = cluster.nodes.clone();
+    let folder = cluster.stop();
+    let run = |args: &[&str]| {
+        let mut command = norikv();
+        command.arg("--data-dir").arg(folder.path()).args(args);
+        command.output().unwrap()
+    };
+    let export = || output_text(&run(&["export", "--endpoint", &nodes[0].http]));
+
+    rot_a_table(&nodes[0]);
+    let sick = nodes[0].restart();
+    let _sound = [nodes[1].restart(), nodes[2].restart()];
+    until_ready(&nodes);
+    wait_for("the advice of `doctor`", || {
+        let doctor = output_text(&run(&["doctor"]));
+        (doctor.contains("a table is damaged") && doctor.contains("may-stop 1")).then_some(())
+    });
+    assert_eq!(export(), records);
+
+    wait_for("leave to stop node 1", || {
+        let may_stop = run(&["cluster", "may-stop", "1"]);
+        may_stop.status.success().then_some(())
+    });
+    drop(sick);
+    let store = nodes[0].folder.join("store");
+    fs::rename(&store, store.with_extension("damaged")).unwrap();
+    let _filled = nodes[0].restart();
+    until_ready(&nodes);
+    assert_eq!(export(), records);
+    let status = output_text(&run(&["cluster", "status"]));
+    assert!(!status.contains("damaged"), "{status}");
 }
 
 #[test]

@@ -96,6 +96,15 @@ impl Changes {
             let next = plan.iter().filter(|node| **node != own).find(can_lead);
             return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }
+        if liveness.damage().is_some() {
+            // A voter outside the plan would hand the group straight back.
+            let mut sound = plan.iter().filter(|node| {
+                configuration.is_voter(**node) && liveness.is_undamaged_peer(cx, **node)
+            });
+            if let Some(node) = sound.find(can_lead) {
+                return Step::TransferLeadership(*node);
+            }
+        }
         let members = configuration.members().into_iter();
         let extra = members.filter(|node| !plan.contains(node) && *node != own);
         let extra: Vec<NodeId> = extra.collect();

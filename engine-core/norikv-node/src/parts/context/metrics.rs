@@ -38,6 +38,7 @@ pub(crate) struct NodeMetrics {
     pub(crate) disk_full: Gauge,
     pub(crate) disk_reserve: Gauge,
     pub(crate) disk_stalled: Gauge,
+    store_damaged: Gauge,
     pub(crate) clock_ahead: Gauge,
     commits: Counter,
     committed: BTreeMap<GroupId, LogIndex>,
@@ -117,6 +118,10 @@ impl NodeMetrics {
             disk_stalled: gauge(
                 "norikv_disk_stalled",
                 "1 while calls of this node's disk are late.",
+            )?,
+            store_damaged: gauge(
+                "norikv_store_damaged",
+                "1 once a read or the scrub has found a damaged table on this node.",
             )?,
             clock_ahead: gauge(
                 "norikv_clock_ahead_seconds",
@@ -198,6 +203,7 @@ impl NodeMetrics {
                 }
             }
             Event::Misuse { .. } => self.misuse.add(1),
+            Event::StorageDamaged(_) => self.store_damaged.set(1),
             Event::Member(_)
             | Event::Settled(_)
             | Event::MapFounded

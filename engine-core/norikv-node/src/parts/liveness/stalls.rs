@@ -9,7 +9,8 @@
 //! | is stalled | a call has waited for [`STALLED_AFTER`] | it is no longer slow |
 //! | is on probation | its stall has ended | it has made progress for a minute, doubled at each relapse |
 //!
-//! A node in any of these states tells its peers after each measurement. The others send nothing.
+//! A node in any of these states tells its peers after each measurement, and so does one with
+//! [damage](super::damage). The others send nothing.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -20,7 +21,7 @@ use super::Liveness;
 use crate::parts::context::Context;
 use crate::parts::founding::Founding;
 use crate::parts::map::MapCopy;
-use crate::wire::Item;
+use crate::wire::{DiskReport, Item};
 use crate::{Event, Lane};
 
 /// The progress of this node's disk, and of its peers' disks.
@@ -32,8 +33,8 @@ pub(super) struct Stalls {
     /// The length of the last probation; zero before the first.
     probation: Duration,
     probation_until: Mono,
-    /// When each peer's last report expires, and whether it said that its disk is slow.
-    reports: BTreeMap<NodeId, (Mono, bool)>,
+    /// Each peer's last report, and when it expires.
+    reports: BTreeMap<NodeId, (Mono, DiskReport)>,
 }
 
 impl Stalls {
@@ -71,12 +72,14 @@ impl Liveness {
         wait: Duration,
     ) -> bool {
         let event = self.stalls.measure(cx.now, wait);
-        let is_slow = cx.now < self.stalls.slow_until;
-        if is_slow || cx.now < self.stalls.probation_until {
+        let report = DiskReport {
+            is_slow: cx.now < self.stalls.slow_until,
+            is_damaged: self.damage.is_some(),
+        };
+        if report != DiskReport::default() || cx.now < self.stalls.probation_until {
             for peer in map.nodes() {
                 if !self.is_down(*peer) && founding.reads(*peer, Item::DISK) {
-                    cx.frames
-                        .push(*peer, Lane::Control, &Item::Disk { is_slow });
+                    cx.frames.push(*peer, Lane::Control, &Item::Disk(report));
                 }
             }
         }
@@ -89,10 +92,10 @@ impl Liveness {
         is_stalled
     }
 
-    /// Takes the report of a peer that is slow or on probation.
-    pub(crate) fn handle_disk_report(&mut self, now: Mono, from: NodeId, is_slow: bool) {
-        let report = (now + REPORT_LIFETIME, is_slow);
-        self.stalls.reports.insert(from, report);
+    /// Takes the report of a peer that is slow, damaged or on probation.
+    pub(crate) fn handle_disk_report(&mut self, now: Mono, from: NodeId, report: DiskReport) {
+        let expires = now + REPORT_LIFETIME;
+        self.stalls.reports.insert(from, (expires, report));
     }
 
     /// When the late call of this node's disk began, during a stall.
@@ -110,17 +113,17 @@ impl Liveness {
 
     /// Whether a peer's disk is slow.
     pub(crate) fn is_slow(&self, now: Mono, peer: NodeId) -> bool {
-        self.disk_report(now, peer) == Some(true)
+        self.disk_report(now, peer).is_some_and(|it| it.is_slow)
     }
 
-    /// Whether a peer is slow or on probation, so that it does not get its groups back yet.
+    /// Whether a peer is slow, damaged or on probation, so that it does not get its groups back.
     pub(crate) fn yields_leadership(&self, now: Mono, peer: NodeId) -> bool {
         self.disk_report(now, peer).is_some()
     }
 
-    fn disk_report(&self, now: Mono, peer: NodeId) -> Option<bool> {
-        let (expires, is_slow) = self.stalls.reports.get(&peer)?;
-        (now < *expires).then_some(*is_slow)
+    pub(super) fn disk_report(&self, now: Mono, peer: NodeId) -> Option<DiskReport> {
+        let (expires, report) = self.stalls.reports.get(&peer)?;
+        (now < *expires).then_some(*report)
     }
 }
 

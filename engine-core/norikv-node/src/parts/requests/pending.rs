@@ -40,6 +40,8 @@ pub(crate) struct PendingRequest {
     pub(crate) uncertain: bool,
     /// It is a read that has already waited for a tick.
     pub(crate) ticked: bool,
+    /// It is a read that has met damage here, so the leader serves it.
+    pub(super) avoids_storage: bool,
     /// It is a write that was just measured. The next dispatch takes the result.
     pub(super) growth: Option<Growth>,
     /// What the write stores by its last measurement; 0 without one.
@@ -73,6 +75,7 @@ impl PendingRequest {
             attempts: 0,
             uncertain: false,
             ticked: false,
+            avoids_storage: false,
             growth: None,
             written_bytes: 0,
             stage: Stage::New,

@@ -5,23 +5,26 @@
 //! read is still pending.
 
 use alloc::boxed::Box;
+use alloc::format;
 
 use norikv_protocol::{Answer, Failure};
-use norikv_types::{LogIndex, Mono};
+use norikv_types::{ErrorKind, LogIndex, Mono};
 
 use super::pending::Stage;
 use super::{Action, Requests};
-use crate::ReadToken;
 use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::limits::share_bytes;
+use crate::parts::liveness::Liveness;
+use crate::parts::map::MapCopy;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::replicas::LocalReplicas;
 use crate::parts::space::Growth;
 use crate::ports::Query;
 use crate::wire::Work;
+use crate::{PortError, PortErrorKind, ReadToken};
 
 impl Requests {
     /// Handles a read whose index Raft has confirmed.
@@ -155,15 +158,28 @@ impl Requests {
         Some(pending.map_or(now, |pending| pending.deadline))
     }
 
-    /// Ends a read with the `result` of its lookup, or dispatches a write with its growth.
+    /// Ends a read with the `result` of its lookup, or dispatches a write with its growth. A read
+    /// that met damage starts again, if a sound replica can take it.
     pub(crate) fn after_read(
         &mut self,
+        cx: &Context,
+        liveness: &Liveness,
+        map: &MapCopy,
         id: PendingId,
         result: Result<Answer, Failure>,
     ) -> Option<Action> {
         let pending = self.table.get_mut(id)?;
         if !pending.work.is_write() {
-            return Some(Action::Finish(result));
+            let mut plan = map.plan_of(cx, pending.group).iter();
+            pending.avoids_storage = matches!(&result, Err(it) if it.kind == ErrorKind::Corrupt)
+                && !pending.work.is_local()
+                && pending.attempts < DAMAGED_ATTEMPTS_MAX
+                && plan.any(|node| liveness.is_undamaged_peer(cx, *node));
+            return Some(if pending.avoids_storage {
+                Action::RetryLater
+            } else {
+                Action::Finish(result)
+            });
         }
         if let Ok(Answer::Growth {
             added_bytes,
@@ -180,3 +196,19 @@ impl Requests {
         Some(Action::Resume)
     }
 }
+
+/// The failure of a lookup. Notes the damage that it has met.
+pub(crate) fn read_failure(
+    cx: &mut Context,
+    liveness: &mut Liveness,
+    error: &PortError,
+) -> Failure {
+    if error.kind == PortErrorKind::Corrupt {
+        liveness.note_damage(cx, error);
+    }
+    Failure::refused(error.error_kind(), format!("reading failed: {error}"))
+}
+
+/// These take over two seconds, in which a damaged leader hands over. If it cannot, the caller learns
+/// of the damage, and not of a timeout.
+const DAMAGED_ATTEMPTS_MAX: u32 = 32;

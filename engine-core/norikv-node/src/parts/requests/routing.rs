@@ -57,7 +57,11 @@ impl Requests {
         let Some(replica) = replica else {
             return elsewhere(Action::FindReplica);
         };
-        match (pending.work.consistency(), replica.leader()) {
+        let consistency = pending.work.consistency();
+        match (
+            consistency.filter(|_| !pending.avoids_storage),
+            replica.leader(),
+        ) {
             _ if replicas.awaits_skip(cx, replica.id) => Some(Action::RetryLater),
             (Some(Consistency::StaleOk), _) => Some(Action::Read),
             _ if leads => {
