@@ -26,6 +26,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::fmt;
 use core::ops::Range;
 
 use bytes::Bytes;
@@ -66,7 +67,6 @@ pub struct LsmStorage {
 }
 
 /// The state that handles, exports and stagings share.
-#[derive(Debug)]
 struct Inner {
     lsm: Lsm,
     store: Arc<dyn BlockStore>,
@@ -188,6 +188,15 @@ impl LsmStorage {
     #[must_use]
     pub fn stats(&self) -> Stats {
         self.inner.lsm.stats()
+    }
+}
+
+// The ports require `Debug`, so a derived one would link that of the whole LSM into every program.
+impl fmt::Debug for Inner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Inner")
+            .field("groups", &self.replicas.len())
+            .finish_non_exhaustive()
     }
 }
 

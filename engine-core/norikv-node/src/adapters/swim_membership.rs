@@ -1,6 +1,7 @@
 //! Implements [`Membership`] with `nori-swim`.
 
 use alloc::vec::Vec;
+use core::fmt;
 
 use bytes::Bytes;
 use nori_swim::{Config, Error, Event, Input, Output, Swim};
@@ -11,9 +12,15 @@ use crate::config::NodeConfig;
 use crate::{Membership, MembershipOutput};
 
 /// A member of a SWIM cluster. It joins by asking every configured node.
-#[derive(Debug)]
 pub struct SwimMembership {
     swim: Swim,
+}
+
+// The port requires `Debug`, so a derived one would link that of all of SWIM into every program.
+impl fmt::Debug for SwimMembership {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SwimMembership").finish_non_exhaustive()
+    }
 }
 
 impl SwimMembership {
