@@ -33,6 +33,7 @@ impl Collect {
                 Err(error) if error.kind != IoErrorKind::NotFound => return Err(error.into()),
                 _ => {
                     self.objects.pop();
+                    scheduler.scrub.forget(id);
                     scheduler.context.events.push(Event::Deleted(id));
                 }
             }

@@ -65,6 +65,16 @@ impl Check {
     }
 }
 
+impl Scrub {
+    /// Ends the check of a deleted object. Its open file would keep its space.
+    pub(super) fn forget(&self, deleted: ObjectId) {
+        let mut state = self.state.lock();
+        if state.at == Some(deleted) {
+            state.verifier = None;
+        }
+    }
+}
+
 impl Scheduler {
     /// What the scrub has done so far.
     pub(crate) fn scrubbed(&self) -> Scrubbed {

@@ -338,6 +338,36 @@ fn scrub_finds_corruption_obeys_rate_and_yields_to_other_jobs() {
 }
 
 #[test]
+fn scrub_lets_go_of_a_table_that_is_deleted_while_it_reads_it() {
+    let (_, store) = disk();
+    let clock = Arc::new(VirtualClock::new(WallMs(0)));
+    let options = Options {
+        scrub_bytes_per_second: 256 << 10,
+        log: Log::External,
+        ..Options::default()
+    };
+    let entropy = Arc::new(SimEntropy::new(1));
+    let lsm = Lsm::open_in(Arc::clone(&store), clock.clone(), entropy, options).unwrap();
+    let mut prng = Prng::new(1);
+    for _ in 0..2 {
+        // A table of one and a half pieces replaces the one before it.
+        for number in 0..1_000_u32 {
+            let words = Vec::from_iter((0..48).map(|_| prng.below(u64::MAX).to_le_bytes()));
+            lsm.put(&number.to_be_bytes(), words.as_flattened())
+                .unwrap();
+        }
+        lsm.compact_range(b"", None).unwrap();
+        clock.advance(Duration::from_secs(1));
+        work(&lsm).unwrap();
+        assert_eq!(listed(&store, ObjectKind::Table).len(), 1);
+        assert_eq!(lsm.scrubbed().tables, 0);
+    }
+    clock.advance(Duration::from_secs(1));
+    work(&lsm).unwrap();
+    assert_eq!(lsm.scrubbed().tables, 1);
+}
+
+#[test]
 fn verify_store_checks_all_backup_generations() {
     let (_, _, lsm) = filled();
     let (sim, store) = {
