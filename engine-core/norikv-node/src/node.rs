@@ -245,9 +245,11 @@ impl Node {
                 self.release_log(group);
             }
             Input::Exported { session, result } => {
+                self.liveness.note_outcome(cx, &result);
                 self.snapshots.handle_exported(cx, session, result);
             }
             Input::ExportedChunk { session, result } => {
+                self.liveness.note_outcome(cx, &result);
                 self.snapshots.handle_exported_chunk(cx, session, result);
             }
             Input::Staged { session, result } => {

@@ -190,7 +190,8 @@ impl Node {
     }
 
     pub(super) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
-        let result = result.map_err(|error| read_failure(&mut self.cx, &mut self.liveness, &error));
+        self.liveness.note_outcome(&mut self.cx, &result);
+        let result = result.map_err(|error| read_failure(&error));
         if let Some(watch) = WatchId::of(read) {
             let effect = self
                 .watches

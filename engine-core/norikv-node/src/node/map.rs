@@ -47,6 +47,7 @@ impl Node {
         if readiness::needs_survey(&self.cx, &self.replicas, &self.map, &self.planner) {
             self.start_survey();
         }
+        (self.liveness).report_disk(&mut self.cx, &self.founding, &self.map);
         self.place_all();
     }
 

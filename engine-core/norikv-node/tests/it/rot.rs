@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use norikv_node::health::GroupHealth;
 use norikv_node::io::Input;
-use norikv_node::{Event, PortError, PortErrorKind};
+use norikv_node::{Event, PortError, PortErrorKind, SessionId};
 use norikv_protocol::{Answer, Call, Consistency, Get, Scan};
 use norikv_types::{ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO};
-use crate::stalls::{health, leaders, make_progress, placed};
+use crate::stalls::{health, leaders, placed};
 
 const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
@@ -22,7 +23,7 @@ fn find_damage(cluster: &mut Cluster, nodes: &[NodeId]) {
         cluster.rotten.insert(*node);
         cluster.input(*node, Input::StorageDamaged(damage()));
     }
-    make_progress(cluster, 10);
+    cluster.run_for(Duration::from_secs(10));
 }
 
 fn get_hello() -> Call {
@@ -62,10 +63,10 @@ fn a_damaged_node_leads_nothing_but_keeps_acknowledging() {
         let found = (NodeId(3), Event::StorageDamaged(damage()));
         assert!(cluster.events.contains(&found));
         assert_eq!(cluster.status(NodeId(3)).damage.as_deref(), Some("a block"));
-        assert!(health(&cluster).iter().all(|group| group.is_impaired()));
+        assert!(health(&cluster).iter().all(GroupHealth::is_impaired));
 
         cluster.kill(NodeId(1));
-        make_progress(&mut cluster, 10);
+        cluster.run_for(Duration::from_secs(10));
         assert_eq!(leaders(&cluster), [Some(NodeId(2)); 8]);
         cluster.put(NodeId(3), "hello", "world");
         let value = cluster.get(NodeId(3), "hello", Consistency::StaleOk);
@@ -95,7 +96,15 @@ fn without_an_undamaged_replica_leaders_stay_and_reads_name_the_damage() {
         let failure = cluster.call(leader, get_hello()).unwrap_err();
         assert_eq!(failure.kind, ErrorKind::Corrupt, "{failure:?}");
         assert!(cluster.now.since(asked) < Duration::from_millis(100));
-        make_progress(&mut cluster, 20);
+        cluster.run_for(Duration::from_secs(20));
         assert_eq!(leaders(&cluster), settled);
     }
+}
+
+#[test]
+fn damage_that_fails_a_snapshot_for_a_peer_is_reported() {
+    let mut cluster = placed(3, 1);
+    let (session, result) = (SessionId(1), Err(damage()));
+    cluster.input(NodeId(2), Input::ExportedChunk { session, result });
+    assert_eq!(cluster.status(NodeId(2)).damage.as_deref(), Some("a block"));
 }

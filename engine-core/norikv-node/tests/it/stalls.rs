@@ -46,7 +46,7 @@ fn hang(cluster: &mut Cluster, nodes: &[NodeId], seconds: u32) {
     });
 }
 
-pub(crate) fn make_progress(cluster: &mut Cluster, seconds: u32) {
+fn make_progress(cluster: &mut Cluster, seconds: u32) {
     measure(cluster, seconds, |_, _| Duration::ZERO);
 }
 

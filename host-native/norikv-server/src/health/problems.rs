@@ -99,8 +99,13 @@ impl Survey {
         let last_copies = groups.filter(|own| own.has_only_damaged_peers(NodeId(node)));
         let last_copies = Vec::from_iter(last_copies.map(|own| own.group));
         let remedy = if last_copies.is_empty() {
+            let first = if self.may_stop(node).lasting {
+                "first follow the advice of `norikv cluster may-stop`; "
+            } else {
+                ""
+            };
             format!(
-                "once `norikv cluster may-stop {node}` allows it, stop this node, move its folder `store` aside, and start it; its peers fill it again"
+                "{first}once `norikv cluster may-stop {node}` allows it, stop this node, move its folder `store` aside, and start it; its peers fill it again"
             )
         } else {
             format!(

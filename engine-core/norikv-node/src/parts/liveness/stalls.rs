@@ -9,8 +9,8 @@
 //! | is stalled | a call has waited for [`STALLED_AFTER`] | it is no longer slow |
 //! | is on probation | its stall has ended | it has made progress for a minute, doubled at each relapse |
 //!
-//! A node in any of these states tells its peers after each measurement, and so does one with
-//! [damage](super::damage). The others send nothing.
+//! A node in any of these states tells its peers after each measurement and each poll of the map, and
+//! so does one with [damage](super::damage). The others send nothing.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
@@ -72,6 +72,18 @@ impl Liveness {
         wait: Duration,
     ) -> bool {
         let event = self.stalls.measure(cx.now, wait);
+        self.report_disk(cx, founding, map);
+        let Some(event) = event else {
+            return false;
+        };
+        cx.emit_event(event);
+        let is_stalled = self.stalled_since().is_some();
+        cx.metrics.disk_stalled.set(is_stalled.into());
+        is_stalled
+    }
+
+    /// Tells the peers why this node should not lead, if there is a reason.
+    pub(crate) fn report_disk(&self, cx: &mut Context, founding: &Founding, map: &MapCopy) {
         let report = DiskReport {
             is_slow: cx.now < self.stalls.slow_until,
             is_damaged: self.damage.is_some(),
@@ -83,13 +95,6 @@ impl Liveness {
                 }
             }
         }
-        let Some(event) = event else {
-            return false;
-        };
-        cx.emit_event(event);
-        let is_stalled = self.stalled_since().is_some();
-        cx.metrics.disk_stalled.set(is_stalled.into());
-        is_stalled
     }
 
     /// Takes the report of a peer that is slow, damaged or on probation.

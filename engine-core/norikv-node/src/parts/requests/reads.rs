@@ -24,7 +24,7 @@ use crate::parts::replicas::LocalReplicas;
 use crate::parts::space::Growth;
 use crate::ports::Query;
 use crate::wire::Work;
-use crate::{PortError, PortErrorKind, ReadToken};
+use crate::{PortError, ReadToken};
 
 impl Requests {
     /// Handles a read whose index Raft has confirmed.
@@ -197,15 +197,8 @@ impl Requests {
     }
 }
 
-/// The failure of a lookup. Notes the damage that it has met.
-pub(crate) fn read_failure(
-    cx: &mut Context,
-    liveness: &mut Liveness,
-    error: &PortError,
-) -> Failure {
-    if error.kind == PortErrorKind::Corrupt {
-        liveness.note_damage(cx, error);
-    }
+/// The failure of a lookup.
+pub(crate) fn read_failure(error: &PortError) -> Failure {
     Failure::refused(error.error_kind(), format!("reading failed: {error}"))
 }
 
