@@ -99,7 +99,9 @@ fn names_in_sources(shell: &Shell) -> Result<BTreeSet<String>> {
     for folder in NODE_CRATES {
         let folder = shell.current_dir().join(folder).join("src");
         let files = tools::files_under(&folder)?.into_iter();
-        for file in files.filter(|file| file.ends_with(".rs") && !file.contains("tests")) {
+        let files = files.filter(|file| file.ends_with(".rs") && !file.contains("tests"));
+        // A series of backups is no node. It writes its own metrics to a file.
+        for file in files.filter(|file| !file.starts_with("commands/backup/")) {
             let text = shell.read_file(folder.join(file))?;
             let strings = text.split("\"norikv_").skip(1);
             let strings = strings.filter_map(|rest| rest.split('"').next());
