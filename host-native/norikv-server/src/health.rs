@@ -4,6 +4,7 @@
 mod findings;
 mod members;
 pub(crate) mod moves;
+mod outages;
 mod overview;
 mod problems;
 mod stops;
@@ -18,6 +19,7 @@ use norikv_types::GroupId;
 pub(crate) use self::findings::Finding;
 pub(crate) use self::findings::space::check_space;
 pub(crate) use self::members::Peers;
+pub(crate) use self::outages::Outage;
 pub(crate) use self::overview::Overview;
 pub(crate) use self::survey::{Clock, Survey, first_answer};
 pub(crate) use self::views::status_of;

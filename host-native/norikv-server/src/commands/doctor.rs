@@ -9,6 +9,7 @@ mod configuration;
 mod disk;
 mod open_files;
 mod permissions;
+mod report;
 mod sync;
 
 use std::process::ExitCode;
@@ -50,7 +51,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
         // Removed nodes may serve apart from the cluster.
         target.endpoints.extend(members.removed);
     }
-    let mut cluster = None;
+    let (mut cluster, mut outages) = (None, Vec::new());
     // If there are neither folders nor endpoints, `client` fails with an error that names the
     // options to use.
     if files.is_empty() || !target.endpoints.is_empty() {
@@ -58,6 +59,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
         match Survey::take(&client).await {
             Ok(survey) => {
                 findings.extend(survey.findings());
+                outages = survey.outages();
                 cluster = Some(survey.seen.cluster);
             }
             Err(Error::Refused(why)) if matches!(why.code, Forbidden | Unauthenticated) => {
@@ -87,31 +89,5 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
             "the certificates and stores on the nodes are not checked from here; run `doctor` there too",
         );
     }
-    // Print problems last, so that they remain visible in a terminal.
-    findings.sort_by_key(|finding| finding.remedy.is_some());
-    report(&findings, output.or_json(args.json))
-}
-
-fn report(findings: &[Finding], output: Output) -> Result<ExitCode> {
-    let problems = findings.iter().filter(|it| it.remedy.is_some()).count();
-    match output {
-        Output::Json => findings.iter().try_for_each(output::json)?,
-        Output::Table => {
-            let mut table = output::table(["WHERE", "FOUND", "WHAT TO DO"]);
-            for finding in findings {
-                let remedy = finding.remedy.as_deref().unwrap_or("-");
-                table.add_row([&finding.place, &finding.found, remedy]);
-            }
-            let verdict = match problems {
-                0 => "all is well".to_owned(),
-                1 => "1 finding needs attention".to_owned(),
-                problems => format!("{problems} findings need attention"),
-            };
-            output::line(format!("{table}\n\n{verdict}"))?;
-        }
-    }
-    Ok(match problems {
-        0 => ExitCode::SUCCESS,
-        _ => ExitCode::FAILURE,
-    })
+    report::print(findings, &outages, output.or_json(args.json))
 }

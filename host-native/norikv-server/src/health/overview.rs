@@ -6,13 +6,11 @@
 mod group;
 mod node;
 
-use norikv_node::health::{Condition, GroupHealth};
-use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use self::group::Group;
 use self::node::Node;
-use super::{Finding, Survey, moves, name_groups};
+use super::{Finding, Outage, Survey, moves};
 
 #[derive(Serialize)]
 pub(crate) struct Overview {
@@ -21,16 +19,8 @@ pub(crate) struct Overview {
     cluster: String,
     nodes: Vec<Node>,
     groups: Vec<Group>,
-    /// The groups that are not known to serve every request, the worst first.
     outages: Vec<Outage>,
     findings: Vec<Finding>,
-}
-
-#[derive(Serialize)]
-struct Outage {
-    condition: &'static str,
-    /// As in `groups 0-7 and the map`.
-    groups: String,
 }
 
 impl Overview {
@@ -39,27 +29,6 @@ impl Overview {
         let map = survey.map.as_ref().filter(|_| survey.serves());
         let moves = map.map(|map| moves::outstanding(map, &survey.groups));
         let moves = moves.unwrap_or_default();
-        let outage = |condition, has_it: &dyn Fn(&GroupHealth) -> bool| {
-            let groups = survey.groups.iter().filter(|own| has_it(own));
-            let groups = Vec::from_iter(groups.map(|own| own.group));
-            (!groups.is_empty()).then(|| Outage {
-                condition,
-                groups: name_groups(groups),
-            })
-        };
-        let has_full_voter = |own: &GroupHealth| {
-            let mut full = survey.disks.iter().filter(|(_, disk)| disk.is_full());
-            own.group != GroupId::MAP && full.any(|(node, _)| own.members.is_voter(NodeId(*node)))
-        };
-        let outages = [
-            outage("no_majority", &|own| {
-                own.condition() == Condition::NoMajority
-            }),
-            outage("stalled", &GroupHealth::waits_for_disks),
-            outage("unknown", &|own| own.condition() == Condition::Unknown),
-            outage("no_leader", &|own| own.condition() == Condition::NoLeader),
-            outage("full", &has_full_voter),
-        ];
         let (members, groups) = (survey.seen.members.iter(), survey.groups.iter());
         Self {
             node: survey.seen.node,
@@ -68,7 +37,7 @@ impl Overview {
                 .filter_map(|own| Node::of(survey, own.node))
                 .collect(),
             groups: groups.map(|own| Group::of(survey, own, &moves)).collect(),
-            outages: outages.into_iter().flatten().collect(),
+            outages: survey.outages(),
             findings: survey.findings(),
         }
     }

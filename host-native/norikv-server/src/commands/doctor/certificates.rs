@@ -52,7 +52,10 @@ fn mismatch(folder: &Path) -> Option<Finding> {
 fn evaluate(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
     let days = (end - now).div_euclid(DAY);
     let found = match days {
-        ..0 => format!("ended {} days ago", -days),
+        -1 => "ended within the last day".to_owned(),
+        0 => "ends within a day".to_owned(),
+        1 => "ends in 1 day".to_owned(),
+        ..-1 => format!("ended {} days ago", -days),
         days => format!("ends in {days} days"),
     };
     if days < EXPIRY_WARNING_DAYS {

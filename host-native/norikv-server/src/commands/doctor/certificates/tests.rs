@@ -6,6 +6,9 @@ fn certificate_is_flagged_a_month_before_expiry() {
     for (end, found, is_bad) in [
         (now + 31 * DAY, "ends in 31 days", false),
         (now + 29 * DAY, "ends in 29 days", true),
+        (now + DAY, "ends in 1 day", true),
+        (now + 60, "ends within a day", true),
+        (now - 60, "ended within the last day", true),
         (now - 2 * DAY, "ended 2 days ago", true),
     ] {
         let finding = evaluate(Path::new("node.crt"), end, now, "issue another one");
