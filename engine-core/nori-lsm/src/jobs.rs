@@ -10,6 +10,7 @@
 mod collect;
 mod compaction;
 mod counters;
+pub(crate) mod damage;
 mod due;
 pub(crate) mod fifo;
 mod flush;
@@ -36,7 +37,7 @@ mod wait;
 
 use alloc::sync::Arc;
 
-use nori_env::sync::{AtomicU64, Mutex, Park};
+use nori_env::sync::{AtomicBool, AtomicU64, Mutex, Park};
 
 use crate::base::Context;
 use crate::jobs::counters::Counters;
@@ -67,6 +68,8 @@ pub(crate) struct Scheduler {
     rate: Rate,
     reserve: Reserve,
     scrub: Scrub,
+    /// A table was set aside since the store was opened. Until then nothing looks for one.
+    had_damage: AtomicBool,
     counters: Counters,
 }
 
@@ -92,6 +95,7 @@ impl Scheduler {
             rate,
             reserve,
             scrub: Scrub::default(),
+            had_damage: AtomicBool::new(false),
             counters: Counters::default(),
         }
     }

@@ -57,6 +57,7 @@ pub use base::options::{Compaction, Log, OpenMode, Options};
 pub use base::rules::KeyspaceOptions;
 pub use base::stats::{LevelStats, Stats, ValueStats};
 pub use bytes::Bytes;
+pub use jobs::damage::DamagedTable;
 pub use jobs::manual::CompactionProgress;
 pub use jobs::pressure::{Pressure, PressureLevel};
 pub use jobs::queue::{Job, JobState};

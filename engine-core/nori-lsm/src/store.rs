@@ -8,6 +8,7 @@ mod access;
 pub(crate) mod backup;
 mod catalog;
 mod checkpoint;
+mod damage;
 pub(crate) mod ingest;
 mod inspect;
 pub(crate) mod keyspace;

@@ -206,6 +206,22 @@ impl Error {
         matches!(self.kind(), Some(IoErrorKind::NoSpace))
     }
 
+    /// The table or other object whose stored bytes fail their checks, if that is the error.
+    #[must_use]
+    pub fn damaged_object(&self) -> Option<ObjectId> {
+        match self {
+            Self::Corrupt { object, .. }
+            | Self::Table(
+                nori_sstable::Error::Corrupt { object, .. }
+                | nori_sstable::Error::Unsupported { object, .. },
+            ) => Some(*object),
+            Self::Io(io) | Self::Table(nori_sstable::Error::Io(io)) => {
+                io.object.filter(|_| io.kind == IoErrorKind::Media)
+            }
+            _ => None,
+        }
+    }
+
     /// The kind of the underlying I/O error, if there is one.
     pub(crate) const fn kind(&self) -> Option<IoErrorKind> {
         match self {

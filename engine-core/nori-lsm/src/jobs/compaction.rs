@@ -332,7 +332,7 @@ fn range_tombstones(plan: &Plan) -> RangeTombstones {
 }
 
 /// Returns a source for each run that has inputs. A table that range tombstones cover completely is
-/// skipped, since none of its entries would be kept.
+/// skipped, since none of its entries would be kept. So is a discarded one.
 fn cursors(
     levels: &Levels,
     inputs: &BTreeSet<u64>,
@@ -348,6 +348,7 @@ fn cursors(
         let chosen: Vec<_> = tables
             .filter(|table| {
                 inputs.contains(&table.number)
+                    && !table.is_discarded()
                     && !source::is_covered(table.meta(), ranges, SeqNo::MAX)
                     && !neighbours.is_some_and(|it| it.cover(table.meta()))
             })

@@ -63,7 +63,8 @@ impl Neighbours {
             if run.range_tombstones.covering(key, SeqNo::MAX) > Some(seqno) {
                 return Ok(Some(Hidden::Deleted));
             }
-            let Some(file) = run.table_of(key).filter(|it| it.table.may_contain(key)) else {
+            let file = run.table_of(key).filter(|it| !it.is_set_aside());
+            let Some(file) = file.filter(|it| it.table.may_contain(key)) else {
                 continue;
             };
             let iter = advance(position, file, key)?;

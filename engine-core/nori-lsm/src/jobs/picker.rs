@@ -45,6 +45,8 @@ pub(crate) struct Picker {
     settling: bool,
     /// While space is short in a store that keeps a reserve: what one compaction should write at most.
     room: Option<u64>,
+    /// A table may be discarded and still live.
+    has_discarded: bool,
     /// The generation and heat epoch at which no compaction was due. The search is skipped until
     /// either changes.
     idle_at: Option<(u64, u64)>,
@@ -72,6 +74,9 @@ impl Picker {
         let levels = &view.levels;
         self.manual
             .retain(|manual| manual.remaining_bytes(view) > 0);
+        if let Some(plan) = self.plan_discarded(levels) {
+            return Some(self.reserve(levels, options, plan.output, plan));
+        }
         if matches!(options.compaction, Style::Fifo { .. }) {
             return self.pick_fifo(levels, options, now);
         }
@@ -154,7 +159,26 @@ impl Picker {
             inputs: tables.into_iter().map(|table| (level, table)).collect(),
             action,
         };
-        Some(self.reserve(levels, options, level, plan))
+        (!plan.is_blocked()).then(|| self.reserve(levels, options, level, plan))
+    }
+
+    pub(crate) const fn note_discarded(&mut self) {
+        self.has_discarded = true;
+    }
+
+    /// The purge that removes a discarded table, if one can run now.
+    fn plan_discarded(&mut self, levels: &Levels) -> Option<Plan> {
+        if !core::mem::take(&mut self.has_discarded) {
+            return None;
+        }
+        for (level, table) in levels.all_tables().filter(|(_, it)| it.is_discarded()) {
+            self.has_discarded = true;
+            if let Some(plan) = self.plan_purge(levels, &Purge::new(level, &[table], Reason::Dead))
+            {
+                return Some(plan);
+            }
+        }
+        None
     }
 
     /// Starts or stops merging as leveled compaction would.
@@ -255,13 +279,14 @@ impl Picker {
 
     fn plan_purge(&self, levels: &Levels, purge: &Purge) -> Option<Plan> {
         let (level, (range, tables)) = (purge.level, purge.inputs(levels)?);
-        (!self.is_busy(level, level, &range)).then(|| Plan {
+        let plan = Plan {
             id: self.next_id,
             output: level,
             range,
             inputs: tables.into_iter().map(|table| (level, table)).collect(),
             action: Action::Purge(purge.reason),
-        })
+        };
+        (!self.is_busy(level, level, &plan.range) && !plan.is_blocked()).then_some(plan)
     }
 
     /// `plan`, unless it is large because a table of `level` ties several slots together. Then the
@@ -288,8 +313,8 @@ impl Picker {
         self.idle_at = None;
     }
 
-    /// Returns the plan for `candidate`. If another compaction is in the way, returns the range
-    /// that the candidate needs as the error.
+    /// Returns the plan for `candidate`. If another compaction or a damaged table is in the way,
+    /// returns the range that the candidate needs as the error.
     fn plan(
         &self,
         levels: &Levels,
@@ -355,13 +380,17 @@ impl Picker {
         let with = |level| move |table| (level, table);
         let inputs: Vec<_> = above.into_iter().map(with(level)).collect();
         let merged = merged.into_iter().map(with(output));
-        Ok(Plan {
+        let plan = Plan {
             id: self.next_id,
             output,
             range,
             inputs: inputs.into_iter().chain(merged).collect(),
             action: if moves { Action::Move } else { Action::Rewrite },
-        })
+        };
+        if plan.is_blocked() {
+            return Err(plan.range);
+        }
+        Ok(plan)
     }
 
     fn is_busy(&self, level: u8, output: u8, range: &KeyRange) -> bool {
@@ -412,8 +441,7 @@ impl Picker {
     /// The table that points to the most bytes in value files that are due, with its level.
     fn most_due_values<'a>(&self, levels: &'a Levels) -> Option<(u8, &'a Arc<TableFile>)> {
         let files = self.files_due(levels);
-        let tables =
-            (0..=LEVEL_MAX).flat_map(|level| levels.tables(level).map(move |t| (level, t)));
+        let tables = levels.all_tables();
         let tables =
             tables.map(|(level, table)| (value_usage::due_bytes(table, &files), level, table));
         // On a tie, prefer the lowest level, where values stay longest.

@@ -64,6 +64,12 @@ impl Plan {
         self
     }
 
+    /// Whether it would read a table that is set aside.
+    pub(super) fn is_blocked(&self) -> bool {
+        matches!(self.action, Action::Rewrite | Action::Purge(_))
+            && self.inputs.iter().any(|(_, it)| it.blocks_compactions())
+    }
+
     /// Bytes of the inputs.
     pub(crate) fn bytes(&self) -> u64 {
         self.inputs.iter().map(|(_, table)| table.meta().size).sum()

@@ -52,7 +52,13 @@ impl Scheduler {
     pub(crate) fn pressure_of(&self, view: &View) -> Pressure {
         let options = &self.context.options;
         let waiting = count(view.waiting.len());
-        let runs = view.levels.level0_depth;
+        // No delay helps a compaction that waits for a damaged table.
+        let is_blocked = self.has_blocking_table(&view.levels);
+        let runs = if is_blocked {
+            0
+        } else {
+            view.levels.level0_depth
+        };
         let stalled = waiting >= options.memtables_waiting_max || runs >= options.fresh_runs_max;
         // The filled part of the active memtable counts too, so that the delay grows smoothly.
         let full = view.active.bytes() * THOUSAND / options.memtable_bytes.max(1);
@@ -89,7 +95,7 @@ impl Scheduler {
             debt_bytes: memtables.sum::<u64>() + level0,
             delay: Duration::from_nanos(nanos * 1024),
             memtables_waiting: waiting,
-            fresh_runs: runs,
+            fresh_runs: view.levels.level0_depth,
         }
     }
 

@@ -547,6 +547,12 @@ impl Scheduler {
         self.jobs.lock().retry_at = Mono::ZERO;
     }
 
+    /// Has the next compactions remove the discarded tables.
+    pub(super) fn note_discarded(&self) {
+        self.jobs.lock().picker.note_discarded();
+        self.context.work.wake();
+    }
+
     /// Whether a job or a write has lacked space lately.
     pub(super) fn is_short(&self) -> bool {
         let until = self.jobs.lock().short_until;

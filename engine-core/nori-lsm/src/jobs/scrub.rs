@@ -18,6 +18,7 @@ use norikv_types::Mono;
 use crate::Error;
 use crate::base::finding::Finding;
 use crate::jobs::Scheduler;
+use crate::tree::levels::Levels;
 
 /// What the background scrub has done since the store was opened.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -56,6 +57,17 @@ enum Check {
 }
 
 impl Check {
+    /// `None` if `object` is no live table or value file.
+    fn of(levels: &Levels, object: ObjectId) -> Option<Self> {
+        if object.kind == ObjectKind::Values {
+            let values = levels.values.files().find(|it| it.id() == object)?;
+            return Some(Self::Values(values.file.verifier()));
+        }
+        let mut tables = levels.all_tables();
+        let (_, table) = tables.find(|(_, it)| ObjectId::table(it.number) == object)?;
+        Some(Self::Table(Box::new(table.table.verifier())))
+    }
+
     /// Checks about `bytes`; true once all is done.
     fn step(&mut self, bytes: u64) -> Result<bool, nori_sstable::Error> {
         match self {
@@ -154,17 +166,17 @@ impl Scheduler {
                 ids().min()?
             }
         };
-        let check = match next.kind {
-            ObjectKind::Values => {
-                let mut files = view.levels.values.files();
-                Check::Values(files.find(|values| values.id() == next)?.file.verifier())
-            }
-            _ => {
-                let table = tables().find(|table| table.number == next.number)?;
-                Check::Table(Box::new(table.table.verifier()))
-            }
-        };
-        Some((next, check))
+        Some((next, Check::of(&view.levels, next)?))
+    }
+
+    /// See [`Lsm::verify_object`](crate::Lsm::verify_object).
+    pub(crate) fn verify_object(&self, object: ObjectId) -> Result<(), Error> {
+        // The view keeps the object on the disk.
+        let view = self.current.view();
+        if let Some(mut check) = Check::of(&view.levels, object) {
+            while !check.step(PIECE_BYTES.into())? {}
+        }
+        Ok(())
     }
 }
 

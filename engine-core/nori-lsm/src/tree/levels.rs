@@ -350,6 +350,11 @@ impl Levels {
         self.lanes(level).iter().flat_map(|run| &run.tables)
     }
 
+    /// Every table with its level, the uppermost first.
+    pub(crate) fn all_tables(&self) -> impl Iterator<Item = (u8, &Arc<TableFile>)> {
+        (0..=LEVEL_MAX).flat_map(|level| self.tables(level).map(move |table| (level, table)))
+    }
+
     /// When the newest entry of the table was written, if that was recorded.
     pub(crate) fn written_at(&self, number: u64) -> Option<WallMs> {
         self.written_at.get(&number).copied()

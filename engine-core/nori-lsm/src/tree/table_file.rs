@@ -4,6 +4,7 @@
 //! Readers hold a handle. When the last handle on an obsolete table is dropped, its number goes to
 //! the list of garbage, which a job empties.
 
+use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
@@ -28,6 +29,12 @@ pub(crate) struct TableFile {
     garbage: Arc<Garbage>,
     obsolete: AtomicBool,
     origin: Mutex<Option<Origin>>,
+    /// The error for which it was set aside.
+    damage: Mutex<Option<Box<Error>>>,
+    /// Whether there is `damage`. A purge asks this for each key.
+    is_set_aside: AtomicBool,
+    /// The caller no longer needs its entries.
+    is_discarded: AtomicBool,
 }
 
 /// The compaction that wrote a table since the store was opened.
@@ -69,6 +76,9 @@ impl TableFile {
             garbage: Arc::clone(garbage),
             obsolete: AtomicBool::new(false),
             origin: Mutex::new(None),
+            damage: Mutex::new(None),
+            is_set_aside: AtomicBool::new(false),
+            is_discarded: AtomicBool::new(false),
         }))
     }
 
@@ -101,6 +111,41 @@ impl TableFile {
 
     pub(crate) fn set_origin(&self, origin: Origin) {
         *self.origin.lock() = Some(origin);
+    }
+
+    /// Whether `object` is this table, or a value file that it points into.
+    pub(crate) fn needs(&self, object: ObjectId) -> bool {
+        ObjectId::table(self.number) == object
+            || self.refs.iter().any(|it| it.values.id() == object)
+    }
+
+    pub(crate) fn set_aside(&self, error: &Error) {
+        self.damage
+            .lock()
+            .get_or_insert_with(|| error.clone().into());
+        self.is_set_aside.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn damage(&self) -> Option<Error> {
+        self.damage.lock().as_deref().cloned()
+    }
+
+    /// Whether no job may read it.
+    pub(crate) fn is_set_aside(&self) -> bool {
+        self.is_set_aside.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn discard(&self) {
+        self.is_discarded.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn is_discarded(&self) -> bool {
+        self.is_discarded.load(Ordering::Acquire)
+    }
+
+    /// Whether it is set aside, and its entries are still needed.
+    pub(crate) fn blocks_compactions(&self) -> bool {
+        self.is_set_aside() && !self.is_discarded()
     }
 
     /// Marks the table as no longer live.

@@ -29,6 +29,7 @@ mod model;
 mod open;
 mod pressure;
 mod read_only;
+mod repair;
 mod replace;
 mod reserve;
 mod semantics;

@@ -1,0 +1,88 @@
+//! Damaged tables that the caller has set aside, until it has their keys from elsewhere.
+//!
+//! **Invariant: no job reads a table that is set aside, and only the caller gives its entries up.**
+//! The table stays live, so a read that needs a damaged block fails, and never sees older versions.
+
+use alloc::vec::Vec;
+
+use nori_env::ObjectId;
+use nori_env::sync::Ordering;
+use nori_sstable::SeqNo;
+
+use crate::Error;
+use crate::base::layout::TreeKey;
+use crate::jobs::Scheduler;
+use crate::tree::levels::Levels;
+
+/// A live table that was [set aside](crate::Lsm::set_aside).
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DamagedTable {
+    /// The table.
+    pub object: ObjectId,
+    /// The damage: in the table, or in a value file that it points into.
+    pub error: Error,
+    /// None of its keys is lower.
+    pub smallest: TreeKey,
+    /// None of its keys is higher.
+    pub largest: TreeKey,
+    /// Its newest write.
+    pub seqno_max: SeqNo,
+    /// Whether it was [discarded](crate::Lsm::discard), and only waits for the job that removes it.
+    pub is_discarded: bool,
+}
+
+impl Scheduler {
+    pub(crate) fn set_aside(&self, error: &Error) -> bool {
+        let Some(object) = error.damaged_object() else {
+            return false;
+        };
+        let mut is_live = false;
+        for (_, table) in self.current.view().levels.all_tables() {
+            if table.needs(object) {
+                table.set_aside(error);
+                is_live = true;
+            }
+        }
+        if is_live {
+            self.had_damage.store(true, Ordering::Release);
+            // The job that has failed on it is not handed out again.
+            self.end_pause();
+        }
+        is_live
+    }
+
+    pub(crate) fn damaged_tables(&self) -> Vec<DamagedTable> {
+        let mut damaged = Vec::new();
+        if !self.had_damage.load(Ordering::Acquire) {
+            return damaged;
+        }
+        for (_, table) in self.current.view().levels.all_tables() {
+            if let Some(error) = table.damage() {
+                damaged.push(DamagedTable {
+                    object: ObjectId::table(table.number),
+                    error,
+                    smallest: TreeKey::of(&table.meta().smallest),
+                    largest: TreeKey::of(&table.meta().largest),
+                    seqno_max: table.meta().seqno_max,
+                    is_discarded: table.is_discarded(),
+                });
+            }
+        }
+        damaged
+    }
+
+    pub(crate) fn discard(&self, object: ObjectId) {
+        for (_, table) in self.current.view().levels.all_tables() {
+            if ObjectId::table(table.number) == object && table.is_set_aside() {
+                table.discard();
+                self.note_discarded();
+            }
+        }
+    }
+
+    pub(super) fn has_blocking_table(&self, levels: &Levels) -> bool {
+        self.had_damage.load(Ordering::Acquire)
+            && levels.all_tables().any(|(_, it)| it.blocks_compactions())
+    }
+}
