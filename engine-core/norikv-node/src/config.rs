@@ -225,7 +225,8 @@ impl NodeConfig {
 /// | 1 | the first release |
 /// | 2 | the cluster has a map with tokens, which a group of its own replicates; commands of format 3 |
 /// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
-pub(crate) const VERSION: u16 = 3;
+/// | 4 | every member reports its disk, and answers for its health over the peers' connection |
+pub(crate) const VERSION: u16 = 4;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;
 

@@ -137,8 +137,10 @@ pub enum Event {
     DiskStalled,
     /// The disk answers in time again. The node gets its leaderships back after a probation.
     DiskResumed,
-    /// A read or a scrub has found damage in the storage. Reported once after each start.
+    /// The storage has found damage. The node hands its leaderships over, and begins the repair.
     StorageDamaged(PortError),
+    /// The storage has no known damage any more.
+    StorageRepaired,
 }
 
 /// Why a frame was dropped.

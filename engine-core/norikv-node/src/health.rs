@@ -116,7 +116,7 @@ impl GroupHealth {
             unreachable: unreachable.clone(),
         };
         #[cfg(feature = "mutants")]
-        let health = mutants::count_answers(health, views);
+        let health = mutants::overlook(mutants::count_answers(health, views));
         health
     }
 

@@ -58,7 +58,7 @@ fn describe(item: Item) -> FrameItem {
         Item::Clock { .. } => Notice("wall clock"),
         Item::Sent { .. } => Notice("timestamp"),
         Item::LostEntries(_) => Notice("lost entries"),
-        Item::Space(_) => Notice("space"),
+        Item::Space(_) | Item::Size(_) => Notice("space"),
         Item::Disk(_) => Notice("disk report"),
         Item::Host { .. } => Notice("report"),
     }

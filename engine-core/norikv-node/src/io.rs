@@ -15,7 +15,7 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
 use crate::command::Decided;
-use crate::ports::Query;
+use crate::ports::{Damage, Query};
 use crate::{Directory, Event, Origin, PortError, Pressure};
 
 /// An input of a node.
@@ -189,8 +189,20 @@ pub enum Input {
     /// about twice a second. Time only the calls themselves: a long queue is no stall. Without any
     /// report the disk counts as sound.
     DiskWait(Duration),
-    /// A scrub has found damage in the storage. The node runs on, and lets sound peers lead.
-    StorageDamaged(PortError),
+    /// The storage's [damage](crate::ports::Storage::damage) has changed. While there is any, the node
+    /// lets sound peers lead, and fetches the damaged groups from them.
+    Damage(Option<Damage>),
+    /// An [`Output::Apply`] has met damage, or follows one that has. The node offers the entries again.
+    NotApplied {
+        /// Its group.
+        group: GroupId,
+        /// Its entries.
+        entries: raft::Entries,
+        /// The damage.
+        error: PortError,
+    },
+    /// About how many bytes each stored group takes, ascending. Without any report they count as empty.
+    GroupBytes(Vec<(GroupId, u64)>),
     /// The [forward lane](Lane::Forward) to a peer is full and the host holds its further frames
     /// back, or that has ended. Meanwhile the node sends that peer no new request, and starts none
     /// of its requests. [`Input::PeerDown`] ends it too.
@@ -228,7 +240,7 @@ pub enum Output {
         /// The last entry not needed.
         up_to: LogIndex,
     },
-    /// Apply these, in order, then answer with [`Input::Applied`].
+    /// Apply these, in order, then answer with [`Input::Applied`] or [`Input::NotApplied`].
     Apply {
         /// The group.
         group: GroupId,

@@ -202,11 +202,7 @@ impl Node {
             Input::PeerUp { peer, introduction } => self.peer_up(peer, introduction.as_ref()),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Durable { group, write } => {
-                let completed = Completed::Persist;
-                if !self
-                    .lifecycle
-                    .note_completed(cx, replicas, group, completed)
-                {
+                if !(self.lifecycle).note_completed(cx, replicas, group, Completed::Persist) {
                     replicas.handle_durable(cx, group, write);
                 }
             }
@@ -220,15 +216,7 @@ impl Node {
                 reader,
                 from,
                 result,
-            } => {
-                let entries = result.ok().filter(|entries| !entries.is_empty());
-                let input = raft::Input::EntriesFetched {
-                    reader,
-                    from,
-                    entries,
-                };
-                replicas.input(cx, group, input);
-            }
+            } => replicas.handle_fetched(cx, group, (reader, from), result),
             Input::LogDamaged { group, range } => {
                 replicas.input(cx, group, raft::Input::Damaged(range));
             }
@@ -245,11 +233,9 @@ impl Node {
                 self.release_log(group);
             }
             Input::Exported { session, result } => {
-                self.liveness.note_outcome(cx, &result);
                 self.snapshots.handle_exported(cx, session, result);
             }
             Input::ExportedChunk { session, result } => {
-                self.liveness.note_outcome(cx, &result);
                 self.snapshots.handle_exported_chunk(cx, session, result);
             }
             Input::Staged { session, result } => {
@@ -289,7 +275,21 @@ impl Node {
                     self.place_all();
                 }
             }
-            Input::StorageDamaged(error) => self.liveness.note_damage(cx, &error),
+            Input::Damage(damage) => {
+                self.snapshots.handle_damage(cx.now, damage);
+                self.map.poll_soon(cx.now);
+            }
+            Input::NotApplied {
+                group,
+                entries,
+                error,
+            } => {
+                if !(self.lifecycle).note_completed(cx, replicas, group, Completed::Apply) {
+                    replicas.take_back(cx, group, entries, error);
+                    self.snapshots.note_stuck(cx, replicas, group);
+                }
+            }
+            Input::GroupBytes(bytes) => cx.volumes.group_bytes = bytes,
             Input::Congested { peer, is_congested } => {
                 self.liveness.set_congested(peer, is_congested);
             }
@@ -348,7 +348,7 @@ impl Node {
         let reads = self.sweeps.handle_timeout(&self.cx, &self.replicas);
         self.start_all(reads);
         self.snapshots
-            .handle_timeout(&mut self.cx, &mut self.replicas);
+            .handle_timeout(&mut self.cx, &mut self.replicas, &mut self.liveness);
         self.lifecycle
             .handle_timeout(&mut self.cx, &self.replicas, &self.map);
         self.founding.handle_timeout(&mut self.cx);

@@ -20,7 +20,7 @@
 //! | `founding` | whether the cluster exists, and which peers are accepted |
 //! | `map` | this node's copy of the cluster's map |
 //! | `liveness` | connections, silent nodes, SWIM, stalled and damaged disks; wakes sleeping groups |
-//! | `snapshots` | transfers out and in |
+//! | `snapshots` | transfers out and in; the repair of damaged tables |
 //! | `idle_log` | releases the entries that a quiet node keeps for nobody |
 //! | `lifecycle` | creation and removal of replicas |
 //! | `recovery` | groups that lost a majority for good |

@@ -12,4 +12,4 @@ mod storage;
 pub use membership::{Membership, MembershipOutput};
 pub use nori_raft_wal::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 pub use router::Router;
-pub use storage::{Export, Maintenance, Origin, Pressure, Query, Staging, Storage};
+pub use storage::{Damage, Export, Maintenance, Origin, Pressure, Query, Staging, Storage};

@@ -121,6 +121,8 @@ pub(crate) enum Item {
     Disk(DiskReport),
     /// A message from the sender's host to the receiver's.
     Host { bytes: Bytes },
+    /// From a leader, before an invitation or an offer.
+    Size(GroupSize),
 }
 
 impl Item {
@@ -128,8 +130,19 @@ impl Item {
     pub(crate) const DISK: u16 = 21;
     /// The number of [`Item::Host`].
     pub(crate) const HOST: u16 = 22;
+    /// The number of [`Item::Size`].
+    pub(crate) const SIZE: u16 = 23;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 23;
+    pub(crate) const COUNT: u16 = 24;
+}
+
+/// The space that a replica takes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct GroupSize {
+    pub(crate) group: GroupId,
+    pub(crate) bytes: u64,
+    /// The group has too few voters without the receiver.
+    pub(crate) is_needed: bool,
 }
 
 /// Why a node should not lead. Without either flag it is on probation after a stall.

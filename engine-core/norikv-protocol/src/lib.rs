@@ -34,7 +34,7 @@ pub use member::{Member, MemberState};
 pub use ranges::{Bounds, Count, DeleteRange, Listing, Position, Walk, Walked};
 pub use reads::{Get, Scan, ScanShards, Watch};
 pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
-pub use status::{GroupStatus, MapStatus, NodeStatus};
+pub use status::{GroupStatus, MapStatus, NodeStatus, RepairState, WaitingMove};
 pub use transaction::{Check, Compare, Step, StepAnswer, Transaction};
 pub use values::{Change, Consistency, Expect, Item, Page, WatchEvent};
 pub use writes::{Delete, Expiry, Idempotency, Increment, Put, Transact};

@@ -34,10 +34,40 @@ pub struct NodeStatus {
     pub stored_bytes: u64,
     /// For how long the calls of its disk have been late; `None` while the disk makes progress.
     pub disk_stall: Option<Duration>,
-    /// The first damage that it has found in its storage since its start.
+    /// Damage in its storage that is not repaired yet.
     pub damage: Option<String>,
+    /// The groups that it has yet to fetch from its peers because of that, in order of ids.
+    pub repairs: Vec<(GroupId, RepairState)>,
+    /// The moves of the groups that it leads which wait for space.
+    pub waiting_moves: Vec<WaitingMove>,
     /// The members from which nothing has arrived for some seconds, in order of ids.
     pub unheard: Vec<NodeId>,
+}
+
+/// How the repair of a group with a damaged table stands.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RepairState {
+    /// It is under way, or waits for its turn.
+    Pending,
+    /// No peer has delivered a copy.
+    NoSource,
+    /// The disk has no room for a copy.
+    NoRoom,
+}
+
+/// A replica that the map assigns to a node without room for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WaitingMove {
+    /// The group.
+    pub group: GroupId,
+    /// The node that should get the replica.
+    pub to: NodeId,
+    /// About how many bytes the replica takes.
+    pub bytes: u64,
+    /// The free bytes that the node lacks for this replica alone.
+    pub missing_bytes: u64,
 }
 
 /// The cluster's map as this node sees it.
@@ -89,7 +119,34 @@ impl NodeStatus {
             stored_bytes: 0,
             disk_stall: None,
             damage: None,
+            repairs: Vec::new(),
+            waiting_moves: Vec::new(),
             unheard: Vec::new(),
+        }
+    }
+}
+
+impl RepairState {
+    /// Its name in JSON.
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Pending => "pending",
+            Self::NoSource => "no_source",
+            Self::NoRoom => "no_room",
+        }
+    }
+}
+
+impl WaitingMove {
+    /// The move of `group`, with `bytes`, to a node that lacks `missing_bytes`.
+    #[must_use]
+    pub const fn new(group: GroupId, to: NodeId, bytes: u64, missing_bytes: u64) -> Self {
+        Self {
+            group,
+            to,
+            bytes,
+            missing_bytes,
         }
     }
 }

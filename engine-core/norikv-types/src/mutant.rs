@@ -456,6 +456,27 @@ mutants! {
     ExpiryAfterDelete: "norikv-node", Cluster, "keeps the timer of a deleted key";
     /// The replica then misses the events of expiries.
     SnapshotWithoutTimers: "norikv-node", Cluster, "leaves the timers out of snapshots";
+    /// Its groups commit, but it applies and answers nothing.
+    StalledLeaderStays: "norikv-node", Cluster, "keeps its leaderships while its disk hangs";
+    /// A node with a hung disk still answers.
+    HealthIgnoresStalls: "norikv-node", Cluster, "counts a voter whose disk hangs as sound";
+    /// The other replicas have the keys.
+    DamagedReadFails: "norikv-node", Cluster, "fails a read that meets a damaged table";
+    /// The next start meets the same table.
+    DamageHaltsNode: "norikv-node", Cluster, "halts when a table is damaged";
+    /// The keys of the other groups in the table are then lost.
+    DamagedTableDroppedEarly: "norikv-node", Cluster,
+        "drops a damaged table before all of its groups are replaced";
+    /// The node then fills up, and its groups refuse writes.
+    ReplicaIgnoresRoom: "norikv-node", Cluster, "takes a new replica without room for it";
+    /// The group is as it was, so the node can go on.
+    InstallWithoutRoomHalts: "norikv-node", Cluster, "halts when a snapshot finds no room";
+    /// Two voters that do not reach each other are no majority.
+    MayStopIgnoresLinks: "norikv-node", Cluster, "lets the node between a cut link's ends stop";
+    /// A balancer then takes both ends of a cut link out.
+    RelayedNodeUnready: "norikv-node", Cluster, "is not ready while it serves through a relay";
+    /// The caller waits out its timeout.
+    CongestedAnswerDropped: "norikv-node", Cluster, "drops the answers for a peer whose lane is full";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -50,7 +50,8 @@ pub use host_port::{HostPort, HostPortError};
 pub use map::{GroupPlanBody, InviteBody, MapBody, MapChangeBody, MapMemberBody, MapStatusBody};
 pub use range::{KeyCountBody, KeyRange, RangeDeletedBody};
 pub use status::{
-    ClusterBody, DiskBody, GroupBody, MemberBody, PeerBody, ProcessBody, ReplicaBody, ReportBody,
+    ClusterBody, DiskBody, GroupBody, MemberBody, PeerBody, ProcessBody, RepairBody, ReplicaBody,
+    ReportBody, WaitingMoveBody,
 };
 pub use text::Text;
 pub use transaction::{

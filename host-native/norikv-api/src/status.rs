@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use norikv_protocol::{GroupStatus, Member, NodeStatus, PeerStatus, ReplicaStatus};
-use norikv_types::NodeId;
+use norikv_protocol::{
+    GroupStatus, Member, NodeStatus, PeerStatus, RepairState, ReplicaStatus, WaitingMove,
+};
+use norikv_types::{GroupId, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::{MapStatusBody, NodeAddress, ReplicasBody};
@@ -98,12 +100,62 @@ pub struct ReportBody {
     /// progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_stall_ms: Option<u64>,
-    /// The first damage that it has found in its tables since its start.
+    /// Damage in its tables that is not repaired yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub damage: Option<String>,
+    /// The groups that it has yet to fetch because of that.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub repairs: Vec<RepairBody>,
+    /// The moves of the groups that it leads which wait for space.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waiting_moves: Vec<WaitingMoveBody>,
     /// The members from which it has heard nothing for some seconds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unheard: Vec<u64>,
+}
+
+/// A group with records in a damaged table.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RepairBody {
+    /// The group.
+    pub group: u32,
+    /// `pending`, `no_source` or `no_room`.
+    pub state: String,
+}
+
+/// A replica that the map assigns to a node without room for it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct WaitingMoveBody {
+    /// The group.
+    pub group: u32,
+    /// The node that should get the replica.
+    pub to: u64,
+    /// About how many bytes the replica takes.
+    pub bytes: u64,
+    /// The free bytes that the node lacks for this replica alone.
+    pub missing_bytes: u64,
+}
+
+impl From<(GroupId, RepairState)> for RepairBody {
+    fn from((group, state): (GroupId, RepairState)) -> Self {
+        Self {
+            group: group.0,
+            state: state.word().to_owned(),
+        }
+    }
+}
+
+impl From<WaitingMove> for WaitingMoveBody {
+    fn from(own: WaitingMove) -> Self {
+        Self {
+            group: own.group.0,
+            to: own.to.0,
+            bytes: own.bytes,
+            missing_bytes: own.missing_bytes,
+        }
+    }
 }
 
 impl From<ClusterBody> for ReportBody {
@@ -115,6 +167,8 @@ impl From<ClusterBody> for ReportBody {
             directories: Vec::new(),
             disk_stall_ms: None,
             damage: None,
+            repairs: Vec::new(),
+            waiting_moves: Vec::new(),
             unheard: Vec::new(),
         }
     }

@@ -26,6 +26,12 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
     let millis = status.disk_stall.map(|stall| stall.as_millis());
     body.disk_stall_ms = millis.map(|millis| u64::try_from(millis).unwrap_or(u64::MAX));
     body.damage.clone_from(&status.damage);
+    body.repairs = status.repairs.iter().map(|own| (*own).into()).collect();
+    body.waiting_moves = status
+        .waiting_moves
+        .iter()
+        .map(|own| (*own).into())
+        .collect();
     body.unheard = status.unheard.iter().map(|node| node.0).collect();
     body
 }

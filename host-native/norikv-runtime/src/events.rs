@@ -58,6 +58,9 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::DiskStalled => tracing::error!("{DISK_STALLED}"),
         Event::DiskResumed => tracing::info!(target: "lifecycle", "the disk answers in time again"),
         Event::StorageDamaged(error) => tracing::error!(%error, "{STORAGE_DAMAGED}"),
+        Event::StorageRepaired => {
+            tracing::info!(target: "lifecycle", "the damaged tables are repaired")
+        }
         Event::Split { peer } => tracing::error!("{own} and {peer} {SPLIT}"),
         Event::FrameRefused { from, reason } => {
             tracing::warn!(from = from.0, ?reason, "frame refused");
@@ -86,6 +89,6 @@ const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, a
 /// Logged when a call of the disk is late.
 const DISK_STALLED: &str = "the disk is stalled: a call has not returned for seconds. If it stays \
     hung, `norikv doctor` says whether to stop this node";
-/// Logged when a read or the scrub meets damage.
-const STORAGE_DAMAGED: &str = "a table is damaged, so this node lets its peers lead; \
-    `norikv doctor` says how to replace its data";
+/// Logged when the storage meets damage.
+const STORAGE_DAMAGED: &str = "a table is damaged, so this node lets its peers lead and fetches the \
+    groups from them; `norikv doctor` says if that needs help";

@@ -18,7 +18,7 @@ use norikv_node::host::{
     SnapshotWorker,
 };
 use norikv_node::io::Input;
-use norikv_node::{Maintenance, ReadToken};
+use norikv_node::{Maintenance, PortErrorKind, ReadToken};
 use norikv_types::Mono;
 
 use crate::applier::{Applier, ApplyScheduler};
@@ -133,7 +133,8 @@ pub(crate) fn start(
     let (snapshot, tasks) = unbounded();
     let worker = SnapshotWorker::new(Arc::clone(storage));
     let volume = stores.volume.clone();
-    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, volume.as_ref(), inbox, &waker);
+    let jobs = waker.clone();
+    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, volume.as_ref(), inbox, &jobs);
     spawn("norikv-snapshot", Box::new(run))?;
 
     let (job, tasks) = unbounded();
@@ -164,9 +165,15 @@ pub(crate) fn start(
     let reader = ReadWorker::new(Arc::clone(storage), Arc::clone(log));
     for number in 1..=readers {
         let (worker, tasks, time) = (reader.clone(), tasks.clone(), Arc::clone(clock));
+        let jobs = waker.clone();
         let run = move |inbox: &Inbox, _: &_| {
             for task in tasks {
-                inbox.put_inputs(task.run(time.now(), |task| worker.run(task)));
+                let inputs = task.run(time.now(), |task| worker.run(task));
+                if inputs.iter().any(has_met_damage) {
+                    // The job worker reports it to the node.
+                    jobs.wake();
+                }
+                inbox.put_inputs(inputs);
             }
         };
         spawn(&format!("norikv-read-{number}"), Box::new(run))?;
@@ -189,6 +196,10 @@ pub(crate) fn start(
         _volume: watching,
     };
     Ok((queues, threads))
+}
+
+fn has_met_damage(input: &Input) -> bool {
+    matches!(input, Input::ReadDone { result: Err(error), .. } if error.kind == PortErrorKind::Corrupt)
 }
 
 /// Writes all waiting batches with one group commit. Seals the end of an idle `wal`, so that

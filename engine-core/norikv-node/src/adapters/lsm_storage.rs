@@ -7,6 +7,7 @@
 
 mod apply;
 mod chunk;
+mod damage;
 mod errors;
 mod expiry_filter;
 mod export;
@@ -34,7 +35,7 @@ use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectKind};
 use nori_lsm::{
     BATCH_BYTES_MAX, CompactionProgress, DEFAULT_KEYSPACE, Job, JobKind, JobState, Log, Lsm,
-    PressureLevel, Stats,
+    PressureLevel, SeqNo, Stats,
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
@@ -42,7 +43,7 @@ use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
 use crate::command::Decided;
-use crate::ports::{Query, Storage};
+use crate::ports::{Damage, Query, Storage};
 use crate::state_machine::{
     self, ANSWER_BYTES_MAX, GroupRecord, KEY_BYTES_MAX, Sessions, StateView as _, VALUE_BYTES_MAX,
     configuration_key, data_range, decode_configuration, encode_group, group_key, group_record,
@@ -84,8 +85,8 @@ struct Inner {
     job: Mutex<Option<Job>>,
     /// The last compaction that an operator asked for.
     compaction: Mutex<Option<CompactionProgress>>,
-    /// Whether the scrub has read a piece since [`Storage::take_damage`].
-    has_scrubbed: Mutex<bool>,
+    /// The stored list of damaged files.
+    damage_record: Mutex<Vec<u8>>,
 }
 
 /// The in-memory state of one group.
@@ -94,6 +95,10 @@ struct GroupMemory {
     positions: Mutex<Positions>,
     sessions: Mutex<Sessions>,
     index: GroupIndex,
+    /// The last replacement of all of its records since the store was opened; 0 if there is none.
+    replaced_at: Mutex<SeqNo>,
+    /// A copy of the stored origin, once that was read. It is locked while that changes.
+    origin: Mutex<Option<Origin>>,
 }
 
 impl LsmStorage {
@@ -133,6 +138,7 @@ impl LsmStorage {
                 store.delete(id).map_err(from_io)?;
             }
         }
+        let damage_record = Mutex::new(damage::recall(&lsm));
         let view = LsmView::new(&lsm);
         let groups = placement.groups().count() as u64;
         let sessions_max = sessions_max(groups);
@@ -146,6 +152,8 @@ impl LsmStorage {
                     positions: Mutex::new(Positions::opened(record)),
                     sessions: Mutex::new(Sessions::new(sessions_max)),
                     index: GroupIndex::open(&view, (group, &placement.shards(group)), record)?,
+                    replaced_at: Mutex::new(SeqNo(0)),
+                    origin: Mutex::new(None),
                 };
                 Ok((group, replica))
             })
@@ -169,7 +177,7 @@ impl LsmStorage {
                 spare: Mutex::default(),
                 job: Mutex::new(None),
                 compaction: Mutex::new(None),
-                has_scrubbed: Mutex::new(false),
+                damage_record,
             }),
         })
     }
@@ -218,32 +226,38 @@ impl Inner {
     }
 
     /// Replaces `ranges` and the indexes of `groups` with `entries`, durably. The groups then have
-    /// `record`.
+    /// `record`. Returns the seqno of the replacement.
     fn replace(
         &self,
         groups: &[GroupId],
         ranges: impl IntoIterator<Item = Range<Bytes>>,
         entries: &mut dyn FnMut() -> Result<Option<(Bytes, Bytes)>, nori_lsm::Error>,
         record: GroupRecord,
-    ) -> Result<(), nori_lsm::Error> {
+    ) -> Result<SeqNo, nori_lsm::Error> {
         let replicas = || groups.iter().map(|group| (*group, self.replica(*group)));
         let before = Vec::from_iter(replicas().map(|(_, replica)| replica.index.suspend()));
         let indexed = groups
             .iter()
             .filter(|group| needs_index(&self.shards(**group)));
         let ranges = Vec::from_iter(ranges.into_iter().chain(indexed.copied().map(index_range)));
-        let replaced = self.lsm.replace_ranges(&ranges, entries);
+        let replaced = loop {
+            match self.lsm.replace_ranges(&ranges, entries) {
+                // A job that it stepped before it took any entry has met damage.
+                Err(error) if self.lsm.set_aside(&error) => {}
+                replaced => break replaced,
+            }
+        };
         for ((_, replica), before) in replicas().zip(before) {
             replica.index.resume(before, replaced.is_ok());
         }
-        replaced?;
+        let seqno = replaced?;
         for (group, replica) in replicas() {
             replica.positions.lock().installed(record);
             replica.sessions.lock().forget();
             self.histories
                 .update(group, |history| history.reset(record.applied.index));
         }
-        Ok(())
+        Ok(seqno)
     }
 }
 
@@ -335,33 +349,43 @@ impl Storage for LsmStorage {
         tables + stats.values.referenced_bytes
     }
 
+    fn group_bytes(&self, group: GroupId) -> u64 {
+        let ranges = self.inner.ranges(group).into_iter();
+        let size = |range| self.inner.lsm.approximate_size(range).unwrap_or(0);
+        ranges.chain([index_range(group)]).map(size).sum()
+    }
+
     fn flush(&self) {
         self.inner.lsm.rotate();
     }
 
     fn maintain(&self, budget_bytes: u64) -> Result<Maintenance, PortError> {
+        #[cfg(feature = "mutants")]
+        mutants::halt_on_damage(self.damage())?;
+        let lsm = &self.inner.lsm;
         let mut kept = self.inner.job.lock();
-        let Some(mut job) = kept.take().or_else(|| self.inner.lsm.next_job()) else {
+        if kept.is_none() {
+            self.inner.discard_replaced_tables()?;
+        }
+        let Some(mut job) = kept.take().or_else(|| lsm.next_job()) else {
             return Ok(Maintenance::Idle);
         };
-        let is_scrub = job.kind() == JobKind::Scrub;
-        *self.inner.has_scrubbed.lock() |= is_scrub;
         match job.step(budget_bytes) {
             Ok(JobState::More) => *kept = Some(job),
-            Err(error) if !is_scrub => return Err(from_lsm(error)),
-            // Nothing waits for a scrub. Its next pass reads the piece again.
+            // Nothing waits for a scrub. After an error its next pass reads the piece again.
+            _ if job.kind() == JobKind::Scrub => {
+                for finding in lsm.scrubbed().findings {
+                    lsm.set_aside(&finding.error);
+                }
+            }
+            Err(error) if !lsm.set_aside(&error) => return Err(from_lsm(error)),
             Ok(JobState::Done) | Err(_) => {}
         }
         Ok(Maintenance::More)
     }
 
-    fn take_damage(&self) -> Option<PortError> {
-        // Listing the findings visits every table.
-        if !core::mem::take(&mut *self.inner.has_scrubbed.lock()) {
-            return None;
-        }
-        let finding = self.inner.lsm.scrubbed().findings.pop()?;
-        Some(from_lsm(finding.error))
+    fn damage(&self) -> Option<Damage> {
+        self.inner.damage()
     }
 
     fn build_indexes(&self) -> Result<Maintenance, PortError> {
@@ -369,10 +393,15 @@ impl Storage for LsmStorage {
             return Ok(Maintenance::Idle);
         };
         // A write could wait for the background work that the caller has yet to do.
-        if self.wants_maintenance() {
+        // A repair would drop the index again.
+        let is_damaged = || !self.inner.lsm.damaged_tables().is_empty();
+        if self.wants_maintenance() || is_damaged() {
             return Ok(Maintenance::Idle);
         }
-        self.inner.build_index(group).map(|()| Maintenance::More)
+        match self.inner.build_index(group) {
+            Err(error) if !is_damaged() => Err(error),
+            _ => Ok(Maintenance::More),
+        }
     }
 
     fn unindexed_count(&self) -> usize {
@@ -409,22 +438,19 @@ impl Storage for LsmStorage {
     }
 
     fn origin(&self, group: GroupId) -> Result<Origin, PortError> {
-        let stored = LsmView::new(&self.inner.lsm).get(&origin::origin_key(group))?;
-        origin::decode(group, stored.as_deref())
+        let mut known = self.inner.replica(group).origin.lock();
+        Ok(*known.insert(origin::read(&self.inner.lsm, group)?))
     }
 
     fn clear(&self, group: GroupId, origin: Origin) -> Result<(), PortError> {
         let [metadata, data] = self.inner.ranges(group);
         let ranges = [origin::origin_range(group), metadata, data];
         let mut entry = origin::encode(origin).map(|value| (origin::origin_key(group), value));
-        self.inner
-            .replace(
-                &[group],
-                ranges,
-                &mut || Ok(entry.take()),
-                GroupRecord::default(),
-            )
-            .map_err(from_lsm)?;
+        let (replica, record) = (self.inner.replica(group), GroupRecord::default());
+        let mut known = replica.origin.lock();
+        let replaced = (self.inner).replace(&[group], ranges, &mut || Ok(entry.take()), record);
+        *replica.replaced_at.lock() = replaced.map_err(from_lsm)?;
+        *known = Some(origin);
         self.inner.expiry_filter.forget(group);
         Ok(())
     }
@@ -456,6 +482,7 @@ impl Storage for LsmStorage {
         // This flushes the group's earlier writes first.
         self.inner
             .replace(&[group], [only_key], &mut || Ok(entry.take()), record)
+            .map(drop)
             .map_err(from_lsm)
     }
 

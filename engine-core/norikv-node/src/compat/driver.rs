@@ -126,8 +126,12 @@ impl ApplyWorker {
     }
 
     pub fn run(&mut self, task: &ApplyTask) -> Option<Input> {
-        // The results have come through the released storage port.
-        freeze(self.0.run(task))
+        match self.0.run(task) {
+            // A released host cannot take entries back.
+            Some(crate::io::Input::NotApplied { error, .. }) => Some(Input::StorageFailed(error)),
+            // The results have come through the released storage port.
+            answer => freeze(answer),
+        }
     }
 
     pub fn pressure(&mut self) -> Option<Input> {

@@ -23,3 +23,14 @@ pub(super) fn may_stop_by_plan() -> bool {
 pub(super) fn recovery_counts_empty() -> bool {
     breaks(Mutant::RecoveryCountsEmpty)
 }
+
+/// Overlooks stalled disks or cut links.
+pub(super) fn overlook(mut health: GroupHealth) -> GroupHealth {
+    if breaks(Mutant::HealthIgnoresStalls) {
+        health.stalled.clear();
+    }
+    if breaks(Mutant::MayStopIgnoresLinks) {
+        health.cut_links.clear();
+    }
+    health
+}

@@ -1,19 +1,25 @@
 //! Applies committed entries.
 
 use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use norikv_types::GroupId;
 
 use super::ApplyTask;
-use crate::Pressure;
 use crate::io::Input;
 use crate::ports::Storage;
+use crate::{PortError, PortErrorKind, Pressure};
 
 /// The ordered applier: it alone decides compare-and-set and idempotency.
 ///
 /// **Invariant: after a failed apply it applies nothing more**, since that would leave a gap.
+/// Damage stops only its group, until a task continues where the storage is.
 #[derive(Debug)]
 pub struct ApplyWorker {
     storage: Arc<dyn Storage>,
     failed: bool,
+    /// The groups whose last apply has met damage.
+    stuck: Vec<(GroupId, PortError)>,
     pressure: Pressure,
 }
 
@@ -24,6 +30,7 @@ impl ApplyWorker {
         Self {
             storage,
             failed: false,
+            stuck: Vec::new(),
             pressure: Pressure::None,
         }
     }
@@ -33,15 +40,36 @@ impl ApplyWorker {
         if self.failed {
             return None;
         }
-        match self.storage.apply(task.group, &task.entries) {
-            Ok(results) => Some(Input::Applied {
-                group: task.group,
-                results,
-            }),
+        let group = task.group;
+        let applied = self.check_gap(task);
+        match applied.and_then(|()| self.storage.apply(group, &task.entries)) {
+            Ok(results) => Some(Input::Applied { group, results }),
+            Err(error) if error.kind == PortErrorKind::Corrupt => {
+                self.stuck.push((group, error.clone()));
+                let entries = task.entries.clone();
+                Some(Input::NotApplied {
+                    group,
+                    entries,
+                    error,
+                })
+            }
             Err(error) => {
                 self.failed = true;
                 Some(Input::StorageFailed(error))
             }
+        }
+    }
+
+    /// Takes the error of a stuck group, and fails with it if entries before the task are missing.
+    fn check_gap(&mut self, task: &ApplyTask) -> Result<(), PortError> {
+        let Some(nth) = self.stuck.iter().position(|(own, _)| *own == task.group) else {
+            return Ok(());
+        };
+        let (_, error) = self.stuck.swap_remove(nth);
+        let next = self.storage.applied(task.group)?.index.next();
+        match task.entries.first() {
+            Some(first) if first.index > next => Err(error),
+            _ => Ok(()),
         }
     }
 

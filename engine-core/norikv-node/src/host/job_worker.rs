@@ -9,7 +9,7 @@ use norikv_types::{GroupId, LogIndex};
 
 use super::JobTask;
 use crate::io::Input;
-use crate::ports::Storage;
+use crate::ports::{Damage, Storage};
 use crate::{Maintenance, PortErrorKind, Pressure, ReplicatedLog};
 
 /// Runs the storage's jobs in bounded pieces and tells the node how far its groups are flushed.
@@ -21,6 +21,7 @@ pub struct JobWorker {
     /// The storage's flush mark when `flushed` was last updated.
     mark: Option<u64>,
     pressure: Pressure,
+    damage: Option<Damage>,
     failed: bool,
     /// Whether the storage may build missing indexes.
     has_room: bool,
@@ -43,6 +44,7 @@ impl JobWorker {
                 .collect(),
             mark: None,
             pressure: Pressure::None,
+            damage: None,
             failed: false,
             has_room: true,
         }
@@ -101,8 +103,8 @@ impl JobWorker {
     }
 
     /// Does a piece of background work of about `budget_bytes`. Call it again at once after
-    /// [`Maintenance::More`], when [`Storage::wants_maintenance`] returns true, and periodically
-    /// while entries are being applied.
+    /// [`Maintenance::More`], when [`Storage::wants_maintenance`] returns true, after a call has
+    /// met damage, and about once a second.
     pub fn step(&mut self, budget_bytes: u64) -> (Maintenance, Vec<Input>) {
         if self.failed {
             return (Maintenance::Idle, Vec::new());
@@ -121,7 +123,11 @@ impl JobWorker {
             }
         };
         let mut inputs = self.newly_flushed();
-        inputs.extend(self.storage.take_damage().map(Input::StorageDamaged));
+        let damage = self.storage.damage();
+        if damage != self.damage {
+            self.damage.clone_from(&damage);
+            inputs.push(Input::Damage(damage));
+        }
         let pressure = self.storage.pressure();
         if pressure != self.pressure {
             self.pressure = pressure;

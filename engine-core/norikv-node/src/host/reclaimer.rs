@@ -17,7 +17,7 @@ use crate::io::Input;
 use crate::ports::Storage;
 use crate::{PortErrorKind, ReplicatedLog};
 
-/// Looks for garbage, and runs the compactions that operators ask for. It shares the thread of the
+/// Looks for garbage, measures the groups, and runs the compactions that operators ask for. It shares the thread of the
 /// [`JobWorker`](super::JobWorker), which does the work that it schedules.
 #[derive(Debug)]
 pub struct Reclaimer {
@@ -33,6 +33,8 @@ pub struct Reclaimer {
     appended_bytes: u64,
     /// For how many rounds the log has been large and quiet.
     quiet_rounds: u32,
+    /// The storage's size when the node was last told those of the groups.
+    reported_bytes: u64,
     compaction: Option<(Phase, Compaction)>,
     inputs: Vec<Input>,
 }
@@ -71,6 +73,7 @@ impl Reclaimer {
             next_round: now + ROUND,
             newest_stamp: (WallMs(0), now),
             quiet_rounds: 0,
+            reported_bytes: 0,
             compaction: None,
             inputs: Vec::new(),
         }
@@ -83,6 +86,9 @@ impl Reclaimer {
             self.next_round = now + ROUND;
             self.advance_expiry(now, wall);
             self.shrink_log_if_quiet();
+            self.report_sizes();
+        } else if self.reported_bytes == 0 {
+            self.report_sizes();
         }
         self.advance_compaction(now);
         core::mem::take(&mut self.inputs)
@@ -143,6 +149,17 @@ impl Reclaimer {
                 .0
                 .saturating_add(elapsed_ms.try_into().unwrap_or(u64::MAX)),
         )
+    }
+
+    /// Measuring the groups reads the indexes of tables, so it waits for a change of some size.
+    fn report_sizes(&mut self) {
+        let bytes = self.storage.stored_bytes();
+        if bytes.abs_diff(self.reported_bytes) > self.reported_bytes / 16 {
+            self.reported_bytes = bytes;
+            let groups = self.groups.iter();
+            let sizes = groups.map(|&group| (group, self.storage.group_bytes(group)));
+            self.inputs.push(Input::GroupBytes(sizes.collect()));
+        }
     }
 
     fn shrink_log_if_quiet(&mut self) {

@@ -190,7 +190,6 @@ impl Node {
     }
 
     pub(super) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
-        self.liveness.note_outcome(&mut self.cx, &result);
         let result = result.map_err(|error| read_failure(&error));
         if let Some(watch) = WatchId::of(read) {
             let effect = self

@@ -151,6 +151,8 @@ impl Node {
             Item::Space(report) => space::handle_report(cx, replicas, from, report),
             Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
             Item::Disk(report) => self.liveness.handle_disk_report(cx.now, from, report),
+            Item::Size(size) if cx.has_group(size.group) => cx.volumes.note_announced(size),
+            Item::Size(_) => {}
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }

@@ -11,8 +11,9 @@ use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::requests::{Action, NewRequest};
+use crate::parts::snapshots::Installed;
 use crate::parts::{changes, lifecycle, liveness};
-use crate::{Event, PortError, PortErrorKind, SessionId};
+use crate::{Event, PortError, SessionId};
 
 impl Node {
     pub(super) fn drain_raft(&mut self, group: GroupId) {
@@ -59,10 +60,8 @@ impl Node {
                 self.advance(PendingId(proposal.0), Action::Change);
             }
             raft::Output::ReadReady { read, index } => {
-                if !self
-                    .lifecycle
-                    .leadership_confirmed(cx, replicas, &self.founding, read)
-                {
+                let peers = (&self.founding, &self.map);
+                if !(self.lifecycle).leadership_confirmed(cx, replicas, peers, read) {
                     let request = PendingId(read.0);
                     let action = self.requests.read_ready(replicas, request, index);
                     self.advance(request, action);
@@ -74,8 +73,8 @@ impl Node {
                 }
             }
             raft::Output::ExportSnapshot { to } => {
-                self.snapshots
-                    .offer(cx, replicas, &self.liveness, group, to);
+                let peers = (&self.liveness, &self.founding);
+                self.snapshots.offer(cx, replicas, peers, group, to);
             }
             raft::Output::InstallSnapshot { snapshot } => {
                 self.snapshots.install(cx, replicas, group, snapshot);
@@ -138,10 +137,7 @@ impl Node {
     pub(super) fn handle_applied(&mut self, group: GroupId, results: &[Decided]) {
         let entries = self.watches.end_apply(group);
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
-        if self
-            .lifecycle
-            .note_completed(cx, replicas, group, Completed::Apply)
-        {
+        if (self.lifecycle).note_completed(cx, replicas, group, Completed::Apply) {
             return;
         }
         let Some(batch) = replicas.handle_applied(cx, group, results) else {
@@ -192,30 +188,25 @@ impl Node {
                 Err(error) => self.halt(error),
             };
         }
-        let Some(installed) = self.snapshots.finish_install(session) else {
-            return;
-        };
-        let (group, snapshot) = (installed.group, installed.snapshot);
-        let configuration = match result {
-            Err(error) if error.kind != PortErrorKind::NoSpace => return self.halt(error),
-            result => result,
-        };
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
-        if (self.lifecycle).note_completed(cx, replicas, group, Completed::Install) {
+        let (group, snapshot) =
+            match (self.snapshots).finish_install(cx, session, result.as_ref().err()) {
+                Ok(Some(Installed { group, snapshot })) => (group, snapshot),
+                Ok(None) => return,
+                Err(error) => return self.halt(error),
+            };
+        let is_removed = (self.lifecycle).note_completed(cx, replicas, group, Completed::Install);
+        let Some(snapshot) = snapshot.filter(|_| !is_removed) else {
             return;
-        }
-        let Ok(configuration) = configuration else {
+        };
+        let Ok(configuration) = result else {
             return replicas.abandon_install(group);
         };
         let (own, version) = (cx.config.id, snapshot.version());
         let is_member = configuration.as_ref().map(|members| members.contains(own));
         let (proposals, reads) = replicas.skip_to_snapshot(cx, group, version, time, is_member);
         self.lifecycle.schedule_member_queries(cx);
-        cx.emit_event(Event::SnapshotInstalled {
-            group,
-            from: installed.source,
-            version,
-        });
+        self.watches.abandon_applies(group);
         self.advance_all(proposals, &Action::COVERED_BY_SNAPSHOT);
         self.advance_all(reads, &Action::Read);
         self.wake_watches(self.watches.ids(), group);
@@ -233,6 +224,7 @@ impl Node {
             return;
         };
         self.liveness.unwatch_leader(&replica);
+        self.watches.abandon_applies(group);
         let reads = self.requests.table().reading(group);
         self.lifecycle
             .start_draining(&self.cx, &replica, is_installing, reads);
@@ -254,8 +246,8 @@ impl Node {
         if replicas.contains(group) {
             self.readiness.note_lost_vote(group);
             self.remove_replica(group);
-        } else if !self.lifecycle.is_late_invitation(cx, group, since.index) {
-            self.lifecycle.create_empty(cx, group, since);
+        } else {
+            self.lifecycle.accept_invitation(cx, replicas, group, since);
         }
     }
 

@@ -7,6 +7,7 @@
 
 mod placing;
 mod roll_call;
+mod room;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -19,6 +20,7 @@ use norikv_placement::ClusterMap;
 use norikv_protocol::{Answer, Failure};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
+pub(crate) use self::room::waiting_move;
 use super::context::Context;
 use super::ids::PendingId;
 use super::liveness::Liveness;

@@ -42,7 +42,7 @@ pub(crate) struct Liveness {
     down: BTreeMap<NodeId, Mono>,
     congested: BTreeSet<NodeId>,
     stalls: Stalls,
-    /// The first damage that was found in this node's storage.
+    /// Damage in this node's storage that is not repaired yet.
     damage: Option<PortError>,
     heard: BTreeMap<NodeId, PeerLiveness>,
     /// When to send the next `Alive`; `None` if groups never sleep.

@@ -13,6 +13,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use nori_raft::Configuration;
 use norikv_placement::ClusterMap;
 use norikv_protocol::{Answer, Failure, KnownAccess};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
@@ -130,6 +131,16 @@ impl MapCopy {
     /// their logs differ, even within one term.
     pub(crate) fn was_removed(&self, node: NodeId) -> bool {
         self.get().is_some_and(|map| map.was_removed(node))
+    }
+
+    /// Whether `members` has fewer voters than the plan of `group`.
+    pub(crate) fn lacks_voters(
+        &self,
+        cx: &Context,
+        group: GroupId,
+        members: &Configuration,
+    ) -> bool {
+        members.voters().len() < self.plan_of(cx, group).len()
     }
 
     /// Schedules the next poll. Returns whether the regular work on the map is due now.

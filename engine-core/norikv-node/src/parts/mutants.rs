@@ -112,3 +112,33 @@ pub(crate) fn old_copy_unnoticed() -> bool {
 pub(crate) fn map_awaits_all_founders() -> bool {
     breaks(Mutant::MapAwaitsAllFounders)
 }
+
+/// Leads on while the disk hangs.
+pub(crate) fn stalled_leader_stays() -> bool {
+    breaks(Mutant::StalledLeaderStays)
+}
+
+/// Fails a read that has met damage, although a peer could serve it.
+pub(crate) fn fails_damaged_read() -> bool {
+    breaks(Mutant::DamagedReadFails)
+}
+
+/// Takes a new replica, whatever the free space.
+pub(crate) fn ignores_room() -> bool {
+    breaks(Mutant::ReplicaIgnoresRoom)
+}
+
+/// Halts when the install of a snapshot finds no space.
+pub(crate) fn halts_without_room() -> bool {
+    breaks(Mutant::InstallWithoutRoomHalts)
+}
+
+/// Counts no relay as a leader.
+pub(crate) fn relayed_node_unready() -> bool {
+    breaks(Mutant::RelayedNodeUnready)
+}
+
+/// Never answers a request of a peer whose lane is full.
+pub(crate) fn drops_congested_answer() -> bool {
+    breaks(Mutant::CongestedAnswerDropped)
+}

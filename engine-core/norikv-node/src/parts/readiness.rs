@@ -18,6 +18,8 @@ use norikv_types::GroupId;
 use super::context::Context;
 use super::liveness::Liveness;
 use super::map::MapCopy;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::planner::Planner;
 use super::replicas::{LocalReplica, LocalReplicas};
 use super::requests::Requests;
@@ -70,6 +72,8 @@ impl Readiness {
         planner: &Planner,
     ) -> bool {
         let has_cut_link = liveness.has_cut_link(cx, map);
+        #[cfg(feature = "mutants")]
+        let has_cut_link = has_cut_link && !mutants::relayed_node_unready();
         let is_relayed = |replica: &LocalReplica| {
             let via = requests.relay_of(replica.id).filter(|_| has_cut_link);
             via.is_some_and(|via| liveness.is_live(cx, via)) && !replica.is_in_doubt()

@@ -3,6 +3,7 @@
 //! **Invariant: a replica that has taken an input is dirty until its Raft is drained.** Its
 //! deadline is registered again after that.
 
+mod holds;
 mod local_replica;
 mod release;
 mod retention;
@@ -19,6 +20,7 @@ use nori_raft::{self as raft, Entries};
 use norikv_protocol::Failure;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
+use self::holds::Holds;
 pub(crate) use self::local_replica::LocalReplica;
 use self::local_replica::common_of;
 use self::skip::Skips;
@@ -32,7 +34,7 @@ use crate::command::Decided;
 use crate::config::NodeConfig;
 use crate::host::{Stored, mark_missing_up_to};
 use crate::io::Output;
-use crate::{Beginning, Error, Event, Pressure};
+use crate::{Beginning, Error, Event, PortError, Pressure};
 
 /// The replicas on this node.
 #[derive(Debug)]
@@ -52,6 +54,7 @@ pub(crate) struct LocalReplicas {
     flush_requested: bool,
     pressure: Pressure,
     skips: Skips,
+    holds: Holds,
 }
 
 /// The consequences of a batch of applied entries.
@@ -83,6 +86,7 @@ impl LocalReplicas {
             flush_requested: false,
             pressure: Pressure::None,
             skips: Skips::default(),
+            holds: Holds::default(),
         };
         if let Some(map) = &config.map {
             replicas.raise_floor(cx, map);
@@ -153,6 +157,7 @@ impl LocalReplicas {
     pub(crate) fn remove(&mut self, cx: &Context, group: GroupId) -> Option<Box<LocalReplica>> {
         let replica = self.by_group.remove(&group)?;
         self.dirty.retain(|dirty| *dirty != group);
+        self.holds.forget(group);
         self.deadlines.remove(&(replica.deadline, group));
         self.unflushed_bytes -= replica.unflushed_bytes;
         if replica.asleep {
@@ -297,14 +302,30 @@ impl LocalReplicas {
         self.input(cx, group, raft::Input::Durable(write));
     }
 
+    /// Passes on the entries that the host has read back from the log.
+    pub(crate) fn handle_fetched(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        (reader, from): (raft::Reader, LogIndex),
+        result: Result<Entries, PortError>,
+    ) {
+        let entries = result.ok().filter(|entries| !entries.is_empty());
+        let input = raft::Input::EntriesFetched {
+            reader,
+            from,
+            entries,
+        };
+        self.input(cx, group, input);
+    }
+
     /// Passes committed entries to the host.
     pub(crate) fn apply(&mut self, cx: &mut Context, group: GroupId, entries: Entries) {
         if let Some(replica) = self.by_group.get_mut(&group) {
-            replica.bookkeeping_mut().applying += 1;
             replica.time_history.note(newest_stamp(&entries), cx.now);
             replica.note_configurations(&entries, cx.config.id);
         }
-        cx.outbox.push_back(Output::Apply { group, entries });
+        self.apply_or_hold(cx, group, entries);
     }
 
     /// Advances the applied index past `results`.
@@ -334,6 +355,7 @@ impl LocalReplicas {
             is_reconfigured,
             is_removed,
         };
+        self.holds.note_applied(group);
         cx.metrics.applied.add(results.len() as u64);
         cx.emit_event(Event::Applied { group, version });
         self.input(cx, group, raft::Input::Applied(version.index));
@@ -363,6 +385,7 @@ impl LocalReplicas {
         replica.applied = at;
         let proposals = core::iter::from_fn(|| Some(replica.pop_applied_proposal()?.1)).collect();
         let reads = replica.take_ready_reads();
+        self.holds.forget(group);
         self.count_unflushed(group);
         (proposals, reads)
     }

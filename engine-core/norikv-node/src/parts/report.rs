@@ -8,6 +8,7 @@ use norikv_protocol::{
 };
 use norikv_types::{GroupId, NodeId};
 
+use super::changes::waiting_move;
 use super::context::Context;
 use super::liveness::Liveness;
 use super::map::MapCopy;
@@ -29,6 +30,9 @@ pub(crate) fn node_status(
     status.members = liveness.members(map);
     status.unheard = liveness.unheard(cx.now, map);
     status.damage = liveness.damage().map(|error| error.detail.clone());
+    let led = replicas.iter().filter(|replica| replica.leads());
+    let waiting = led.filter_map(|leader| waiting_move(cx, liveness, map, leader));
+    status.waiting_moves = waiting.collect();
     status.disk_stall = liveness.stalled_since().map(|since| cx.now.since(since));
     status.map = map_status(cx, replicas, map, planner);
     status

@@ -8,6 +8,7 @@
 //! | leader | `offers` | tells a follower that it needs a snapshot, and names the source |
 //! | receiver | `inbound` | asks for as many chunks as it has room for, from the first missing one |
 //! | | `installing` | offers complete snapshots to Raft, and installs them |
+//! | | `repairs` | fetches the groups of a damaged table without an offer |
 //! | source | `outbound` | exports the group, and sends the chunks that it is asked for |
 //!
 //! The receiver drives the transfer. Its requests are credit, which grows as its storage saves
@@ -17,7 +18,7 @@
 //! can be the source: what it has applied is committed.
 //!
 //! In each direction a few transfers run at once and the others wait in a queue. A transfer that
-//! stalls lets the next one go first.
+//! stalls lets the next one go first. A receiver runs several only if its disk has room for all.
 
 mod inbound;
 mod installing;
@@ -25,17 +26,21 @@ mod offers;
 mod outbound;
 mod queue;
 mod rate_limit;
+mod repairs;
 
 use alloc::collections::BTreeMap;
 
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::inbound::Inbound;
+pub(crate) use self::installing::Installed;
 use self::offers::{EndedOffer, Offer};
 use self::outbound::Outbound;
 use self::queue::TransferQueue;
 use self::rate_limit::RateLimiter;
+use self::repairs::Repairs;
 use super::context::Context;
+use super::liveness::Liveness;
 use super::replicas::LocalReplicas;
 use crate::SessionId;
 use crate::config::SnapshotOptions;
@@ -54,6 +59,7 @@ pub(crate) struct Snapshots {
     outbound: BTreeMap<SessionId, Outbound>,
     queue_out: TransferQueue<SessionId>,
     rate_limiter: RateLimiter,
+    repairs: Repairs,
 }
 
 impl Snapshots {
@@ -74,13 +80,19 @@ impl Snapshots {
         offers
             .chain(inbound)
             .chain(outbound)
-            .chain(rate_limiter)
+            .chain(rate_limiter.into_iter().chain(self.repairs.poll_at))
             .min()
     }
 
-    pub(crate) fn handle_timeout(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+    pub(crate) fn handle_timeout(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        liveness: &mut Liveness,
+    ) {
         self.tick_offers(cx, replicas);
         self.tick_inbound(cx);
+        self.tick_repairs(cx, replicas, liveness);
         self.tick_outbound(cx);
     }
 

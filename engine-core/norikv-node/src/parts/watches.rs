@@ -156,6 +156,11 @@ impl Watches {
         taken.map(|(_, entries)| entries).unwrap_or_default()
     }
 
+    /// Drops the group's entries that the storage will not apply.
+    pub(crate) fn abandon_applies(&mut self, group: GroupId) {
+        self.applying.retain(|(own, _)| *own != group);
+    }
+
     /// Registers a watch, which then asks about its groups that have no replica here, or fails.
     pub(crate) fn register(
         &mut self,

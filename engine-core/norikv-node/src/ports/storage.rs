@@ -49,7 +49,7 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// queries when it returns; survives a crash only once [`flushed`](Self::flushed) covers it.
     ///
     /// # Errors
-    /// I/O, `NoSpace`: none of the entries is applied.
+    /// I/O, `NoSpace`: none of the entries is applied. After `Corrupt` the node offers them again.
     fn apply(&self, group: GroupId, entries: &[Entry]) -> Result<Vec<Decided>, PortError>;
 
     /// Runs `query` on a consistent view of the currently applied state.
@@ -88,6 +88,12 @@ pub trait Storage: Send + Sync + fmt::Debug {
         0
     }
 
+    /// The share of `group` in [`stored_bytes`](Self::stored_bytes); 0 if the storage cannot tell.
+    fn group_bytes(&self, group: GroupId) -> u64 {
+        let _ = group;
+        0
+    }
+
     /// Schedules a flush of the memtables for the next [`maintain`](Self::maintain) calls.
     fn flush(&self);
 
@@ -97,9 +103,9 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// I/O; the work is undone and may be asked for again.
     fn maintain(&self, budget_bytes: u64) -> Result<Maintenance, PortError>;
 
-    /// Takes the damage that [`maintain`](Self::maintain) has come across without failing, as in a
-    /// scrub.
-    fn take_damage(&self) -> Option<PortError> {
+    /// The damage that any call has come across, until it is repaired. The node fetches a snapshot of
+    /// each group that it names, and [`maintain`](Self::maintain) does the rest.
+    fn damage(&self) -> Option<Damage> {
         None
     }
 
@@ -192,6 +198,24 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// # Errors
     /// I/O.
     fn stage(&self, group: GroupId) -> Result<Box<dyn Staging>, PortError>;
+}
+
+/// Stored data that cannot be read back.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Damage {
+    /// What was found, and where.
+    pub error: PortError,
+    /// The groups that a snapshot has yet to replace, ascending.
+    pub groups: Vec<GroupId>,
+}
+
+impl Damage {
+    /// Damage that ends once `groups` are replaced.
+    #[must_use]
+    pub const fn new(error: PortError, groups: Vec<GroupId>) -> Self {
+        Self { error, groups }
+    }
 }
 
 /// How a node's replica of a group began.

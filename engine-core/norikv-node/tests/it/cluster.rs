@@ -20,8 +20,8 @@ use norikv_node::{
 use norikv_protocol::{Answer, Call, Consistency, Expect, Failure, Get, NodeStatus, Put};
 use norikv_types::{GroupId, Mono, NodeId, Prng, Version, WallMs};
 
-use crate::allocator;
 use crate::memory::{MemoryLog, MemoryStorage};
+use crate::{allocator, rot};
 
 pub(crate) struct Cluster {
     pub(crate) now: Mono,
@@ -388,7 +388,9 @@ impl Cluster {
                 }
                 Task::Read(ReadTask::Query { read, .. }) if self.rotten.contains(&id) => {
                     let result = Err(PortError::new(PortErrorKind::Corrupt, "a block"));
-                    inputs.push((1, Input::ReadDone { read, result }));
+                    inputs.extend(
+                        [Input::ReadDone { read, result }, rot::report(&[])].map(|it| (1, it)),
+                    );
                 }
                 Task::Read(task) => {
                     let is_lookup = matches!(task, ReadTask::Query { .. });

@@ -23,7 +23,7 @@ fn cluster(nodes: u64) -> Cluster {
             cluster
                 .node(NodeId(id))
                 .map()
-                .is_some_and(|map| map.version == 3)
+                .is_some_and(|map| map.version >= 3)
         })
     });
     cluster.until_ready();

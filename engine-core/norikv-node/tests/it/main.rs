@@ -38,6 +38,7 @@ mod readiness;
 mod recover;
 mod released;
 mod restarts;
+mod room;
 mod rot;
 mod scan_then_watch;
 mod scans;

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use norikv_node::health::GroupHealth;
 use norikv_node::io::Input;
-use norikv_node::{Event, PortError, PortErrorKind, SessionId};
-use norikv_protocol::{Answer, Call, Consistency, Get, Scan};
-use norikv_types::{ErrorKind, NodeId};
+use norikv_node::ports::Damage;
+use norikv_node::{Event, PortError, PortErrorKind};
+use norikv_protocol::{Answer, Call, Consistency, Get, RepairState, Scan};
+use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use crate::cluster::{Cluster, HELLO};
 use crate::stalls::{health, leaders, placed};
@@ -17,11 +18,16 @@ fn damage() -> PortError {
     PortError::new(PortErrorKind::Corrupt, "a block")
 }
 
+/// The storage's report that `groups` have records in a damaged table.
+pub(crate) fn report(groups: &[GroupId]) -> Input {
+    Input::Damage(Some(Damage::new(damage(), groups.to_vec())))
+}
+
 /// The scrub of each of `nodes` finds damage, and their peers hear of it.
 fn find_damage(cluster: &mut Cluster, nodes: &[NodeId]) {
     for node in nodes {
         cluster.rotten.insert(*node);
-        cluster.input(*node, Input::StorageDamaged(damage()));
+        cluster.input(*node, report(&[]));
     }
     cluster.run_for(Duration::from_secs(10));
 }
@@ -101,10 +107,57 @@ fn without_an_undamaged_replica_leaders_stay_and_reads_name_the_damage() {
     }
 }
 
+fn installs(cluster: &Cluster) -> usize {
+    let events = cluster.events.iter();
+    events
+        .filter(|(_, event)| matches!(event, Event::SnapshotInstalled { .. }))
+        .count()
+}
+
 #[test]
-fn damage_that_fails_a_snapshot_for_a_peer_is_reported() {
-    let mut cluster = placed(3, 1);
-    let (session, result) = (SessionId(1), Err(damage()));
-    cluster.input(NodeId(2), Input::ExportedChunk { session, result });
-    assert_eq!(cluster.status(NodeId(2)).damage.as_deref(), Some("a block"));
+fn a_repair_under_writes_leaves_the_replica_equal_to_its_peers() {
+    for seed in 0..6 {
+        let mut cluster = placed(3, seed);
+        let (sick, planned) = (cluster.leader(HELLO).unwrap(), leaders(&cluster));
+        let sound = NodeId(sick.0 % 3 + 1);
+        cluster.input(sick, report(&[HELLO]));
+        let mut number = 0;
+        while installs(&cluster) == 0 {
+            number += 1;
+            assert!(number < 1_000);
+            cluster.put(sound, "hello", &number.to_string());
+        }
+        cluster.input(sick, Input::Damage(None));
+        cluster.put(sound, "hello", "last");
+        cluster.run_for(Duration::from_secs(12));
+        let state = |node| cluster.servers[&node].storage.state(HELLO);
+        assert_eq!(state(sick), state(sound));
+        assert!(cluster.events.contains(&(sick, Event::StorageRepaired)));
+        assert_eq!(leaders(&cluster), planned);
+    }
+}
+
+#[test]
+fn a_repair_without_a_copy_or_room_says_so_and_erases_nothing() {
+    for (nodes, free_bytes, state) in [
+        (1, 2_000, RepairState::NoSource),
+        (3, 1_500, RepairState::NoRoom),
+    ] {
+        let (mut cluster, sick) = (placed(nodes, 1), NodeId(1));
+        cluster.put(sick, "hello", "world");
+        cluster.input(sick, Input::GroupBytes(vec![(HELLO, 600)]));
+        cluster.input(
+            sick,
+            Input::Space {
+                free_bytes,
+                reserve_bytes: 1_000,
+            },
+        );
+        cluster.input(sick, report(&[HELLO]));
+        cluster.run_for(Duration::from_secs(5));
+        assert_eq!(cluster.status(sick).repairs, [(HELLO, state)]);
+        assert_eq!(installs(&cluster), 0);
+        let value = cluster.get(sick, "hello", Consistency::StaleOk);
+        assert_eq!(value.as_deref(), Some("world"));
+    }
 }

@@ -19,7 +19,7 @@ fn cluster(nodes: u64, seed: u64) -> Cluster {
     });
     cluster.run_until(Duration::from_secs(20), "cluster version 3", |cluster| {
         let mut maps = (1..=nodes).map(|id| cluster.node(NodeId(id)).map());
-        maps.all(|map| map.is_some_and(|map| map.version == 3))
+        maps.all(|map| map.is_some_and(|map| map.version >= 3))
     });
     cluster.until_ready();
     for key in keys() {

@@ -633,6 +633,17 @@ impl Simulation {
             _ if call.is_write() => self.config.clients.patience_ms,
             _ => self.config.clients.read_patience_ms,
         });
+        self.send_call_within(caller, host, call, writes, timeout)
+    }
+
+    pub(crate) fn send_call_within(
+        &mut self,
+        caller: Caller,
+        host: usize,
+        call: Call,
+        writes: Option<GroupId>,
+        timeout: Duration,
+    ) -> RequestId {
         let arrives = self.now + self.config.links.delay.draw(&mut self.clients.prng);
         let request = self.clients.request(PendingCall {
             caller,

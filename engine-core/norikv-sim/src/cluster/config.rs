@@ -7,7 +7,7 @@ use norikv_testkit::{Delay, LinkFaults};
 use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::plan::{Action, Entry};
+use crate::cluster::plan::{Action, Disk, Entry, Incident};
 
 /// The whole configuration of a run: the same configuration gives the same run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,6 +153,16 @@ impl SimConfig {
         self.plan.iter().find_map(|entry| match entry.action {
             Action::NeverStarts { node } => Some(NodeId(node.into())),
             _ => None,
+        })
+    }
+
+    /// Whether the plan damages a table. Other runs save the time of the scrub.
+    pub(crate) fn damages_tables(&self) -> bool {
+        self.plan.iter().any(|entry| match entry.action {
+            Action::BitRot { disk, .. } | Action::LatentSector { disk, .. } => disk == Disk::Data,
+            Action::Incident { incident, .. } => incident == Incident::RottenTables,
+            Action::Misdirect { .. } => true,
+            _ => false,
         })
     }
 

@@ -69,7 +69,7 @@ impl SimConfig {
     }
 }
 
-/// Adds an incident to about two of three runs.
+/// Adds an incident to nearly every run.
 fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
     let node = 1 + draw(prng, config.nodes);
     let incident = match prng.below(40) {
@@ -87,6 +87,11 @@ fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
         }
         22 | 23 => Incident::DelayedWrite,
         26..=28 => Incident::LowSpace,
+        29..=31 => Incident::HungDisk,
+        32..=34 => Incident::RottenTables,
+        35 | 36 => Incident::SmallVolume,
+        37 | 38 => Incident::CutLink,
+        39 => Incident::NarrowLanes,
         _ => return,
     };
     let (at_ms, action) = (config.until_ms, Action::Incident { incident, node });

@@ -48,7 +48,11 @@ pub(crate) fn raft_messages(bytes: &[u8]) -> Vec<(GroupId, Message)> {
 
 fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
     let (_, rest) = postcard::take_from_bytes::<Envelope>(bytes).ok()?;
-    let (item, rest) = postcard::take_from_bytes::<u32>(rest).ok()?;
+    let (mut item, mut rest) = postcard::take_from_bytes::<u32>(rest).ok()?;
+    if item == SIZE {
+        // It only prepares the next item.
+        ((.., item), rest) = postcard::take_from_bytes::<(GroupId, u64, bool, u32)>(rest).ok()?;
+    }
     let kind = match item {
         RAFT => {
             let ((group, _, body), rest) =
@@ -84,3 +88,4 @@ fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
 
 const RAFT: u32 = 0;
 const SENT: u32 = 19;
+const SIZE: u32 = 23;

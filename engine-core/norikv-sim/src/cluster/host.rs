@@ -23,8 +23,8 @@ use norikv_node::io::Input;
 use norikv_node::node::Node;
 use norikv_node::ports::Storage;
 use norikv_node::{
-    Directory, DirectoryId, GroupLog, InitialCluster, Maintenance, PortError, ReplicatedLog,
-    RequestId, Router as _,
+    Directory, DirectoryId, GroupLog, InitialCluster, Maintenance, PortError, PortErrorKind,
+    ReplicatedLog, RequestId, Router as _,
 };
 use norikv_placement::{ClusterMap, NodeEntry};
 use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
@@ -54,6 +54,10 @@ pub(crate) struct Host {
     /// How many times slower than usual its disks are, and until when.
     pub(crate) disk_slowness: u32,
     pub(crate) disk_slow_until: Mono,
+    /// The worker whose calls of the disk do not return.
+    pub(crate) hung: Option<Worker>,
+    /// The size of its volume, if that is small.
+    pub(crate) volume_bytes: Option<u64>,
     /// The process stopped for a failure of its disk.
     pub(crate) halted: bool,
     /// It receives messages slowly until then.
@@ -102,6 +106,12 @@ pub(crate) struct Process {
     pub(crate) queues: Queues,
     /// When the node was last told the time of day.
     wall_updated_at: Option<Mono>,
+    /// When the call that hangs began, by the node's clock.
+    pub(crate) hung_since: Option<Mono>,
+    /// When the node is next told how long that call has waited; `None` until a call has hung.
+    pub(crate) disk_report_at: Option<Mono>,
+    /// How many of the next installs find no space.
+    pub(crate) installs_without_room: u64,
     /// Calls that are not answered yet.
     pub(crate) calls: BTreeSet<RequestId>,
 }
@@ -182,6 +192,8 @@ impl Host {
             paused_until: Mono::ZERO,
             disk_slowness: 1,
             disk_slow_until: Mono::ZERO,
+            hung: None,
+            volume_bytes: None,
             halted: false,
             receiver_slow_until: Mono::ZERO,
             full_until: Mono::ZERO,
@@ -273,6 +285,7 @@ impl Host {
                 level_base_bytes: config.storage.table_bytes * 4,
                 cache_bytes: 1 << 20,
                 manifest_bytes: 16 << 10,
+                scrub_bytes_per_second: SCRUB_BYTES_PER_SECOND * u64::from(config.damages_tables()),
                 ..nori_lsm::Options::default()
             },
             placement,
@@ -323,6 +336,9 @@ impl Host {
             storage,
             queues: Queues::default(),
             wall_updated_at: None,
+            hung_since: None,
+            disk_report_at: None,
+            installs_without_room: 0,
             calls: BTreeSet::new(),
         });
         self.generation += 1;
@@ -357,11 +373,17 @@ impl Host {
         self.clock.wall()
     }
 
-    /// The report of its free space. Its disks have no size until they are full for the first time.
+    /// The report of its free space. Most disks have no size until they are full for the first time.
     pub(crate) fn space(&self, now: Mono) -> Option<Input> {
-        (self.full_until > Mono::ZERO).then_some(Input::Space {
-            free_bytes: if now < self.full_until { 0 } else { 1 << 30 },
-            reserve_bytes: 16 << 20,
+        let free_bytes = match self.volume_bytes {
+            Some(bytes) => bytes.saturating_sub(self.data_disk.used()),
+            None if self.full_until == Mono::ZERO => return None,
+            None if now < self.full_until => 0,
+            None => 1 << 30,
+        };
+        Some(Input::Space {
+            free_bytes,
+            reserve_bytes: RESERVE_BYTES,
         })
     }
 
@@ -439,6 +461,7 @@ impl Host {
             self.data_disk.restart();
         }
         self.deadline = None;
+        self.hung = None;
         self.paused_until = Mono::ZERO;
         self.connected.clear();
     }
@@ -454,6 +477,15 @@ impl Process {
             self.wall_updated_at = Some(local);
         }
         due
+    }
+
+    /// The measurement of the disk, if the node is due to get one.
+    pub(crate) fn disk_wait(&mut self, local: Mono) -> Option<Input> {
+        let due = self.disk_report_at.as_mut().filter(|at| **at <= local)?;
+        *due = local + DISK_REPORT_INTERVAL;
+        Some(Input::DiskWait(
+            local.since(self.hung_since.unwrap_or(local)),
+        ))
     }
 
     /// Runs a worker once over its waiting tasks.
@@ -481,10 +513,24 @@ impl Process {
             }
             Worker::Read => {
                 let task = self.queues.read.pop_front();
-                worked.inputs.extend(task.map(|task| self.read.run(&task)));
+                let answer = task.map(|task| self.read.run(&task));
+                self.queues.maintain |=
+                    matches!(answer, Some(Input::ReadDone { result: Err(_), .. }));
+                worked.inputs.extend(answer);
             }
             Worker::Snapshot => {
-                if let Some(task) = self.queues.snapshot.pop_front() {
+                if let Some(mut task) = self.queues.snapshot.pop_front() {
+                    if let SnapshotTask::Install { session, .. } = task
+                        && self.installs_without_room > 0
+                    {
+                        self.installs_without_room -= 1;
+                        task = SnapshotTask::Abandon { session };
+                        worked.inputs.push(Input::Installed {
+                            session,
+                            result: Err(PortError::new(PortErrorKind::NoSpace, "no room")),
+                            time: WallMs(0),
+                        });
+                    }
                     worked.inputs.extend(self.snapshot.run(&task));
                     self.queues.maintain = true;
                 }
@@ -564,7 +610,7 @@ impl Worker {
 }
 
 fn other(error: norikv_node::Error) -> PortError {
-    PortError::new(norikv_node::PortErrorKind::Other, format!("{error}"))
+    PortError::new(PortErrorKind::Other, format!("{error}"))
 }
 
 /// Whether groups forget idempotency keys within seconds. Then only the age in a call keeps a
@@ -587,3 +633,8 @@ const JOB_BYTES: u64 = 64 << 10;
 pub(crate) const REMEMBERED_KEYS_MAX: u32 = 8;
 /// Short, so that a run sees several rounds.
 const SCRUB_INTERVAL: Duration = Duration::from_millis(100);
+/// A table in every 100 ms.
+const SCRUB_BYTES_PER_SECOND: u64 = 2_560 << 10;
+/// As on a native host.
+const DISK_REPORT_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const RESERVE_BYTES: u64 = 16 << 20;

@@ -6,8 +6,11 @@
 
 mod commands;
 mod delays;
+mod disks;
+mod links;
 mod machines;
 mod recovery;
+mod service;
 mod space;
 mod watches;
 
@@ -36,6 +39,11 @@ impl Simulation {
                 Incident::DelayedWrite => Self::delay_write,
                 Incident::CutOffWatch => Self::watch_while_cut_off,
                 Incident::LowSpace => Self::run_low_on_space,
+                Incident::HungDisk => Self::hang_disk,
+                Incident::RottenTables => Self::rot_tables,
+                Incident::SmallVolume => Self::join_with_small_volume,
+                Incident::CutLink => Self::cut_one_link,
+                Incident::NarrowLanes => Self::narrow_lanes,
                 Incident::Recovery => continue,
             };
             if self.prepare_incident(host) {

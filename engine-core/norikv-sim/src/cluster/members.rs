@@ -50,7 +50,8 @@ impl Simulation {
             if id >= next {
                 return;
             }
-            let host = Host::new(id, &self.config, &mut self.prng);
+            let mut host = Host::new(id, &self.config, &mut self.prng);
+            host.volume_bytes = self.operator.next_volume_bytes.take();
             self.hosts.push(host);
             self.operator.counters.joined += 1;
             let broken = self.nemesis.left_broken.iter();

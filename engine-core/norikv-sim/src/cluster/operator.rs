@@ -32,6 +32,8 @@ pub(crate) struct Operator {
     pub(crate) prng: Prng,
     /// How many nodes the visitor of the page has invited.
     pub(crate) invitations: u32,
+    /// The size of the next invited node's volume, if that is small.
+    pub(crate) next_volume_bytes: Option<u64>,
     /// The results of the calls that an incident waits for.
     pub(crate) results: BTreeMap<RequestId, CallResult>,
     /// Groups in which a change may be in progress, and the time by which it must have finished.
@@ -83,6 +85,7 @@ impl Operator {
             enabled: faults.any(FaultKind::is_operators) || config.absent_founder().is_some(),
             prng: Prng::new(config.seed ^ OPERATOR),
             invitations: 0,
+            next_volume_bytes: None,
             results: BTreeMap::new(),
             busy: BTreeMap::new(),
             incomplete: BTreeSet::new(),

@@ -174,7 +174,10 @@ impl Simulation {
         let id = self.hosts[host].id;
         let task = route(output);
         match task {
-            Task::Send { to, lane, frame } => self.send(host, to, Some(lane), frame),
+            Task::Send { to, lane, frame } => match &mut self.backlog {
+                Some(backlog) if lane == Lane::Forward => backlog.push((host, to, frame)),
+                _ => self.send(host, to, Some(lane), frame),
+            },
             Task::Datagram { to, packet } => self.send(host, to, None, packet),
             Task::Reply { request, result } => self.reply(host, request, result),
             Task::Event(event) => {

@@ -253,6 +253,18 @@ pub enum Incident {
     Recovery,
     /// The node falls below its reserve of space, is killed, starts, and gets room again.
     LowSpace,
+    /// The node's syncs, applies, reads or flushes do not return, for a while or for good. Sometimes
+    /// most nodes hang alike.
+    HungDisk,
+    /// Bits flip in the node's tables. Another node may rot too or be dead, or the node is killed
+    /// during its repair.
+    RottenTables,
+    /// A node with a small volume joins, and gets more room later.
+    SmallVolume,
+    /// One link of the node is down, both ways or one way, under load or while the groups sleep.
+    CutLink,
+    /// The lanes for forwarded requests take few frames, while a burst of calls arrives at the node.
+    NarrowLanes,
 }
 
 /// Which disk of a node.

@@ -8,6 +8,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use bytes::Bytes;
 use norikv_node::adapters::PlacementRouter;
 use norikv_node::io::Input;
 use norikv_node::{Directory, PortErrorKind, Router};
@@ -49,6 +50,8 @@ pub struct Simulation {
     pub(crate) steps: u64,
     pub(crate) hosts: Vec<Host>,
     pub(crate) network: Network<Packet>,
+    /// While the forward lanes are narrow: the frames that wait, with sender and receiver.
+    pub(crate) backlog: Option<Vec<(usize, NodeId, Bytes)>>,
     pub(crate) schedule: Schedule<SimEvent>,
     pub(crate) prng: Prng,
     pub(crate) router: PlacementRouter,
@@ -159,6 +162,7 @@ impl Simulation {
             steps: 0,
             hosts,
             network: Network::new(config.links, prng.fork()),
+            backlog: None,
             schedule: Schedule::new(),
             tags: Tags::new(|key| router.group_of(router.shard_of(key))),
             router,
@@ -363,6 +367,10 @@ impl Simulation {
                 process.node.handle_input(local, space);
             }
         }
+        if let Some(wait) = process.disk_wait(local) {
+            self.trace.input(self.now, id, &wait);
+            process.node.handle_input(local, wait);
+        }
         process.node.handle_input(local, input);
         if !machine.input_cost.is_zero() {
             let busy_until = self.now + machine.input_cost;
@@ -443,10 +451,14 @@ impl Simulation {
         if machine.generation != generation {
             return;
         }
-        machine.read_clock(self.now);
+        let local = machine.read_clock(self.now);
         let Some(process) = &mut machine.process else {
             return;
         };
+        if machine.hung == Some(worker) {
+            (process.hung_since, process.disk_report_at) = (Some(local), Some(local));
+            return;
+        }
         process.queues.busy &= !worker.bit();
         let worked = process.work(worker);
         for input in worked.inputs {

@@ -119,6 +119,9 @@ impl Simulation {
             };
             let status = process.node.status();
             if self.nemesis.left_broken.is_empty() {
+                if let Some(damage) = &status.damage {
+                    return Some(format!("{} has not repaired {damage}", host.id));
+                }
                 let doubted = status
                     .members
                     .iter()

@@ -462,4 +462,29 @@ pub enum Violation {
         /// The index at which the value was written.
         index: LogIndex,
     },
+    /// While each group has a majority of voters with sound disks that reach each other, every key
+    /// serves again within 10 s.
+    #[error("{group} has a sound majority, but does not serve at {node} 10 s after the fault")]
+    Outage {
+        /// The node that was asked.
+        node: NodeId,
+        /// The group.
+        group: GroupId,
+    },
+    /// If the health model says that all is well, and no fault began in the last 10 s, every key
+    /// takes a write and a read.
+    #[error("the health model says that all is well, but {group} does not serve at {node}")]
+    OutageUnreported {
+        /// The node that was asked.
+        node: NodeId,
+        /// The group.
+        group: GroupId,
+    },
+    /// Every forwarded request gets its answer or a refusal, unless the network lost it or a node
+    /// stopped.
+    #[error("a call at {node} got no answer, although no frame was lost")]
+    ForwardedLost {
+        /// The node that was asked.
+        node: NodeId,
+    },
 }

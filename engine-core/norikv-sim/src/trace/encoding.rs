@@ -10,12 +10,13 @@ use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Debug;
+use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_node::command::Decided;
 use norikv_node::io::{Input, Output};
-use norikv_node::ports::Query;
+use norikv_node::ports::{Damage, Query};
 use norikv_node::{
     Chunk, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId, SessionId,
 };
@@ -96,6 +97,11 @@ impl Encode for Input {
             Self::Wall(wall) => put!(out; 23_u8, wall),
             Self::Expiring { group, at } => put!(out; 25_u8, group, at),
             Self::LogIdle => put!(out; 26_u8),
+            Self::DiskWait(wait) => put!(out; 27_u8, wait),
+            Self::Congested { peer, is_congested } => put!(out; 28_u8, peer, is_congested),
+            Self::Damage(damage) => put!(out; 29_u8, damage),
+            Self::NotApplied { group, entries, error } => put!(out; 30_u8, group, entries, error),
+            Self::GroupBytes(bytes) => put!(out; 31_u8, bytes),
             other => unknown(other),
         }
     }
@@ -274,7 +280,7 @@ by_serde! {
     Consistency, Expect, Member, Page, StepAnswer, Transaction, WatchEvent,
     EditPlan, EditResult, Listing, Walk, Walked, BTreeSet<(GroupId, LogIndex)>,
     Chunk, Decided, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId,
-    SessionId,
+    SessionId, Damage, Duration, (GroupId, u64),
 }
 
 impl<T: Encode> Encode for Option<T> {

@@ -38,6 +38,27 @@ fn a_node_below_its_reserve_stops_only_new_data() {
 }
 
 #[test]
+fn every_key_serves_seconds_after_a_disk_hangs() {
+    passes(Incident::HungDisk, 12);
+}
+
+#[test]
+fn rotten_tables_are_replaced_on_two_nodes_beside_a_dead_one_and_through_a_crash() {
+    passes(Incident::RottenTables, 24);
+}
+
+#[test]
+fn a_node_takes_replicas_only_once_it_has_room() {
+    passes(Incident::SmallVolume, 5);
+}
+
+#[test]
+fn every_key_serves_across_a_cut_link_and_through_narrow_lanes() {
+    passes(Incident::CutLink, 10);
+    passes(Incident::NarrowLanes, 5);
+}
+
+#[test]
 fn a_delayed_write_is_applied_once() {
     passes(Incident::DelayedWrite, 16);
 }

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use norikv_api::next_step;
+use norikv_api::{RepairBody, WaitingMoveBody, next_step};
 use norikv_node::health::{Condition, GroupHealth};
+use norikv_protocol::RepairState;
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
 
 use super::{Survey, name_groups, name_nodes};
@@ -71,8 +72,14 @@ impl Survey {
         let full = full.map(|(node, _)| self.full_disk(NodeId(*node)));
         let links = self.cut_links.iter().map(|ends| Some(self.cut_link(*ends)));
         let damaged = self.damage.iter();
-        let damaged = damaged.map(|(node, damage)| Some(self.damaged_table(*node, damage)));
-        let disks = damaged.chain([self.stalled_disks()]).chain(full);
+        let damaged =
+            damaged.map(|(node, (found, repairs))| Some(damaged_table(*node, found, repairs)));
+        let small = self.waiting_moves.iter();
+        let small = small.map(|(node, moves)| waiting_moves(*node, moves));
+        let disks = small
+            .chain(damaged)
+            .chain([self.stalled_disks()])
+            .chain(full);
         let machines = links.chain(disks);
         machines.chain(problems).flatten().collect()
     }
@@ -91,33 +98,6 @@ impl Survey {
             place: format!("nodes {} and {}", ends[0].0, ends[1].0),
             found: "they do not reach each other".to_owned(),
             remedy: format!("let UDP pass between them in both directions{until_then}"),
-        }
-    }
-
-    fn damaged_table(&self, node: u64, damage: &str) -> Problem {
-        let groups = self.groups.iter();
-        let last_copies = groups.filter(|own| own.has_only_damaged_peers(NodeId(node)));
-        let last_copies = Vec::from_iter(last_copies.map(|own| own.group));
-        let remedy = if last_copies.is_empty() {
-            let first = if self.may_stop(node).lasting {
-                "first follow the advice of `norikv cluster may-stop`; "
-            } else {
-                ""
-            };
-            format!(
-                "{first}once `norikv cluster may-stop {node}` allows it, stop this node, move its folder `store` aside, and start it; its peers fill it again"
-            )
-        } else {
-            format!(
-                "no undamaged node holds {}, so keep every folder; save the keys that `norikv export --prefix` can read, and restore a backup into a new cluster",
-                name_groups(last_copies)
-            )
-        };
-        Problem {
-            check: "disk",
-            place: name_nodes([node]),
-            found: format!("a table is damaged: {damage}"),
-            remedy,
         }
     }
 
@@ -162,6 +142,52 @@ impl Survey {
     }
 }
 
+fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
+    let groups_in = |state: RepairState| {
+        let own = repairs.iter().filter(|own| own.state == state.word());
+        let groups = Vec::from_iter(own.map(|own| GroupId(own.group)));
+        (!groups.is_empty()).then(|| name_groups(groups))
+    };
+    let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
+        format!(
+            "no peer delivers {groups}, so start the nodes that are away; without a sound copy keep every folder, save what `norikv export --prefix` can read, and restore a backup into a new cluster"
+        )
+    } else if let Some(groups) = groups_in(RepairState::NoRoom) {
+        format!(
+            "there is no room for a copy of {groups}; enlarge the disk, or once `norikv cluster may-stop {node}` allows it, stop this node, remove its folder `store`, and start it"
+        )
+    } else {
+        let groups = groups_in(RepairState::Pending).unwrap_or_else(|| "it".to_owned());
+        format!("wait while the node repairs {groups}; if this recurs, replace its disk")
+    };
+    Problem {
+        check: "disk",
+        place: name_nodes([node]),
+        found: format!("a table is damaged: {found}"),
+        remedy,
+    }
+}
+
+fn waiting_moves(node: u64, moves: &[WaitingMoveBody]) -> Option<Problem> {
+    // Each move counts the free space as its own.
+    let (first, others) = moves.split_first()?;
+    let others = others.iter().map(|own| own.bytes);
+    let missing_bytes = others.fold(first.missing_bytes, u64::saturating_add);
+    let groups = BTreeSet::from_iter(moves.iter().map(|own| GroupId(own.group)));
+    Some(Problem {
+        check: "disk",
+        place: name_nodes([node]),
+        found: format!(
+            "it lacks {} MiB for its replicas of {}, so those moves wait",
+            missing_bytes.div_ceil(1 << 20),
+            name_groups(groups)
+        ),
+        remedy: format!(
+            "enlarge its disk, run `norikv cluster drain {node}`, or give it a lower `weight` in its norikv.toml and restart it"
+        ),
+    })
+}
+
 fn problem(groups: &[&GroupHealth], found: &str, remedy: &str) -> Option<Problem> {
     let missing: BTreeSet<_> = groups.iter().flat_map(|own| own.missing()).collect();
     let missing: Vec<String> = missing.iter().map(|node| node.0.to_string()).collect();
@@ -174,4 +200,30 @@ fn problem(groups: &[&GroupHealth], found: &str, remedy: &str) -> Option<Problem
         },
         remedy: remedy.to_owned(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use norikv_protocol::WaitingMove;
+
+    use super::*;
+
+    #[test]
+    fn advice_for_damage_names_the_groups_that_cannot_be_repaired() {
+        let advice = |state| {
+            let repairs = [(GroupId(2), RepairState::Pending), (GroupId(5), state)];
+            damaged_table(1, "a bad block", &repairs.map(RepairBody::from)).remedy
+        };
+        assert!(advice(RepairState::Pending).contains("repairs groups 2 5;"));
+        assert!(advice(RepairState::NoSource).contains("no peer delivers group 5,"));
+        assert!(advice(RepairState::NoRoom).contains("no room for a copy of group 5;"));
+    }
+
+    #[test]
+    fn waiting_moves_count_the_free_space_once() {
+        let waiting = |group| WaitingMove::new(GroupId(group), NodeId(4), 10 << 20, 3 << 20).into();
+        let problem = waiting_moves(4, &[waiting(0), waiting(1)]).expect("a problem");
+        assert!(problem.found.contains("lacks 13 MiB"), "{problem}");
+        assert!(problem.remedy.contains("`norikv cluster drain 4`"));
+    }
 }

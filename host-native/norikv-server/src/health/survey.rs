@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use futures::future::select_all;
-use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody};
+use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody, RepairBody, WaitingMoveBody};
 use norikv_client::{Client, Error};
 use norikv_node::health::{Condition, GroupHealth, cut_links};
 use norikv_types::NodeId;
@@ -28,8 +28,10 @@ pub(crate) struct Survey {
     pub(crate) disks: Vec<(u64, DiskBody)>,
     /// The nodes whose disks are stalled, and for how long.
     pub(crate) stalls: BTreeMap<u64, Duration>,
-    /// The nodes that have found damage in their tables, and the first of it.
-    pub(crate) damage: BTreeMap<u64, String>,
+    /// The nodes with damaged tables: the damage, and the groups that await their repair.
+    pub(crate) damage: BTreeMap<u64, (String, Vec<RepairBody>)>,
+    /// The moves that wait for space, by the node that lacks it.
+    pub(crate) waiting_moves: BTreeMap<u64, Vec<WaitingMoveBody>>,
     /// The pairs of nodes that answer, but do not reach each other.
     pub(crate) cut_links: Vec<[NodeId; 2]>,
     pub(crate) groups: Vec<GroupHealth>,
@@ -102,7 +104,8 @@ impl Survey {
     fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
         let (mut rivals, mut seconds_ahead) = (BTreeSet::new(), BTreeMap::new());
-        let mut statuses = Vec::new();
+        let (mut statuses, mut damage) = (Vec::new(), BTreeMap::new());
+        let mut waiting_moves = BTreeMap::<_, Vec<_>>::new();
         for (node, (report, clock)) in reports {
             if !has_member(&seen, node) {
                 let theirs = report.view.members.iter().map(|own| own.node);
@@ -110,6 +113,10 @@ impl Survey {
                 continue;
             }
             statuses.push(status_of_report(&report));
+            damage.extend(report.damage.map(|found| (node, (found, report.repairs))));
+            for own in report.waiting_moves {
+                waiting_moves.entry(own.to).or_default().push(own);
+            }
             clocks.extend(clock);
             seconds_ahead.extend(report.seconds_ahead);
             disks.extend(report.disk.map(|disk| (node, disk)));
@@ -122,10 +129,9 @@ impl Survey {
         }
         let stalls = statuses.iter();
         let stalls = stalls.filter_map(|own| Some((own.node.0, own.disk_stall?)));
-        let damage = statuses.iter();
-        let damage = damage.filter_map(|own| Some((own.node.0, own.damage.clone()?)));
         Self {
-            damage: damage.collect(),
+            damage,
+            waiting_moves,
             groups: GroupHealth::of_all(&statuses),
             stalls: stalls.collect(),
             cut_links: cut_links(&statuses),

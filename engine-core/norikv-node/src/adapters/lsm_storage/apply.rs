@@ -7,7 +7,7 @@ use nori_raft::Entry;
 use norikv_protocol::WatchEvent;
 use norikv_types::GroupId;
 
-use super::errors::from_lsm;
+use super::errors::from_read;
 use super::indexer::{IndexState, IndexWriter};
 use super::lsm_view::LsmView;
 #[cfg(feature = "mutants")]
@@ -81,7 +81,9 @@ impl Inner {
         {
             batch.put(&index_mark_key(group), record);
         }
-        let seqno = self.lsm.write(batch).map_err(from_lsm)?;
+        // A write steps compactions if they are behind.
+        let written = self.lsm.write(batch);
+        let seqno = written.map_err(|error| from_read(&self.lsm, error))?;
         replica.positions.lock().applied(seqno, record);
         self.histories.update(group, |history| {
             history.add(events.drain(..), record.applied.index);

@@ -3,7 +3,7 @@
 use alloc::string::ToString;
 
 use nori_env::{IoError, IoErrorKind};
-use nori_lsm::Error;
+use nori_lsm::{Error, Lsm};
 
 use crate::{PortError, PortErrorKind};
 
@@ -25,6 +25,12 @@ pub(super) fn from_lsm(error: Error) -> PortError {
         _ => PortErrorKind::Other,
     };
     PortError::new(kind, error.to_string())
+}
+
+/// Converts the error of a call that reads tables, and sets the damaged ones aside.
+pub(super) fn from_read(lsm: &Lsm, error: Error) -> PortError {
+    lsm.set_aside(&error);
+    from_lsm(error)
 }
 
 /// Converts an error of the store below the LSM.

@@ -18,14 +18,14 @@ use nori_lsm::WriteBatch;
 use norikv_types::{GroupId, LogIndex, ShardId};
 
 use super::Inner;
-use super::errors::from_lsm;
+use super::errors::from_read;
 use super::lsm_view::LsmView;
-use crate::PortError;
 use crate::state_machine::{
     Cursor as _, GroupRecord, StateView as _, data_range, encode_group, group_record,
     index_mark_key, index_prefix, index_range, is_indexed, needs_index, split_data_key,
     write_index_entry,
 };
+use crate::{PortError, PortErrorKind};
 
 /// What memory holds of a group's index.
 #[derive(Debug)]
@@ -77,14 +77,17 @@ impl GroupIndex {
             let is_empty = view.range(range.start, range.end).next()?.is_none();
             Ok::<_, PortError>(is_empty)
         };
-        let state = if !needs_index(shards) {
-            IndexState::Unneeded
-        } else if is_indexed(view, group, record)?
-            || record.applied.index == LogIndex(0) && is_new()?
-        {
-            IndexState::Complete
-        } else {
-            IndexState::Stale
+        let is_complete = || {
+            Ok::<_, PortError>(
+                is_indexed(view, group, record)?
+                    || record.applied.index == LogIndex(0) && is_new()?,
+            )
+        };
+        let state = match needs_index(shards).then(is_complete) {
+            None => IndexState::Unneeded,
+            Some(Ok(true)) => IndexState::Complete,
+            Some(Err(error)) if error.kind != PortErrorKind::Corrupt => return Err(error),
+            Some(_) => IndexState::Stale,
         };
         Ok(Self {
             needs_steps: AtomicBool::new(state == IndexState::Stale),
@@ -161,7 +164,7 @@ impl Inner {
                 let mut entries =
                     LsmView::new(&self.lsm).range(range.start.clone(), range.end.clone());
                 if entries.next()?.is_some() {
-                    self.lsm.clear(range).map_err(from_lsm)?;
+                    (self.lsm.clear(range)).map_err(|error| from_read(&self.lsm, error))?;
                 }
                 *state = IndexState::Building(data_range(&self.shards(group)).start);
                 return Ok(());
@@ -181,10 +184,23 @@ impl Inner {
         if step.next.is_none() {
             (step.batch).put(&index_mark_key(group), &encode_group(step.record));
         }
-        self.lsm.write(step.batch).map_err(from_lsm)?;
+        (self.lsm.write(step.batch)).map_err(|error| from_read(&self.lsm, error))?;
         let next = step.next.map_or(IndexState::Complete, IndexState::Building);
         replica.index.set(&mut state, next);
         Ok(())
+    }
+
+    /// Deletes the index of `group`, so that it is built again. Returns false during a replacement.
+    pub(super) fn drop_index(&self, group: GroupId) -> Result<bool, nori_lsm::Error> {
+        let index = &self.replica(group).index;
+        let mut state = index.state.lock();
+        match *state {
+            IndexState::Suspended => return Ok(false),
+            IndexState::Unneeded => return Ok(true),
+            _ => self.lsm.clear(index_range(group))?,
+        };
+        index.set(&mut state, IndexState::Stale);
+        Ok(true)
     }
 
     fn read_step(&self, group: GroupId, from: &Bytes) -> Result<Step, PortError> {

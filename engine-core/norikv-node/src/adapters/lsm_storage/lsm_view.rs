@@ -8,7 +8,7 @@ use nori_lsm::{Iter, Lsm, Snapshot};
 use crate::state_machine::{Cursor, StateView};
 use crate::{PortError, PortErrorKind};
 
-use super::errors::from_lsm;
+use super::errors::from_read;
 
 /// An LSM and one of its snapshots.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(super) struct LsmView<'a> {
 }
 
 /// A cursor over a range of a snapshot.
-pub(super) struct LsmCursor(Iter);
+pub(super) struct LsmCursor(Iter, Lsm);
 
 impl<'a> LsmView<'a> {
     /// The store as it is now.
@@ -61,24 +61,25 @@ impl StateView for LsmView<'_> {
             Some(snapshot) => self.lsm.get_at(key, snapshot),
             None => self.lsm.get(key),
         }
-        .map_err(from_lsm)
+        .map_err(|error| from_read(self.lsm, error))
     }
 
     fn range(&self, from: Bytes, to: Bytes) -> LsmCursor {
-        LsmCursor(match &self.snapshot {
+        let iter = match &self.snapshot {
             Some(snapshot) => self.lsm.iter(from..to, snapshot),
             None => self.lsm.iter(from..to, &self.lsm.snapshot()),
-        })
+        };
+        LsmCursor(iter, self.lsm.clone())
     }
 }
 
 impl Cursor for LsmCursor {
     fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
-        self.0.next().map_err(from_lsm)
+        self.0.next().map_err(|error| from_read(&self.1, error))
     }
 
     fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
-        self.0.prev().map_err(from_lsm)
+        self.0.prev().map_err(|error| from_read(&self.1, error))
     }
 
     fn key_after_range(&self) -> Option<Bytes> {

@@ -12,6 +12,7 @@ use norikv_types::{GroupId, LogIndex, Mutant, breaks};
 
 use super::lsm_view::LsmCursor;
 use crate::PortError;
+use crate::ports::Damage;
 use crate::state_machine::{Cursor as _, GroupRecord, slot_ranges, timer_range};
 
 /// Lets a watch continue across a snapshot, although the events in between are missing.
@@ -57,4 +58,15 @@ pub(super) fn skip_metadata(
         item = metadata.next()?;
     }
     Ok(item)
+}
+
+/// Discards a damaged table although a group still has records in it.
+pub(super) fn drops_damaged_table_early() -> bool {
+    breaks(Mutant::DamagedTableDroppedEarly)
+}
+
+/// Fails the background work once a table is damaged.
+pub(super) fn halt_on_damage(damage: Option<Damage>) -> Result<(), PortError> {
+    let fatal = damage.filter(|_| breaks(Mutant::DamageHaltsNode));
+    fatal.map_or(Ok(()), |damage| Err(damage.error))
 }

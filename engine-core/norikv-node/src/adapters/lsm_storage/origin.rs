@@ -12,8 +12,11 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use nori_lsm::Lsm;
 use norikv_types::{GroupId, LogIndex, Term, Version};
 
+use super::lsm_view::LsmView;
+use crate::state_machine::StateView as _;
 use crate::{Origin, PortError, PortErrorKind};
 
 /// The record of `group`.
@@ -42,6 +45,11 @@ pub(super) fn encode(origin: Origin) -> Option<Bytes> {
             Some([&[FORMAT, SINCE][..], &term, &index].concat().into())
         }
     }
+}
+
+pub(super) fn read(lsm: &Lsm, group: GroupId) -> Result<Origin, PortError> {
+    let stored = LsmView::new(lsm).get(&origin_key(group))?;
+    decode(group, stored.as_deref())
 }
 
 /// # Errors

@@ -151,7 +151,8 @@ impl Staging for LsmStaging {
         };
         let replaced = self.inner.replace(&[self.group], ranges, items, record);
         match (replaced, failed) {
-            (Ok(()), None) => {
+            (Ok(seqno), None) => {
+                *replica.replaced_at.lock() = seqno;
                 self.inner.expiry_filter.flushed(self.group, record.stamp);
                 Ok(())
             }

@@ -10,10 +10,12 @@ use alloc::vec::Vec;
 use norikv_protocol::MemberState;
 use norikv_types::{GroupId, NodeId};
 
-use super::{Changes, FOREVER, Step, next_step};
+use super::{Changes, FOREVER, Step, next_step, waiting_move};
 use crate::parts::context::Context;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
+#[cfg(feature = "mutants")]
+use crate::parts::mutants;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::parts::requests::{Client, NewRequest};
 use crate::wire::Work;
@@ -82,7 +84,10 @@ impl Changes {
             return Step::Done;
         }
         let can_lead = |node: &&NodeId| can_lead(cx, liveness, replica, **node);
-        if liveness.stalled_since().is_some() {
+        let is_stalled = liveness.stalled_since().is_some();
+        #[cfg(feature = "mutants")]
+        let is_stalled = is_stalled && !mutants::stalled_leader_stays();
+        if is_stalled {
             // An election needs durable votes. Without a sound majority nobody would win it.
             let voters = configuration.voters();
             if !liveness.has_sound_majority(cx, voters) {
@@ -104,6 +109,9 @@ impl Changes {
             if let Some(node) = sound.find(can_lead) {
                 return Step::TransferLeadership(*node);
             }
+        }
+        if waiting_move(cx, liveness, map, replica).is_some() {
+            return Step::Done;
         }
         let members = configuration.members().into_iter();
         let extra = members.filter(|node| !plan.contains(node) && *node != own);

@@ -121,7 +121,7 @@ impl NodeMetrics {
             )?,
             store_damaged: gauge(
                 "norikv_store_damaged",
-                "1 once a read or the scrub has found a damaged table on this node.",
+                "1 while this node has a damaged table that is not repaired yet.",
             )?,
             clock_ahead: gauge(
                 "norikv_clock_ahead_seconds",
@@ -204,6 +204,7 @@ impl NodeMetrics {
             }
             Event::Misuse { .. } => self.misuse.add(1),
             Event::StorageDamaged(_) => self.store_damaged.set(1),
+            Event::StorageRepaired => self.store_damaged.set(0),
             Event::Member(_)
             | Event::Settled(_)
             | Event::MapFounded

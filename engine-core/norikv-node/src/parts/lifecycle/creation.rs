@@ -45,6 +45,34 @@ impl Lifecycle {
         is_lacking && cx.has_group(group) && !self.transitions.contains_key(&group)
     }
 
+    /// Follows an invitation, unless it is late or the replica does not fit. The leader repeats it.
+    pub(crate) fn accept_invitation(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+        since: Version,
+    ) {
+        let mut size = cx.volumes.announced(group);
+        // The free space does not show the replicas that are still being filled.
+        for other in &cx.volumes.announced {
+            let is_filling = match replicas.get(other.group) {
+                Some(own) => own.applied.index < own.bookkeeping().member_since,
+                None => matches!(
+                    self.transitions.get(&other.group),
+                    Some(Transition::Joining { .. } | Transition::Starting { .. })
+                ),
+            };
+            if is_filling {
+                size.bytes = size.bytes.saturating_add(other.bytes);
+            }
+        }
+        let fits = cx.volumes.missing_bytes(cx.config.id, size) == 0;
+        if fits && !self.is_late_invitation(cx, group, since.index) {
+            self.create_empty(cx, group, since);
+        }
+    }
+
     /// Starts to create an empty replica, which belongs to its group from `since` on.
     pub(crate) fn create_empty(&mut self, cx: &mut Context, group: GroupId, since: Version) {
         self.transitions

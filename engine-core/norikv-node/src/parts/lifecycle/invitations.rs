@@ -12,6 +12,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Version};
 use super::Lifecycle;
 use crate::parts::context::Context;
 use crate::parts::founding::Founding;
+use crate::parts::map::MapCopy;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::Item;
 use crate::{Event, Lane};
@@ -94,7 +95,7 @@ impl Lifecycle {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        founding: &Founding,
+        (founding, map): (&Founding, &MapCopy),
         read: raft::ReadId,
     ) -> bool {
         let Some(Invitation { group, node, boot }) = self.invitations.by_read.remove(&read) else {
@@ -118,6 +119,11 @@ impl Lifecycle {
             } else {
                 Item::Join { group, index, boot }
             };
+            if founding.reads(node, Item::SIZE) {
+                let is_needed = configuration.is_some_and(|it| map.lacks_voters(cx, group, it));
+                let size = cx.volumes.size_of(group, is_needed);
+                cx.frames.push(node, Lane::Control, &Item::Size(size));
+            }
             cx.frames.push(node, Lane::Control, &item);
         }
         true

@@ -8,27 +8,20 @@ use norikv_types::NodeId;
 
 use super::Liveness;
 use crate::parts::context::Context;
-use crate::{Event, PortError, PortErrorKind};
+use crate::{Event, PortError};
 
 impl Liveness {
-    /// Notes damage in this node's storage. The next poll of the map hands its leaderships over.
-    pub(crate) fn note_damage(&mut self, cx: &mut Context, error: &PortError) {
-        if self.damage.is_none() {
-            self.damage = Some(error.clone());
-            cx.emit_event(Event::StorageDamaged(error.clone()));
+    /// Sets the damage in this node's storage. The next poll of the map hands its leaderships over.
+    pub(crate) fn set_damage(&mut self, cx: &mut Context, damage: Option<&PortError>) {
+        match (&self.damage, damage) {
+            (None, Some(error)) => cx.emit_event(Event::StorageDamaged(error.clone())),
+            (Some(_), None) => cx.emit_event(Event::StorageRepaired),
+            _ => {}
         }
+        self.damage = damage.cloned();
     }
 
-    /// Notes the damage that a lookup or an export has met, if it has.
-    pub(crate) fn note_outcome<T>(&mut self, cx: &mut Context, result: &Result<T, PortError>) {
-        if let Err(error) = result
-            && error.kind == PortErrorKind::Corrupt
-        {
-            self.note_damage(cx, error);
-        }
-    }
-
-    /// The first damage that this node has found since its start.
+    /// Damage in this node's storage that is not repaired yet.
     pub(crate) const fn damage(&self) -> Option<&PortError> {
         self.damage.as_ref()
     }

@@ -24,9 +24,11 @@ impl Action {
         #[cfg(feature = "mutants")]
         let term = mutants::term_of_other_entry(decided).unwrap_or(term);
         match decided {
-            Some(decided) if decided.version.term == term => {
-                Self::Finish(answer_of(&decided.outcome))
-            }
+            Some(decided) if decided.version.term == term => match &decided.outcome {
+                // A repair has put the storage ahead of the log.
+                Outcome::Skipped => Self::COVERED_BY_SNAPSHOT,
+                outcome => Self::Finish(answer_of(outcome)),
+            },
             Some(_) => Self::Retry,
             None => Self::COVERED_BY_SNAPSHOT,
         }

@@ -175,6 +175,10 @@ impl Requests {
                 && !pending.work.is_local()
                 && pending.attempts < DAMAGED_ATTEMPTS_MAX
                 && plan.any(|node| liveness.is_undamaged_peer(cx, *node));
+            #[cfg(feature = "mutants")]
+            if mutants::fails_damaged_read() {
+                pending.avoids_storage = false;
+            }
             return Some(if pending.avoids_storage {
                 Action::RetryLater
             } else {
@@ -204,4 +208,4 @@ pub(crate) fn read_failure(error: &PortError) -> Failure {
 
 /// These take over two seconds, in which a damaged leader hands over. If it cannot, the caller learns
 /// of the damage, and not of a timeout.
-const DAMAGED_ATTEMPTS_MAX: u32 = 32;
+pub(super) const DAMAGED_ATTEMPTS_MAX: u32 = 32;

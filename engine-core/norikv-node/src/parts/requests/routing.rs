@@ -7,12 +7,15 @@ use norikv_protocol::{Consistency, MemberState};
 use norikv_types::{ErrorKind, NodeId};
 
 use super::pending::{Client, PendingRequest, Stage};
+use super::reads::{DAMAGED_ATTEMPTS_MAX, read_failure};
 use super::{Action, Requests};
 use crate::command::Command;
 use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
+#[cfg(feature = "mutants")]
+use crate::parts::mutants;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::parts::space::{self, Admission};
 use crate::parts::time::offset::Offset;
@@ -33,6 +36,10 @@ impl Requests {
         }
         // A peer's request starts only when the lane has room for answers.
         if matches!(pending.client, Client::Peer { node, .. } if liveness.is_congested(node)) {
+            #[cfg(feature = "mutants")]
+            if mutants::drops_congested_answer() {
+                return None;
+            }
             return Some(Action::RetryLater);
         }
         let replica = replicas.get(pending.group);
@@ -57,14 +64,23 @@ impl Requests {
         let Some(replica) = replica else {
             return elsewhere(Action::FindReplica);
         };
-        let consistency = pending.work.consistency();
-        match (
-            consistency.filter(|_| !pending.avoids_storage),
-            replica.leader(),
-        ) {
+        let consistency = pending.work.consistency().filter(|consistency| {
+            let would_wait = *consistency == Consistency::Follower && replicas.is_held(replica.id);
+            !pending.avoids_storage && !would_wait
+        });
+        match (consistency, replica.leader()) {
             _ if replicas.awaits_skip(cx, replica.id) => Some(Action::RetryLater),
             (Some(Consistency::StaleOk), _) => Some(Action::Read),
             _ if leads => {
+                if let Some(error) = replicas.stuck_at(replica.id)
+                    && !pending.work.is_admin()
+                {
+                    return Some(if pending.attempts < DAMAGED_ATTEMPTS_MAX {
+                        Action::RetryLater
+                    } else {
+                        Action::Finish(Err(read_failure(error)))
+                    });
+                }
                 let Work::Write { command, .. } = &pending.work else {
                     return self.submit(cx, replicas, id);
                 };

@@ -8,6 +8,7 @@
 use alloc::vec::Vec;
 
 use nori_raft as raft;
+use norikv_protocol::RepairState;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use super::Snapshots;
@@ -19,7 +20,7 @@ use crate::wire::{
     Item, NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
     StreamId,
 };
-use crate::{Event, Lane, PortError, SessionId};
+use crate::{Event, Lane, PortError, PortErrorKind, SessionId};
 
 /// A transfer of a group's snapshot.
 #[derive(Debug)]
@@ -53,6 +54,8 @@ pub(crate) struct Inbound {
     /// transfer was waiting.
     stall_checked: Mono,
     pub(crate) phase: Phase,
+    /// No leader has offered it: it is for a [repair](super::repairs).
+    pub(super) is_repair: bool,
 }
 
 /// How far a transfer has come.
@@ -91,6 +94,7 @@ impl Inbound {
             progressed_at: now,
             stall_checked: now,
             phase: Phase::Coming,
+            is_repair: false,
         }
     }
 
@@ -139,6 +143,13 @@ impl Snapshots {
         if term.is_none_or(|term| offer.term < term) || offer.source == cx.config.id {
             return;
         }
+        match self.inbound.get(&group).filter(|it| it.is_repair) {
+            // The leader repeats its offer.
+            Some(repair) if !matches!(repair.phase, Phase::Coming | Phase::Complete) => return,
+            // The leader's snapshot repairs the group too.
+            Some(_) => self.drop_inbound(cx, group),
+            None => {}
+        }
         let stalled = cx.now - cx.config.snapshot.stall_after;
         if let Some(inbound) = self.inbound.get_mut(&group) {
             inbound.leader = from;
@@ -164,6 +175,26 @@ impl Snapshots {
         self.offer_to_raft(cx, replicas, group);
     }
 
+    pub(super) fn fetch_for_repair(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        source: NodeId,
+        at_least: LogIndex,
+    ) {
+        let offer = SnapshotOffer {
+            group,
+            term: Term(0),
+            source,
+            at_least,
+        };
+        let mut inbound = Inbound::new(self.next_session(), source, &offer, cx.now);
+        inbound.is_repair = true;
+        self.inbound.insert(group, inbound);
+        self.queue_in.enter(group);
+        self.admit_inbound(cx);
+    }
+
     /// Drops the chunks that have come and fetches another snapshot.
     fn restart_inbound(&mut self, cx: &mut Context, group: GroupId, source: NodeId) {
         let session = self.next_session();
@@ -185,10 +216,20 @@ impl Snapshots {
         }
     }
 
+    /// How many transfers may stream, if the next one joins them. A single one may always try.
+    fn inbound_max(&self, cx: &Context) -> u32 {
+        let groups = self.queue_in.with_next();
+        let bytes = groups.map(|group| cx.volumes.announced(group).bytes).sum();
+        if cx.volumes.has_room(cx.config.id, bytes) {
+            cx.config.snapshot.streams_max
+        } else {
+            1
+        }
+    }
+
     /// Starts queued transfers, up to the limit.
     fn admit_inbound(&mut self, cx: &mut Context) {
-        let max = cx.config.snapshot.streams_max;
-        while let Some(group) = self.queue_in.admit(max) {
+        while let Some(group) = self.queue_in.admit(self.inbound_max(cx)) {
             if let Some(inbound) = self.inbound.get_mut(&group) {
                 (inbound.progressed_at, inbound.stall_checked) = (cx.now, cx.now);
                 let again = inbound.next > 0;
@@ -293,8 +334,8 @@ impl Snapshots {
         let Some((group, inbound)) = self.inbound_of(session) else {
             return;
         };
-        if result.is_err() {
-            return self.fail_inbound(cx, group);
+        if let Err(error) = result {
+            return self.fail_inbound(cx, group, cause_of(&error));
         }
         inbound.staged += 1;
         (inbound.progressed_at, inbound.stall_checked) = (now, now);
@@ -315,7 +356,7 @@ impl Snapshots {
     }
 
     pub(super) fn report_progress(&self, cx: &mut Context, group: GroupId, state: SnapshotState) {
-        if let Some(inbound) = self.inbound.get(&group) {
+        if let Some(inbound) = self.inbound.get(&group).filter(|it| !it.is_repair) {
             let item = Item::Progress(SnapshotProgress {
                 group,
                 term: inbound.term,
@@ -339,8 +380,8 @@ impl Snapshots {
         match (inbound.next_source, inbound.export) {
             (Some(next_source), _) => self.restart_inbound(cx, refusal.group, next_source),
             // Ask the same source for a new export.
-            (None, Some(_)) => self.restart_inbound(cx, refusal.group, from),
-            (None, None) => self.fail_inbound(cx, refusal.group),
+            (None, Some(_)) if !inbound.is_repair => self.restart_inbound(cx, refusal.group, from),
+            (None, _) => self.fail_inbound(cx, refusal.group, RepairState::NoSource),
         }
     }
 
@@ -358,9 +399,13 @@ impl Snapshots {
             let Some(inbound) = self.inbound.get_mut(&group) else {
                 continue;
             };
-            if cx.now >= inbound.progressed_at + options.keep_for {
-                self.fail_inbound(cx, group);
-            } else if cx.now < inbound.stall_checked + options.stall_after {
+            let has_stalled = cx.now >= inbound.stall_checked + options.stall_after;
+            // A repair holds its group's applies, so it does not wait for its source.
+            if cx.now >= inbound.progressed_at + options.keep_for
+                || has_stalled && inbound.is_repair
+            {
+                self.fail_inbound(cx, group, RepairState::NoSource);
+            } else if !has_stalled {
                 self.request_chunks(cx, group, true);
             } else if let Some(next_source) = inbound.next_source {
                 self.restart_inbound(cx, group, next_source);
@@ -375,8 +420,11 @@ impl Snapshots {
         self.admit_inbound(cx);
     }
 
-    /// Fails a transfer and tells the leader, which chooses another source.
-    fn fail_inbound(&mut self, cx: &mut Context, group: GroupId) {
+    /// Fails a transfer and tells the leader or the repair, which chooses another source.
+    fn fail_inbound(&mut self, cx: &mut Context, group: GroupId, cause: RepairState) {
+        if self.inbound.get(&group).is_some_and(|it| it.is_repair) {
+            self.repairs.end_attempt(cx.now, group, Some(cause));
+        }
         self.report_progress(cx, group, SnapshotState::Failed);
         self.drop_inbound(cx, group);
     }
@@ -394,6 +442,14 @@ impl Snapshots {
         let mut all = self.inbound.iter_mut();
         let (group, inbound) = all.find(|(_, inbound)| inbound.session == session)?;
         Some((*group, inbound))
+    }
+}
+
+/// What the storage's `error` means for a repair.
+pub(super) fn cause_of(error: &PortError) -> RepairState {
+    match error.kind {
+        PortErrorKind::NoSpace => RepairState::NoRoom,
+        _ => RepairState::NoSource,
     }
 }
 

@@ -4,22 +4,24 @@
 //! decided on it**, and is installed after every entry that was handed out before.
 
 use nori_raft as raft;
-use norikv_types::{GroupId, NodeId};
+use norikv_types::GroupId;
 
 use super::Snapshots;
-use super::inbound::Phase;
-use crate::SessionId;
+use super::inbound::{Phase, cause_of};
 use crate::io::Output;
 use crate::parts::context::Context;
+#[cfg(feature = "mutants")]
+use crate::parts::mutants;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::SnapshotState;
+use crate::{Event, PortError, PortErrorKind, SessionId};
 
 /// A snapshot whose transfer has ended with its install.
 #[derive(Debug)]
 pub(crate) struct Installed {
     pub(crate) group: GroupId,
-    pub(crate) source: NodeId,
-    pub(crate) snapshot: raft::SnapshotMeta,
+    /// What Raft waits for; `None` after a repair.
+    pub(crate) snapshot: Option<raft::SnapshotMeta>,
 }
 
 impl Snapshots {
@@ -33,6 +35,10 @@ impl Snapshots {
         let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
+        if inbound.is_repair {
+            self.repairs.poll_at = Some(cx.now);
+            return;
+        }
         let term = replicas.get(group).map(|replica| replica.term);
         let fits = term.is_some_and(|term| inbound.term >= term);
         if inbound.phase != Phase::Complete || !fits || inbound.at().term > inbound.term {
@@ -108,14 +114,41 @@ impl Snapshots {
         false
     }
 
-    /// Ends the transfer that the storage has installed, or has failed to install.
-    pub(crate) fn finish_install(&mut self, session: SessionId) -> Option<Installed> {
-        let (group, _) = self.inbound_of(session)?;
-        let inbound = self.inbound.remove(&group)?;
-        Some(Installed {
-            group,
-            source: inbound.source,
-            snapshot: inbound.meta(),
-        })
+    /// Ends the transfer that the storage has installed, or has failed to install with `error`.
+    ///
+    /// # Errors
+    /// `error`, if the node cannot go on after it.
+    pub(crate) fn finish_install(
+        &mut self,
+        cx: &mut Context,
+        session: SessionId,
+        error: Option<&PortError>,
+    ) -> Result<Option<Installed>, PortError> {
+        let group = self.inbound_of(session).map(|(group, _)| group);
+        let Some((group, inbound)) = group.and_then(|it| self.inbound.remove_entry(&it)) else {
+            return Ok(None);
+        };
+        let is_harmless = |error: &PortError| match error.kind {
+            #[cfg(feature = "mutants")]
+            PortErrorKind::NoSpace if mutants::halts_without_room() => false,
+            PortErrorKind::NoSpace => true,
+            // The log has the snapshot's entries, so the replica can go on from either state.
+            PortErrorKind::Corrupt | PortErrorKind::BadSnapshot => inbound.is_repair,
+            _ => false,
+        };
+        match error {
+            Some(error) if !is_harmless(error) => return Err(error.clone()),
+            Some(_) => {}
+            None => cx.emit_event(Event::SnapshotInstalled {
+                group,
+                from: inbound.source,
+                version: inbound.at(),
+            }),
+        }
+        if inbound.is_repair {
+            self.repairs.end_attempt(cx.now, group, error.map(cause_of));
+        }
+        let snapshot = (!inbound.is_repair).then(|| inbound.meta());
+        Ok(Some(Installed { group, snapshot }))
     }
 }

@@ -13,6 +13,7 @@ use super::Snapshots;
 use crate::Lane;
 use crate::config::SnapshotOptions;
 use crate::parts::context::Context;
+use crate::parts::founding::Founding;
 use crate::parts::liveness::Liveness;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::{Item, SnapshotOffer, SnapshotProgress, SnapshotState};
@@ -94,7 +95,7 @@ impl Snapshots {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        liveness: &Liveness,
+        (liveness, founding): (&Liveness, &Founding),
         group: GroupId,
         to: NodeId,
     ) {
@@ -112,6 +113,10 @@ impl Snapshots {
             sent: cx.now,
             last_contact: cx.now,
         };
+        if founding.reads(to, Item::SIZE) {
+            let size = cx.volumes.size_of(group, true);
+            cx.frames.push(to, Lane::Snapshot, &Item::Size(size));
+        }
         cx.frames.push(to, Lane::Snapshot, &offer.item(group));
         self.offers.insert((group, to), offer);
     }
@@ -142,7 +147,9 @@ impl Snapshots {
             let reached = peer.match_index >= status.log_start.index;
             let has_data = members.is_some_and(|members| !members.is_witness(peer.id));
             let streams = peer.state == raft::PeerState::Replicate;
-            peer.id != to && streams && reached && has_data && !liveness.is_down(peer.id)
+            let is_sound =
+                !liveness.is_down(peer.id) && !liveness.yields_leadership(cx.now, peer.id);
+            peer.id != to && streams && reached && has_data && is_sound
         };
         let load = |node: NodeId| {
             let offers = self.offers.values();

@@ -36,6 +36,11 @@ impl<K: Copy + Ord> TransferQueue<K> {
         Some(key)
     }
 
+    /// The streaming transfers, and the one that would start next.
+    pub(super) fn with_next(&self) -> impl Iterator<Item = K> {
+        self.streaming.iter().chain(self.waiting.front()).copied()
+    }
+
     pub(super) fn is_streaming(&self, key: K) -> bool {
         self.streaming.contains(&key)
     }

@@ -44,7 +44,8 @@ impl Freshness {
         }
     }
 
-    /// Fails if this node has not heard from one of `groups` for longer than an election takes.
+    /// Fails if this node has not heard from one of `groups` for longer than an election takes, or
+    /// cannot apply it.
     pub(super) fn check(
         &mut self,
         cx: &Context,
@@ -60,6 +61,7 @@ impl Freshness {
             .retain(|_, (_, last)| is_recent(cx.now, *last));
         let grace = GRACE_MIN.max(cx.config.raft.election_timeout_max * 3);
         let is_stale = |group: &GroupId| match replicas.get(*group) {
+            Some(_) if replicas.stuck_at(*group).is_some() => true,
             Some(replica) if replica.leader().is_some() => false,
             // A replica that has just started has reported no change yet.
             Some(_) => {
@@ -74,8 +76,12 @@ impl Freshness {
             return Ok(());
         };
         let own = cx.config.id;
+        let why = match replicas.stuck_at(group) {
+            Some(_) => "has a damaged copy",
+            None => "hears no leader",
+        };
         let message = format!(
-            "{own} hears no leader of {group} and may miss its writes; continue the watch at another node"
+            "{own} {why} of {group} and may miss its writes; continue the watch at another node"
         );
         Err(Failure::refused(ErrorKind::NoLeader, message))
     }

@@ -1,13 +1,14 @@
-//! A voter falls below its reserve of space.
+//! A voter falls below its reserve of space, or a new node has little room.
 
 use alloc::format;
 use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_protocol::{Answer, Call, Consistency, Delete, Get, Put};
-use norikv_types::{Applied, ErrorKind};
+use norikv_types::{Applied, ErrorKind, GroupId};
 
 use crate::cluster::Simulation;
+use crate::cluster::host::RESERVE_BYTES;
 
 impl Simulation {
     /// The clients go on, so the check of their histories judges their refused writes too.
@@ -31,6 +32,39 @@ impl Simulation {
 
         self.hosts[host].full_until = self.now;
         self.must_take_writes("after room is back");
+    }
+
+    pub(super) fn join_with_small_volume(&mut self, _: usize) {
+        let room_bytes = self.below(2) * self.below(ROOM_BYTES_MAX);
+        self.operator.next_volume_bytes = Some(2 * RESERVE_BYTES + room_bytes);
+        let host = self.hosts.len();
+        self.invite();
+        for _ in 0..ATTEMPTS_MAX {
+            self.run_for_ms(500);
+            self.start_invited();
+            if self.hosts.len() > host {
+                self.run_for_ms(5_000);
+                return self.grow_small_volume(host, room_bytes > 0);
+            }
+        }
+        self.mishandled("no node can be invited".into());
+    }
+
+    fn grow_small_volume(&mut self, host: usize, has_room: bool) {
+        let node = self.hosts[host].id;
+        let mut groups = self.all_groups().filter(|group| *group != GroupId::MAP);
+        if !has_room && let Some(group) = groups.find(|it| self.invariants.is_present(node, *it)) {
+            self.mishandled(format!(
+                "{node} has no room, but has taken a replica of {group}"
+            ));
+        }
+        self.must_take_writes("beside a small volume");
+        let installs_without_room = self.below(3);
+        let machine = &mut self.hosts[host];
+        machine.volume_bytes = Some(1 << 30);
+        if let Some(process) = &mut machine.process {
+            process.installs_without_room = installs_without_room;
+        }
     }
 
     fn votes_on(&self, host: usize, key: &str) -> bool {
@@ -77,3 +111,5 @@ fn put(key: &str) -> Call {
 }
 
 const ATTEMPTS_MAX: u32 = 60;
+/// About what all groups of a run store.
+const ROOM_BYTES_MAX: u64 = 200 << 10;

@@ -1,9 +1,8 @@
 //! Damage that no restart repairs, and the nodes that find it.
 //!
 //! **Invariant: enough good copies of everything acknowledged are left**, votes and ends of logs
-//! included: a fault that would leave too few is held back. A node that reports damage in its
-//! storage stays down, since it could only come back without its memory. What a log lost, its peers
-//! bring back.
+//! included: a fault that would leave too few is held back. Peers bring back what a log or
+//! a table has lost. A node whose storage no longer opens stays down.
 
 use alloc::collections::BTreeSet;
 use alloc::string::ToString;

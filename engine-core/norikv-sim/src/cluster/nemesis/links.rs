@@ -9,8 +9,8 @@ use core::time::Duration;
 use norikv_types::{Mono, NodeId};
 
 use super::{NemesisEvent, id, ms};
-use crate::cluster::Simulation;
 use crate::cluster::plan::Action;
+use crate::cluster::{SimConfig, Simulation};
 
 impl Simulation {
     /// Restores every link and ends all network faults.
@@ -18,6 +18,13 @@ impl Simulation {
         self.nemesis.cuts.clear();
         self.nemesis.flaps.clear();
         self.nemesis.storms.clear();
+        self.links_expire();
+    }
+
+    /// Lets the links lose and harm nothing, until they are healed.
+    pub(crate) fn calm_links(&mut self) {
+        let calm = SimConfig::default().links;
+        self.nemesis.storms.push((Mono::MAX, calm));
         self.links_expire();
     }
 

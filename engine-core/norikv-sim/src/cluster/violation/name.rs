@@ -67,4 +67,7 @@ names! {
     DecidedWrong: "decided-wrong",
     AnsweredWrong: "answered-wrong",
     ExpiryMissing: "expiry-missing",
+    Outage: "outage",
+    OutageUnreported: "outage-unreported",
+    ForwardedLost: "forwarded-lost",
 }

@@ -1,0 +1,109 @@
+//! A link that is down while both of its ends run, and lanes that take few frames.
+
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_node::Lane;
+use norikv_node::io::Input;
+use norikv_types::NodeId;
+
+use crate::cluster::client::Caller;
+use crate::cluster::{Simulation, Violation};
+
+impl Simulation {
+    pub(super) fn cut_one_link(&mut self, host: usize) {
+        self.calm_links();
+        let other = self.pick_other(&[host]);
+        let (one_end, other_end) = (self.hosts[host].id, self.hosts[other].id);
+        let is_idle = self.below(2) == 0;
+        if is_idle {
+            self.stop_random_operations();
+            self.run_for_ms(self.config.quiesce_after_ms + 1_000);
+        }
+        let began = self.now;
+        self.cut(one_end, other_end);
+        if self.below(2) == 0 {
+            self.cut(other_end, one_end);
+        }
+        if is_idle {
+            self.run_for_ms(2_000);
+        }
+        self.must_serve_again(&self.members(), began);
+        self.must_tell_the_truth(began);
+        if let Some(view) = self.views().iter().find(|view| !view.ready) {
+            self.mishandled(format!("{} serves every key, but is not ready", view.node));
+        }
+        let third = self.pick_other(&[host, other]);
+        let node = self.hosts[third].id;
+        if self.health().iter().all(|own| own.can_spare(node)) {
+            self.stop(third, false);
+            self.must_take_writes(&format!("after {node} was allowed to stop"));
+            self.start(third);
+        }
+        self.heal();
+    }
+
+    pub(super) fn narrow_lanes(&mut self, host: usize) {
+        self.calm_links();
+        // The frames that the links have harmed arrive first.
+        self.run_for_ms(2_000);
+        self.backlog = Some(Vec::new());
+        let (calls, deadline) = (self.probe_calls(), self.now + CALL_TIMEOUT);
+        let (mut open, mut congested) = (Vec::new(), Vec::new());
+        let mut burst = calls.iter().cycle().take(BURST_CALLS);
+        while self.violation.is_none() && self.now < deadline {
+            // Later calls meet the congestion that earlier ones have caused.
+            for (group, call) in burst.by_ref().take(BURST_CALLS / 8).cloned() {
+                let writes = call.is_write().then_some(group);
+                open.push(self.send_call_within(
+                    Caller::Incident,
+                    host,
+                    call,
+                    writes,
+                    CALL_TIMEOUT,
+                ));
+            }
+            self.run_for_ms(5);
+            self.drain_lanes(&mut congested);
+            open.retain(|request| !self.operator.results.contains_key(request));
+            if open.is_empty() && congested.is_empty() {
+                break;
+            }
+        }
+        if !open.is_empty() {
+            let node = self.hosts[host].id;
+            self.record_violation(Violation::ForwardedLost { node });
+        }
+        while !congested.is_empty() && self.violation.is_none() {
+            self.drain_lanes(&mut congested);
+        }
+        self.backlog = None;
+        self.heal();
+    }
+
+    /// Sends one frame on each lane, and tells the nodes which lanes are `congested`, as a host does.
+    fn drain_lanes(&mut self, congested: &mut Vec<(usize, NodeId)>) {
+        let (mut used, mut full) = (Vec::new(), Vec::new());
+        for (host, to, frame) in self.backlog.replace(Vec::new()).unwrap_or_default() {
+            if used.contains(&(host, to)) {
+                full.extend((!full.contains(&(host, to))).then_some((host, to)));
+                self.backlog.get_or_insert_default().push((host, to, frame));
+            } else {
+                used.push((host, to));
+                self.send(host, to, Some(Lane::Forward), frame);
+            }
+        }
+        let before = core::mem::replace(congested, full);
+        for &(host, peer) in before.iter().chain(&*congested) {
+            let is_congested = congested.contains(&(host, peer));
+            if is_congested != before.contains(&(host, peer)) {
+                self.feed(host, Input::Congested { peer, is_congested });
+            }
+        }
+    }
+}
+
+const BURST_CALLS: usize = 128;
+/// Many times what the burst takes.
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
