@@ -13,7 +13,8 @@ use crate::tools;
 /// Released commits: every later commit must be able to take over their clusters.
 pub(crate) const RELEASED: [&str; 3] = ["562436e", "bb40dbb9", "b7826298"];
 
-/// Upgrades clusters of three and of five nodes from `release`, each for `minutes` minutes.
+/// Upgrades clusters of three and of five nodes from `release`, each for `minutes` minutes. A
+/// third cluster returns to the latest release.
 pub(crate) fn run(shell: &Shell, release: &str, seed: u64, minutes: u32) -> Result<()> {
     let older = build(shell, release)?;
     let [newer, chaos] = tools::build_chaos(shell)?;
@@ -23,6 +24,16 @@ pub(crate) fn run(shell: &Shell, release: &str, seed: u64, minutes: u32) -> Resu
         cmd!(
             shell,
             "{chaos} upgrade --from {older} --binary {newer} --minutes {minutes} --nodes {nodes}
+             --seed {seed}"
+        )
+        .run()?;
+    }
+    // Older releases lack formats that a node writes at once.
+    if RELEASED.last() == Some(&release) {
+        let seed = seed.to_string();
+        cmd!(
+            shell,
+            "{chaos} upgrade --rollback --from {older} --binary {newer} --minutes {minutes}
              --seed {seed}"
         )
         .run()?;

@@ -4,9 +4,10 @@
 //! violation.**
 
 pub(crate) mod cluster;
-mod common;
+pub(crate) mod common;
 pub(crate) mod failover;
 pub(crate) mod faults;
+pub(crate) mod partial;
 pub(crate) mod upgrade;
 
 use std::io::Write;

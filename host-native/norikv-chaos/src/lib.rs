@@ -16,6 +16,7 @@ mod mesh;
 mod nemesis;
 mod op;
 mod operator;
+mod partial;
 mod plan;
 mod probe;
 mod record;
@@ -36,12 +37,14 @@ pub use load::Progress;
 pub use mesh::{Link, PacketCounters};
 pub use nemesis::Tally;
 pub use op::{Op, OpKind};
+pub use partial::{PartialFault, PartialOptions, PartialReport, partial};
 pub use plan::{Pace, Plan, Planned, Scope};
 pub use probe::Outage;
 pub use record::{Begun, Heard, KeyHistory, OpCounters, Record};
 pub use report::Report;
 pub use run::{Options, run};
 pub use upgrade::{
-    Ending, Restart, Restarted, UpgradeOptions, UpgradePlan, UpgradeReport, upgrade,
+    Ending, Restart, Restarted, RollbackReport, UpgradeOptions, UpgradePlan, UpgradeReport,
+    rollback, upgrade,
 };
 pub use violation::{Findings, Violation};

@@ -30,6 +30,8 @@ enum What {
     Upgrade(commands::upgrade::Args),
     /// Adds, loses, removes and restarts members while clients use the cluster.
     Cluster(commands::cluster::Args),
+    /// Cuts a link, damages a table and hangs a disk, and measures how long keys do not serve.
+    Partial(commands::common::Common),
 }
 
 fn main() -> ExitCode {
@@ -38,6 +40,7 @@ fn main() -> ExitCode {
         Some(What::Failover(args)) => commands::failover::run(args),
         Some(What::Upgrade(args)) => commands::upgrade::run(args),
         Some(What::Cluster(args)) => commands::cluster::run(args),
+        Some(What::Partial(common)) => commands::partial::run(common),
         None => commands::faults::run(&cli.faults),
     };
     match outcome {

@@ -7,6 +7,7 @@ mod newer_client;
 mod older_client;
 mod plan;
 mod report;
+mod rollback;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use parking_lot::Mutex;
 use self::newer_client::NewerClient;
 pub use self::plan::{Ending, Restart, UpgradePlan};
 pub use self::report::{Restarted, UpgradeReport};
+pub use self::rollback::{RollbackReport, rollback};
 use crate::cluster::{Cluster, Settings, Wiring};
 use crate::judgement::{LongestCall, millis};
 use crate::load::{Load, LoadOptions, Progress};

@@ -10,6 +10,7 @@ const SIZES: &[(&str, &str)] = &[
     ),
     ("norikv-chaos cluster", "--minutes 0.05 --clients 2"),
     ("norikv-chaos failover", "--kills 1"),
+    ("norikv-chaos partial", "--minutes 0.05 --clients 2"),
     ("norikv-chaos upgrade", "--minutes 0.05 --clients 2"),
     (
         "norikv-bench cluster",

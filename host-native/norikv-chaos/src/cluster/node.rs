@@ -30,6 +30,8 @@ pub(crate) struct Node {
 struct Process {
     /// The binary for the next start.
     binary: PathBuf,
+    /// Further variables for the next start.
+    environment: Vec<(&'static str, PathBuf)>,
     /// Killed when it is dropped.
     child: Option<Child>,
     /// Whether the process may exit without being told to.
@@ -44,6 +46,7 @@ impl Node {
             folder,
             process: Mutex::new(Process {
                 binary,
+                environment: Vec::new(),
                 child: None,
                 may_exit: false,
             }),
@@ -59,6 +62,11 @@ impl Node {
     /// Sets the binary that the node runs from its next start on.
     pub(crate) async fn set_binary(&self, binary: &Path) {
         self.process.lock().await.binary = binary.to_path_buf();
+    }
+
+    /// Sets further variables of the node's environment, from its next start on.
+    pub(crate) async fn set_environment(&self, environment: Vec<(&'static str, PathBuf)>) {
+        self.process.lock().await.environment = environment;
     }
 
     /// Makes the node serve Redis clients from its next start on, and returns that address.
@@ -145,6 +153,7 @@ impl Node {
             .args(["start", "--until-stdin-ends"])
             .args(flags)
             .env("RUST_BACKTRACE", "1")
+            .envs(process.environment.clone())
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(stderr)

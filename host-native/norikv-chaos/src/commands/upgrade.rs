@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
-use norikv_chaos::{UpgradeOptions, UpgradePlan, upgrade as run_upgrade};
+use norikv_chaos::{UpgradeOptions, UpgradePlan, rollback as run_rollback, upgrade as run_upgrade};
 
 use super::common::{Common, bar};
 use super::{existing_binary, run_until_signal};
@@ -18,12 +18,22 @@ pub(crate) struct Args {
     /// Print the plan and do nothing.
     #[arg(long)]
     plan: bool,
+    /// Leave out the last node, and then return the others to the older release.
+    #[arg(long, conflicts_with = "plan")]
+    rollback: bool,
     #[command(flatten)]
     common: Common,
 }
 
 /// Runs the upgrade, or prints its plan.
-pub(crate) fn run(Args { from, plan, common }: &Args) -> Result<bool> {
+pub(crate) fn run(
+    Args {
+        from,
+        plan,
+        rollback,
+        common,
+    }: &Args,
+) -> Result<bool> {
     let duration = common.duration(3.0)?;
     if *plan {
         let plan = UpgradePlan::draw(common.seed, common.nodes, duration);
@@ -40,6 +50,11 @@ pub(crate) fn run(Args { from, plan, common }: &Args) -> Result<bool> {
         epoch: EPOCH,
     };
     let show = bar(duration, "restarts")?;
+    if *rollback {
+        let report = run_until_signal(folder.path(), run_rollback(&options, &show))?;
+        drop(show);
+        return common.write_report(folder, &report);
+    }
     let report = run_until_signal(folder.path(), run_upgrade(&options, &show))?;
     drop(show);
     common.write_report(folder, &report)

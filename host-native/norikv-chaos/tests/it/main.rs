@@ -165,6 +165,18 @@ fn an_upgrade_under_load_restarts_every_node_and_no_call_fails() {
 }
 
 #[test]
+fn a_cut_link_a_rotten_table_and_a_hung_disk_cause_no_violation() {
+    let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
+    plan.args(["partial", "--minutes", "0.5", "--json"]);
+    let report = run_plan(&mut plan, binary());
+    assert_eq!(report["faults"].as_array().unwrap().len(), 3, "{report:#}");
+    assert_eq!(
+        report["judged_at_last"]["yes"], report["epochs"],
+        "{report:#}"
+    );
+}
+
+#[test]
 #[ignore = "`cargo xtask nightly` runs the plan, and for longer"]
 fn no_call_fails_while_members_join_get_lost_leave_and_restart() {
     let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));

@@ -30,6 +30,7 @@ mod grpc;
 mod import_export;
 mod inspect;
 mod key_value;
+mod limits;
 mod lock;
 mod manual;
 mod members;

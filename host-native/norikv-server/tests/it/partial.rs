@@ -39,7 +39,8 @@ fn node_with_a_hung_disk_hands_over_is_named_and_ends_on_sigterm() {
     let folder = cluster.stop();
     let (library, hung) = (folder.path().join("hung.so"), folder.path().join("hung"));
     let source = folder.path().join("hung_syncs.c");
-    fs::write(&source, include_str!("partial/hung_syncs.c")).unwrap();
+    let code = include_str!("../../../norikv-chaos/src/partial/hung_syncs.c");
+    fs::write(&source, code).unwrap();
     let mut compile = Command::new("cc");
     compile.args(["-shared", "-fPIC", "-o"]).arg(&library);
     assert!(compile.arg(source).status().unwrap().success());
@@ -113,7 +114,7 @@ fn rot_a_table(node: &Node) {
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
-fn damaged_table_is_found_unread_costs_no_key_and_goes_by_the_advice() {
+fn damaged_table_is_found_unread_costs_no_key_and_is_repaired() {
     let cluster = Cluster::start();
     let mut prng = Prng::new(1);
     let mut value = || String::from_iter((0..12).map(|_| prng.below(u64::MAX).to_string()));
@@ -134,29 +135,36 @@ fn damaged_table_is_found_unread_costs_no_key_and_goes_by_the_advice() {
         command.output().unwrap()
     };
     let export = || output_text(&run(&["export", "--endpoint", &nodes[0].http]));
+    let verify = || run(&["verify", nodes[0].folder.to_str().unwrap()]);
+    let has_damage = || {
+        let report = http::get(&nodes[0].http, "/meta/cluster")?.json();
+        Some(report.get("damage").is_some())
+    };
 
+    // Alone, the node finds the damage and has no source.
     rot_a_table(&nodes[0]);
+    assert!(!verify().status.success());
     let sick = nodes[0].restart();
-    let _sound = [nodes[1].restart(), nodes[2].restart()];
-    until_ready(&nodes);
     wait_for("the advice of `doctor`", || {
         let doctor = output_text(&run(&["doctor"]));
-        (doctor.contains("a table is damaged") && doctor.contains("may-stop 1")).then_some(())
-    });
-    assert_eq!(export(), records);
-
-    wait_for("leave to stop node 1", || {
-        let may_stop = run(&["cluster", "may-stop", "1"]);
-        may_stop.status.success().then_some(())
+        doctor.contains("a table is damaged").then_some(())
     });
     drop(sick);
-    let store = nodes[0].folder.join("store");
-    fs::rename(&store, store.with_extension("damaged")).unwrap();
-    let _filled = nodes[0].restart();
-    until_ready(&nodes);
+
+    let repaired = nodes[0].restart();
+    wait_for("the damage after a kill", || has_damage()?.then_some(()));
+    let _sound = nodes[1].restart();
+    until_ready(&nodes[..2]);
     assert_eq!(export(), records);
-    let status = output_text(&run(&["cluster", "status"]));
-    assert!(!status.contains("damaged"), "{status}");
+    wait_for("the repair beside a dead node", || {
+        (!has_damage()?).then_some(())
+    });
+    let compact = run(&["compact", "--node", "1"]);
+    assert!(compact.status.success(), "{}", output_text(&compact));
+    assert_eq!(export(), records);
+    drop(repaired);
+    let verified = verify();
+    assert!(verified.status.success(), "{}", output_text(&verified));
 }
 
 #[test]

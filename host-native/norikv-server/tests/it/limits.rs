@@ -1,0 +1,91 @@
+//! The documented limits hold at every node, and so at those that forward.
+//!
+//! The requests are plain HTTP, since the retries of a client would hide a lost frame.
+
+use std::thread;
+
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::http::{self, Reply};
+
+const MIB: usize = 1 << 20;
+
+fn ask(node: &str, method: &str, path: &str, body: &[u8]) -> Reply {
+    let separator = if path.contains('?') { '&' } else { '?' };
+    let path = format!("{path}{separator}timeout_ms=25000");
+    let reply = http::ask(node, method, &path, &[], body).unwrap();
+    let start = String::from_utf8_lossy(&reply.body[..reply.body.len().min(400)]);
+    assert_eq!(reply.status, 200, "{method} at {node}: {start}");
+    reply
+}
+
+fn post(node: &str, path: &str, body: &Value) -> Value {
+    ask(node, "POST", path, body.to_string().as_bytes()).json()
+}
+
+/// A key of the largest size. All of them are in one group, which two of three nodes do not lead.
+fn key(nth: usize) -> String {
+    format!("{{t}}{nth:01021}")
+}
+
+fn path(nth: usize) -> String {
+    format!("/kv/%7Bt%7D{nth:01021}")
+}
+
+fn at_once(count: usize, call: impl Fn(usize) + Sync) {
+    thread::scope(|scope| {
+        let call = &call;
+        for nth in 0..count {
+            scope.spawn(move || call(nth));
+        }
+    });
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn largest_requests_and_answers_pass_every_node() {
+    let cluster = Cluster::start();
+    let value = "v".repeat(MIB);
+    for node in cluster.nodes.iter().map(|node| &*node.http) {
+        at_once(9, |nth| {
+            drop(ask(node, "PUT", &path(nth), value.as_bytes()))
+        });
+
+        // Each burst is more than a peer's lane holds.
+        at_once(48, |nth| {
+            assert!(ask(node, "GET", &path(nth % 9), &[]).body == value.as_bytes());
+        });
+        at_once(6, |_| {
+            let page = ask(node, "GET", "/kv?prefix=%7Bt%7D", &[]);
+            assert!(page.body.len() > 7 * MIB, "{} bytes", page.body.len());
+        });
+
+        let put = |nth| json!({"op": "put", "key": key(nth), "value": &value[..15_000]});
+        let steps = Vec::from_iter((100..228).map(put));
+        assert_eq!(
+            post(node, "/txn", &json!({"then": steps}))["succeeded"],
+            true
+        );
+        let read = post(
+            node,
+            "/txn",
+            &json!({"then": [{"op": "get", "key": key(0)}]}),
+        );
+        assert!(read["results"][0]["value"] == *value);
+
+        let put = |nth| json!({"op": "put", "key": format!("{{t}}b{nth}"), "value": &value[..450]});
+        let writes = Vec::from_iter((0..4_096).map(put));
+        let batch = post(node, "/batch", &json!({"writes": writes}));
+        let results = batch["results"].as_array().unwrap().iter();
+        assert_eq!(
+            results.filter(|it| it["version"].is_object()).count(),
+            4_096
+        );
+
+        let count = ask(node, "GET", "/count?prefix=%7Bt%7D", &[]).json();
+        assert_eq!(count["count"], 9 + 128 + 4_096);
+        let deleted = ask(node, "DELETE", "/kv?prefix=%7Bt%7D0", &[]).json();
+        assert_eq!(deleted["deleted"], 9 + 128);
+    }
+}
