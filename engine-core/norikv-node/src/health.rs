@@ -26,7 +26,7 @@ pub struct GroupHealth {
     pub members: Configuration,
     /// The leader of the latest term, if it answers.
     pub leader: Option<NodeId>,
-    /// Other configurations that voters with a leader still go by. They count in the next election.
+    /// Other configurations that voters still go by. They count in the next election.
     earlier: Vec<Configuration>,
     /// The nodes that answer with a replica whose votes count.
     live: BTreeSet<NodeId>,
@@ -86,12 +86,13 @@ impl GroupHealth {
             .max_by_key(|(_, own)| (own.last_term, own.last_index));
         let members = newest.and_then(|(_, own)| own.configuration.clone());
         let members = members.unwrap_or_else(|| possible_holders(plan, views));
-        let voters = held
-            .clone()
-            .filter(|(node, own)| own.ready && members.is_voter(*node));
-        let in_force = voters.filter_map(|(_, own)| own.configuration.as_ref());
         let leaders = held.clone().filter(|(_, own)| own.role == Role::Leader);
         let leader = leaders.max_by_key(|(_, own)| own.term);
+        // Without a leader, the newest configuration may never be committed.
+        let voters = held
+            .clone()
+            .filter(|(node, own)| (own.ready || leader.is_none()) && members.is_voter(*node));
+        let in_force = voters.filter_map(|(_, own)| own.configuration.as_ref());
         let peers = leader.iter().flat_map(|(_, own)| &own.peers);
         let committed = leader.map_or(0, |(_, own)| own.commit_index.0);
         let lagging = peers.filter(|peer| {

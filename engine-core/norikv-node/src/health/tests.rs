@@ -48,6 +48,21 @@ fn a_leader_may_not_stop_while_only_it_knows_of_a_promotion() {
 }
 
 #[test]
+fn a_voter_may_not_stop_while_its_removal_has_no_leader_to_commit_it() {
+    let views = [1, 2, 4].map(|node| {
+        let mut group = GroupStatus::new(GroupId(0), Vec::new(), None);
+        let voters: &[u64] = if node == 1 { &[1, 2, 3, 4] } else { &[1, 3, 4] };
+        let replica = group.replica.get_or_insert_default();
+        replica.configuration = Some(members(voters, &[]));
+        replica.last_index.0 = node;
+        let mut view = NodeStatus::new(NodeId(node), 0);
+        view.groups.push(group);
+        view
+    });
+    assert!(!GroupHealth::of_all(&views)[0].can_spare(NodeId(2)));
+}
+
+#[test]
 fn a_recovery_that_has_only_recovered_the_map_still_gives_up_the_lost_nodes() {
     let gives_up = |in_map: &[u64], planned: [u64; 3]| {
         let mut group = GroupStatus::new(GroupId::MAP, Vec::new(), None);
