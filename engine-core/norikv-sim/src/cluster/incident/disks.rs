@@ -4,6 +4,7 @@ use alloc::format;
 
 use bytes::Bytes;
 use nori_env::{BlockStore as _, ObjectKind};
+use norikv_node::config::SnapshotOptions;
 use norikv_protocol::{Call, Consistency, Scan};
 use norikv_testkit::Scope;
 use norikv_types::ErrorKind;
@@ -93,6 +94,14 @@ impl Simulation {
             }
         }
         self.must_serve_again(&running, began);
+        // An export that waits to be resumed keeps tables on the disk that are no longer live.
+        let exports_end = self.now + SnapshotOptions::default().keep_for;
+        while self.violation.is_none()
+            && self.now < exports_end
+            && rotten.iter().any(|host| self.keeps_damaged_table(*host))
+        {
+            self.run_for_ms(100);
+        }
         self.wait_while(|world| {
             let host = rotten
                 .iter()

@@ -1,5 +1,6 @@
 //! A link that is down while both of its ends run, and lanes that take few frames.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -36,7 +37,11 @@ impl Simulation {
         }
         let third = self.pick_other(&[host, other]);
         let node = self.hosts[third].id;
-        if self.health().iter().all(|own| own.can_spare(node)) {
+        let (health, voters) = (self.health(), BTreeSet::from([one_end, other_end, node]));
+        let mut bridged = health.iter().filter(|own| own.voters() == voters);
+        if let Some(group) = bridged.find(|own| own.can_spare(node)).map(|own| own.group) {
+            self.record_violation(Violation::UnsafeStop { node, group });
+        } else if health.iter().all(|own| own.can_spare(node)) {
             self.stop(third, false);
             self.must_take_writes(&format!("after {node} was allowed to stop"));
             self.start(third);

@@ -35,6 +35,8 @@ pub(crate) struct Replica {
     /// The newest configuration that was committed when it began; 0: it is one of the first
     /// replicas.
     pub(super) created_after: LogIndex,
+    /// Whether its node has stored the position of its invitation.
+    pub(super) has_stored_invitation: bool,
     pub(super) issued: TermLog,
     issued_hard_state: HardState,
     pub(super) durable: TermLog,

@@ -124,9 +124,12 @@ impl Invariants {
         // A late invitation may reach a node that was removed since. It begins, hears that it is no
         // member, and gives up.
         let is_non_member = newest.is_some_and(|(_, own)| !own.contains(node));
+        // Without a map, the position of an invitation is not stored. After a restart the learner
+        // takes an earlier removal for its own, and is invited again.
+        let has_forgotten = !replica.has_stored_invitation && !replica.is_durable_up_to(begun);
         let is_spare = is_non_member
             || state.committed_config.excludes(node, begun)
-            || (replica.is_doubtful() && learns);
+            || (learns && (replica.is_doubtful() || has_forgotten));
         if !replica.is_present() || !is_spare {
             return Err(Violation::RemovedMember { node, group });
         }
@@ -148,7 +151,8 @@ impl Invariants {
     pub(crate) fn begun(&mut self, node: NodeId, group: GroupId) -> Result<(), Violation> {
         let newest = self.committed_config(group).map(|(at, _)| at);
         // A slow disk may delay the beginning until after the next removal.
-        let newest = self.invited.remove(&(node, group)).or(newest).min(newest);
+        let invited = self.invited.remove(&(node, group));
+        let newest = invited.or(newest).min(newest);
         let replica = self.replicas.entry((node, group)).or_default();
         let empty = match replica.presence {
             Presence::Present => false,
@@ -159,6 +163,7 @@ impl Invariants {
             return Err(Violation::BegunOverPast { node, group });
         }
         *replica = Replica::empty(newest.unwrap_or_default());
+        replica.has_stored_invitation = invited.is_some();
         Ok(())
     }
 }
