@@ -69,6 +69,12 @@ impl Cover {
     }
 }
 
+/// The end of the tombstone over `key` that a reader at `at` sees.
+pub(super) fn covered_until(key: &[u8], set: &RangeTombstones, at: SeqNo) -> Option<Bytes> {
+    let span = Span::around(key, set, at);
+    span.newest.and(span.end)
+}
+
 impl Span {
     fn around(key: &[u8], set: &RangeTombstones, at: SeqNo) -> Self {
         let fragments = set.fragments();

@@ -15,6 +15,7 @@ use nori_sstable::{
 
 use crate::Error;
 use crate::memory::memtable::{Memtable, tag_bound};
+use crate::read::cover::covered_until;
 use crate::tree::levels::Run;
 use crate::tree::value_file::ValueFileHandle;
 
@@ -225,6 +226,14 @@ impl RunCursor {
                 .is_some_and(|within| !file.table.may_contain_prefix(&within.prefix))
     }
 
+    /// The end of a range tombstone over `user`, if table `index` is set aside. A range that was
+    /// replaced must not fail on the damage that it has replaced.
+    fn replaced_until(&self, index: usize, user: &[u8]) -> Option<Bytes> {
+        self.run.tables.get(index).filter(|it| it.is_set_aside())?;
+        let mut covering = self.covering.iter();
+        covering.find_map(|(set, at)| covered_until(user, set, *at))
+    }
+
     /// Whether table `index` is entirely outside the wanted prefix.
     fn is_outside(&self, index: usize) -> bool {
         let table = self.run.tables.get(index);
@@ -237,7 +246,11 @@ impl RunCursor {
     // A table may reach beyond its entries, or have none: range tombstones count for its bounds.
 
     fn seek(&mut self, user: &[u8], seqno: SeqNo) -> Result<(), Error> {
-        let index = self.run.locate(user);
+        let (mut index, mut end) = (self.run.locate(user), None);
+        while let Some(next) = self.replaced_until(index, end.as_deref().unwrap_or(user)) {
+            (index, end) = (self.run.locate(&next), Some(next));
+        }
+        let (user, seqno) = end.as_deref().map_or((user, seqno), |it| (it, SeqNo::MAX));
         if self.is_outside(index) || self.can_skip(index) {
             return self.first_from(index);
         }

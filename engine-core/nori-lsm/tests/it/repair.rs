@@ -77,3 +77,25 @@ fn a_damaged_value_file_goes_with_the_tables_that_point_into_it() {
         is_repaired(&separated(small(Log::External)), ObjectKind::Values, nth);
     }
 }
+
+#[test]
+fn a_replaced_range_is_read_while_the_rest_of_its_table_is_still_needed() {
+    let disk = SimDisk::new(DiskOptions::default());
+    let store: Arc<dyn BlockStore> = Arc::new(disk.clone());
+    let lsm = open(&store, Options::default(), 1).unwrap();
+    for number in 0..KEYS {
+        lsm.put(&key(number), &[7; 500]).unwrap();
+    }
+    lsm.flush().unwrap();
+    let mut objects = store.list().unwrap().into_iter();
+    let damaged = objects.find(|it| it.kind == ObjectKind::Table).unwrap();
+    assert!(disk.flip_bit(damaged, 8 * 40));
+    assert!(lsm.set_aside(&lsm.verify_object(damaged).unwrap_err()));
+    let count = || lsm.range(key(0)..).collect::<Result<Vec<_>, _>>();
+    count().unwrap_err();
+
+    let mut copy = (0..KEYS - 1).map(|number| (key(number), Bytes::from_static(b"copy")));
+    let most = [key(0)..key(KEYS - 1)];
+    lsm.replace_ranges(&most, &mut || Ok(copy.next())).unwrap();
+    assert_eq!(count().unwrap().len(), KEYS as usize);
+}
