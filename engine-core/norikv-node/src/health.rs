@@ -128,6 +128,9 @@ impl GroupHealth {
             |nodes: &BTreeSet<NodeId>| has_majority(&self.members, |node| nodes.contains(&node));
         if decide(&self.led) {
             Condition::Serves
+        } else if !self.led.is_empty() && decide(&(&self.led | &self.unreachable)) {
+            // Its leader may be beyond a cut link.
+            Condition::Unknown
         } else if decide(&self.live) {
             Condition::NoLeader
         } else if decide(&(&self.live | &self.unreachable)) {

@@ -95,7 +95,7 @@ impl Changes {
                 "its log moves above the entries of lost nodes",
             )),
             Work::Change { .. } if client == Client::Placing => {
-                self.next_placement(cx, liveness, map, replica)
+                self.next_placement(cx, replicas, liveness, map, replica)
             }
             Work::Change { add, .. } if client == Client::Internal => {
                 next_promotion(cx, liveness, requests, replica, add)

@@ -59,6 +59,8 @@ pub(crate) struct Cluster {
     pub(crate) hung: BTreeMap<NodeId, Vec<PersistTask>>,
     /// The nodes on which every lookup meets damage.
     pub(crate) rotten: BTreeSet<NodeId>,
+    /// The nodes on which every apply meets damage.
+    pub(crate) stuck: BTreeSet<NodeId>,
     /// How many of the next installs find no space.
     pub(crate) installs_without_space: u32,
     /// How long a lookup in the storage takes, in milliseconds.
@@ -127,6 +129,7 @@ impl Cluster {
             unapplied: Vec::new(),
             hung: BTreeMap::new(),
             rotten: BTreeSet::new(),
+            stuck: BTreeSet::new(),
             installs_without_space: 0,
             lookup_ms: 1,
             silent: false,
@@ -381,6 +384,17 @@ impl Cluster {
             match route(output) {
                 Task::Log(task) => batch.push(task),
                 Task::Apply(task) if self.stalled == Some(id) => self.unapplied.push(task),
+                Task::Apply(task) if self.stuck.contains(&id) => {
+                    let (group, entries, error) = (task.group, task.entries, rot::damage());
+                    inputs.push((
+                        2,
+                        Input::NotApplied {
+                            group,
+                            entries,
+                            error,
+                        },
+                    ));
+                }
                 Task::Apply(task) => {
                     inputs.extend(running.apply.run(&task).map(|input| (2, input)));
                     let pressure = running.apply.pressure();

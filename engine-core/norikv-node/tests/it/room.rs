@@ -17,15 +17,12 @@ fn replicas_on(cluster: &Cluster, node: NodeId) -> u64 {
     groups.count() as u64
 }
 
-/// Runs for ten seconds. A replica takes its space on `node` once it has caught up.
+/// Runs for ten seconds. A replica takes its space on `node` while it catches up.
 fn fill(cluster: &mut Cluster, node: NodeId, room_bytes: u64) {
     for _ in 0..10_000 {
         let groups = cluster.status(node).groups.into_iter();
-        let filled = groups.filter(|it| {
-            it.replica
-                .as_ref()
-                .is_some_and(|own| own.applied_index.0 > 0)
-        });
+        let filled =
+            groups.filter(|it| it.replica.as_ref().is_some_and(|own| own.last_index.0 > 0));
         let free_bytes = 2 * RESERVE_BYTES + room_bytes - filled.count() as u64 * GROUP_BYTES;
         let reserve_bytes = RESERVE_BYTES;
         cluster.input(

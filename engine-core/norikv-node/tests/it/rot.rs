@@ -6,7 +6,7 @@ use norikv_node::health::GroupHealth;
 use norikv_node::io::Input;
 use norikv_node::ports::Damage;
 use norikv_node::{Event, PortError, PortErrorKind};
-use norikv_protocol::{Answer, Call, Consistency, Get, RepairState, Scan};
+use norikv_protocol::{Answer, Call, Consistency, Get, Put, RepairState, Scan};
 use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use crate::cluster::{Cluster, HELLO};
@@ -14,7 +14,7 @@ use crate::stalls::{health, leaders, placed};
 
 const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
-fn damage() -> PortError {
+pub(crate) fn damage() -> PortError {
     PortError::new(PortErrorKind::Corrupt, "a block")
 }
 
@@ -105,6 +105,22 @@ fn without_an_undamaged_replica_leaders_stay_and_reads_name_the_damage() {
         cluster.run_for(Duration::from_secs(20));
         assert_eq!(leaders(&cluster), settled);
     }
+}
+
+#[test]
+fn a_leader_that_cannot_apply_hands_over_even_to_a_damaged_voter() {
+    let mut cluster = placed(3, 1);
+    find_damage(&mut cluster, &NODES);
+    let leader = cluster.leader(HELLO).unwrap();
+    let able = NodeId(leader.0 % 3 + 1);
+    cluster
+        .stuck
+        .extend(NODES.into_iter().filter(|node| *node != able));
+    let put = Put::new("hello".into(), "first".into());
+    let _unknown = cluster.call(leader, Call::Put(put));
+    cluster.run_for(Duration::from_secs(10));
+    assert_eq!(cluster.leader(HELLO), Some(able));
+    cluster.put(able, "hello", "world");
 }
 
 fn installs(cluster: &Cluster) -> usize {

@@ -58,6 +58,8 @@ fn only_voters_that_hold_the_data_make_a_majority() {
 #[test]
 fn nodes_that_only_the_operator_cannot_reach_are_not_called_lost() {
     assert_eq!(health(&[2, 3], &["ready"]).condition(), Condition::Unknown);
+    let beyond_a_cut_link = health(&[3], &["waits", "ready"]);
+    assert_eq!(beyond_a_cut_link.condition(), Condition::Unknown);
     assert_eq!(health(&[2, 3], &["waits"]).condition(), Condition::Unknown);
 }
 

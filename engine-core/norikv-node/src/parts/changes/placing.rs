@@ -36,7 +36,7 @@ impl Changes {
         if in_progress.contains(&group) {
             return None;
         }
-        match self.next_placement(cx, liveness, map, replica) {
+        match self.next_placement(cx, replicas, liveness, map, replica) {
             Step::Done => return None,
             // A transfer is cheap. Only moves of replicas count against the limit.
             Step::TransferLeadership(_) => {}
@@ -71,6 +71,7 @@ impl Changes {
     pub(super) fn next_placement(
         &self,
         cx: &Context,
+        replicas: &LocalReplicas,
         liveness: &Liveness,
         map: &MapCopy,
         replica: &LocalReplica,
@@ -109,6 +110,13 @@ impl Changes {
             if let Some(node) = sound.find(can_lead) {
                 return Step::TransferLeadership(*node);
             }
+        }
+        if replicas.stuck_at(replica.id).is_some() {
+            // Another damaged voter may still apply the entry. They get their turns in a circle.
+            let after = plan.iter().skip_while(|node| **node != own).chain(plan);
+            let mut voters = after.filter(|node| **node != own && configuration.is_voter(**node));
+            let next = voters.find(can_lead);
+            return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }
         if waiting_move(cx, liveness, map, replica).is_some() {
             return Step::Done;
