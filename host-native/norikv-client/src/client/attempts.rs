@@ -266,4 +266,4 @@ const fn is_final(code: ErrorKind) -> bool {
 
 /// How often the timeout of an attempt doubles within one call. It counts towards the age of a
 /// write's idempotency key.
-const DOUBLINGS_MAX: usize = 2;
+const DOUBLINGS_MAX: usize = 4;

@@ -232,9 +232,9 @@ async fn get_slowly(bytes: usize, timeout: Duration) -> Result<Option<(Bytes, Ve
 
 #[tokio::test]
 async fn answer_may_take_longer_than_an_attempt_but_not_than_the_call() {
-    // The first answer outlasts even an attempt whose timeout was doubled twice.
+    // The first answer outlasts every attempt that fits in its call.
     let (whole, cut) = tokio::join!(
-        get_slowly(90, Duration::from_secs(60)),
+        get_slowly(90, Duration::from_secs(22)),
         get_slowly(600, Duration::from_secs(3)),
     );
     assert_eq!(whole.unwrap().unwrap().0.len(), 90);
