@@ -100,6 +100,9 @@ pub struct ReportBody {
     /// progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_stall_ms: Option<u64>,
+    /// When the first of its certificates ends, in seconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate_ends_at: Option<i64>,
     /// Damage in its tables that is not repaired yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub damage: Option<String>,
@@ -166,6 +169,7 @@ impl From<ClusterBody> for ReportBody {
             seconds_ahead: BTreeMap::new(),
             directories: Vec::new(),
             disk_stall_ms: None,
+            certificate_ends_at: None,
             damage: None,
             repairs: Vec::new(),
             waiting_moves: Vec::new(),

@@ -215,6 +215,10 @@ impl<S: Service> Service for Guarded<S> {
         self.service.directories()
     }
 
+    fn certificate_ends_at(&self) -> Option<i64> {
+        self.service.certificate_ends_at()
+    }
+
     fn names(&self) -> &[String] {
         self.service.names()
     }

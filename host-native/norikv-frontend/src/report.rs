@@ -16,6 +16,7 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
         ..ClusterBody::new(status, service.founders())
     });
     body.disk = service.disk().await;
+    body.certificate_ends_at = service.certificate_ends_at();
     let directories = service.directories().into_iter();
     body.directories = directories.map(|id| format!("{id:016x}")).collect();
     let ahead = status

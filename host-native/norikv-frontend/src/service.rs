@@ -86,6 +86,11 @@ pub trait Service: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// When the first of the node's certificates ends, in seconds since 1970; unknown by default.
+    fn certificate_ends_at(&self) -> Option<i64> {
+        None
+    }
+
     /// The host names, without ports, under which browsers may reach the node. IP addresses and
     /// `localhost` are always allowed.
     fn names(&self) -> &[String] {

@@ -59,7 +59,7 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::DiskResumed => tracing::info!(target: "lifecycle", "the disk answers in time again"),
         Event::StorageDamaged(error) => tracing::error!(%error, "{STORAGE_DAMAGED}"),
         Event::StorageRepaired => {
-            tracing::info!(target: "lifecycle", "the damaged tables are repaired")
+            tracing::info!(target: "lifecycle", "the damaged tables are repaired");
         }
         Event::Split { peer } => tracing::error!("{own} and {peer} {SPLIT}"),
         Event::FrameRefused { from, reason } => {

@@ -1,6 +1,7 @@
 //! Gathers the nodes' reports, judges them by the [health model](norikv_node::health), and puts the
 //! result into words.
 
+pub(crate) mod certificates;
 mod findings;
 mod members;
 pub(crate) mod moves;

@@ -170,8 +170,8 @@ impl Stalled {
         let mut causes = iter::successors(Some(error), |&error| error.source());
         causes.find_map(|cause| {
             let stalled = cause.is::<Self>().then_some(ErrorKind::TimedOut);
-            let kind = stalled.or(cause.is::<Crowded>().then_some(ErrorKind::Overloaded))?;
-            Some(Failure::refused(kind, cause.to_string()))
+            let crowded = cause.is::<Crowded>().then_some(ErrorKind::Overloaded);
+            Some(Failure::refused(stalled.or(crowded)?, cause.to_string()))
         })
     }
 }

@@ -58,7 +58,11 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
         let client = super::client(&target)?;
         match Survey::take(&client).await {
             Ok(survey) => {
-                findings.extend(survey.findings());
+                // The findings of the folders name the files.
+                let is_ending = |it: &Finding| it.check == "certificates" && it.remedy.is_some();
+                let is_known = findings.iter().any(is_ending);
+                let of_nodes = survey.findings().into_iter();
+                findings.extend(of_nodes.filter(|it| !(is_known && is_ending(it))));
                 outages = survey.outages();
                 cluster = Some(survey.seen.cluster);
             }
@@ -86,7 +90,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
         .any(|path| path.with_file_name("store").exists())
     {
         output::note(
-            "the certificates and stores on the nodes are not checked from here; run `doctor` there too",
+            "the files and stores on the nodes are not checked from here; run `doctor` there too",
         );
     }
     report::print(findings, &outages, output.or_json(args.json))

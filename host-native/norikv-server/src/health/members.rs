@@ -24,18 +24,21 @@ type Timed = (ReportBody, Option<Clock>);
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Peers<'a> {
     pub(crate) node: &'a RuntimeHandle,
+    /// The report of the node itself.
+    pub(crate) own: &'a ReportBody,
     /// How long a peer has to answer.
     pub(crate) timeout: Duration,
 }
 
-/// Asks the endpoints of `client`, and all members in the view that was `seen`.
+/// Asks all members in the view that was `seen`, and without `peers` the endpoints of `client` too.
 pub(super) async fn ask_members(
     client: &Client,
     peers: Option<Peers<'_>>,
     seen: &ClusterBody,
 ) -> Reports {
     // The given endpoints may reach a node whose advertised address does not.
-    let mut addresses = BTreeSet::from_iter(client.endpoints());
+    let mut addresses = BTreeSet::from_iter(client.endpoints().iter().filter(|_| peers.is_none()));
+    let own = timed(async { peers.map(|peers| peers.own.clone()) }).await;
     let mut over_peers = Vec::new();
     for member in &seen.members {
         match peers {
@@ -46,7 +49,7 @@ pub(super) async fn ask_members(
     }
     let over_http = addresses.into_iter().map(|own| ask_over_http(client, own));
     let (direct, of_peers) = join(join_all(over_http), join_all(over_peers)).await;
-    let answers = direct.into_iter().chain(of_peers).flatten();
+    let answers = direct.into_iter().chain(of_peers).chain([own]).flatten();
     let counts = |(ReportBody { view, .. }, _): &Timed| {
         view.cluster == seen.cluster
             && (has_member(seen, view.node) || !has_member(view, seen.node))

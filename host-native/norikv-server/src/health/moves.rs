@@ -47,7 +47,13 @@ pub(crate) fn progress(survey: &Survey) -> Option<String> {
     if moves.is_empty() && is_degraded && stall_reason(map).is_none() {
         return Some("no replica has to move, but some are missing".to_owned());
     }
-    let summary = summary(map, &moves, &survey.views);
+    // Nobody knows how long a move waits for space.
+    let sizes = if survey.waiting_moves.is_empty() {
+        &survey.views[..]
+    } else {
+        &[]
+    };
+    let summary = summary(map, &moves, sizes);
     let active = map.members.iter().filter(|member| member.role == "active");
     let hosts = active
         .filter(|member| survey.view_of(member.node).is_some())

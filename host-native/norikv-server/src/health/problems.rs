@@ -8,7 +8,8 @@ use norikv_node::health::{Condition, GroupHealth};
 use norikv_protocol::RepairState;
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
 
-use super::{Survey, name_groups, name_nodes};
+use super::survey::unix_ms;
+use super::{Survey, certificates, name_groups, name_nodes};
 
 /// A problem that some nodes or groups share.
 #[derive(Debug)]
@@ -70,18 +71,65 @@ impl Survey {
         ];
         let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
         let full = full.map(|(node, _)| self.full_disk(NodeId(*node)));
-        let links = self.cut_links.iter().map(|ends| Some(self.cut_link(*ends)));
+        let links = self.cut_links().into_iter().map(Some);
         let damaged = self.damage.iter();
         let damaged =
             damaged.map(|(node, (found, repairs))| Some(damaged_table(*node, found, repairs)));
         let small = self.waiting_moves.iter();
-        let small = small.map(|(node, moves)| waiting_moves(*node, moves));
+        let small = small.map(|(node, moves)| waiting_moves(*node, moves, self.has_spare_node()));
         let disks = small
             .chain(damaged)
             .chain([self.stalled_disks()])
             .chain(full);
-        let machines = links.chain(disks);
+        let machines = [self.ending_certificates()]
+            .into_iter()
+            .chain(links)
+            .chain(disks);
         machines.chain(problems).flatten().collect()
+    }
+
+    /// Whether the groups can have their replicas without one of the active nodes.
+    fn has_spare_node(&self) -> bool {
+        self.map.as_ref().is_some_and(|map| {
+            let active = map.members.iter().filter(|own| own.role == "active");
+            active.count() > map.replication as usize
+        })
+    }
+
+    fn ending_certificates(&self) -> Option<Problem> {
+        let now = unix_ms() / 1_000;
+        let ends = self.certificate_ends.iter();
+        let soon = ends.filter(|(_, end)| certificates::ends_soon(**end, now));
+        let first = *soon.clone().map(|(_, end)| end).min()?;
+        Some(Problem {
+            check: "certificates",
+            place: format!(
+                "a certificate of {}",
+                name_nodes(soon.map(|(node, _)| *node))
+            ),
+            found: certificates::describe(first, now),
+            remedy: "replace it; `norikv doctor` on the node names the file".to_owned(),
+        })
+    }
+
+    /// One problem for each node with several cut links, and one for each other link.
+    fn cut_links(&self) -> Vec<Problem> {
+        let (mut links, mut problems) = (self.cut_links.clone(), Vec::new());
+        let count =
+            |links: &[[NodeId; 2]], node| links.iter().filter(|it| it.contains(&node)).count();
+        while let Some(node) = links
+            .iter()
+            .flatten()
+            .copied()
+            .max_by_key(|it| count(&links, *it))
+        {
+            let own = Vec::from_iter(links.extract_if(.., |ends| ends.contains(&node)));
+            problems.push(match own[..] {
+                [ends] => self.cut_link(ends),
+                _ => isolated(node, &own),
+            });
+        }
+        problems
     }
 
     fn cut_link(&self, ends: [NodeId; 2]) -> Problem {
@@ -142,6 +190,16 @@ impl Survey {
     }
 }
 
+fn isolated(node: NodeId, links: &[[NodeId; 2]]) -> Problem {
+    let others = links.iter().flatten().filter(|other| **other != node);
+    Problem {
+        check: "links",
+        place: name_nodes([node.0]),
+        found: format!("it does not reach {}", name_nodes(others.map(|other| other.0))),
+        remedy: "let UDP pass between them in both directions; until then ask `norikv cluster may-stop` before any node stops".to_owned(),
+    }
+}
+
 fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     let groups_in = |state: RepairState| {
         let own = repairs.iter().filter(|own| own.state == state.word());
@@ -150,7 +208,7 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     };
     let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
         format!(
-            "no peer delivers {groups}, so start the nodes that are away; without a sound copy keep every folder, save what `norikv export --prefix` can read, and restore a backup into a new cluster"
+            "no peer delivers {groups}, so start the nodes that are away; without a sound copy keep every folder, and restore a backup into a new cluster; `norikv get` still reads the keys outside the damaged blocks"
         )
     } else if let Some(groups) = groups_in(RepairState::NoRoom) {
         format!(
@@ -168,7 +226,7 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     }
 }
 
-fn waiting_moves(node: u64, moves: &[WaitingMoveBody]) -> Option<Problem> {
+fn waiting_moves(node: u64, moves: &[WaitingMoveBody], is_spare: bool) -> Option<Problem> {
     // Each move counts the free space as its own.
     let (first, others) = moves.split_first()?;
     let others = others.iter().map(|own| own.bytes);
@@ -182,9 +240,14 @@ fn waiting_moves(node: u64, moves: &[WaitingMoveBody]) -> Option<Problem> {
             missing_bytes.div_ceil(1 << 20),
             name_groups(groups)
         ),
-        remedy: format!(
-            "enlarge its disk, run `norikv cluster drain {node}`, or give it a lower `weight` in its norikv.toml and restart it"
-        ),
+        remedy: if is_spare {
+            format!(
+                "enlarge its disk, run `norikv cluster drain {node}`, or give it a lower `weight` in its norikv.toml and restart it"
+            )
+        } else {
+            "no other node can take them, so enlarge its disk, or remove other files from it"
+                .to_owned()
+        },
     })
 }
 
@@ -203,27 +266,4 @@ fn problem(groups: &[&GroupHealth], found: &str, remedy: &str) -> Option<Problem
 }
 
 #[cfg(test)]
-mod tests {
-    use norikv_protocol::WaitingMove;
-
-    use super::*;
-
-    #[test]
-    fn advice_for_damage_names_the_groups_that_cannot_be_repaired() {
-        let advice = |state| {
-            let repairs = [(GroupId(2), RepairState::Pending), (GroupId(5), state)];
-            damaged_table(1, "a bad block", &repairs.map(RepairBody::from)).remedy
-        };
-        assert!(advice(RepairState::Pending).contains("repairs groups 2 5;"));
-        assert!(advice(RepairState::NoSource).contains("no peer delivers group 5,"));
-        assert!(advice(RepairState::NoRoom).contains("no room for a copy of group 5;"));
-    }
-
-    #[test]
-    fn waiting_moves_count_the_free_space_once() {
-        let waiting = |group| WaitingMove::new(GroupId(group), NodeId(4), 10 << 20, 3 << 20).into();
-        let problem = waiting_moves(4, &[waiting(0), waiting(1)]).expect("a problem");
-        assert!(problem.found.contains("lacks 13 MiB"), "{problem}");
-        assert!(problem.remedy.contains("`norikv cluster drain 4`"));
-    }
-}
+mod tests;

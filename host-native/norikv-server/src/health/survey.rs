@@ -32,6 +32,8 @@ pub(crate) struct Survey {
     pub(crate) damage: BTreeMap<u64, (String, Vec<RepairBody>)>,
     /// The moves that wait for space, by the node that lacks it.
     pub(crate) waiting_moves: BTreeMap<u64, Vec<WaitingMoveBody>>,
+    /// When the first of each node's certificates ends, in seconds since 1970.
+    pub(crate) certificate_ends: BTreeMap<u64, i64>,
     /// The pairs of nodes that answer, but do not reach each other.
     pub(crate) cut_links: Vec<[NodeId; 2]>,
     pub(crate) groups: Vec<GroupHealth>,
@@ -67,14 +69,14 @@ impl Survey {
         Ok(Self::new(seen, map, reports))
     }
 
-    /// The answer of `GET /admin/health` at the node that `client` is for. `map` is that node's,
+    /// The answer of `GET /admin/health` at the node that `peers` belong to. `map` is that node's,
     /// since the client may have no right to read it.
     pub(crate) async fn gather(
         client: &Client,
         peers: Peers<'_>,
         map: Option<MapBody>,
-    ) -> Result<HealthBody, Error> {
-        let (_, seen) = first_answer(client).await?;
+    ) -> HealthBody {
+        let seen = peers.own.view.clone();
         let reports = ask_members(client, Some(peers), &seen).await;
         let mut body = HealthBody::default();
         body.reports = reports.values().map(|(report, _)| report.clone()).collect();
@@ -87,21 +89,25 @@ impl Survey {
         body.missing = members
             .filter(|node| survey.view_of(*node).is_none())
             .collect();
-        Ok(body)
+        body
     }
 
     /// The survey behind [`gather`](Self::gather).
-    pub(crate) async fn at_node(
-        client: &Client,
-        peers: Peers<'_>,
-        map: Option<MapBody>,
-    ) -> Result<Self, Error> {
-        let (_, seen) = first_answer(client).await?;
+    pub(crate) async fn at_node(client: &Client, peers: Peers<'_>, map: Option<MapBody>) -> Self {
+        let seen = peers.own.view.clone();
         let reports = ask_members(client, Some(peers), &seen).await;
-        Ok(Self::new(seen, map, reports))
+        Self::new(seen, map, reports)
     }
 
-    fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
+    pub(super) fn new(seen: ClusterBody, mut map: Option<MapBody>, reports: Reports) -> Self {
+        // A node that is cut off takes all others for gone.
+        if let Some(map) = &mut map {
+            map.awaited.retain(|node| !reports.contains_key(node));
+            if map.awaited.len() < 2 {
+                map.awaited.clear();
+            }
+        }
+        let mut certificate_ends = BTreeMap::new();
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
         let (mut rivals, mut seconds_ahead) = (BTreeSet::new(), BTreeMap::new());
         let (mut statuses, mut damage) = (Vec::new(), BTreeMap::new());
@@ -117,6 +123,7 @@ impl Survey {
             for own in report.waiting_moves {
                 waiting_moves.entry(own.to).or_default().push(own);
             }
+            certificate_ends.extend(report.certificate_ends_at.map(|end| (node, end)));
             clocks.extend(clock);
             seconds_ahead.extend(report.seconds_ahead);
             disks.extend(report.disk.map(|disk| (node, disk)));
@@ -131,6 +138,7 @@ impl Survey {
         let stalls = stalls.filter_map(|own| Some((own.node.0, own.disk_stall?)));
         Self {
             damage,
+            certificate_ends,
             waiting_moves,
             groups: GroupHealth::of_all(&statuses),
             stalls: stalls.collect(),

@@ -109,6 +109,14 @@ fn new_store_is_private_and_open_stores_and_backups_are_named() {
     let backups = cluster.folder.path().join("saved");
     let location = backups.to_str().unwrap();
     assert!(cluster.run(&["put", "a", "1"]).status.success());
+    let empty = tempfile::tempdir().unwrap();
+    let said = cluster.run(&[
+        "doctor",
+        "--json",
+        "--backups",
+        empty.path().to_str().unwrap(),
+    ]);
+    assert!(output_text(&said).contains("there is no backup"));
     assert!(
         cluster
             .run(&["backup", "create", location])

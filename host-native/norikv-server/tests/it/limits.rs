@@ -49,7 +49,7 @@ fn largest_requests_and_answers_pass_every_node() {
     let value = "v".repeat(MIB);
     for node in cluster.nodes.iter().map(|node| &*node.http) {
         at_once(9, |nth| {
-            drop(ask(node, "PUT", &path(nth), value.as_bytes()))
+            drop(ask(node, "PUT", &path(nth), value.as_bytes()));
         });
 
         // Each burst is more than a peer's lane holds.

@@ -9,7 +9,7 @@ use crate::backup::{self, Catalog, Store};
 use crate::output;
 
 /// Checks the series of `cluster` at `location`; if the cluster is unknown, that of the newest
-/// backup. Finds nothing if no backup there belongs to a series.
+/// backup. Finds nothing if there are backups, but none of a series.
 pub(super) async fn check(location: &str, cluster: Option<&str>) -> Option<Finding> {
     let catalog = match read(location).await {
         Ok(catalog) => catalog,
@@ -19,7 +19,15 @@ pub(super) async fn check(location: &str, cluster: Option<&str>) -> Option<Findi
             return Some(Finding::problem(CHECK, location, found, remedy));
         }
     };
-    let newest = catalog.backups.values().next_back()?;
+    let Some(newest) = catalog.backups.values().next_back() else {
+        let remedy = "check that the volume is mounted, or make one with `norikv backup create`";
+        return Some(Finding::problem(
+            CHECK,
+            location,
+            "there is no backup",
+            remedy,
+        ));
+    };
     let cluster = cluster.unwrap_or(&newest.cluster);
     let newest = catalog.series(cluster).next()?;
     // A single backup in between does not end a series.

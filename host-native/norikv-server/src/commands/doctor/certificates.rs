@@ -9,6 +9,7 @@ use x509_parser::pem::Pem;
 
 use super::Finding;
 use crate::commands::start::certificates::CERTIFICATE_FILE;
+use crate::health::certificates::{describe, ends_soon};
 
 /// Checks every certificate in a node's `tls` folder.
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
@@ -50,15 +51,8 @@ fn mismatch(folder: &Path) -> Option<Finding> {
 }
 
 fn evaluate(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
-    let days = (end - now).div_euclid(DAY);
-    let found = match days {
-        -1 => "ended within the last day".to_owned(),
-        0 => "ends within a day".to_owned(),
-        1 => "ends in 1 day".to_owned(),
-        ..-1 => format!("ended {} days ago", -days),
-        days => format!("ends in {days} days"),
-    };
-    if days < EXPIRY_WARNING_DAYS {
+    let found = describe(end, now);
+    if ends_soon(end, now) {
         Finding::problem("certificates", path.display(), found, remedy)
     } else {
         Finding::healthy("certificates", path.display(), found)
@@ -77,10 +71,6 @@ pub(in crate::commands) fn earliest_expiry(path: &Path) -> Result<i64, String> {
     let first = ends.into_iter().min();
     first.ok_or_else(|| "there is no certificate in it".to_owned())
 }
-
-const DAY: i64 = 24 * 3_600;
-/// A certificate that expires within this many days is reported as a problem.
-const EXPIRY_WARNING_DAYS: i64 = 30;
 
 #[cfg(test)]
 mod tests;

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -49,7 +50,7 @@ impl Measurements {
         tasks.spawn(readiness(shared(), Arc::clone(node)));
         tasks.spawn(space(shared(), folder.join("store")));
         tasks.spawn(keys(shared(), Arc::clone(node), runtime.key_counter()));
-        tasks.spawn(certificates(shared(), folder.join("tls"), certificate));
+        tasks.spawn(certificates(shared(), Arc::clone(node), certificate));
         Self { gauges, tasks }
     }
 
@@ -151,17 +152,21 @@ async fn keys(gauges: Arc<Gauges>, node: Arc<Node>, counter: KeyCounter) {
 }
 
 /// Reads the files only when the node has accepted them: a refused renewal must not end an alert.
-async fn certificates(gauges: Arc<Gauges>, folder: PathBuf, mut in_use: Certificate) {
+async fn certificates(gauges: Arc<Gauges>, node: Arc<Node>, mut in_use: Certificate) {
+    let folder = node.folder.join("tls");
     let name = "norikv_certificate_expiry_timestamp_seconds";
     let help = "When a certificate in use ends, in seconds since 1970; the earliest of a chain.";
     loop {
         let end_of = |file| earliest_expiry(&folder.join(file)).ok();
         let own = end_of(Credentials::CERTIFICATE_FILE);
-        for (which, end) in [
+        let ends = [
             ("authority", end_of(Credentials::AUTHORITY_FILE)),
             ("node", own),
             ("clients", end_of(CERTIFICATE_FILE).or(own)),
-        ] {
+        ];
+        let first = ends.iter().filter_map(|(_, end)| *end).min();
+        (node.certificate_ends_at).store(first.unwrap_or(0), Ordering::Relaxed);
+        for (which, end) in ends {
             if let Some(end) = end {
                 gauges.set_series(name, help, Some(("certificate", which)), end);
             }

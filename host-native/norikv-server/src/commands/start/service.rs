@@ -3,10 +3,10 @@
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
 
-use norikv_api::{HealthBody, MapBody};
+use norikv_api::{HealthBody, MapBody, ReportBody};
 use norikv_client::{Client, Config, Security};
 use norikv_frontend::{Caller, RateLimit, Service};
 use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus};
@@ -32,6 +32,8 @@ pub(super) struct Node {
     rate_limit: Option<RateLimit>,
     telemetry: Option<Arc<Telemetry>>,
     pub(super) scrapes: Scrapes,
+    /// When the first of the certificates in use ends, in seconds since 1970; 0 if that is unknown.
+    pub(super) certificate_ends_at: AtomicI64,
 }
 
 impl Node {
@@ -53,6 +55,7 @@ impl Node {
             rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
             telemetry,
             scrapes: Scrapes::default(),
+            certificate_ends_at: AtomicI64::new(0),
         }
     }
 
@@ -69,25 +72,36 @@ impl Node {
         Ok(Client::secured(config, security.with_token(token.clone())))
     }
 
-    /// The client, the peers and the map for a survey that ends within `timeout`.
+    /// The client, this node's report and the map for a survey that ends within `timeout`.
     async fn prepare_survey(
         &self,
         caller: &Caller,
         timeout: Duration,
-    ) -> Result<(Client, Peers<'_>, Option<MapBody>), Failure> {
+    ) -> Result<(Client, ReportBody, Option<MapBody>), Failure> {
         // There are two rounds: this node's view, then those of its members.
         let client = self.client_for(caller, timeout / 2);
         let client =
             client.map_err(|why| Failure::refused(ErrorKind::Internal, why.to_string()))?;
-        let map = match self.handle.execute(Call::Map, timeout / 2).await {
+        let own = tokio::time::timeout(timeout / 2, self.report());
+        let (own, map) = tokio::join!(own, self.handle.execute(Call::Map, timeout / 2));
+        let late = || Failure::refused(ErrorKind::TimedOut, "this node gave no status in time");
+        let map = match map {
             Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
             _ => None,
         };
-        let peers = Peers {
+        Ok((client, own.ok().flatten().ok_or_else(late)?, map))
+    }
+
+    const fn peers<'a>(&'a self, own: &'a ReportBody, timeout: Duration) -> Peers<'a> {
+        Peers {
             node: &self.handle,
-            timeout: timeout / 2,
-        };
-        Ok((client, peers, map))
+            own,
+            timeout,
+        }
+    }
+
+    async fn report(&self) -> Option<ReportBody> {
+        Some(norikv_frontend::report(self, &self.status().await?).await)
     }
 
     /// The data of the live page, for an administrator or a monitor.
@@ -97,16 +111,16 @@ impl Node {
         timeout: Duration,
     ) -> Result<Overview, Failure> {
         caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
-        let (client, peers, map) = self.prepare_survey(caller, timeout).await?;
-        let survey = Survey::at_node(&client, peers, map).await;
-        Ok(Overview::of(&survey.map_err(survey_failure)?))
+        let (client, own, map) = self.prepare_survey(caller, timeout).await?;
+        let survey = Survey::at_node(&client, self.peers(&own, timeout / 2), map).await;
+        Ok(Overview::of(&survey))
     }
 
     /// Gives its report to each peer that surveys the cluster, until the future is dropped. The
     /// peer has checked the rights of its caller.
     pub(super) async fn answer_peers(&self) {
         let report = || async {
-            let report = norikv_frontend::report(self, &self.status().await?).await;
+            let report = self.report().await?;
             serde_json::to_vec(&report).ok().map(Into::into)
         };
         self.handle.answer_peers(report).await;
@@ -167,10 +181,8 @@ impl Service for Node {
         caller: &Caller,
         timeout: Duration,
     ) -> Result<HealthBody, Failure> {
-        let (client, peers, map) = self.prepare_survey(caller, timeout).await?;
-        Survey::gather(&client, peers, map)
-            .await
-            .map_err(survey_failure)
+        let (client, own, map) = self.prepare_survey(caller, timeout).await?;
+        Ok(Survey::gather(&client, self.peers(&own, timeout / 2), map).await)
     }
 
     fn cluster_time(&self) -> norikv_types::WallMs {
@@ -189,6 +201,10 @@ impl Service for Node {
         self.handle.directories()
     }
 
+    fn certificate_ends_at(&self) -> Option<i64> {
+        Some(self.certificate_ends_at.load(Ordering::Relaxed)).filter(|end| *end != 0)
+    }
+
     fn names(&self) -> &[String] {
         &self.names
     }
@@ -196,13 +212,6 @@ impl Service for Node {
     fn metrics(&self) -> String {
         self.scrapes.note();
         nori_observe_prom::encode(self.handle.metrics())
-    }
-}
-
-fn survey_failure(error: norikv_client::Error) -> Failure {
-    match error {
-        norikv_client::Error::Refused(body) => Failure::refused(body.code, body.message),
-        _ => Failure::refused(ErrorKind::TimedOut, "this node gave no status in time"),
     }
 }
 

@@ -1,4 +1,5 @@
 use super::*;
+use crate::health::certificates::DAY;
 
 #[test]
 fn certificate_is_flagged_a_month_before_expiry() {

@@ -1,0 +1,71 @@
+use norikv_api::{AccessBody, ReportBody};
+use norikv_protocol::WaitingMove;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::health::moves::stall_reason;
+
+/// The survey at node 1 of four nodes, which add `extra` to their reports.
+fn survey(extra: impl Fn(u64) -> Value) -> Survey {
+    let members =
+        [1, 2, 3, 4].map(|node| json!({"node": node, "state": "alive", "incarnation": 0}));
+    let report = |node| -> ReportBody {
+        let mut report = json!({
+            "node": node, "cluster": "", "ready": true, "halted": false, "members": members, "groups": [],
+        });
+        for (name, value) in extra(node).as_object().expect("an object") {
+            report[name] = value.clone();
+        }
+        serde_json::from_value(report).expect("a report")
+    };
+    let map = json!({
+        "revision": 1, "version": 4, "replication": 3, "paused": false, "members": [], "groups": [],
+        "map_replicas": [], "awaited": [2, 3, 4], "access": AccessBody::default(),
+    });
+    let map = serde_json::from_value(map).expect("a map");
+    let reports = (1..=4).map(|node| (node, (report(node), None)));
+    Survey::new(report(1).view, Some(map), reports.collect())
+}
+
+#[test]
+fn a_node_that_is_cut_off_is_named_once_and_gives_up_no_other() {
+    let survey = survey(|node| json!({"unheard": if node == 1 { vec![2, 3, 4] } else { vec![1] }}));
+    let [problem] = &survey.problems()[..] else {
+        panic!("{:?}", survey.problems());
+    };
+    assert_eq!([problem.check, &problem.place], ["links", "node 1"]);
+    assert_eq!(survey.map.as_ref().and_then(stall_reason), None);
+}
+
+#[test]
+fn certificates_that_end_soon_are_named_once() {
+    let ends_at = |node| unix_ms() / 1_000 + if node == 4 { 10_000_000 } else { 3_600 };
+    let problems = survey(|node| json!({"certificate_ends_at": ends_at(node)})).problems();
+    let found = Vec::from_iter(problems.iter().map(|it| (&*it.place, &*it.found)));
+    let place = format!("a certificate of {}", name_nodes([1, 2, 3]));
+    assert_eq!(found, [(&*place, "ends within a day")]);
+}
+
+#[test]
+fn advice_for_damage_names_the_groups_that_cannot_be_repaired() {
+    let advice = |state| {
+        let repairs = [(GroupId(2), RepairState::Pending), (GroupId(5), state)];
+        damaged_table(1, "a bad block", &repairs.map(RepairBody::from)).remedy
+    };
+    assert!(advice(RepairState::Pending).contains("repairs groups 2 5;"));
+    assert!(advice(RepairState::NoSource).contains("no peer delivers group 5,"));
+    assert!(advice(RepairState::NoRoom).contains("no room for a copy of group 5;"));
+}
+
+#[test]
+fn waiting_moves_count_the_free_space_once_and_drain_only_a_spare_node() {
+    let waiting = |group| WaitingMove::new(GroupId(group), NodeId(4), 10 << 20, 3 << 20).into();
+    for is_spare in [true, false] {
+        let problem = waiting_moves(4, &[waiting(0), waiting(1)], is_spare).expect("a problem");
+        assert!(problem.found.contains("lacks 13 MiB"), "{problem}");
+        assert_eq!(
+            problem.remedy.contains("`norikv cluster drain 4`"),
+            is_spare
+        );
+    }
+}
