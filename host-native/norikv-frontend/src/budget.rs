@@ -53,8 +53,6 @@ struct Connection {
     released_for_watch: Notify,
     /// Room for large uploads, in bytes.
     uploads: Arc<Semaphore>,
-    /// Room for what HTTP/2 buffers of the uploads that wait, in bytes.
-    waiting_uploads: Semaphore,
     /// The number of [`StreamSlot`]s.
     streams: AtomicU32,
 }
@@ -71,20 +69,11 @@ impl Budget {
         Self(Arc::new(Connection::new(Usage::new(node))))
     }
 
-    /// Waits until the connection's earlier uploads leave room for one of `bytes`, of which `buffered`
-    /// arrive meanwhile. `None` if the waiting uploads buffer too much already.
-    pub(crate) async fn admit_upload(
-        self,
-        bytes: usize,
-        buffered: usize,
-    ) -> Option<OwnedSemaphorePermit> {
-        let permits = |bytes: usize| u32::try_from(bytes).unwrap_or(u32::MAX);
-        let _place = self
-            .0
-            .waiting_uploads
-            .try_acquire_many(permits(buffered))
-            .ok()?;
-        let bytes = permits(bytes.min(upload_bytes(&self.0.usage)));
+    /// Waits until the connection's earlier uploads leave room for one of `bytes`. Never `None`: the
+    /// semaphore is never closed.
+    pub(crate) async fn admit_upload(self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        let bytes = bytes.min(upload_bytes(&self.0.usage));
+        let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
         let uploads = Arc::clone(&self.0.uploads);
         uploads.acquire_many_owned(bytes).await.ok()
     }
@@ -193,11 +182,6 @@ impl Connection {
             watch_turn: Mutex::new(()),
             released_for_watch: Notify::new(),
             uploads: Arc::new(Semaphore::new(upload_bytes(&usage))),
-            waiting_uploads: Semaphore::new(
-                upload_bytes(&usage)
-                    .saturating_mul(6)
-                    .min(Semaphore::MAX_PERMITS),
-            ),
             streams: AtomicU32::new(0),
             usage,
         }

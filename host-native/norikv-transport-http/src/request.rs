@@ -69,13 +69,8 @@ pub(crate) async fn read_body(body: Body) -> Result<Bytes, Refused> {
             if why.is::<LengthLimitError>() {
                 too_large()
             } else if let Some(failure) = Stalled::failure(&*why) {
-                let is_stalled = failure.kind == ErrorKind::TimedOut;
                 let response = reply::of_result(Err(failure));
-                Box::new(if is_stalled {
-                    reply::with_status(response, StatusCode::REQUEST_TIMEOUT)
-                } else {
-                    response
-                })
+                Box::new(reply::with_status(response, StatusCode::REQUEST_TIMEOUT))
             } else {
                 invalid(format!("the body did not arrive whole: {why}"))
             }

@@ -29,9 +29,9 @@ pub(super) fn server(limits: ConnectionLimits) -> auto::Builder<TokioExecutor> {
         .max_pending_accept_reset_streams(STREAMS_MAX as usize)
         .max_local_error_reset_streams(STREAMS_MAX as usize)
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
-        // h2 also derives from this size how many small frames may be unread before it ends the
-        // connection.
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
+        // Streams that are not read must not use up the window of the others. h2 also derives from
+        // this size how many small frames may be unread before it ends the connection.
+        .initial_connection_window_size(STREAMS_MAX * STREAM_WINDOW_BYTES)
         .max_header_list_size(HEAD_BYTES_MAX)
         .max_send_buf_size(BUFFER_BYTES);
     server
@@ -39,11 +39,10 @@ pub(super) fn server(limits: ConnectionLimits) -> auto::Builder<TokioExecutor> {
 
 /// The calls in progress on a connection. Clients queue further ones.
 const STREAMS_MAX: u32 = OPEN_STREAMS_MAX + 256;
-/// What a client may send on a stream that is not read. The largest value takes two round trips.
-pub(super) const STREAM_WINDOW_BYTES: u32 = 640 << 10;
-/// More than the 192 MiB of the uploads that may wait, so they never block those in progress. With
-/// these it stays within the 256 MiB at which a connection is closed.
-const CONNECTION_WINDOW_BYTES: u32 = 224 << 20;
+/// What a client may send on a stream that is not read. The windows of all streams, 214 MiB, and
+/// the uploads in progress stay below the 256 MiB at which a connection is closed. A larger window
+/// would have to refuse uploads that can wait now: hyper cannot widen that of a single stream.
+pub(super) const STREAM_WINDOW_BYTES: u32 = 171 << 10;
 /// A resumed watch has two cursors of up to 17 KiB, besides a prefix and a token.
 const HEAD_BYTES_MAX: u32 = 64 << 10;
 /// hyper takes no more of a response while this much is unsent. It also bounds an HTTP/1.1 head.

@@ -4,8 +4,7 @@
 //! which the node waits for the client. A body that is still read after its response has begun is
 //! a stream, and may pause between two messages.
 //!
-//! The large uploads of a connection take turns. Flow control holds back those that wait, and
-//! one that would make them too many is refused.
+//! The large uploads of a connection take turns. Flow control holds back those that wait.
 
 use std::error::Error;
 use std::pin::Pin;
@@ -33,12 +32,8 @@ use crate::{Budget, Charge};
 #[non_exhaustive]
 pub struct Stalled(Duration);
 
-/// The error of a large upload that cannot wait for its turn.
-#[derive(Debug)]
-struct Crowded;
-
 /// The room of a large upload. It is dropped when the response begins.
-pub(super) type Turn = OnceLock<OwnedSemaphorePermit>;
+pub(super) type Turn = OnceLock<Option<OwnedSemaphorePermit>>;
 
 /// The body of a request.
 pub(super) struct Upload<B> {
@@ -91,22 +86,20 @@ impl<B: HttpBody> Upload<B> {
         self.received.saturating_add(missing).min(LARGEST_BYTES)
     }
 
-    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Crowded>> {
-        let (bytes, mut admitted) = (self.expected_bytes(), Ok(()));
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let bytes = self.expected_bytes();
         if bytes > SMALL_BYTES
             && let Some(turn) = self.turn.upgrade()
             && turn.get().is_none()
         {
-            let buffered = bytes.min(STREAM_WINDOW_BYTES as usize);
-            self.window.set(buffered);
-            let admit =
-                || -> Boxed<_> { Box::pin(self.budget.clone().admit_upload(bytes, buffered)) };
+            self.window.set(bytes.min(STREAM_WINDOW_BYTES as usize));
+            let admit = || -> Boxed<_> { Box::pin(self.budget.clone().admit_upload(bytes)) };
             let room = ready!(self.admission.get_or_insert_with(admit).as_mut().poll(cx));
-            admitted = room.map(|room| drop(turn.set(room))).ok_or(Crowded);
+            turn.get_or_init(|| room);
         }
         self.admission = None;
         self.window.set(0);
-        Poll::Ready(admitted)
+        Poll::Ready(())
     }
 
     fn poll_stalled(&mut self, cx: &mut Context<'_>) -> Poll<Stalled> {
@@ -144,7 +137,7 @@ impl<B: HttpBody<Data = Bytes, Error = BoxError> + Unpin> HttpBody for Upload<B>
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
-        ready!(self.poll_turn(cx))?;
+        ready!(self.poll_turn(cx));
         let Poll::Ready(frame) = Pin::new(&mut self.body).poll_frame(cx)? else {
             return self.poll_stalled(cx).map(|why| Some(Err(why.into())));
         };
@@ -164,15 +157,12 @@ impl<B: HttpBody<Data = Bytes, Error = BoxError> + Unpin> HttpBody for Upload<B>
 }
 
 impl Stalled {
-    /// What to tell the client, if `error` is of a body that has stalled or was refused its turn.
+    /// What to tell the client, if a stall caused `error`.
     #[must_use]
     pub fn failure(error: &(dyn Error + 'static)) -> Option<Failure> {
         let mut causes = iter::successors(Some(error), |&error| error.source());
-        causes.find_map(|cause| {
-            let stalled = cause.is::<Self>().then_some(ErrorKind::TimedOut);
-            let crowded = cause.is::<Crowded>().then_some(ErrorKind::Overloaded);
-            Some(Failure::refused(stalled.or(crowded)?, cause.to_string()))
-        })
+        let stalled = causes.find(|cause| cause.is::<Self>())?;
+        Some(Failure::refused(ErrorKind::TimedOut, stalled.to_string()))
     }
 }
 
@@ -187,14 +177,6 @@ impl fmt::Display for Stalled {
 }
 
 impl Error for Stalled {}
-
-impl fmt::Display for Crowded {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("too many large requests wait on this connection; send fewer at once")
-    }
-}
-
-impl Error for Crowded {}
 
 /// An upload of at most this size needs no turn.
 const SMALL_BYTES: usize = 16 << 10;

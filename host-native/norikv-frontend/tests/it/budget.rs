@@ -1,15 +1,9 @@
 //! Clients that do not read their answers, or do not finish their requests.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::select_all;
 use futures::{StreamExt, stream};
-use http_body_util::{BodyExt, StreamBody};
-use hyper::Request;
-use hyper::body::Frame;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use norikv_frontend::ConnectionLimits;
@@ -20,9 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
-use crate::channel::soon;
 use crate::connections::Server;
-use crate::http2::connect;
 use crate::{Recorder, VERSION, recorder, router};
 
 const MIB: usize = 1 << 20;
@@ -84,24 +76,6 @@ async fn a_full_node_closes_the_connection_with_the_largest_unfinished_request()
         stream.write_all(&vec![0; MIB]).await.unwrap();
         assert_eq!(stream.read(&mut byte).await.unwrap(), 1);
     }
-}
-
-#[tokio::test]
-async fn an_upload_is_refused_before_those_that_wait_fill_the_window() {
-    let (server, _service) = server().await;
-    let (mut sender, _ended) = connect(&server).await;
-    // One upload has its turn, and nine windows fit behind it.
-    let answers = (0..11).map(|_| {
-        let body = StreamBody::new(stream::pending::<Result<Frame<Bytes>, Infallible>>());
-        let request = Request::put("http://127.0.0.1/kv/k").header("content-length", MIB);
-        Box::pin(sender.send_request(request.body(body).unwrap()))
-    });
-    let (answer, _, _waiting) = soon(select_all(answers)).await;
-    let answer = answer.unwrap();
-    assert_ne!(answer.status(), 408);
-    let body = answer.into_body().collect().await.unwrap().to_bytes();
-    let body: serde_json::Value = serde_json::from_slice(&body).unwrap();
-    assert_eq!([&body["code"], &body["applied"]], ["overloaded", "no"]);
 }
 
 #[tokio::test]
