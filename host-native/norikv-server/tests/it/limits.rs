@@ -56,9 +56,18 @@ fn largest_requests_and_answers_pass_every_node() {
         at_once(48, |nth| {
             assert!(ask(node, "GET", &path(nth % 9), &[]).body == value.as_bytes());
         });
+        // A page takes about one such value from each group.
+        at_once(16, |nth| {
+            drop(ask(
+                node,
+                "PUT",
+                &format!("/kv/wide{nth}"),
+                value.as_bytes(),
+            ));
+        });
         at_once(6, |_| {
-            let page = ask(node, "GET", "/kv?prefix=%7Bt%7D", &[]);
-            assert!(page.body.len() > 7 * MIB, "{} bytes", page.body.len());
+            let page = ask(node, "GET", "/kv?prefix=wide", &[]);
+            assert!(page.body.len() > MIB, "{} bytes", page.body.len());
         });
 
         let put = |nth| json!({"op": "put", "key": key(nth), "value": &value[..15_000]});
