@@ -182,7 +182,13 @@ impl Service for Node {
         timeout: Duration,
     ) -> Result<HealthBody, Failure> {
         let (client, own, map) = self.prepare_survey(caller, timeout).await?;
-        Ok(Survey::gather(&client, self.peers(&own, timeout / 2), map).await)
+        let health = Survey::gather(&client, self.peers(&own, timeout / 2), map).await;
+        let mut alive = own.view.members.iter().filter(|it| it.state == "alive");
+        if timeout < SURVEY_TIMEOUT_MIN && alive.any(|it| health.missing.contains(&it.node)) {
+            let why = "the timeout is too short for the other nodes to answer";
+            return Err(Failure::refused(ErrorKind::TimedOut, why));
+        }
+        Ok(health)
     }
 
     fn cluster_time(&self) -> norikv_types::WallMs {
@@ -215,5 +221,7 @@ impl Service for Node {
     }
 }
 
+/// Within a shorter timeout, the silence of a live peer says nothing about it.
+const SURVEY_TIMEOUT_MIN: Duration = Duration::from_millis(500);
 /// A report goes without the free space, rather than wait for a disk that hangs.
 const DISK_TIMEOUT: Duration = Duration::from_secs(1);
