@@ -123,7 +123,7 @@ pub(crate) fn fails_damaged_read() -> bool {
     breaks(Mutant::DamagedReadFails)
 }
 
-/// Takes a new replica, whatever the free space.
+/// Takes a new replica without checking the free space.
 pub(crate) fn ignores_room() -> bool {
     breaks(Mutant::ReplicaIgnoresRoom)
 }

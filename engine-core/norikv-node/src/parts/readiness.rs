@@ -58,7 +58,7 @@ impl Readiness {
     /// Forgets the groups in which this node votes by now, or no longer should.
     pub(crate) fn refresh(&mut self, cx: &Context, replicas: &LocalReplicas, map: &MapCopy) {
         self.0
-            .retain(|group, _| lacks_vote(cx, replicas, map, *group));
+            .retain(|group, _| lacks_vote(cx, replicas, map, *group, &LocalReplica::ready));
     }
 
     /// See `Node::ready`, for a node that has not halted.
@@ -78,13 +78,14 @@ impl Readiness {
             let via = requests.relay_of(replica.id).filter(|_| has_cut_link);
             via.is_some_and(|via| liveness.is_live(cx, via)) && !replica.is_in_doubt()
         };
+        let serves = |replica: &LocalReplica| replica.ready() || is_relayed(replica);
         let is_stalled = liveness.stalled_since().is_some();
         let is_dispensable = is_stalled && liveness.has_sound_majority(cx, map.nodes());
         !cx.is_undecided()
             && !map.is_dismissed()
             && !is_dispensable
-            && !is_regaining_votes(cx, replicas, map, planner)
-            && self.has_replicas_ready(cx, replicas, map, is_relayed)
+            && !is_regaining_votes(cx, replicas, map, planner, &serves)
+            && self.has_replicas_ready(cx, replicas, map, &serves)
     }
 
     /// Whether no erased replica awaits its vote, and all others can serve, except those that a move
@@ -94,7 +95,7 @@ impl Readiness {
         cx: &Context,
         replicas: &LocalReplicas,
         map: &MapCopy,
-        is_relayed: impl Fn(&LocalReplica) -> bool,
+        serves: Serves<'_>,
     ) -> bool {
         let own = cx.config.id;
         let is_filling = |replica: &LocalReplica| {
@@ -109,18 +110,27 @@ impl Readiness {
         let causes = self.0.iter().filter(|_| map.get().is_some());
         let mut lost = causes.filter(|(_, cause)| **cause == Cause::LostVote);
         let mut data = replicas.iter().filter(|replica| replica.id != GroupId::MAP);
-        !lost.any(|(group, _)| lacks_vote(cx, replicas, map, *group))
-            && data.all(|replica| replica.ready() || is_filling(replica) || is_relayed(replica))
+        !lost.any(|(group, _)| lacks_vote(cx, replicas, map, *group, &LocalReplica::ready))
+            && data.all(|replica| serves(replica) || is_filling(replica))
     }
 }
 
-/// Whether the plan has this node in `group`, and it does not vote there.
-fn lacks_vote(cx: &Context, replicas: &LocalReplicas, map: &MapCopy, group: GroupId) -> bool {
+/// Tells whether a replica has a way to its leader.
+type Serves<'a> = &'a dyn Fn(&LocalReplica) -> bool;
+
+/// Whether the plan has this node in `group`, and it does not serve there as a voter.
+fn lacks_vote(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    group: GroupId,
+    serves: Serves<'_>,
+) -> bool {
     let own = cx.config.id;
     map.plan_of(cx, group).contains(&own)
         && replicas
             .get(group)
-            .is_none_or(|replica| !replica.votes(own))
+            .is_none_or(|replica| !serves(replica) || !replica.is_voter(own))
 }
 
 /// Whether this node started empty in an existing cluster, and a group still lacks the vote that
@@ -130,6 +140,7 @@ fn is_regaining_votes(
     replicas: &LocalReplicas,
     map: &MapCopy,
     planner: &Planner,
+    serves: Serves<'_>,
 ) -> bool {
     let (own, directory) = (cx.config.id, &cx.config.directory);
     let entry = map.get().and_then(|map| map.member(own));
@@ -143,8 +154,13 @@ fn is_regaining_votes(
     if map.get().is_none() && lacks_plan {
         return true;
     }
+    // Without a map, a restart forgets since when a replica is a member. Only its leader can then
+    // show that it has caught up.
+    let serves = map
+        .get()
+        .map_or(&LocalReplica::ready as Serves<'_>, |_| serves);
     let mut groups = cx.all_groups().filter(|group| cx.has_group(*group));
-    groups.any(|group| lacks_vote(cx, replicas, map, group))
+    groups.any(|group| lacks_vote(cx, replicas, map, group, serves))
         || may_be_leaving_groups(cx, map, planner)
 }
 
@@ -162,7 +178,8 @@ pub(crate) fn needs_survey(
     map: &MapCopy,
     planner: &Planner,
 ) -> bool {
-    may_be_leaving_groups(cx, map, planner) && is_regaining_votes(cx, replicas, map, planner)
+    may_be_leaving_groups(cx, map, planner)
+        && is_regaining_votes(cx, replicas, map, planner, &LocalReplica::ready)
 }
 
 /// The change that updates this node's entry in the map: the node may be new, or have another
@@ -175,7 +192,7 @@ pub(crate) fn own_entry_update(
 ) -> Option<MapChange> {
     let known = map.get()?.member(cx.config.id)?;
     // The new id ends the wait of a node that lost its disk.
-    let directory = if is_regaining_votes(cx, replicas, map, planner) {
+    let directory = if is_regaining_votes(cx, replicas, map, planner, &LocalReplica::ready) {
         known.directory
     } else {
         cx.config.directory.id.0

@@ -56,6 +56,20 @@ fn replacing_every_disk_in_turn_gated_by_readiness_loses_no_key() {
 }
 
 #[test]
+fn a_node_that_has_just_regained_its_votes_is_ready_across_a_cut_link() {
+    for seed in 0..4 {
+        let (mut cluster, node) = (cluster(3, seed), NodeId(3));
+        until_placed(&mut cluster);
+        replace_disk(&mut cluster, node);
+        until_ready(&mut cluster, node);
+        // The map has not recorded its new directory yet.
+        cluster.disconnect(node, NodeId(1 + seed % 2));
+        cluster.run_for(Duration::from_secs(8));
+        assert!(cluster.node(node).ready(), "seed {seed}");
+    }
+}
+
+#[test]
 fn a_restart_does_not_end_the_wait_for_lost_votes() {
     for steps in (0..3_000).step_by(150) {
         let (mut cluster, node) = (cluster(3, steps), NodeId(2));

@@ -146,13 +146,13 @@ impl LocalReplica {
         !self.is_in_doubt() && self.leader().is_some() && self.applied.term == self.term
     }
 
-    /// Whether it is ready, and a voter by a committed configuration. `own` is this node.
-    pub(crate) fn votes(&self, own: NodeId) -> bool {
+    /// Whether it is a voter by a committed configuration. `own` is this node.
+    pub(crate) fn is_voter(&self, own: NodeId) -> bool {
         // While it catches up, it applies configurations in which an earlier replica here voted.
         let is_current = self.applied.index >= self.bookkeeping().member_since;
         let members = self.raft.configuration();
         let is_voter = members.is_some_and(|members| members.is_voter(own) && !members.is_joint());
-        self.ready() && is_current && is_voter && self.is_configuration_applied()
+        is_current && is_voter && self.is_configuration_applied()
     }
 
     /// Bytes of the entries that it accepted as the leader and has not applied yet.
