@@ -183,7 +183,7 @@ impl Invariants {
         let state = self.groups.entry(group).or_default();
         state.leaders.check(node, group, term)?;
         if let Some(configuration) = replica.configurations.current() {
-            let votes = |voter| voter == node || state.votes.of(voter, term) == Some(node);
+            let votes = |voter| voter == node || state.votes.was_sent(voter, term, node);
             if !is_quorum(configuration, votes) {
                 return Err(Violation::ElectedByFew { node, group, term });
             }

@@ -133,6 +133,7 @@ impl Invariants {
         if !replica.is_present() || !is_spare {
             return Err(Violation::RemovedMember { node, group });
         }
+        state.votes.remove_voter(node);
         replica.presence = Presence::Erasing;
         replica.leads = None;
         Ok(())

@@ -1,22 +1,37 @@
 //! A node sends its vote to at most one candidate per term, even across restarts (Raft §5.2). This
 //! check finds a vote that was lost in a restart, and a stored vote that differs from the vote
 //! sent.
+//!
+//! A replica that its group has removed is erased with its vote, and a later one on that node is a
+//! new member. The old vote elects nobody beside the new one: its candidate lacks the committed
+//! entries that removed the old member or promoted the new one, so every later majority refuses it.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use nori_raft::{Body, Message};
 use norikv_types::{GroupId, NodeId, Term};
 
 use crate::cluster::Violation;
 
-/// The candidate that got each node's vote, by term.
+/// The votes that were sent in a group.
 #[derive(Debug, Default)]
-pub(super) struct Votes(BTreeMap<(NodeId, Term), NodeId>);
+pub(super) struct Votes {
+    /// The candidate that got each node's vote, by term.
+    current: BTreeMap<(NodeId, Term), NodeId>,
+    /// The votes of removed replicas, which may still be under way.
+    former: BTreeSet<((NodeId, Term), NodeId)>,
+}
 
 impl Votes {
-    /// The candidate that got the node's vote.
-    pub(super) fn of(&self, node: NodeId, term: Term) -> Option<NodeId> {
-        self.0.get(&(node, term)).copied()
+    pub(super) fn was_sent(&self, node: NodeId, term: Term, candidate: NodeId) -> bool {
+        self.current.get(&(node, term)) == Some(&candidate)
+            || self.former.contains(&((node, term), candidate))
+    }
+
+    /// The group has removed the node's replica.
+    pub(super) fn remove_voter(&mut self, node: NodeId) {
+        let votes = (self.current).extract_if(.., |(voter, _), _| *voter == node);
+        self.former.extend(votes);
     }
 
     pub(super) fn check(
@@ -32,7 +47,7 @@ impl Votes {
             _ => return Ok(()),
         };
         let term = message.term;
-        let first = *self.0.entry((node, term)).or_insert(candidate);
+        let first = *self.current.entry((node, term)).or_insert(candidate);
         if first == candidate {
             return Ok(());
         }

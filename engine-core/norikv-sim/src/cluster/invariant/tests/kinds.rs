@@ -106,6 +106,17 @@ fn second_vote(broken: bool) -> Checked {
     votes(&mut invariants, 2, 3, if broken { 1 } else { 2 })
 }
 
+#[test]
+fn the_successor_of_a_removed_replica_has_a_vote_of_its_own() -> Checked {
+    let mut invariants = moved();
+    votes(&mut invariants, 3, 1, 1)?;
+    invariants.removed(NodeId(3), GROUP)?;
+    invariants.cleared(NodeId(3), GROUP);
+    erase_log(&mut invariants, 3, true)?;
+    invariants.begun(NodeId(3), GROUP)?;
+    votes(&mut invariants, 3, 2, 1)
+}
+
 /// Node 1 becomes leader with the vote of node 2, or although node 2 voted for another node.
 fn few_votes(broken: bool) -> Checked {
     let mut invariants = begun();
