@@ -143,7 +143,7 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
             "delete keys, or enlarge the node's disk; writes resume when there is room"
         }
         (ErrorKind::Corrupt, _) => {
-            "keep the data directory, read the node's log, and restore the node from its peers"
+            "keep the data directory, and run `norikv doctor`, which names the damage and the way out"
         }
         _ => "read the node's log",
     }

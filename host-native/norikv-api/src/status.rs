@@ -115,6 +115,9 @@ pub struct ReportBody {
     /// The members from which it has heard nothing for some seconds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unheard: Vec<u64>,
+    /// The leaders at which its requests have timed out in the last 10 s.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub timed_out: Vec<u64>,
 }
 
 /// A group with records in a damaged table.
@@ -174,6 +177,7 @@ impl From<ClusterBody> for ReportBody {
             repairs: Vec::new(),
             waiting_moves: Vec::new(),
             unheard: Vec::new(),
+            timed_out: Vec::new(),
         }
     }
 }

@@ -91,6 +91,11 @@ pub trait Service: Send + Sync + 'static {
         None
     }
 
+    /// The leaders whose answers the node has lately awaited in vain; none by default.
+    fn unanswering_leaders(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
+
     /// The host names, without ports, under which browsers may reach the node. IP addresses and
     /// `localhost` are always allowed.
     fn names(&self) -> &[String] {

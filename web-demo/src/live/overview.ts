@@ -42,7 +42,7 @@ export interface Replica {
 }
 
 export interface Outage {
-  condition: Exclude<Condition, "serves" | "degraded"> | "stalled" | "full";
+  condition: Exclude<Condition, "serves" | "degraded"> | "stalled" | "times_out" | "full";
   groups: string;
 }
 

@@ -17,6 +17,7 @@ const OUTAGES: Record<Outage["condition"], [verdict: string, why: string]> = {
   unknown: ["may not serve", "Too few replicas can be reached from this node to tell."],
   no_leader: ["must elect a leader", "A majority is there. Requests wait for the election."],
   stalled: ["cannot take writes", "No majority has disks that answer."],
+  times_out: ["may time out", "A node or a link is too slow for the requests."],
   full: ["cannot take new data", "A disk is full. Reads and deletions still work."],
 };
 

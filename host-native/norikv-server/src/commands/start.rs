@@ -10,6 +10,7 @@ mod open;
 mod open_files;
 mod service;
 mod service_manager;
+mod timeouts;
 mod token_recovery;
 mod tuning;
 mod ui;

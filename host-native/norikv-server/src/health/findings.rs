@@ -19,6 +19,9 @@ pub(crate) struct Finding {
     pub(crate) found: String,
     /// The suggested fix. `None` if the check found no problem.
     pub(crate) remedy: Option<String>,
+    /// Whether it is the end of a certificate, which the verdict repeats.
+    #[serde(skip)]
+    pub(crate) is_expiry: bool,
 }
 
 impl Finding {
@@ -33,6 +36,15 @@ impl Finding {
             place: place.to_string(),
             found: found.into(),
             remedy: None,
+            is_expiry: false,
+        }
+    }
+
+    /// A certificate that ends soon.
+    pub(crate) fn expiry(place: impl ToString, found: String, remedy: &str) -> Self {
+        Self {
+            is_expiry: true,
+            ..Self::problem("certificates", place, found, remedy)
         }
     }
 

@@ -48,12 +48,8 @@ pub(crate) fn progress(survey: &Survey) -> Option<String> {
         return Some("no replica has to move, but some are missing".to_owned());
     }
     // Nobody knows how long a move waits for space.
-    let sizes = if survey.waiting_moves.is_empty() {
-        &survey.views[..]
-    } else {
-        &[]
-    };
-    let summary = summary(map, &moves, sizes);
+    let seconds = seconds_left(&moves, &survey.views).filter(|_| survey.waiting_moves.is_empty());
+    let summary = summary(map, &moves, seconds);
     let active = map.members.iter().filter(|member| member.role == "active");
     let hosts = active
         .filter(|member| survey.view_of(member.node).is_some())
@@ -70,7 +66,7 @@ pub(crate) fn progress(survey: &Survey) -> Option<String> {
     })
 }
 
-fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -> String {
+fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, seconds_left: Option<u64>) -> String {
     let count: usize = moves.values().map(|moves| moves.gets.len()).sum();
     let extra: usize = moves.values().map(|moves| moves.gives.len()).sum();
     let placed = match (count, extra) {
@@ -80,7 +76,7 @@ fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -
         (1, _) => "1 replica is still to move".to_owned(),
         (count, _) => format!("{count} replicas are still to move"),
     };
-    match (stall_reason(map), seconds_left(moves, views)) {
+    match (stall_reason(map), seconds_left) {
         (Some(why), _) => format!("{placed}\n{why}"),
         (None, Some(seconds)) => format!("{placed}, which takes about {seconds} s"),
         (None, None) => placed,

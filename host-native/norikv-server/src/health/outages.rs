@@ -23,6 +23,7 @@ enum Cause {
     Stalled,
     Unknown,
     NoLeader,
+    TimesOut,
     Full,
 }
 
@@ -33,6 +34,7 @@ impl fmt::Display for Outage {
             Cause::Stalled => "cannot take writes",
             Cause::Unknown => "may not serve",
             Cause::NoLeader => "must elect a leader",
+            Cause::TimesOut => "may time out",
             Cause::Full => "cannot take new data",
         };
         write!(f, "{} {effect}", self.groups)
@@ -58,6 +60,7 @@ impl Survey {
             Cause::Stalled,
             Cause::Unknown,
             Cause::NoLeader,
+            Cause::TimesOut,
             Cause::Full,
         ];
         causes.into_iter().filter_map(outage).collect()
@@ -69,6 +72,12 @@ impl Survey {
             Cause::Stalled => group.waits_for_disks(),
             Cause::Unknown => group.condition() == Condition::Unknown,
             Cause::NoLeader => group.condition() == Condition::NoLeader,
+            Cause::TimesOut => {
+                let links = self.slow_links();
+                links
+                    .iter()
+                    .any(|[_, leader]| group.leader == Some(*leader))
+            }
             Cause::Full => {
                 let mut full = self.disks.iter().filter(|(_, disk)| disk.is_full());
                 let votes = full.any(|(node, _)| group.members.is_voter(NodeId(*node)));

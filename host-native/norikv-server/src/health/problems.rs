@@ -84,6 +84,7 @@ impl Survey {
         let machines = [self.ending_certificates()]
             .into_iter()
             .chain(links)
+            .chain([timeouts(&self.slow_links())])
             .chain(disks);
         machines.chain(problems).flatten().collect()
     }
@@ -188,6 +189,20 @@ impl Survey {
             remedy: next_step(ErrorKind::NoSpace, Applied::No).to_owned(),
         })
     }
+}
+
+fn timeouts(links: &[[NodeId; 2]]) -> Option<Problem> {
+    let end = |nth: usize| name_nodes(BTreeSet::from_iter(links.iter().map(|link| link[nth].0)));
+    (!links.is_empty()).then(|| Problem {
+        check: "links",
+        place: end(0),
+        found: format!(
+            "requests to the leaders on {} timed out in the last 10 s",
+            end(1)
+        ),
+        remedy: "check the load of these nodes, and the bandwidth and loss of their links"
+            .to_owned(),
+    })
 }
 
 fn isolated(node: NodeId, links: &[[NodeId; 2]]) -> Problem {

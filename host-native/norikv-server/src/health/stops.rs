@@ -35,6 +35,13 @@ impl Survey {
                 "node {node} must not stop now: the other voters of {} have damaged tables; see `norikv doctor`",
                 name_groups(last_copies)
             )
+        } else if let Some([one, other]) = self.cut_links.first().filter(|_| lasting.is_empty()) {
+            format!(
+                "node {node} must not stop now: nodes {} and {} do not reach each other, and {} would have no majority; see `norikv doctor`",
+                one.0,
+                other.0,
+                name_groups(needing.iter().map(|group| group.group))
+            )
         } else if lasting.is_empty() {
             format!(
                 "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing, and `norikv shard list` who lags",

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use futures::future::select_all;
-use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody, RepairBody, WaitingMoveBody};
+use norikv_api::{
+    ClusterBody, DiskBody, HealthBody, MapBody, RepairBody, ReportBody, WaitingMoveBody,
+};
 use norikv_client::{Client, Error};
 use norikv_node::health::{Condition, GroupHealth, cut_links};
 use norikv_types::NodeId;
@@ -20,6 +22,8 @@ pub(crate) struct Survey {
     pub(crate) map: Option<MapBody>,
     /// The view of each node that answered.
     pub(crate) views: Vec<ClusterBody>,
+    /// Every answer, also those of nodes that are no members.
+    pub(super) reports: Vec<ReportBody>,
     /// The clock of each node, compared with this machine's.
     pub(crate) clocks: Vec<Clock>,
     /// The groups whose time is ahead of the clocks, and by how many seconds.
@@ -69,34 +73,27 @@ impl Survey {
         Ok(Self::new(seen, map, reports))
     }
 
-    /// The answer of `GET /admin/health` at the node that `peers` belong to. `map` is that node's,
-    /// since the client may have no right to read it.
-    pub(crate) async fn gather(
-        client: &Client,
-        peers: Peers<'_>,
-        map: Option<MapBody>,
-    ) -> HealthBody {
-        let seen = peers.own.view.clone();
-        let reports = ask_members(client, Some(peers), &seen).await;
-        let mut body = HealthBody::default();
-        body.reports = reports.values().map(|(report, _)| report.clone()).collect();
-        let survey = Self::new(seen, map, reports);
-        let members = survey.seen.members.iter().map(|member| member.node);
-        body.serves = survey.serves();
-        body.groups = survey.count_groups();
-        body.problems = survey.problems().iter().map(ToString::to_string).collect();
-        body.stops = members.clone().map(|node| survey.may_stop(node)).collect();
-        body.missing = members
-            .filter(|node| survey.view_of(*node).is_none())
-            .collect();
-        body
-    }
-
-    /// The survey behind [`gather`](Self::gather).
+    /// Asks all members from the node that `peers` belong to. `map` is that node's, since the
+    /// client may have no right to read it.
     pub(crate) async fn at_node(client: &Client, peers: Peers<'_>, map: Option<MapBody>) -> Self {
         let seen = peers.own.view.clone();
         let reports = ask_members(client, Some(peers), &seen).await;
         Self::new(seen, map, reports)
+    }
+
+    /// The answer of `GET /admin/health`.
+    pub(crate) fn health(&self) -> HealthBody {
+        let members = self.seen.members.iter().map(|member| member.node);
+        let mut body = HealthBody::default();
+        body.reports.clone_from(&self.reports);
+        body.serves = self.serves();
+        body.groups = self.count_groups();
+        body.problems = self.problems().iter().map(ToString::to_string).collect();
+        body.stops = members.clone().map(|node| self.may_stop(node)).collect();
+        body.missing = members
+            .filter(|node| self.view_of(*node).is_none())
+            .collect();
+        body
     }
 
     pub(super) fn new(seen: ClusterBody, mut map: Option<MapBody>, reports: Reports) -> Self {
@@ -107,6 +104,7 @@ impl Survey {
                 map.awaited.clear();
             }
         }
+        let answers = reports.values().map(|(report, _)| report.clone()).collect();
         let mut certificate_ends = BTreeMap::new();
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
         let (mut rivals, mut seconds_ahead) = (BTreeSet::new(), BTreeMap::new());
@@ -137,6 +135,7 @@ impl Survey {
         let stalls = statuses.iter();
         let stalls = stalls.filter_map(|own| Some((own.node.0, own.disk_stall?)));
         Self {
+            reports: answers,
             damage,
             certificate_ends,
             waiting_moves,
@@ -151,6 +150,24 @@ impl Survey {
             views,
             clocks,
         }
+    }
+
+    /// The pairs of a node and a leader that has left its requests unanswered, unless a silent
+    /// node, a stalled disk or a cut link explains that.
+    pub(super) fn slow_links(&self) -> Vec<[NodeId; 2]> {
+        let is_sound =
+            |node: &NodeId| self.view_of(node.0).is_some() && !self.stalls.contains_key(&node.0);
+        let is_cut = |link: &[NodeId; 2]| {
+            let mut cuts = self.cut_links.iter();
+            cuts.any(|cut| link.iter().all(|node| cut.contains(node)))
+        };
+        let links = self.reports.iter().flat_map(|report| {
+            let leaders = report.timed_out.iter();
+            leaders.map(|leader| [report.view.node, *leader].map(NodeId))
+        });
+        links
+            .filter(|link| link.iter().all(is_sound) && !is_cut(link))
+            .collect()
     }
 
     /// The view of a node, if it answers.

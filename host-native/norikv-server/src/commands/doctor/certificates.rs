@@ -53,7 +53,7 @@ fn mismatch(folder: &Path) -> Option<Finding> {
 fn evaluate(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
     let found = describe(end, now);
     if ends_soon(end, now) {
-        Finding::problem("certificates", path.display(), found, remedy)
+        Finding::expiry(path.display(), found, remedy)
     } else {
         Finding::healthy("certificates", path.display(), found)
     }

@@ -51,11 +51,10 @@ fn merge_repeated(findings: Vec<Finding>) -> Vec<Finding> {
 }
 
 fn verdict(findings: &[Finding], outages: &[Outage]) -> String {
-    let problems = findings.iter().filter(|it| it.remedy.is_some());
+    let problems = findings.iter().filter(|finding| finding.remedy.is_some());
     let mut parts = Vec::from_iter(outages.iter().map(Outage::to_string));
-    let certificates = problems.clone().filter(|it| it.check == "certificates");
-    let expiries = certificates.filter(|it| it.found.starts_with("end"));
-    parts.extend(expiries.map(|it| format!("a certificate {}", it.found)));
+    let expiries = findings.iter().filter(|finding| finding.is_expiry);
+    parts.extend(expiries.map(|expiry| format!("a certificate {}", expiry.found)));
     parts.push(match problems.count() {
         0 if parts.is_empty() => "all is well".to_owned(),
         1 => "1 finding needs attention".to_owned(),

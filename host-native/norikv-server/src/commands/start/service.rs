@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use norikv_api::{HealthBody, MapBody, ReportBody};
 use norikv_client::{Client, Config, Security};
@@ -15,6 +15,7 @@ use norikv_transport_quic::Credentials;
 use norikv_types::{ErrorKind, NodeId};
 
 use super::last_scrape::Scrapes;
+use super::timeouts::Timeouts;
 use super::wildcard;
 use crate::config::NodeFile;
 use crate::health::{Overview, Peers, Survey};
@@ -32,6 +33,7 @@ pub(super) struct Node {
     rate_limit: Option<RateLimit>,
     telemetry: Option<Arc<Telemetry>>,
     pub(super) scrapes: Scrapes,
+    timeouts: Timeouts,
     /// When the first of the certificates in use ends, in seconds since 1970; 0 if that is unknown.
     pub(super) certificate_ends_at: AtomicI64,
 }
@@ -55,6 +57,7 @@ impl Node {
             rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
             telemetry,
             scrapes: Scrapes::default(),
+            timeouts: Timeouts::default(),
             certificate_ends_at: AtomicI64::new(0),
         }
     }
@@ -72,12 +75,8 @@ impl Node {
         Ok(Client::secured(config, security.with_token(token.clone())))
     }
 
-    /// The client, this node's report and the map for a survey that ends within `timeout`.
-    async fn prepare_survey(
-        &self,
-        caller: &Caller,
-        timeout: Duration,
-    ) -> Result<(Client, ReportBody, Option<MapBody>), Failure> {
+    /// Asks all members for their reports, within `timeout`.
+    async fn survey(&self, caller: &Caller, timeout: Duration) -> Result<Survey, Failure> {
         // There are two rounds: this node's view, then those of its members.
         let client = self.client_for(caller, timeout / 2);
         let client =
@@ -89,15 +88,12 @@ impl Node {
             Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
             _ => None,
         };
-        Ok((client, own.ok().flatten().ok_or_else(late)?, map))
-    }
-
-    const fn peers<'a>(&'a self, own: &'a ReportBody, timeout: Duration) -> Peers<'a> {
-        Peers {
+        let peers = Peers {
             node: &self.handle,
-            own,
-            timeout,
-        }
+            own: &own.ok().flatten().ok_or_else(late)?,
+            timeout: timeout / 2,
+        };
+        Ok(Survey::at_node(&client, peers, map).await)
     }
 
     async fn report(&self) -> Option<ReportBody> {
@@ -111,9 +107,7 @@ impl Node {
         timeout: Duration,
     ) -> Result<Overview, Failure> {
         caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
-        let (client, own, map) = self.prepare_survey(caller, timeout).await?;
-        let survey = Survey::at_node(&client, self.peers(&own, timeout / 2), map).await;
-        Ok(Overview::of(&survey))
+        Ok(Overview::of(&self.survey(caller, timeout).await?))
     }
 
     /// Gives its report to each peer that surveys the cluster, until the future is dropped. The
@@ -134,12 +128,20 @@ impl Node {
 
 impl Service for Node {
     async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
-        let Some(telemetry) = &self.telemetry else {
-            return self.handle.execute(call, timeout).await;
-        };
-        let started = telemetry.started(&call);
+        // A watch waits by design, and a change of members may take long.
+        let is_prompt = !matches!(call, Call::Watch(_) | Call::Admin(_) | Call::ChangeMap(_));
+        let start = Instant::now();
+        let traced = self
+            .telemetry
+            .as_ref()
+            .map(|telemetry| (telemetry, telemetry.started(&call)));
         let result = self.handle.execute(call, timeout).await;
-        telemetry.finished(started, &result);
+        if let Some((telemetry, started)) = traced {
+            telemetry.finished(started, &result);
+        }
+        if let (Err(failure), true) = (&result, is_prompt) {
+            self.timeouts.note(failure, start, Instant::now());
+        }
         result
     }
 
@@ -181,10 +183,15 @@ impl Service for Node {
         caller: &Caller,
         timeout: Duration,
     ) -> Result<HealthBody, Failure> {
-        let (client, own, map) = self.prepare_survey(caller, timeout).await?;
-        let health = Survey::gather(&client, self.peers(&own, timeout / 2), map).await;
-        let mut alive = own.view.members.iter().filter(|it| it.state == "alive");
-        if timeout < SURVEY_TIMEOUT_MIN && alive.any(|it| health.missing.contains(&it.node)) {
+        let survey = self.survey(caller, timeout).await?;
+        let health = survey.health();
+        let mut alive = survey
+            .seen
+            .members
+            .iter()
+            .filter(|member| member.state == "alive");
+        if timeout < SURVEY_TIMEOUT_MIN && alive.any(|member| health.missing.contains(&member.node))
+        {
             let why = "the timeout is too short for the other nodes to answer";
             return Err(Failure::refused(ErrorKind::TimedOut, why));
         }
@@ -209,6 +216,10 @@ impl Service for Node {
 
     fn certificate_ends_at(&self) -> Option<i64> {
         Some(self.certificate_ends_at.load(Ordering::Relaxed)).filter(|end| *end != 0)
+    }
+
+    fn unanswering_leaders(&self) -> Vec<NodeId> {
+        self.timeouts.leaders(Instant::now())
     }
 
     fn names(&self) -> &[String] {

@@ -6,7 +6,10 @@ use crate::health::{Survey, moves};
 pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let problems = survey.problems().into_iter();
     let mut findings: Vec<Finding> = problems
-        .map(|it| Finding::problem(it.check, it.place, it.found, it.remedy))
+        .map(|problem| match problem.check {
+            "certificates" => Finding::expiry(problem.place, problem.found, &problem.remedy),
+            check => Finding::problem(check, problem.place, problem.found, problem.remedy),
+        })
         .collect();
     if findings.iter().all(|it| it.check != "groups") {
         let found = format!("all {} have their replicas", survey.seen.groups.len());

@@ -66,20 +66,20 @@ fn outstanding_moves_are_reported_per_node() {
         ),
     ];
     assert_eq!(moves, expected.into());
-    let message = summary(&map, &moves, &views);
+    let message = summary(&map, &moves, seconds_left(&moves, &views));
     assert_eq!(message, "1 replica is still to move");
     // Two replicas take so much.
     views[0].stored_bytes = 2 * 10 * SnapshotOptions::default().bytes_per_second;
-    let message = summary(&map, &moves, &views);
+    let message = summary(&map, &moves, seconds_left(&moves, &views));
     assert_eq!(
         message,
         "1 replica is still to move, which takes about 10 s"
     );
     map.awaited = vec![3, 4];
-    let message = summary(&map, &moves, &views);
+    let message = summary(&map, &moves, seconds_left(&moves, &views));
     assert!(message.contains("nodes 3 and 4 are gone"), "{message}");
     map.paused = true;
-    assert!(summary(&map, &BTreeMap::new(), &views).contains("norikv cluster resume"));
+    assert!(summary(&map, &BTreeMap::new(), None).contains("norikv cluster resume"));
 }
 
 #[test]

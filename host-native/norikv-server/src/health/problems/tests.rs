@@ -38,6 +38,21 @@ fn a_node_that_is_cut_off_is_named_once_and_gives_up_no_other() {
 }
 
 #[test]
+fn timeouts_are_named_once_unless_a_cut_link_explains_them() {
+    let report = |node, unheard: &[u64]| match node {
+        1 | 2 => json!({"timed_out": [3 - node], "unheard": unheard}),
+        _ => json!({}),
+    };
+    let found = |unheard| {
+        let problems = survey(|node| report(node, unheard)).problems();
+        Vec::from_iter(problems.into_iter().map(|problem| problem.found))
+    };
+    let slow = "requests to the leaders on nodes 1, 2 timed out in the last 10 s";
+    assert_eq!(found(&[]), [slow]);
+    assert_eq!(found(&[1, 2]), ["they do not reach each other"]);
+}
+
+#[test]
 fn certificates_that_end_soon_are_named_once() {
     let ends_at = |node| unix_ms() / 1_000 + if node == 4 { 10_000_000 } else { 3_600 };
     let problems = survey(|node| json!({"certificate_ends_at": ends_at(node)})).problems();

@@ -5,8 +5,7 @@ fn a_problem_of_three_nodes_is_one_row_and_an_expiry_is_in_the_verdict() {
     let mut findings = Vec::new();
     for place in ["a", "b", "c"] {
         findings.push(Finding::healthy("disk", place, "9 of 10 GiB are free"));
-        let found = "ends in 1 day";
-        findings.push(Finding::problem("certificates", place, found, "renew it"));
+        findings.push(Finding::expiry(place, "ends in 1 day".into(), "renew it"));
     }
     let rows = merge_repeated(findings);
     let places = Vec::from_iter(rows.iter().map(|row| row.place.as_str()));
