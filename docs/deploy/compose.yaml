@@ -1,4 +1,4 @@
-# Three nodes on one machine. Every client needs TLS and a token: see ../containers.md.
+# Three nodes on one machine. Every client needs TLS and a token: see ../operate/containers.md.
 name: norikv
 
 x-image: &image

@@ -1,4 +1,4 @@
-# Three nodes, whose folders come from the secret `norikv`. ../containers.md has the commands.
+# Three nodes, whose folders come from the secret `norikv`. ../operate/containers.md has the commands.
 apiVersion: v1
 kind: Service
 metadata:

@@ -56,4 +56,4 @@ for (const [nth, frame] of frames.entries()) {
 }
 gif.finish();
 assert.ok(gif.bytes().length < BYTES_MAX, `the animation has ${gif.bytes().length} bytes`);
-writeFileSync(new URL("../../docs/election.gif", import.meta.url), gif.bytes());
+writeFileSync(new URL("../../docs/concepts/election.gif", import.meta.url), gif.bytes());

@@ -1,4 +1,4 @@
-//! Runs the clients in other languages from `docs/grpc.md` and `docs/redis.md` against real nodes.
+//! Runs the clients in other languages from `docs/develop/grpc.md` and `docs/develop/redis.md` against real nodes.
 //!
 //! These pages need Python environments and `redis-cli`, so they are a step apart from
 //! [`crate::manual`].
@@ -26,7 +26,7 @@ pub(crate) fn run(shell: &Shell) -> Result<()> {
 pub(crate) const PAGES: &[Page] = &[GRPC, REDIS];
 
 const GRPC: Page = Page {
-    path: "docs/grpc.md",
+    path: "docs/develop/grpc.md",
     scene: &[
         "PATH=$TARGET/clients/grpc/bin:$PATH",
         "cp -r host-native/norikv-protobuf/proto proto && echo {} >package.json",
@@ -59,7 +59,7 @@ const GRPC: Page = Page {
 };
 
 const REDIS: Page = Page {
-    path: "docs/redis.md",
+    path: "docs/develop/redis.md",
     scene: &[
         "PATH=$TARGET/clients/redis/bin:$PATH",
         "norikv init --nodes $OWN:7000 --groups 8 --out cluster",

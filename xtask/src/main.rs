@@ -109,7 +109,7 @@ enum Command {
         #[arg(long)]
         write: bool,
         /// The page for `--write`, from the repository's root.
-        #[arg(long, value_name = "FILE", default_value = "docs/mutants.md")]
+        #[arg(long, value_name = "FILE", default_value = "docs/internals/mutants.md")]
         page: String,
     },
 }

@@ -208,7 +208,7 @@ fn members(shell: &Shell, seed: u64, minutes: u32) -> Result<()> {
     .run()?)
 }
 
-/// Measures the figures of `docs/membership.md` for 10,000 members. Needs 8 GB.
+/// Measures the figures of `docs/internals/membership.md` for 10,000 members. Needs 8 GB.
 fn figures(shell: &Shell) -> Result<()> {
     Ok(cmd!(
         shell,

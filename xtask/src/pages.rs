@@ -68,7 +68,7 @@ fn the_site_has_every_page_of_the_manual() {
 fn each_crate_page_has_the_six_parts_and_is_linked_from_its_readme() {
     let shell = tools::at_root().expect("the repository's root");
     for name in ["wal", "sstable", "lsm", "raft", "swim", "observe"] {
-        let page = format!("docs/crates/nori-{name}.md");
+        let page = format!("docs/embed/nori-{name}.md");
         let text = shell.read_file(&page).expect("the crate has a page");
         let parts = text.lines().filter_map(|line| line.strip_prefix("## "));
         assert_eq!(parts.collect::<Vec<_>>(), CRATE_PARTS, "{page}");

@@ -281,8 +281,9 @@ impl Run<'_> {
                 .add("page in Chromium", || self.in_chromium())
                 .needs(&[NODE, CHROMIUM]);
         }
-        let is_npm =
-            |file: &String| file.starts_with(javascript::FOLDER) || file == "docs/javascript.md";
+        let is_npm = |file: &String| {
+            file.starts_with(javascript::FOLDER) || file == "docs/embed/javascript.md"
+        };
         if files.iter().any(is_npm) {
             steps
                 .add(NPM_TESTS, || self.npm_package("test"))

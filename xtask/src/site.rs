@@ -3,7 +3,7 @@
 //! **Invariant: a build that succeeds has no broken link within the site or to a file of the
 //! repository.** Links to other sites are not followed.
 //!
-//! Pages keep their paths, so `docs/http.md` becomes `docs/http.html`. rustdoc is in `api/` and the
+//! Pages keep their paths, so `docs/develop/http.md` becomes `docs/http.html`. rustdoc is in `api/` and the
 //! demo in `demo/`.
 
 mod check;

@@ -159,7 +159,9 @@ impl Suite<'_> {
         }
         let lacking = match reason.strip_prefix("needs ") {
             Some(TESTDATA) if env::var_os(TESTDATA).is_some() => None,
-            Some(TESTDATA) => Some(format!("set {TESTDATA}; see docs/raft-conformance.md")),
+            Some(TESTDATA) => Some(format!(
+                "set {TESTDATA}; see docs/internals/raft-conformance.md"
+            )),
             Some(tool) if TOOLS.iter().any(|it| it.name == tool) => self.missing.reason(tool),
             None if reason.starts_with("starts processes") => None,
             None if reason.contains("`cargo xtask test`") && self.scope != Scope::Quick => None,

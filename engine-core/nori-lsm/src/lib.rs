@@ -102,5 +102,5 @@ const LANES_MAX: u64 = 8;
 const _: () = assert!(LEVEL_MAX as usize + 1 == LEVEL_COUNT);
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/nori-lsm.md")]
+#[doc = include_str!("../../../docs/embed/nori-lsm.md")]
 struct Manual;

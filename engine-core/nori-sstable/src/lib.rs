@@ -66,5 +66,5 @@ pub const VALUE_BYTES_MAX: u32 = 16 << 20;
 pub const FORMAT_VERSION: u32 = 1;
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/nori-sstable.md")]
+#[doc = include_str!("../../../docs/embed/nori-sstable.md")]
 struct Manual;

@@ -44,5 +44,5 @@ pub use bytes::Bytes;
 pub use norikv_types::{Mono, NodeId};
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/nori-swim.md")]
+#[doc = include_str!("../../../docs/embed/nori-swim.md")]
 struct Manual;

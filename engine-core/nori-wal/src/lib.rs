@@ -61,5 +61,5 @@ pub use nori_env::{DirStore, OsEntropy, SystemClock};
 pub use norikv_types::Mono;
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/nori-wal.md")]
+#[doc = include_str!("../../../docs/embed/nori-wal.md")]
 struct Manual;

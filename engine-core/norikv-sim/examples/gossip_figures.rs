@@ -1,4 +1,4 @@
-//! Prints the figures of `docs/membership.md`: `cargo run --release -p norikv-sim --example
+//! Prints the figures of `docs/internals/membership.md`: `cargo run --release -p norikv-sim --example
 //! gossip_figures -- [10] [100] [1000] [10000] [stalls]`. Without an argument, it prints all but
 //! those of 10,000 members.
 //!

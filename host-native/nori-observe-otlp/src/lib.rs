@@ -17,5 +17,5 @@ pub use exporter::{Config, Error, Exporter, Reading};
 pub use spans::{Span, SpanKind};
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/nori-observe.md")]
+#[doc = include_str!("../../../docs/embed/nori-observe.md")]
 struct Manual;

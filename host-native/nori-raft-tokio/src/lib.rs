@@ -29,5 +29,5 @@ pub use norikv_types::{Applied, LogIndex, NodeId, Term};
 pub use tokio;
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/nori-raft.md")]
+#[doc = include_str!("../../../docs/embed/nori-raft.md")]
 struct Manual;

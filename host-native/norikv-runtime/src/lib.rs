@@ -48,5 +48,5 @@ pub use shared::Notice;
 pub use traces::{Step, StepKind, Traces};
 
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/crates/norikv-runtime.md")]
+#[doc = include_str!("../../../docs/embed/norikv-runtime.md")]
 struct Manual;

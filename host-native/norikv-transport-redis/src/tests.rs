@@ -52,7 +52,7 @@ pub(crate) async fn assert_transcript(expected: &str) {
 
 #[test]
 fn the_manual_lists_every_command_and_no_other() {
-    let (_, table) = include_str!("../../../docs/redis.md")
+    let (_, table) = include_str!("../../../docs/develop/redis.md")
         .split_once("## Commands")
         .unwrap();
     let (table, _) = table.split_once("\n## ").unwrap();

@@ -18,7 +18,7 @@ import webpack from "webpack";
 import { launch, serve } from "./support/browser.ts";
 import { folder, given, ROOT } from "./support/common.ts";
 
-const PAGE = join(ROOT, "../../docs/javascript.md");
+const PAGE = join(ROOT, "../../docs/embed/javascript.md");
 
 /** The code blocks of one section of the manual. */
 function code(title: string): string {

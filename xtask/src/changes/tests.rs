@@ -22,7 +22,7 @@ fn a_test_a_page_or_an_extra_affects_only_the_packages_that_read_it() {
     assert_eq!(affected_by(raft), ["nori-raft"]);
     let chaos = "host-native/norikv-chaos/src/run.rs";
     assert_eq!(affected_by(chaos), ["norikv-chaos"]);
-    assert!(affected_by("docs/redis.md").contains(&"norikv-transport-redis".to_owned()));
+    assert!(affected_by("docs/develop/redis.md").contains(&"norikv-transport-redis".to_owned()));
     assert!(affected_by(".github/workflows/test.yml").is_empty());
 }
 

@@ -1,7 +1,8 @@
 //! The pages that have commands or programs, and what runs them.
 
-mod clusters;
 mod crates;
+mod developers;
+mod operators;
 mod tools;
 
 use super::markdown::Code;
@@ -9,24 +10,24 @@ use super::notes::Page;
 
 /// The pages that this step follows, the slowest first.
 pub(super) const PAGES: &[Page] = &[
-    clusters::OPERATIONS,
+    operators::OPERATIONS,
     tools::SIMULATION,
     tools::SCENARIO,
     tools::WEB,
-    clusters::GETTING_STARTED,
-    clusters::IMPORT_EXPORT,
-    clusters::KEYS_AND_VALUES,
-    clusters::EVERYDAY,
-    clusters::WATCHES,
-    clusters::MONITORING,
-    clusters::SECURITY,
-    clusters::SPACE,
+    developers::GETTING_STARTED,
+    developers::IMPORT_EXPORT,
+    developers::KEYS_AND_VALUES,
+    developers::EVERYDAY,
+    developers::WATCHES,
+    operators::MONITORING,
+    operators::SECURITY,
+    operators::SPACE,
     crates::CLIENT,
     crates::OTLP,
 ];
 
 /// The pages that run `cargo xtask`. It rewrites files that other pages read, so each is followed alone.
-pub(super) const ALONE: &[Page] = &[clusters::README, clusters::HTTP, tools::WEB_DEMO];
+pub(super) const ALONE: &[Page] = &[developers::README, developers::HTTP, tools::WEB_DEMO];
 
 /// The pages that only `--all` follows. They take minutes each, or need the programs of the extras.
 pub(super) const EXTRAS: &[Page] = &[
@@ -44,14 +45,14 @@ pub(super) const EXTRAS_ALONE: &[Page] = &[tools::MUTANTS, tools::EDGE, tools::E
 
 /// The blocks that a crate's tests run: the page, a part of the block, and the test's file.
 pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
-    ("docs/backup.md", "$ ", BACKUP_TESTS),
-    ("docs/certificates.md", "$ ", TLS_TESTS),
-    ("docs/cluster.md", "$ ", SERVER_TESTS),
-    ("docs/containers.md", "$ ", CONTAINER_TESTS),
-    ("docs/deploy.md", "$ ", SERVER_TESTS),
-    ("docs/edge.md", "serve visits.wasm --data", EDGE_TESTS),
-    ("docs/edge.md", "run command.wasm --data", EDGE_TESTS),
-    ("docs/javascript.md", "", NPM_TESTS),
+    ("docs/operate/backup.md", "$ ", BACKUP_TESTS),
+    ("docs/operate/certificates.md", "$ ", TLS_TESTS),
+    ("docs/operate/cluster.md", "$ ", SERVER_TESTS),
+    ("docs/operate/containers.md", "$ ", CONTAINER_TESTS),
+    ("docs/operate/deploy.md", "$ ", SERVER_TESTS),
+    ("docs/embed/edge.md", "serve visits.wasm --data", EDGE_TESTS),
+    ("docs/embed/edge.md", "run command.wasm --data", EDGE_TESTS),
+    ("docs/embed/javascript.md", "", NPM_TESTS),
 ];
 const NPM_TESTS: &str = "host-wasm/norikv-js/tests/package.test.ts";
 const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";

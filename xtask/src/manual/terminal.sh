@@ -34,9 +34,9 @@ ready() {
     serves "$HTTP" && eventually norikv token list
 }
 
-# Runs the commands under "Connect" in docs/http.md, to which the other pages for clients refer.
+# Runs the commands under "Connect" in docs/develop/http.md, to which the other pages for clients refer.
 connect() {
-    eval "$(sed -n "/^## Connect/,/^## /{ s/10.0.0.1/$OWN/; s/^[$] //p; }" "$ROOT/docs/http.md")"
+    eval "$(sed -n "/^## Connect/,/^## /{ s/10.0.0.1/$OWN/; s/^[$] //p; }" "$ROOT/docs/develop/http.md")"
     test -n "$NORIKV_TOKEN" && eventually norikv scan any
 }
 

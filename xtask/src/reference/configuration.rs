@@ -200,9 +200,9 @@ const HEAD: &str = "\
 # Configuration
 
 All keys of a node's `norikv.toml`. `norikv init` and `norikv dev` write this file, and a node reads it when it starts. An unknown key or an
-invalid value is an error that names the key. [operations.md](../operations.md) has an example.
+invalid value is an error that names the key. [operations.md](../operate/operations.md) has an example.
 
-A variable such as `NORIKV_TUNING_HEARTBEAT_MS` [overrides its key](../deploy.md#settings), and `norikv config` prints the result.
+A variable such as `NORIKV_TUNING_HEARTBEAT_MS` [overrides its key](../operate/deploy.md#settings), and `norikv config` prints the result.
 
 Every table is optional. A required key of a table is required only if the table is present.
 

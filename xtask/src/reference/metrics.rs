@@ -128,7 +128,7 @@ const HEAD: &str = "\
 # Metrics
 
 All metrics that a node shows at `GET /metrics`; those named `norikv_cluster_…` are at `GET /metrics/cluster`.
-[monitoring.md](../monitoring.md) explains how to collect them.
+[monitoring.md](../operate/monitoring.md) explains how to collect them.
 
 A histogram has the series `NAME_bucket`, `NAME_sum` and `NAME_count`. `norikv_spans_dropped_total` exists only on a node with
 [`[telemetry]`](configuration.md#telemetry).

@@ -129,7 +129,7 @@ impl Outline {
         let name = folder.rsplit('/').next()?;
         let parents = [
             format!("{folder}/README.md"),
-            format!("docs/crates/{name}.md"),
+            format!("docs/embed/{name}.md"),
         ];
         self.chapters
             .iter()

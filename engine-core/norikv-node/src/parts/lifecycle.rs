@@ -4,7 +4,7 @@
 //! count in any quorum.** An empty replica begins only when a leader invites this node *after* this
 //! node reported that it has none. By then this node is a learner by the configuration in force,
 //! and a quorum has confirmed the leader since that report. The forgotten votes and
-//! acknowledgements of an earlier replica on this node can then decide nothing (`docs/internals.md`,
+//! acknowledgements of an earlier replica on this node can then decide nothing (`docs/internals/node.md`,
 //! "Replicas that move"). A removed replica is erased before another one of the group can begin
 //! here: first its storage, then its log, and last its [`Origin`] is updated. Each step is durable
 //! before the next.

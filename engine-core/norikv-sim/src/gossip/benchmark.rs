@@ -1,4 +1,4 @@
-//! The runs that measure the figures of `docs/membership.md`.
+//! The runs that measure the figures of `docs/internals/membership.md`.
 //!
 //! **Invariant: every run starts with members that already know each other**, so cluster formation
 //! is not measured. Runs of one benchmark differ only in their seed.

@@ -1,4 +1,4 @@
-//! Compares the table in docs/keyvalue-conformance.md with what the providers do.
+//! Compares the table in docs/embed/keyvalue-conformance.md with what the providers do.
 //!
 //! If they differ, the test fails and writes the new table.
 //!
@@ -37,7 +37,7 @@ async fn documented_table_matches_provider_results() {
     let theirs = wasmtime_provider::report(&engine).await;
 
     let table = markdown(&[("NoriKV", &ours), ("wasmtime", &theirs)]);
-    let path = root.join("docs/keyvalue-conformance.md");
+    let path = root.join("docs/embed/keyvalue-conformance.md");
     let page = fs::read_to_string(&path).expect("the page");
     let head = table.lines().next().expect("a head");
     let (before, old) = page.split_at(page.find(&head[..8]).expect("a table"));

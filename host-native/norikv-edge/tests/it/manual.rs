@@ -1,4 +1,4 @@
-//! The examples of `docs/edge.md` that need no cluster, line by line.
+//! The examples of `docs/embed/edge.md` that need no cluster, line by line.
 
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use crate::component_path;
 
-const EDGE: &str = include_str!("../../../../docs/edge.md");
+const EDGE: &str = include_str!("../../../../docs/embed/edge.md");
 
 /// Runs the first console of the section `title`; `changes` are made to its text.
 fn run_console_example(title: &str, changes: &[(&str, &str)]) {

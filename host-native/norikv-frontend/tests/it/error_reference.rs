@@ -66,7 +66,7 @@ const HEAD: &str = "\
 # Error codes
 
 A failed request has a stable `code`, a `message`, and advice in `next`. Its `applied` says whether the write took effect: `yes`, `no` or
-`unknown`. Over HTTP these are the fields of the JSON body. Over gRPC they are in [the details of the status](../grpc.md#errors).
+`unknown`. Over HTTP these are the fields of the JSON body. Over gRPC they are in [the details of the status](../develop/grpc.md#errors).
 
 By default `norikv` exits with status 1 for each of these codes. [The command line](cli.md#exit-status) lists the other statuses.
 

@@ -1,4 +1,4 @@
-//! `docs/cluster.md` and `docs/deploy.md`, command by command. Each machine is a folder and a loopback address.
+//! `docs/operate/cluster.md` and `docs/operate/deploy.md`, command by command. Each machine is a folder and a loopback address.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,8 +12,8 @@ use crate::cluster::{Started, signal};
 use crate::members::address;
 use crate::{output_text, wait_for};
 
-const CLUSTER: &str = include_str!("../../../../docs/cluster.md");
-const DEPLOY: &str = include_str!("../../../../docs/deploy.md");
+const CLUSTER: &str = include_str!("../../../../docs/operate/cluster.md");
+const DEPLOY: &str = include_str!("../../../../docs/operate/deploy.md");
 
 /// `scp FILE... HOST:` for machines that are folders.
 const SCP: &str = "#!/bin/sh

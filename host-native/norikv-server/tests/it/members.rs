@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::cluster::{Cluster, Node, Started, signal};
 use crate::{founding, http, norikv, output_text, wait_for};
 
-/// A loopback address for one test. Hosts below 100 are for the test of `docs/cluster.md`.
+/// A loopback address for one test. Hosts below 100 are for the test of `docs/operate/cluster.md`.
 pub(crate) fn address(host: u8) -> String {
     let [.., high, low] = std::process::id().to_be_bytes();
     format!("127.{}.{low}.{host}:7000", high % 100 + 100)

@@ -1,4 +1,4 @@
-//! Redis clients. `cargo xtask test` runs the client programs that `docs/redis.md` shows.
+//! Redis clients. `cargo xtask test` runs the client programs that `docs/develop/redis.md` shows.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};

@@ -1,4 +1,4 @@
-//! The tables of `docs/security.md`, cell by cell. `redis.rs` has the rows of its socket.
+//! The tables of `docs/operate/security.md`, cell by cell. `redis.rs` has the rows of its socket.
 
 mod grpc;
 mod peers;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::access::{SecuredCluster, status_at};
 use crate::members::address;
 
-const PAGE: &str = include_str!("../../../../docs/security.md");
+const PAGE: &str = include_str!("../../../../docs/operate/security.md");
 
 const BOTH: &str = "`http`, `operators`";
 const PLAIN: &str = "either without TLS";

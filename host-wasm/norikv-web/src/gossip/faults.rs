@@ -7,7 +7,7 @@ use tsify::Tsify;
 
 use super::run::{GossipAct, GossipActKind, stalled_max};
 
-/// Members stall for 16 of every 20 seconds, as in `docs/membership.md`. A member that stalled for
+/// Members stall for 16 of every 20 seconds, as in `docs/internals/membership.md`. A member that stalled for
 /// ever could not spread its wrong verdicts.
 pub(super) const STALL_MS: u32 = 16_000;
 pub(super) const CYCLE_MS: u32 = 20_000;

@@ -26,7 +26,7 @@ pub(super) const CONTRIBUTING: Page = Page {
 };
 
 pub(super) const SIMULATION: Page = Page {
-    path: "docs/simulation.md",
+    path: "docs/internals/simulation.md",
     notes: &[
         ("--summary", &[Then("grep '2 runs, 0 broken' swarm.md")]),
         (
@@ -70,7 +70,7 @@ pub(super) const SCENARIO: Page = Page {
 };
 
 pub(super) const MUTANTS: Page = Page {
-    path: "docs/mutants.md",
+    path: "docs/internals/mutants.md",
     notes: &[
         (
             "xtask mutants",
@@ -82,7 +82,7 @@ pub(super) const MUTANTS: Page = Page {
         (
             "--write",
             &[
-                Given("cp $ROOT/docs/mutants.md ."),
+                Given("cp $ROOT/docs/internals/mutants.md ."),
                 With("--write", "--write --page $PWD/mutants.md"),
                 Then("grep '^1 mutants' mutants.md"),
             ],
@@ -92,7 +92,7 @@ pub(super) const MUTANTS: Page = Page {
 };
 
 pub(super) const MEMBERSHIP: Page = Page {
-    path: "docs/membership.md",
+    path: "docs/internals/membership.md",
     notes: &[
         ("10000", &[Smaller(" -- 10000", "")]),
         (
@@ -116,7 +116,7 @@ pub(super) const CHAOS: Page = Page {
 };
 
 pub(super) const REAL_PROCESSES: Page = Page {
-    path: "docs/real-processes.md",
+    path: "docs/internals/real-processes.md",
     ..CHAOS
 };
 
@@ -135,7 +135,7 @@ pub(super) const BENCH: Page = Page {
 };
 
 pub(super) const PERFORMANCE: Page = Page {
-    path: "docs/performance.md",
+    path: "docs/internals/performance/README.md",
     notes: &[(
         "apt-get",
         &[Needs("apt-get"), Smaller("install", "install --simulate")],
@@ -144,7 +144,7 @@ pub(super) const PERFORMANCE: Page = Page {
 };
 
 pub(super) const RAFT_PERFORMANCE: Page = Page {
-    path: "docs/performance/raft.md",
+    path: "docs/internals/performance/raft.md",
     ..Page::PLAIN
 };
 
@@ -191,7 +191,7 @@ const ONE_COMPONENT: (&str, &[Note]) = (
 );
 
 pub(super) const EDGE: Page = Page {
-    path: "docs/edge.md",
+    path: "docs/embed/edge.md",
     scene: APPLICATION,
     notes: &[
         ONE_COMPONENT,
@@ -255,7 +255,7 @@ pub(super) const EDGE_README: Page = Page {
 };
 
 pub(super) const CONFORMANCE: Page = Page {
-    path: "docs/keyvalue-conformance.md",
+    path: "docs/embed/keyvalue-conformance.md",
     scene: &["cp target/components/norikv_store.wasm provider.wasm"],
     ..Page::PLAIN
 };

@@ -61,7 +61,7 @@ impl fmt::Display for Tally {
 /// The files in a folder of the test data, by name, each with its cases.
 pub(crate) fn files(folder: &str) -> Vec<(PathBuf, Vec<Case>)> {
     let root = std::env::var_os("NORIKV_TESTDATA");
-    let root = root.expect("set NORIKV_TESTDATA as docs/raft-conformance.md says");
+    let root = root.expect("set NORIKV_TESTDATA as docs/internals/raft-conformance.md says");
     let folder = Path::new(&root).join(folder);
     let mut paths: Vec<PathBuf> = std::fs::read_dir(&folder)
         .unwrap_or_else(|error| panic!("{}: {error}", folder.display()))

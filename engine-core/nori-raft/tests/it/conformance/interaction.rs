@@ -3,7 +3,7 @@
 //! This crate's state machines carry out the commands. The messages that etcd prints on the way are
 //! not compared. Where a transcript asks for a log, the states or a leader's view of its peers, the
 //! answer is compared with etcd's. Each difference has a reason, in `REASONS` below and in
-//! docs/raft-conformance.md.
+//! docs/internals/raft-conformance.md.
 
 mod group;
 

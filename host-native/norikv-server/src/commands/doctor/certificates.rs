@@ -15,7 +15,7 @@ use crate::health::certificates::{describe, ends_soon};
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |since| since.as_secs().cast_signed());
-    let authority = "replace the authority, as certificates.md in the manual describes";
+    let authority = "replace the authority, as docs/operate/certificates.md describes";
     let own = "replace the certificate; a running node reloads it automatically";
     let files = [
         (Credentials::AUTHORITY_FILE, authority),

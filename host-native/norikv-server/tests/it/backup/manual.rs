@@ -1,11 +1,11 @@
-//! `docs/backup.md`, command by command.
+//! `docs/operate/backup.md`, command by command.
 
 use super::*;
 use crate::cluster::Started;
 use crate::manual::World;
 use crate::members::address;
 
-const PAGE: &str = include_str!("../../../../../docs/backup.md");
+const PAGE: &str = include_str!("../../../../../docs/operate/backup.md");
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]

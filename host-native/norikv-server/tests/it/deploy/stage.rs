@@ -1,4 +1,4 @@
-//! Plain processes in place of containers, for following `docs/containers.md`.
+//! Plain processes in place of containers, for following `docs/operate/containers.md`.
 //!
 //! A volume is a folder, and a container has a loopback address. Each process has a mount namespace
 //! only for its `/etc/hosts`, so that names and certificates are the real ones.
@@ -113,7 +113,7 @@ fn instruction(name: &str) -> String {
 
 /// The commands in a section of the page.
 pub(super) fn commands(title: &str) -> Vec<String> {
-    let page = include_str!("../../../../../docs/containers.md");
+    let page = include_str!("../../../../../docs/operate/containers.md");
     let section = page
         .split("\n## ")
         .find(|it| it.starts_with(title))

@@ -1,4 +1,4 @@
-//! `docs/certificates.md`, command by command, while clients write.
+//! `docs/operate/certificates.md`, command by command, while clients write.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use super::scene::Scene;
 
-const PAGE: &str = include_str!("../../../../../docs/certificates.md");
+const PAGE: &str = include_str!("../../../../../docs/operate/certificates.md");
 const NODES: [u8; 3] = [1, 2, 3];
 
 /// The commands after `heading`, up to the end of the block. Machine N is the folder `N`.
