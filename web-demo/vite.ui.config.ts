@@ -6,7 +6,7 @@ import { defineConfig } from "vite";
 
 export const CHECKED_IN = join(
   import.meta.dirname,
-  "../host-native/norikv-server/src/commands/start/ui",
+  "../host-native/norikv-host/src/server/ui",
 );
 
 export default defineConfig({

@@ -62,7 +62,7 @@ const ENGINE: [(&str, &[&str]); 16] = [
 ];
 
 /// What each native crate may depend on besides the engine.
-const NATIVE: [(&str, &[&str]); 19] = [
+const NATIVE: [(&str, &[&str]); 20] = [
     ("keyvalue-conformance", &[]),
     ("norikv-harness", &[]),
     ("norikv-api", &[]),
@@ -83,6 +83,21 @@ const NATIVE: [(&str, &[&str]); 19] = [
     ("norikv-client", &["norikv-api", "norikv-protobuf"]),
     ("norikv-chaos", &["norikv-api", "norikv-client"]),
     ("norikv-edge", &["norikv-client"]),
+    (
+        "norikv-host",
+        &[
+            "nori-observe-otlp",
+            "nori-observe-prom",
+            "norikv-api",
+            "norikv-client",
+            "norikv-frontend",
+            "norikv-runtime",
+            "norikv-transport-grpc",
+            "norikv-transport-http",
+            "norikv-transport-quic",
+            "norikv-transport-redis",
+        ],
+    ),
     ("norikv-server", &["*native"]),
     ("norikv-bench", &["*native"]),
 ];

@@ -84,7 +84,7 @@ pub fn run(
 ) -> Result<Report> {
     progress("starting three nodes");
     let folder = scratch.join("cluster");
-    let nodes = Nodes::start(&folder, NODES, |node| node)?;
+    let nodes = Nodes::start(&folder, NODES, |_defaults| ())?;
     let groups_led = nodes.groups_led()?;
     let clients = client_threads()?;
     let mut workload = workload::Workload::new(&clients, nodes.endpoints(), settings.times);
@@ -111,7 +111,7 @@ pub fn run(
         groups_led,
         key_bytes: KEY_BYTES,
         value_bytes: VALUE_BYTES,
-        sizes: nodes.sizes(),
+        sizes: Nodes::sizes(),
         puts,
         keys,
         gets,
@@ -131,8 +131,8 @@ pub fn with_nodes<T>(
     groups: u32,
     work: impl FnOnce(&[String]) -> Result<T>,
 ) -> Result<T> {
-    let nodes = Nodes::start(&scratch.join("cluster"), NODES, |node| {
-        node.with_groups(groups)
+    let nodes = Nodes::start(&scratch.join("cluster"), NODES, |options| {
+        options.groups = groups;
     })?;
     let result = work(&nodes.endpoints());
     nodes.stop().and(result)

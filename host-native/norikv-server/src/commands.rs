@@ -13,7 +13,6 @@ mod import;
 mod init;
 mod inspect;
 mod kv;
-mod listen;
 mod lock;
 mod members;
 mod scan;

@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
+pub(crate) use norikv_host::LIFECYCLE;
 use tokio::signal::unix::Signal;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
@@ -19,8 +20,6 @@ use crate::output;
 
 /// The target of events that do not go to standard error.
 pub(crate) const FILE_ONLY: &str = "file_only";
-/// The target of events that go to standard error although they are no warnings.
-pub(crate) const LIFECYCLE: &str = "lifecycle";
 /// The variable with the levels of the file.
 pub(crate) const LEVELS_VARIABLE: &str = "NORIKV_LOG";
 pub(crate) const DEFAULT_LEVELS: &str = "info";

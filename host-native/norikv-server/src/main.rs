@@ -4,15 +4,11 @@
 //! invalid command line; 3: an import that left out some lines. [`exit::Status`] has the codes
 //! that a script can ask for.
 
-mod atomic_file;
 mod backup;
 mod cli;
 mod commands;
-mod config;
 mod exit;
 mod export;
-mod folders;
-mod health;
 mod import;
 mod invitation;
 mod key_syntax;
@@ -22,13 +18,13 @@ mod pacing;
 mod records;
 mod recovery;
 mod shell;
-mod telemetry;
 mod token;
 
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
+use norikv_host::{atomic_file, config, folders, health};
 
 use cli::Cli;
 

@@ -71,27 +71,35 @@ const PARTS: [&str; 29] = [
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
-const SERVER: [&str; 20] = [
-    "atomic_file",
+const SERVER: [&str; 15] = [
     "exit",
     "output",
     "key_syntax",
     "shell",
     "pacing",
     "records",
-    "config",
-    "health",
     "import",
     "export",
     "backup",
     "recovery",
     "cli",
-    "folders",
     "invitation",
     "log",
-    "telemetry",
     "token",
     "commands",
+];
+
+/// The modules of `norikv-host`, the lowest first.
+const HOST: [&str; 9] = [
+    "atomic_file",
+    "config",
+    "health",
+    "listen",
+    "ports",
+    "folders",
+    "telemetry",
+    "server",
+    "local",
 ];
 
 /// The server's modules that do not use each other, in whichever order they are listed.
@@ -258,6 +266,12 @@ fn no_module_uses_a_higher_one() {
         let violations = find_violations(&read_sources(name), modules);
         assert!(violations.is_empty(), "{name}: {violations:#?}");
     }
+}
+
+#[test]
+fn no_module_of_the_host_uses_a_higher_one() {
+    let violations = find_violations(&read_folder("host-native/norikv-host/src"), &HOST);
+    assert!(violations.is_empty(), "{violations:#?}");
 }
 
 #[test]

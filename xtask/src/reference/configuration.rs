@@ -21,8 +21,8 @@ pub(super) struct Source {
 }
 
 pub(super) fn generate(shell: &Shell) -> Result<String> {
-    let mut files = shell.read_dir("host-native/norikv-server/src/config")?;
-    files.push("host-native/norikv-server/src/config.rs".into());
+    let mut files = shell.read_dir("host-native/norikv-host/src/config")?;
+    files.push("host-native/norikv-host/src/config.rs".into());
     files.push("host-native/norikv-api/src/access.rs".into());
     let mut source = Source::default();
     for file in files.iter().filter(|file| !file.is_dir()) {

@@ -113,9 +113,10 @@ fn names_in_sources(shell: &Shell) -> Result<BTreeSet<String>> {
     Ok(names)
 }
 
-const NODE_CRATES: [&str; 8] = [
+const NODE_CRATES: [&str; 9] = [
     "engine-core/norikv-node",
     "host-native/norikv-frontend",
+    "host-native/norikv-host",
     "host-native/norikv-runtime",
     "host-native/norikv-server",
     "host-native/norikv-transport-grpc",

@@ -62,10 +62,8 @@ pub fn run(
 ) -> Result<Report> {
     progress("starting four nodes");
     let folder = scratch.join("moves");
-    let nodes = Nodes::start(&folder, NODES, |mut node| {
-        let rate = &mut node.snapshot.bytes_per_second;
-        *rate = settings.bytes_per_second.unwrap_or(*rate);
-        node
+    let nodes = Nodes::start(&folder, NODES, |options| {
+        options.tuning.snapshot_bytes_per_second = settings.bytes_per_second;
     })?;
     let clients = client_threads()?;
     progress("storing the data to be moved");

@@ -9,7 +9,6 @@ use norikv_types::NodeId;
 use serde::Serialize;
 use toml::{Table, Value};
 
-use super::start::defaults;
 use crate::config::environment::{KEYS, Overrides, variable};
 use crate::log;
 use crate::output::{self, Output};
@@ -53,7 +52,7 @@ fn settings(path: &Path) -> Result<Vec<Setting>> {
         path.display()
     );
     let mut file = overrides.load(path)?;
-    file.tuning = defaults::tuning_in_force(&file)?;
+    file.tuning = norikv_host::tuning_in_force(&file)?;
     let entry = NodeEntry::new(NodeId(file.node));
     file.weight.get_or_insert(entry.weight);
     let (given, in_force) = (overrides.merge(path)?, Table::try_from(file)?);

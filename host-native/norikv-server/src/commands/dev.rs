@@ -6,7 +6,6 @@
 mod add_node;
 mod layout;
 mod nodes;
-mod ports;
 
 use std::fs::File;
 use std::path::Path;

@@ -7,7 +7,6 @@ use norikv_client::{Client, Config};
 
 use super::keep_running;
 use super::layout::{Layout, NodeLayout};
-use super::ports::Ports;
 use crate::cli::Target;
 use crate::commands::cluster::invite;
 use crate::commands::security;
@@ -16,6 +15,7 @@ use crate::commands::start::join;
 use crate::config;
 use crate::folders;
 use crate::output::Output;
+use norikv_host::ports::Ports;
 
 /// Adds a new node to the cluster in `data_dir`, and supervises it until told to stop.
 pub(super) async fn run(target: &Target, restart: bool, output: Output) -> Result<ExitCode> {

@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, anyhow, bail};
 use norikv_placement::Placement;
 
-use crate::commands::dev::ports::Ports;
-use crate::commands::listen::Listen;
-use crate::config::{self, Advertise, Begin, FILE_NAME, NodeFile};
-use crate::folders::{self, Site};
+use crate::config::{self, Begin, FILE_NAME, NodeFile};
+use crate::folders;
+use norikv_host::listen::Listen;
 
 /// A cluster on this machine.
 #[derive(Debug)]
@@ -54,7 +53,7 @@ impl Layout {
         if !made.exists() {
             let count = count.unwrap_or(NODES_DEFAULT);
             let groups = groups.unwrap_or(Placement::GROUPS_DEFAULT);
-            make(data_dir, count, groups, begin)?;
+            folders::make_local(data_dir, count, groups, begin)?;
         } else if begin.is_some() {
             bail!(
                 "{} holds a cluster already, and its starting position is fixed; leave --after-backup out, or choose another folder with --data-dir",
@@ -113,24 +112,6 @@ impl Layout {
         }
         Ok(())
     }
-}
-
-/// Makes a cluster of `count` nodes on free ports.
-fn make(data_dir: &Path, count: u64, groups: u32, begin: Option<Begin>) -> Result<()> {
-    // Keep the ports bound until all are chosen, so that no port is chosen twice.
-    let mut ports = Ports::default();
-    let sites = (0..count).map(|_| {
-        let (http, quic) = ports.draw()?;
-        let advertise = Advertise::default();
-        Ok(Site {
-            http,
-            quic,
-            advertise,
-        })
-    });
-    let sites = sites.collect::<Result<Vec<Site>>>()?;
-    let issuing = folders::Issuing::default();
-    folders::make(data_dir, &sites, groups, None, begin, issuing)
 }
 
 /// How many nodes a new cluster gets.

@@ -1,14 +1,12 @@
 //! Checks that the certificates of a node fit together, and when they expire.
 
-use std::fs;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use norikv_host::certificates::{CERTIFICATE_FILE, earliest_expiry};
 use norikv_transport_quic::Credentials;
-use x509_parser::pem::Pem;
 
 use super::Finding;
-use crate::commands::start::certificates::CERTIFICATE_FILE;
 use crate::health::certificates::{describe, ends_soon};
 
 /// Checks every certificate in a node's `tls` folder.
@@ -57,19 +55,6 @@ fn evaluate(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
     } else {
         Finding::healthy("certificates", path.display(), found)
     }
-}
-
-/// Returns the earliest expiry time of the certificates in a file, in seconds since 1970.
-pub(in crate::commands) fn earliest_expiry(path: &Path) -> Result<i64, String> {
-    let text = fs::read(path).map_err(|why| why.to_string())?;
-    let ends = Pem::iter_from_buffer(&text).map(|pem| {
-        let pem = pem.map_err(|why| why.to_string())?;
-        let certificate = pem.parse_x509().map_err(|why| why.to_string())?;
-        Ok(certificate.validity().not_after.timestamp())
-    });
-    let ends: Vec<i64> = ends.collect::<Result<_, String>>()?;
-    let first = ends.into_iter().min();
-    first.ok_or_else(|| "there is no certificate in it".to_owned())
 }
 
 #[cfg(test)]

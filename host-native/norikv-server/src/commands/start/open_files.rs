@@ -6,11 +6,11 @@
 use anyhow::{Result, ensure};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Raises the soft limit as far as the system allows, and returns it.
+/// Raises the soft limit as far as the system allows.
 ///
 /// # Errors
 /// When the limit is too low for a node.
-pub(super) fn raise() -> Result<u64> {
+pub(super) fn raise() -> Result<()> {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     // Some systems have no hard limit but refuse an unlimited soft limit.
     for wanted in [maximum, Some(WITHOUT_HARD_LIMIT)] {
@@ -28,7 +28,7 @@ pub(super) fn raise() -> Result<u64> {
         open_files >= OPEN_FILES_MIN,
         "the limit of open files is {open_files}, and a node needs {OPEN_FILES_MIN}; raise it with `ulimit -n`"
     );
-    Ok(open_files)
+    Ok(())
 }
 
 /// A soft limit that every system without a hard limit accepts.

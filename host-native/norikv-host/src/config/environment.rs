@@ -1,0 +1,160 @@
+//! Settings from the environment, which override those of the file.
+//!
+//! **Invariant: only a variable that is named after a key changes a setting.** Kubernetes sets
+//! `NORIKV_PORT` and others for each Service whose name begins with `norikv`.
+
+use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::path::Path;
+use std::{env, fs};
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use toml::{Table, Value};
+
+use super::NodeFile;
+
+/// Every key of the file.
+pub const KEYS: &[&str] = &[
+    "cluster",
+    "node",
+    "http",
+    "quic",
+    "operators",
+    "redis",
+    "redis_flush",
+    "groups",
+    "zone",
+    "weight",
+    "founders",
+    "peers",
+    "access.mode",
+    "access.tokens",
+    "begin.term",
+    "begin.index",
+    "begin.time_ms",
+    "advertise.quic",
+    "advertise.http",
+    "advertise.names",
+    "tuning.memtable_bytes",
+    "tuning.wal_segment_bytes",
+    "tuning.keep_log_bytes",
+    "tuning.snapshot_streams",
+    "tuning.snapshot_bytes_per_second",
+    "tuning.heartbeat_ms",
+    "tuning.quiesce_after_ms",
+    "tuning.lease_reads",
+    "tuning.election_timeout_ms",
+    "tuning.replace_after_ms",
+    "tuning.client_requests_per_second",
+    "tuning.client_threads",
+    "tuning.client_memory_bytes",
+    "telemetry.otlp",
+    "telemetry.sample",
+    "telemetry.interval_ms",
+];
+
+/// The keys whose strings may look like numbers.
+const FREE_TEXT: [&str; 2] = ["cluster", "zone"];
+
+/// The values that the environment has for [`KEYS`].
+#[derive(Debug)]
+pub struct Overrides(BTreeMap<&'static str, Value>);
+
+impl Overrides {
+    /// Reads the environment. An empty variable counts as absent.
+    ///
+    /// # Errors
+    /// When a variable is mistyped, or its value is not UTF-8.
+    pub fn read() -> Result<Self> {
+        let mut values = BTreeMap::new();
+        for (name, text) in env::vars_os().filter(|(_, text)| !text.is_empty()) {
+            let name = name.to_string_lossy();
+            let Some(key) = KEYS.iter().find(|key| variable(key) == name) else {
+                ensure!(
+                    !is_mistyped(&name),
+                    "the variable {name:?} names no setting; correct it or unset it"
+                );
+                continue;
+            };
+            let text = text.to_str();
+            let text = text.with_context(|| format!("the value of {name} is not UTF-8"))?;
+            let parsed = text.parse::<Value>().ok();
+            let parsed = parsed.filter(|value| value.is_str() || !FREE_TEXT.contains(key));
+            values.insert(*key, parsed.unwrap_or_else(|| text.into()));
+        }
+        Ok(Self(values))
+    }
+
+    pub fn has(&self, key: &str) -> bool {
+        self.0.contains_key(key)
+    }
+
+    pub fn remove(&mut self, key: &str) {
+        self.0.remove(key);
+    }
+
+    /// The variables in use, for a sentence; `None` if there are none.
+    pub fn names(&self) -> Option<String> {
+        let names = Vec::from_iter(self.0.keys().copied().map(variable));
+        (!names.is_empty()).then(|| names.join(", "))
+    }
+
+    /// The checked settings of the node whose file is at `path`.
+    ///
+    /// # Errors
+    /// When the file cannot be read, or a value is missing or invalid.
+    pub fn load(&self, path: &Path) -> Result<NodeFile> {
+        let Some(names) = self.names() else {
+            // Its errors have line numbers.
+            return NodeFile::load(path);
+        };
+        let place = || format!("in {} with {names}", path.display());
+        let file = self.merge(path)?.try_into::<NodeFile>();
+        let file = file.map_err(|why| anyhow!(why.to_string().trim_end().replace('\n', " ")));
+        let file = file.with_context(place)?;
+        file.check().with_context(place)?;
+        Ok(file)
+    }
+
+    /// The keys that the file or the environment sets. If the environment says which node this is,
+    /// the file may be missing.
+    ///
+    /// # Errors
+    /// When the file cannot be read, or is not TOML.
+    pub fn merge(&self, path: &Path) -> Result<Table> {
+        let text = match fs::read_to_string(path) {
+            Err(why) if why.kind() == ErrorKind::NotFound && self.has("node") => String::new(),
+            read => read.with_context(|| format!("reading {}", path.display()))?,
+        };
+        let mut all: Table = (text.parse()).with_context(|| format!("in {}", path.display()))?;
+        for (key, value) in &self.0 {
+            let (table, key) = match key.split_once('.') {
+                None => (&mut all, *key),
+                Some((name, key)) => match all.entry(name).or_insert_with(|| Table::new().into()) {
+                    Value::Table(table) => (table, key),
+                    _ => bail!("in {}: write `{name}` as [{name}]", path.display()),
+                },
+            };
+            table.insert(key.to_owned(), value.clone());
+        }
+        Ok(all)
+    }
+}
+
+/// `NORIKV_TUNING_HEARTBEAT_MS` for `tuning.heartbeat_ms`.
+pub fn variable(key: &str) -> String {
+    format!("NORIKV_{}", key.replace('.', "_").to_uppercase())
+}
+
+/// The variables that the nodes of `dev` must not inherit, since `dev` chooses these settings.
+pub fn layout_variables() -> impl Iterator<Item = String> {
+    let is_layout = |key: &&str| !key.starts_with("tuning.") && !key.starts_with("telemetry.");
+    KEYS.iter().copied().filter(is_layout).map(variable)
+}
+
+/// Whether an unknown variable was meant for a table. Others may belong to commands or scripts.
+fn is_mistyped(name: &str) -> bool {
+    let is_service_link = name.contains("_PORT") || name.ends_with("_SERVICE_HOST");
+    let mut tables = ["advertise.", "begin.", "telemetry.", "tuning."].into_iter();
+    !is_service_link && tables.any(|table| name.starts_with(&variable(table)))
+}

@@ -1,0 +1,24 @@
+//! Judges the end of a certificate. Times are in seconds since 1970.
+
+/// Whether the operator has to act.
+pub const fn ends_soon(end: i64, now: i64) -> bool {
+    days_left(end, now) < WARNING_DAYS
+}
+
+/// As in `ends in 3 days`.
+pub fn describe(end: i64, now: i64) -> String {
+    match days_left(end, now) {
+        -1 => "ended within the last day".to_owned(),
+        0 => "ends within a day".to_owned(),
+        1 => "ends in 1 day".to_owned(),
+        days @ ..-1 => format!("ended {} days ago", -days),
+        days => format!("ends in {days} days"),
+    }
+}
+
+const fn days_left(end: i64, now: i64) -> i64 {
+    end.saturating_sub(now).div_euclid(DAY)
+}
+
+pub const DAY: i64 = 24 * 3_600;
+const WARNING_DAYS: i64 = 30;

@@ -1,0 +1,284 @@
+//! Says what is wrong with disks, links and groups, and what mends it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use norikv_api::{RepairBody, WaitingMoveBody, next_step};
+use norikv_node::health::{Condition, GroupHealth};
+use norikv_protocol::RepairState;
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
+
+use super::survey::unix_ms;
+use super::{Survey, certificates, name_groups, name_nodes};
+
+/// A problem that some nodes or groups share.
+#[derive(Debug)]
+pub struct Problem {
+    /// The check of `doctor` that reports it.
+    pub check: &'static str,
+    pub place: String,
+    pub found: String,
+    pub remedy: String,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}; {}", self.place, self.found, self.remedy)
+    }
+}
+
+impl Survey {
+    /// The problems, the worst last.
+    pub fn problems(&self) -> Vec<Problem> {
+        let mut few = self.groups_in(Condition::Serves);
+        few.extend(self.groups_in(Condition::NoLeader));
+        few.retain(|own| self.lacks_voters(own));
+        few.sort_by_key(|own| own.group);
+        let rivals = Vec::from_iter(self.rivals.iter().map(u64::to_string));
+        let waiting = self.groups.iter().filter(|own| own.waits_for_disks());
+        let problems = [
+            problem(
+                &few,
+                "fewer replicas answer than there should be",
+                "bring back the nodes that are away, or add one with `norikv cluster invite`; `norikv cluster rebalance` undoes moves by hand",
+            ),
+            problem(
+                &self.groups_in(Condition::NoLeader),
+                "there is no leader",
+                "ask again in a moment; if it lasts, check that the nodes reach each other over UDP",
+            ),
+            problem(
+                &self.groups_in(Condition::Unknown),
+                "too few replicas can be reached from here to tell whether they serve",
+                "ask again in a moment, or from a machine that reaches all nodes",
+            ),
+            problem(
+                &Vec::from_iter(waiting),
+                "no majority has disks that answer, so writes wait",
+                "look for a cause that the stalled disks share, and stop no node",
+            ),
+            problem(
+                &self.groups_in(Condition::NoMajority),
+                "there is no majority, so nothing can be read or written",
+                "start the nodes that are away; if they or their disks are lost, see `norikv cluster recover --help`",
+            ),
+            (!rivals.is_empty()).then(|| Problem {
+                check: "groups",
+                place: "the cluster".to_owned(),
+                found: format!("it is split: another side takes writes too (node {})", rivals.join(", ")),
+                remedy: "stop the nodes of one side for good; `norikv export --endpoint` saves their keys first".to_owned(),
+            }),
+        ];
+        let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
+        let full = full.map(|(node, _)| self.full_disk(NodeId(*node)));
+        let links = self.cut_links().into_iter().map(Some);
+        let damaged = self.damage.iter();
+        let damaged =
+            damaged.map(|(node, (found, repairs))| Some(damaged_table(*node, found, repairs)));
+        let small = self.waiting_moves.iter();
+        let small = small.map(|(node, moves)| waiting_moves(*node, moves, self.has_spare_node()));
+        let disks = small
+            .chain(damaged)
+            .chain([self.stalled_disks()])
+            .chain(full);
+        let machines = [self.ending_certificates()]
+            .into_iter()
+            .chain(links)
+            .chain([timeouts(&self.slow_links())])
+            .chain(disks);
+        machines.chain(problems).flatten().collect()
+    }
+
+    /// Whether the groups can have their replicas without one of the active nodes.
+    fn has_spare_node(&self) -> bool {
+        self.map.as_ref().is_some_and(|map| {
+            let active = map.members.iter().filter(|own| own.role == "active");
+            active.count() > map.replication as usize
+        })
+    }
+
+    fn ending_certificates(&self) -> Option<Problem> {
+        let now = unix_ms() / 1_000;
+        let ends = self.certificate_ends.iter();
+        let soon = ends.filter(|(_, end)| certificates::ends_soon(**end, now));
+        let first = *soon.clone().map(|(_, end)| end).min()?;
+        Some(Problem {
+            check: "certificates",
+            place: format!(
+                "a certificate of {}",
+                name_nodes(soon.map(|(node, _)| *node))
+            ),
+            found: certificates::describe(first, now),
+            remedy: "replace it; `norikv doctor` on the node names the file".to_owned(),
+        })
+    }
+
+    /// One problem for each node with several cut links, and one for each other link.
+    fn cut_links(&self) -> Vec<Problem> {
+        let (mut links, mut problems) = (self.cut_links.clone(), Vec::new());
+        let count =
+            |links: &[[NodeId; 2]], node| links.iter().filter(|it| it.contains(&node)).count();
+        while let Some(node) = links
+            .iter()
+            .flatten()
+            .copied()
+            .max_by_key(|it| count(&links, *it))
+        {
+            let own = Vec::from_iter(links.extract_if(.., |ends| ends.contains(&node)));
+            problems.push(match own[..] {
+                [ends] => self.cut_link(ends),
+                _ => isolated(node, &own),
+            });
+        }
+        problems
+    }
+
+    fn cut_link(&self, ends: [NodeId; 2]) -> Problem {
+        let others = self.views.iter().map(|view| view.node);
+        let others = others.filter(|node| !ends.contains(&NodeId(*node)));
+        let needed = Vec::from_iter(others.filter(|node| !self.may_stop(*node).may_stop));
+        let until_then = if needed.is_empty() {
+            String::new()
+        } else {
+            format!("; until then {} must not stop", name_nodes(needed))
+        };
+        Problem {
+            check: "links",
+            place: format!("nodes {} and {}", ends[0].0, ends[1].0),
+            found: "they do not reach each other".to_owned(),
+            remedy: format!("let UDP pass between them in both directions{until_then}"),
+        }
+    }
+
+    fn stalled_disks(&self) -> Option<Problem> {
+        let seconds = self.stalls.values().max()?.as_secs();
+        let may_stop = |node: &u64| self.may_stop(*node).may_stop;
+        let remedy = if self.stalls.keys().all(may_stop) {
+            "if the disk stays hung, stop this node, and no other"
+        } else {
+            "check the disk and its connection; some groups cannot do without it, so stop no node"
+        };
+        Some(Problem {
+            check: "disk",
+            place: name_nodes(self.stalls.keys().copied()),
+            found: format!("the disk is stalled: its calls have been late for {seconds} s"),
+            remedy: remedy.to_owned(),
+        })
+    }
+
+    /// The problem of the groups in which a full `node` votes.
+    fn full_disk(&self, node: NodeId) -> Option<Problem> {
+        let groups = self
+            .groups
+            .iter()
+            .filter(|own| own.members.voters.contains(&node));
+        let groups = Vec::from_iter(groups.map(|own| own.group).filter(|it| *it != GroupId::MAP));
+        let is_behind = self.view_of(node.0).is_some_and(|view| !view.ready);
+        let lag = if is_behind {
+            "; that node is not ready, and a snapshot may need more room than it has"
+        } else {
+            ""
+        };
+        (!groups.is_empty()).then(|| Problem {
+            check: "groups",
+            place: name_groups(groups),
+            found: format!(
+                "new data is refused, since the disk of node {} is full{lag}",
+                node.0
+            ),
+            remedy: next_step(ErrorKind::NoSpace, Applied::No).to_owned(),
+        })
+    }
+}
+
+fn timeouts(links: &[[NodeId; 2]]) -> Option<Problem> {
+    let end = |nth: usize| name_nodes(BTreeSet::from_iter(links.iter().map(|link| link[nth].0)));
+    (!links.is_empty()).then(|| Problem {
+        check: "links",
+        place: end(0),
+        found: format!(
+            "requests to the leaders on {} timed out in the last 10 s",
+            end(1)
+        ),
+        remedy: "check the load of these nodes, and the bandwidth and loss of their links"
+            .to_owned(),
+    })
+}
+
+fn isolated(node: NodeId, links: &[[NodeId; 2]]) -> Problem {
+    let others = links.iter().flatten().filter(|other| **other != node);
+    Problem {
+        check: "links",
+        place: name_nodes([node.0]),
+        found: format!("it does not reach {}", name_nodes(others.map(|other| other.0))),
+        remedy: "let UDP pass between them in both directions; until then ask `norikv cluster may-stop` before any node stops".to_owned(),
+    }
+}
+
+fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
+    let groups_in = |state: RepairState| {
+        let own = repairs.iter().filter(|own| own.state == state.word());
+        let groups = Vec::from_iter(own.map(|own| GroupId(own.group)));
+        (!groups.is_empty()).then(|| name_groups(groups))
+    };
+    let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
+        format!(
+            "no peer delivers {groups}, so start the nodes that are away; without a sound copy keep every folder, and restore a backup into a new cluster; `norikv get` still reads the keys outside the damaged blocks"
+        )
+    } else if let Some(groups) = groups_in(RepairState::NoRoom) {
+        format!(
+            "there is no room for a copy of {groups}; enlarge the disk, or once `norikv cluster may-stop {node}` allows it, stop this node, remove its folder `store`, and start it"
+        )
+    } else {
+        let groups = groups_in(RepairState::Pending).unwrap_or_else(|| "it".to_owned());
+        format!("wait while the node repairs {groups}; if this recurs, replace its disk")
+    };
+    Problem {
+        check: "disk",
+        place: name_nodes([node]),
+        found: format!("a table is damaged: {found}"),
+        remedy,
+    }
+}
+
+fn waiting_moves(node: u64, moves: &[WaitingMoveBody], is_spare: bool) -> Option<Problem> {
+    // Each move counts the free space as its own.
+    let (first, others) = moves.split_first()?;
+    let others = others.iter().map(|own| own.bytes);
+    let missing_bytes = others.fold(first.missing_bytes, u64::saturating_add);
+    let groups = BTreeSet::from_iter(moves.iter().map(|own| GroupId(own.group)));
+    Some(Problem {
+        check: "disk",
+        place: name_nodes([node]),
+        found: format!(
+            "it lacks {} MiB for its replicas of {}, so those moves wait",
+            missing_bytes.div_ceil(1 << 20),
+            name_groups(groups)
+        ),
+        remedy: if is_spare {
+            format!(
+                "enlarge its disk, run `norikv cluster drain {node}`, or give it a lower `weight` in its norikv.toml and restart it"
+            )
+        } else {
+            "no other node can take them, so enlarge its disk, or remove other files from it"
+                .to_owned()
+        },
+    })
+}
+
+fn problem(groups: &[&GroupHealth], found: &str, remedy: &str) -> Option<Problem> {
+    let missing: BTreeSet<_> = groups.iter().flat_map(|own| own.missing()).collect();
+    let missing: Vec<String> = missing.iter().map(|node| node.0.to_string()).collect();
+    (!groups.is_empty()).then(|| Problem {
+        check: "groups",
+        place: name_groups(groups.iter().map(|own| own.group)),
+        found: match missing.as_slice() {
+            [] => found.to_owned(),
+            nodes => format!("{found} (missing: node {})", nodes.join(", ")),
+        },
+        remedy: remedy.to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,30 @@
+#![doc = include_str!("../README.md")]
+
+mod local;
+mod server;
+mod telemetry;
+
+// The binary `norikv` shares these. They are not part of the API, and change with it.
+#[doc(hidden)]
+pub mod atomic_file;
+#[doc(hidden)]
+pub mod config;
+#[doc(hidden)]
+pub mod folders;
+#[doc(hidden)]
+pub mod health;
+#[doc(hidden)]
+pub mod listen;
+#[doc(hidden)]
+pub mod ports;
+
+#[doc(inline)]
+pub use config::Tuning;
+pub use local::{LocalCluster, Options};
+pub use server::Server;
+#[doc(hidden)]
+pub use server::{LIFECYCLE, Start, certificates, tuning_in_force};
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/develop/testing.md")]
+struct Manual;

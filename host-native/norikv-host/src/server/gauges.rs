@@ -1,0 +1,178 @@
+//! The metrics that have to be measured: readiness, disk, keys and certificates.
+//!
+//! **Invariant: a scrape never waits for the disk.** Each measurement has a task of its own. A gauge
+//! appears with its first value, since a 0 would raise an alert.
+
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use nori_observe::{Gauge, Meter};
+use norikv_frontend::{Certificate, Service};
+use norikv_runtime::{KeyCounter, Runtime};
+use norikv_transport_quic::Credentials;
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::sleep;
+
+use super::LIFECYCLE;
+use super::certificates::{CERTIFICATE_FILE, earliest_expiry};
+use super::service::Node;
+use crate::health;
+
+const INTERVAL: Duration = Duration::from_secs(2);
+/// The interval while the node is not ready.
+const SHORT_INTERVAL: Duration = Duration::from_millis(250);
+/// The average rate at which keys and values are read for counting them.
+const COUNT_BYTES_PER_SECOND: u64 = 256 << 10;
+
+/// The measurements of a running node.
+pub(super) struct Measurements {
+    gauges: Arc<Gauges>,
+    tasks: JoinSet<()>,
+}
+
+impl Measurements {
+    pub(super) fn start(
+        runtime: &Runtime,
+        node: &Arc<Node>,
+        folder: &Path,
+        certificate: Certificate,
+    ) -> Self {
+        let gauges = Arc::new(Gauges {
+            meter: runtime.handle().metrics().clone(),
+            registered: Mutex::default(),
+        });
+        let shared = || Arc::clone(&gauges);
+        let mut tasks = JoinSet::new();
+        tasks.spawn(readiness(shared(), Arc::clone(node)));
+        tasks.spawn(space(shared(), folder.join("store")));
+        tasks.spawn(keys(shared(), Arc::clone(node), runtime.key_counter()));
+        tasks.spawn(certificates(shared(), Arc::clone(node), certificate));
+        Self { gauges, tasks }
+    }
+
+    /// From now on the node shows as not ready. The other gauges keep their values.
+    pub(super) async fn stop(&mut self) {
+        self.tasks.shutdown().await;
+        self.gauges.set_ready(false);
+    }
+}
+
+/// Registers each gauge when it is first set.
+struct Gauges {
+    meter: Meter,
+    registered: Mutex<BTreeMap<(&'static str, Label), Gauge>>,
+}
+
+type Label = Option<(&'static str, &'static str)>;
+
+impl Gauges {
+    fn set_ready(&self, is_ready: bool) {
+        let help = "1 while /readyz answers 200.";
+        self.set("norikv_ready", help, is_ready.into());
+    }
+
+    fn set(&self, name: &'static str, help: &str, value: u64) {
+        self.set_series(name, help, None, i64::try_from(value).unwrap_or(i64::MAX));
+    }
+
+    fn set_series(&self, name: &'static str, help: &str, label: Label, value: i64) {
+        let mut all = self
+            .registered
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let register = || {
+            self.meter
+                .gauge(name, help, label.as_slice())
+                .unwrap_or_default()
+        };
+        all.entry((name, label)).or_insert_with(register).set(value);
+    }
+}
+
+async fn readiness(gauges: Arc<Gauges>, node: Arc<Node>) {
+    let mut is_announced = false;
+    loop {
+        let ready = node.status().await.filter(|status| status.ready);
+        let is_ready = ready.is_some();
+        gauges.set_ready(is_ready);
+        if let Some(status) = ready.filter(|_| !is_announced) {
+            tracing::info!(target: LIFECYCLE, node = status.node.0, "ready to serve");
+            is_announced = true;
+        }
+        sleep(if is_ready { INTERVAL } else { SHORT_INTERVAL }).await;
+    }
+}
+
+async fn space(gauges: Arc<Gauges>, store: PathBuf) {
+    loop {
+        let store = store.clone();
+        let measured = spawn_blocking(move || (bytes_under(&store), health::disk_of(&store)));
+        if let Ok((used, Some(disk))) = measured.await {
+            let help = "Bytes that the node's data and its replicated log take on the disk.";
+            gauges.set("norikv_store_bytes", help, used);
+            let help = "Bytes that are free on the file system of the store.";
+            gauges.set("norikv_disk_free_bytes", help, disk.free_bytes);
+            let help = "Size of the file system of the store.";
+            gauges.set("norikv_disk_size_bytes", help, disk.total_bytes);
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+/// Passes over files that a compaction removes meanwhile.
+fn bytes_under(folder: &Path) -> u64 {
+    let entries = folder.read_dir().into_iter().flatten().flatten();
+    let sizes = entries.map(|entry| match entry.metadata() {
+        Ok(found) if found.is_dir() => bytes_under(&entry.path()),
+        Ok(found) => found.blocks() * 512,
+        Err(_) => 0,
+    });
+    sizes.sum()
+}
+
+async fn keys(gauges: Arc<Gauges>, node: Arc<Node>, counter: KeyCounter) {
+    loop {
+        let mut pause = INTERVAL;
+        if let Some(status) = node.status().await.filter(|status| status.ready) {
+            let (counter, start) = (counter.clone(), Instant::now());
+            if let Ok(Some(count)) = spawn_blocking(move || counter.count(&status)).await {
+                let help = "Keys in the cluster, estimated from a sample of this node's shards.";
+                gauges.set("norikv_keys", help, count.keys);
+                pause += Duration::from_secs(count.bytes_read / COUNT_BYTES_PER_SECOND);
+            }
+            // Deleted keys take time, but yield no bytes.
+            pause = pause.max(start.elapsed() * 20);
+        }
+        sleep(pause).await;
+    }
+}
+
+/// Reads the files only when the node has accepted them: a refused renewal must not end an alert.
+async fn certificates(gauges: Arc<Gauges>, node: Arc<Node>, mut in_use: Certificate) {
+    let folder = node.folder.join("tls");
+    let name = "norikv_certificate_expiry_timestamp_seconds";
+    let help = "When a certificate in use ends, in seconds since 1970; the earliest of a chain.";
+    loop {
+        let end_of = |file| earliest_expiry(&folder.join(file)).ok();
+        let own = end_of(Credentials::CERTIFICATE_FILE);
+        let ends = [
+            ("authority", end_of(Credentials::AUTHORITY_FILE)),
+            ("node", own),
+            ("clients", end_of(CERTIFICATE_FILE).or(own)),
+        ];
+        let first = ends.iter().filter_map(|(_, end)| *end).min();
+        (node.certificate_ends_at).store(first.unwrap_or(0), Ordering::Relaxed);
+        for (which, end) in ends {
+            if let Some(end) = end {
+                gauges.set_series(name, help, Some(("certificate", which)), end);
+            }
+        }
+        if in_use.changed().await.is_err() {
+            return;
+        }
+    }
+}

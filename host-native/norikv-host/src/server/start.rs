@@ -1,0 +1,212 @@
+//! Composes a node from its configuration: its runtime, its sockets and its background tasks.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context, Result, anyhow};
+use futures::FutureExt;
+use norikv_api::NodeAddress;
+use norikv_frontend::{Connections, Port, refuse_operators};
+use norikv_node::InitialCluster;
+use norikv_node::config::NodeConfig;
+use norikv_placement::NodeEntry;
+use norikv_runtime::transport::Quic;
+use norikv_runtime::{Ports, Runtime, Settings};
+use norikv_transport_grpc::Grpc;
+use norikv_transport_http::Http;
+use norikv_transport_quic::Credentials;
+use norikv_transport_redis::Redis;
+use norikv_types::NodeId;
+use rustix::process::{Resource, getrlimit};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use super::client_threads::ClientThreads;
+use super::gauges::Measurements;
+use super::service::Node;
+use super::token_recovery::TokenRecovery;
+use super::ui::Ui;
+use super::{LIFECYCLE, Server, certificates, open, tuning, wildcard};
+use crate::config::NodeFile;
+use crate::listen::Listen;
+use crate::telemetry::Telemetry;
+
+/// What a node starts from.
+#[derive(Debug, Clone)]
+pub struct Start {
+    pub(crate) file: NodeFile,
+    /// Where `file` is stored. The node's other files lie beside it.
+    path: PathBuf,
+    /// What the operator knows about the cluster, if the node's folder is empty.
+    pub initial_cluster: InitialCluster,
+}
+
+impl Start {
+    /// The node of `file`, whose folder holds `path`.
+    pub const fn new(file: NodeFile, path: PathBuf) -> Self {
+        Self {
+            file,
+            path,
+            initial_cluster: InitialCluster::Unknown,
+        }
+    }
+
+    /// Starts the node.
+    ///
+    /// # Errors
+    /// As for [`Server::start`].
+    pub async fn run(self) -> Result<Server> {
+        let Self {
+            mut file,
+            path,
+            initial_cluster,
+        } = self;
+        tokio::join!(
+            wildcard::follow_advertised(&mut file.http, file.advertise.http.as_ref()),
+            wildcard::follow_advertised(&mut file.quic, file.advertise.quic.as_ref()),
+        );
+        let (node, path) = (file.node, path.as_path());
+        let folder = path.parent().unwrap_or_else(|| Path::new("."));
+        let address = file.advertised();
+        let address = address.with_context(|| format!("in {}", path.display()))?;
+        let advertised = address.as_ref().map(NodeAddress::to_string);
+        if advertised.is_none() && !file.peers.is_empty() {
+            tracing::warn!(node, "{NO_ADVERTISED_ADDRESS}");
+        }
+        let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+        let limits = tuning::connection_limits(&file.tuning, open_files);
+        let listener = TcpListener::bind(file.http)
+            .await
+            .map_err(|why| anyhow!(Listen::http(&file, path).refused(&why)))?;
+        let bind = async |field, own: Option<SocketAddr>| match own {
+            Some(own) => {
+                let bound = TcpListener::bind(own).await;
+                let refused = |why| anyhow!(Listen::own(&file, field, own, path).refused(&why));
+                bound.map(Some).map_err(refused)
+            }
+            None => Ok(None),
+        };
+        let operators = bind("operators", file.operators).await?;
+        let redis = bind("redis", file.redis).await?;
+        let mut settings = settings(&file, address, folder)?;
+        let tls = Credentials::load_from(&folder.join("tls"))
+            .with_context(|| format!("node {node}: its certificate"))?;
+        let ports = Ports::new(Quic::new(file.quic, tls));
+        let (telemetry, exporter) = Telemetry::new(&file)?.unzip();
+        settings.traces = telemetry.as_deref().map(Telemetry::traces);
+        settings.node.initial_cluster = if file.has_joined() {
+            InitialCluster::Existing
+        } else {
+            initial_cluster
+        };
+        // Recovery may take seconds and must not block the threads of the sockets.
+        let runtime = tokio::task::spawn_blocking(move || Runtime::compose(settings, ports))
+            .await
+            .context("starting the node")?
+            .map_err(|error| match &error {
+                norikv_runtime::Error::Transport(norikv_transport_quic::Error::Bind {
+                    source,
+                    ..
+                }) => anyhow!(Listen::quic(&file, path).refused(source)),
+                _ => anyhow::Error::from(error).context(format!("node {node} cannot start")),
+            })?;
+        let handle = runtime.handle().clone();
+        let connections =
+            Connections::new(limits, handle.metrics()).context("counting connections")?;
+        let certificate = certificates::keep_current(folder.join("tls"), handle.clone())?;
+        let connections = connections.with_tls(certificate.clone());
+        let connections_max = limits.connections_max();
+        let mut tasks = JoinSet::new();
+        tasks.spawn(open::warn(node, file.http, file.redis, handle.clone()));
+        tracing::info!(target: LIFECYCLE, node, http = %file.http, quic = %file.quic, advertised, open_files, connections_max, "started");
+
+        let stop = watch::Sender::new(false);
+        let stopped = || {
+            let mut stopping = stop.subscribe();
+            async move { drop(stopping.wait_for(|stop| *stop).await) }
+        };
+        let service = Node::new(&file, folder, &runtime, telemetry.clone());
+        let service = Arc::new(service);
+        let connections = connections.with_reserve(Arc::clone(&service));
+        let measurements = Measurements::start(&runtime, &service, folder, certificate);
+        let threads = ClientThreads::start(file.tuning.client_threads, &handle)
+            .context("starting the threads for clients")?;
+        let mut listeners = JoinSet::new();
+        if let Some(listener) = redis {
+            let redis = Redis::new(Arc::clone(&service), file.groups);
+            let redis = redis.with_flush(file.redis_flush == Some(true));
+            let served = connections
+                .clone()
+                .serve_protocol(listener, redis, stopped());
+            listeners.spawn_on(served, threads.handle());
+        }
+        let port = Port::new(Arc::clone(&service));
+        let port = port.with(&Http).with(&Grpc).with(&Ui).with(&TokenRecovery);
+        let mut routes = port.router();
+        let metrics = (connections.clone(), routes.clone());
+        // Traces begin in a layer of the router.
+        let connections = match telemetry {
+            Some(_) => connections,
+            None => connections.with_direct(port.direct(&Http)),
+        };
+        let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
+            routes = Telemetry::layer(core::mem::take(&mut routes));
+            tokio::spawn(telemetry.push(exporter, handle.clone(), stopped()))
+        });
+        if let Some(listener) = operators {
+            let served = connections.clone().for_operators();
+            listeners.spawn(served.serve(listener, routes.clone(), stopped()).map(drop));
+            routes = refuse_operators(routes, port.apis());
+        }
+        let served = connections.serve(listener, routes, stopped());
+        listeners.spawn_on(served.map(drop), threads.handle());
+        let answering = Arc::clone(&service);
+        tasks.spawn(async move { answering.answer_peers().await });
+        Ok(Server {
+            service,
+            stop,
+            listeners,
+            pushes,
+            measurements,
+            tasks,
+            metrics,
+            threads,
+            runtime,
+        })
+    }
+}
+
+/// Builds the runtime's settings from the configuration file.
+pub(super) fn settings(
+    file: &NodeFile,
+    address: Option<NodeAddress>,
+    folder: &Path,
+) -> Result<Settings> {
+    let id = NodeId(file.node);
+    let node = NodeConfig::new(id, file.founders(), file.cluster_id()?);
+    let mut node = node.with_groups(file.groups);
+    node.beginning = file.begin.map(Into::into);
+    let entry = NodeEntry::new(id);
+    node.entry = NodeEntry {
+        peer_address: (address.as_ref()).map_or_else(String::new, |own| own.quic.to_string()),
+        client_address: (address.as_ref()).map_or_else(String::new, |own| own.http.to_string()),
+        zone: file.zone.clone().unwrap_or_default(),
+        weight: file.weight.unwrap_or(entry.weight),
+        ..entry
+    };
+    node.access = file.founding_access()?;
+    node.address = address.map_or_else(|| wildcard::metadata(file), |own| own.to_string().into());
+    let mut settings = Settings::new(folder.join("store"), node);
+    tuning::apply(&file.tuning, &mut settings.node, &mut settings.storage);
+    tuning::check(&settings.node)?;
+    settings.peers = (file.peers.iter())
+        .map(|peer| (NodeId(peer.node), peer.quic.to_string()))
+        .collect();
+    Ok(settings)
+}
+
+/// Logged if the configuration does not say how others reach the node.
+const NO_ADVERTISED_ADDRESS: &str = "this node listens on every address of its machine and cannot tell which address others \
+    reach it by: write `http` and `quic` under [advertise] in its norikv.toml";
