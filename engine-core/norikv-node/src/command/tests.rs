@@ -1,8 +1,8 @@
 use std::format;
 use std::vec;
 
-use norikv_protocol::{Action, Check, Compare, EditStep, Expiry, Step};
-use norikv_types::{LogIndex, Term};
+use norikv_protocol::{Action, Check, Compare, EditPlan, EditStep, Expiry, Step, Transaction};
+use norikv_types::{LogIndex, Term, Version};
 
 use super::*;
 
@@ -297,5 +297,24 @@ fn timers_max_covers_every_step_of_the_largest_edit() {
     assert_eq!(
         Command::timers_max(&command.encode()) as usize,
         EditPlan::STEPS_MAX
+    );
+}
+
+#[test]
+fn the_fingerprint_of_an_edit_is_that_of_the_releases_whatever_its_lead() {
+    let edit = |lead_ms| {
+        let plan = EditPlan::default();
+        let operation = Operation::Edit {
+            lead_ms,
+            value_bytes_max: 1,
+            plan,
+        };
+        Command::new(operation, None).encode()
+    };
+    // After the head come the tag, 5, and one byte of lead.
+    let released = xxhash_rust::xxh3::xxh3_64_with_seed(&edit(0)[11..], 5);
+    assert_eq!(
+        [0, 70_000].map(|lead| Command::fingerprint(&edit(lead))),
+        [released; 2]
     );
 }

@@ -19,7 +19,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 
 use super::context::Context;
 use crate::PortError;
-use crate::command::UNTIL;
+use crate::command::Command;
 use crate::wire::{Request, Work};
 
 /// Checks a call in a cluster of this `version`.
@@ -336,7 +336,9 @@ fn within(what: &str, len: usize, max: u32) -> Result<(), Failure> {
 fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
     let message = match expiry {
         Expiry::AfterMs(0) => "a time to live of 0 ms was asked for".into(),
-        Expiry::At(at) if at.0 & UNTIL != 0 => format!("an end {} ms after 1970 is too late", at.0),
+        Expiry::At(at) if at > Command::END_MAX => {
+            format!("an end {} ms after 1970 is too late", at.0)
+        }
         Expiry::Never | Expiry::AfterMs(_) | Expiry::At(_) => return Ok(()),
         _ => return Err(unsupported()),
     };

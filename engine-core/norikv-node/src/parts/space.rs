@@ -179,7 +179,15 @@ fn cost(command: &[u8]) -> u64 {
             });
             padding.sum()
         }
-        _ => 0,
+        Some(
+            Operation::Put { .. }
+            | Operation::Delete { .. }
+            | Operation::Increment { .. }
+            | Operation::Transaction(_)
+            | Operation::Tick
+            | Operation::Expire { .. },
+        )
+        | None => 0,
     };
     command.len() as u64 + implied
 }

@@ -178,7 +178,11 @@ impl<'a, V: StateView> StateMachine<'a, V> {
                 command.tracked && self.shards.contains(&walk.start.shard)
             }
             Operation::Expire { .. } => command.tracked,
-            _ => true,
+            Operation::Put { .. }
+            | Operation::Delete { .. }
+            | Operation::Increment { .. }
+            | Operation::Transaction(_)
+            | Operation::Tick => true,
         };
         is_valid
             && within(

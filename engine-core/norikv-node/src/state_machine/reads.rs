@@ -36,7 +36,11 @@ pub(crate) fn reads_only_cached(
         Operation::Edit { plan, .. } => plan
             .all_guards()
             .any(|guard| matches!(guard.condition, Condition::AbsentSince(_))),
-        _ => false,
+        Operation::Put { .. }
+        | Operation::Delete { .. }
+        | Operation::Increment { .. }
+        | Operation::Transaction(_)
+        | Operation::Tick => false,
     };
     if reads_more {
         return false;

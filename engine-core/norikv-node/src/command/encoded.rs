@@ -1,0 +1,136 @@
+//! What a node asks of a command, or changes in it, without decoding its operation. Commands travel
+//! and wait as bytes, and these functions run for each of them.
+
+use bytes::{Bytes, BytesMut};
+use norikv_protocol::EditPlan;
+use norikv_types::{LogIndex, WallMs};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+use super::Command;
+use super::format::Head;
+use super::operation::Kind;
+
+impl Command {
+    /// The stamp of an encoded command; 0 for bytes that are not a command.
+    pub(crate) fn stamp_of(encoded: &[u8]) -> WallMs {
+        Head::split(encoded).map_or(WallMs(0), |(head, _)| head.time.to_field())
+    }
+
+    /// See [`Head::since`].
+    pub(crate) fn since_of(encoded: &[u8]) -> Option<u64> {
+        Head::split(encoded)?.0.since
+    }
+
+    /// The same encoded command with another `since`, if it has one.
+    pub(crate) fn with_since(encoded: Bytes, since: u64) -> Bytes {
+        change_head(encoded, &|head| head.since = head.since.map(|_| since))
+    }
+
+    /// The prefix of the keys that an encoded command changes without naming them, if it does.
+    pub(crate) fn prefix_of(encoded: &[u8]) -> Option<&[u8]> {
+        let (kind, fields) = operation_of(encoded)?;
+        match kind {
+            Kind::DeleteRange => {
+                let ((_up_to, prefix), _) =
+                    postcard::take_from_bytes::<(LogIndex, &[u8])>(fields).ok()?;
+                Some(prefix)
+            }
+            Kind::Put
+            | Kind::Delete
+            | Kind::Increment
+            | Kind::Transaction
+            | Kind::Tick
+            | Kind::Edit
+            | Kind::Expire => None,
+        }
+    }
+
+    /// Whether an encoded command may store much more than its own size.
+    pub(crate) fn may_expand(encoded: &[u8]) -> bool {
+        operation_of(encoded).is_some_and(|(kind, _)| match kind {
+            Kind::Edit | Kind::DeleteRange => true,
+            Kind::Put
+            | Kind::Delete
+            | Kind::Increment
+            | Kind::Transaction
+            | Kind::Tick
+            | Kind::Expire => false,
+        })
+    }
+
+    /// An upper bound on the timers that an encoded command adds.
+    pub(crate) fn timers_max(encoded: &[u8]) -> u32 {
+        let tracked = Head::split(encoded).filter(|(head, _)| head.tracked);
+        let operation = tracked.and_then(|(_, body)| Kind::split(body));
+        operation.map_or(0, |(kind, fields)| match kind {
+            Kind::Put => 1,
+            // Each step takes more than four bytes, and an edit has more of them than a transaction.
+            Kind::Transaction | Kind::Edit => {
+                u32::try_from((fields.len() / 4).min(EditPlan::STEPS_MAX)).unwrap_or(u32::MAX)
+            }
+            Kind::Delete | Kind::Increment | Kind::Tick | Kind::DeleteRange | Kind::Expire => 0,
+        })
+    }
+
+    /// Calls `with` for each key that an encoded command names. A single key is not copied.
+    pub(crate) fn for_each_key(encoded: &[u8], mut with: impl FnMut(&[u8])) {
+        match operation_of(encoded) {
+            // These begin with their only key.
+            Some((Kind::Put | Kind::Delete | Kind::Increment, fields)) => {
+                if let Ok((key, _)) = postcard::take_from_bytes::<&[u8]>(fields) {
+                    with(key);
+                }
+            }
+            Some((Kind::Transaction | Kind::Edit | Kind::Expire, _)) => {
+                if let Ok(command) = Self::decode(encoded) {
+                    command.operation.keys().for_each(|key| with(key));
+                }
+            }
+            Some((Kind::Tick | Kind::DeleteRange, _)) | None => {}
+        }
+    }
+
+    /// xxh3-64 of an encoded command without its times and tenant. An idempotency key that comes back with
+    /// another fingerprint was used for another request.
+    #[must_use]
+    pub fn fingerprint(encoded: &[u8]) -> u64 {
+        let body = Head::split(encoded).map_or(encoded, |(_, body)| body);
+        let stable = Kind::split(body).and_then(|(kind, fields)| match kind {
+            // The first field of these may differ between two attempts.
+            Kind::Edit | Kind::DeleteRange => {
+                let (_, rest) = postcard::take_from_bytes::<u64>(fields).ok()?;
+                Some(xxh3_64_with_seed(rest, kind as u64))
+            }
+            Kind::Put
+            | Kind::Delete
+            | Kind::Increment
+            | Kind::Transaction
+            | Kind::Tick
+            | Kind::Expire => None,
+        });
+        stable.unwrap_or_else(|| xxh3_64(body))
+    }
+}
+
+/// The kind of an encoded command's operation, and the bytes after its tag.
+pub(super) fn operation_of(encoded: &[u8]) -> Option<(Kind, &[u8])> {
+    Kind::split(Head::split(encoded)?.1)
+}
+
+/// The same command after a `change` that keeps its format. Bytes that are not shared are not copied;
+/// bytes that are not a command are returned unchanged.
+pub(super) fn change_head(encoded: Bytes, change: &dyn Fn(&mut Head)) -> Bytes {
+    let Some((mut head, _)) = Head::split(&encoded) else {
+        return encoded;
+    };
+    let before = head;
+    change(&mut head);
+    if head == before {
+        return encoded;
+    }
+    let (head, mut bytes) = (head.encode(), BytesMut::from(encoded));
+    let head = head.as_bytes();
+    assert_eq!(head.first(), bytes.first(), "the format stays");
+    bytes[..head.len()].copy_from_slice(head);
+    bytes.freeze()
+}

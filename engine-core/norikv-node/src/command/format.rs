@@ -1,0 +1,120 @@
+//! The heads of commands. A command is its head ‖ the operation in postcard ‖ the idempotency key in
+//! postcard (`00`, or `01` ‖ length varint ‖ bytes).
+//!
+//! A head begins with the number of its format. Its size is fixed, so a node can change it without
+//! decoding or copying the rest. Numbers in it are u64, little-endian. Each format has a module, and
+//! the rest of the node sees only [`Head`].
+
+mod v2;
+mod v3;
+mod v4;
+mod v5;
+
+use core::ops::RangeInclusive;
+
+use norikv_placement::Tenant;
+use norikv_types::WallMs;
+
+/// The formats that this release reads.
+pub(super) const FORMATS: RangeInclusive<u8> = v2::FORMAT..=v5::FORMAT;
+
+/// The head of a command of any format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Head {
+    pub(super) time: Time,
+    /// Every write that was executed under this idempotency key has a stamp at or above this. A group
+    /// that has forgotten newer keys refuses the command. Until a leader stamps the command, the field
+    /// holds the key's age in milliseconds.
+    pub(super) since: Option<u64>,
+    /// See [`Command::tenant`](super::Command::tenant).
+    pub(super) tenant: Option<Tenant>,
+    /// See [`Command::tracked`](super::Command::tracked).
+    pub(super) tracked: bool,
+}
+
+/// The time in a head.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Time {
+    /// The leader's clock; 0 before a leader has stamped the command.
+    Stamp(WallMs),
+    /// When the value of a put expires. It travels to the leader, which replaces it by a stamp and a
+    /// time to live. No command in the log has it.
+    Expiry(WallMs),
+}
+
+/// An encoded head.
+#[derive(Debug, Default)]
+pub(super) struct Written {
+    bytes: [u8; 32],
+    len: usize,
+}
+
+impl Head {
+    /// Splits a command into its head and its body. `None` if the format is unknown, or the head is
+    /// cut off.
+    pub(super) fn split(encoded: &[u8]) -> Option<(Self, &[u8])> {
+        let (format, mut rest) = encoded.split_first()?;
+        let head = match *format {
+            v2::FORMAT => v2::read(&mut rest),
+            v3::FORMAT => v3::read(&mut rest),
+            v4::FORMAT => v4::read(&mut rest),
+            v5::FORMAT => v5::read(&mut rest),
+            _ => None,
+        };
+        Some((head?, rest))
+    }
+
+    /// Writes it in the oldest format that can hold it.
+    pub(super) fn encode(&self) -> Written {
+        let (format, write): (u8, fn(&Self, &mut Written)) =
+            match (self.tracked, self.tenant, self.since) {
+                (true, ..) => (v5::FORMAT, v5::write),
+                (false, Some(_), _) => (v4::FORMAT, v4::write),
+                (false, None, Some(_)) => (v3::FORMAT, v3::write),
+                (false, None, None) => (v2::FORMAT, v2::write),
+            };
+        let mut out = Written::default();
+        out.put(&[format]);
+        write(self, &mut out);
+        out
+    }
+}
+
+impl Written {
+    pub(super) fn as_bytes(&self) -> &[u8] {
+        &self.bytes[..self.len]
+    }
+
+    fn put(&mut self, field: &[u8]) {
+        self.bytes[self.len..][..field.len()].copy_from_slice(field);
+        self.len += field.len();
+    }
+}
+
+impl Time {
+    /// The latest expiry that a head can hold.
+    pub(super) const EXPIRY_MAX: WallMs = WallMs(!Self::IS_EXPIRY);
+    /// All formats have one field for both times, and this bit tells them apart.
+    const IS_EXPIRY: u64 = 1 << 63;
+
+    pub(super) const fn from_field(field: WallMs) -> Self {
+        match field.0 & Self::IS_EXPIRY {
+            0 => Self::Stamp(field),
+            _ => Self::Expiry(WallMs(field.0 & !Self::IS_EXPIRY)),
+        }
+    }
+
+    pub(super) const fn to_field(self) -> WallMs {
+        match self {
+            Self::Stamp(stamp) => stamp,
+            Self::Expiry(end) => WallMs(end.0 | Self::IS_EXPIRY),
+        }
+    }
+}
+
+/// Takes the first bytes off `rest`.
+fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
+    let (first, others) = rest.split_first_chunk()?;
+    *rest = others;
+    Some(*first)
+}

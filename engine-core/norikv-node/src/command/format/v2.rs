@@ -1,0 +1,20 @@
+//! Format 2: the time.
+
+use norikv_types::WallMs;
+
+use super::{Head, Time, Written, take};
+
+pub(super) const FORMAT: u8 = 2;
+
+pub(super) fn read(rest: &mut &[u8]) -> Option<Head> {
+    Some(Head {
+        time: Time::from_field(WallMs(u64::from_le_bytes(take(rest)?))),
+        since: None,
+        tenant: None,
+        tracked: false,
+    })
+}
+
+pub(super) fn write(head: &Head, out: &mut Written) {
+    out.put(&head.time.to_field().0.to_le_bytes());
+}

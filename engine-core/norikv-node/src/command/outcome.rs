@@ -1,0 +1,102 @@
+//! What applying a command results in.
+
+use alloc::vec::Vec;
+
+use norikv_protocol::{EditResult, StepAnswer, Walked};
+use norikv_types::Version;
+use serde::{Deserialize, Serialize};
+
+/// The outcome of one applied entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Outcome {
+    /// The write happened, now or when its idempotency key was first seen.
+    Written {
+        /// The version it made.
+        version: Version,
+    },
+    /// The condition of the compare-and-set does not hold; nothing changed.
+    PreconditionFailed {
+        /// The key's current version; `None` when the key is absent.
+        actual: Option<Version>,
+    },
+    /// The idempotency key was used for another request; nothing changed.
+    IdempotencyMismatch,
+    /// The entry holds no command: a leader's first entry.
+    Noop,
+    /// The entry was applied before a restart; nothing changed.
+    Skipped,
+    /// The bytes are not a command of a known format; nothing changed. The same on every replica.
+    Malformed,
+    /// The number was incremented.
+    Counted {
+        /// The version it made.
+        version: Version,
+        /// The new number.
+        value: i64,
+    },
+    /// The value is not a decimal number; nothing changed.
+    NotANumber {
+        /// Its version.
+        actual: Version,
+    },
+    /// The sum has more than 64 bits; nothing changed.
+    Overflow {
+        /// The version of the number.
+        actual: Version,
+    },
+    /// One branch of the transaction was carried out.
+    Transacted {
+        /// The version of every key that the transaction wrote.
+        version: Version,
+        /// Whether every comparison held, in which case the first branch ran.
+        succeeded: bool,
+        /// One for each step, in order.
+        answers: Vec<StepAnswer>,
+    },
+    /// The values that a transaction reads exceed the size limit of an answer; nothing changed.
+    AnswerTooLarge {
+        /// Its length.
+        bytes: u64,
+    },
+    /// The group has forgotten idempotency keys that are newer than this one, so it may have
+    /// executed this write before; nothing changed.
+    IdempotencyExpired,
+    /// The steps of the edit ran.
+    Edited {
+        /// The version of every key that the edit wrote.
+        version: Version,
+        /// One for each step, in order.
+        results: Vec<EditResult>,
+    },
+    /// The edit reads or stores too much; nothing changed.
+    EditTooLarge {
+        /// The size that exceeded its limit.
+        bytes: u64,
+    },
+    /// The keys of the step were removed.
+    RangeDeleted {
+        /// The version of the deletions.
+        version: Version,
+        /// Their number, and where the next step starts.
+        walked: Walked,
+    },
+}
+
+/// An applied entry and its outcome.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Decided {
+    /// The entry's (term, index).
+    pub version: Version,
+    /// Its outcome.
+    pub outcome: Outcome,
+}
+
+impl Decided {
+    /// The `outcome` of the entry at `version`.
+    #[must_use]
+    pub const fn new(version: Version, outcome: Outcome) -> Self {
+        Self { version, outcome }
+    }
+}

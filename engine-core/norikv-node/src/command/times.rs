@@ -1,0 +1,105 @@
+//! Stamps commands, and turns their times of day into the group's time.
+//!
+//! The time to live of a value counts from the stamp. A put that expires at a time of day carries that
+//! time to the leader, which computes the time to live from its own stamp.
+
+use bytes::Bytes;
+use norikv_types::WallMs;
+
+use super::encoded::{change_head, operation_of};
+use super::format::{Head, Time};
+use super::operation::Kind;
+use super::{Command, Operation};
+
+impl Command {
+    /// The latest time of day at which a value can expire.
+    pub(crate) const END_MAX: WallMs = Time::EXPIRY_MAX;
+
+    /// The same command, without a stamp yet, for a value that expires at `end`. A leader that does
+    /// not support absolute expiry times uses the command's time to live instead.
+    #[must_use]
+    pub fn until(self, end: WallMs) -> Self {
+        Self {
+            stamp: Time::Expiry(end).to_field(),
+            ..self
+        }
+    }
+
+    /// The time of day at which the value of an encoded, unstamped command expires, if it has one.
+    pub(crate) fn end(encoded: &[u8]) -> Option<WallMs> {
+        match Head::split(encoded)?.0.time {
+            Time::Expiry(end) => Some(end),
+            Time::Stamp(_) => None,
+        }
+    }
+
+    /// The same encoded command with another [`end`](Self::end).
+    pub(crate) fn with_end(encoded: Bytes, end: WallMs) -> Bytes {
+        change_head(encoded, &|head| {
+            head.time = Time::Expiry(end.min(Self::END_MAX));
+        })
+    }
+
+    /// Whether an encoded, unstamped command may have times of day in it.
+    pub(crate) fn has_times_of_day(encoded: &[u8]) -> bool {
+        let in_operation = operation_of(encoded).is_some_and(|(kind, _)| match kind {
+            Kind::Edit => true,
+            Kind::Put
+            | Kind::Delete
+            | Kind::Increment
+            | Kind::Transaction
+            | Kind::Tick
+            | Kind::DeleteRange
+            | Kind::Expire => false,
+        });
+        in_operation || Self::end(encoded).is_some()
+    }
+
+    /// The same encoded edit for a group whose time is `ahead_ms` ahead; `None` for other commands.
+    pub(crate) fn with_lead(encoded: &[u8], ahead_ms: u64) -> Option<Bytes> {
+        let mut command = Self::decode(encoded).ok()?;
+        let Operation::Edit { lead_ms, .. } = &mut command.operation else {
+            return None;
+        };
+        *lead_ms = ahead_ms;
+        Some(command.encode_since(Self::since_of(encoded)))
+    }
+
+    /// The same encoded command with another stamp. Bytes that are not shared are not copied; bytes
+    /// that are not a command are returned unchanged.
+    #[must_use]
+    pub fn stamped(encoded: Bytes, stamp: WallMs) -> Bytes {
+        if let Some(end) = Self::end(&encoded)
+            && let Some(stamped) = Self::stamped_until(&encoded, stamp, end)
+        {
+            return stamped;
+        }
+        change_head(encoded, &|head| head.time = Time::Stamp(stamp))
+    }
+
+    /// Stamps a put whose value expires at `end`. Stamp and time to live always add up to `end`,
+    /// even if that has passed, so that a retry can be distinguished from a different request.
+    fn stamped_until(encoded: &[u8], stamp: WallMs, end: WallMs) -> Option<Bytes> {
+        let mut command = Self::decode(encoded).ok()?;
+        let Operation::Put { ttl_ms, .. } = &mut command.operation else {
+            return None;
+        };
+        command.stamp = stamp.min(end);
+        *ttl_ms = Some(end.0 - command.stamp.0);
+        Some(command.encode_since(Self::since_of(encoded)))
+    }
+
+    /// The fingerprint that it would have with `stamp` and the same time of expiry.
+    pub(crate) fn fingerprint_at(&self, stamp: WallMs) -> Option<u64> {
+        let mut command = self.clone();
+        let Operation::Put {
+            ttl_ms: Some(ttl), ..
+        } = &mut command.operation
+        else {
+            return None;
+        };
+        let end = self.stamp.0.checked_add(*ttl)?;
+        *ttl = end.checked_sub(stamp.0)?;
+        Some(Self::fingerprint(&command.encode()))
+    }
+}
