@@ -17,6 +17,10 @@ pub mod conformance;
 mod device;
 mod error;
 mod extent;
+mod failed_open;
+// The npm package and the component share this. It is not part of the API.
+#[doc(hidden)]
+pub mod file;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod mem;
@@ -30,6 +34,8 @@ pub use clock::{Clock, Entropy};
 pub use device::{BlockDevice, MemDevice};
 pub use error::{IoError, IoErrorKind, IoOp};
 pub use extent::ExtentStore;
+#[doc(hidden)]
+pub use failed_open::FailedOpen;
 pub use mem::MemStore;
 pub use object::{Advice, BlockObject, Geometry, ObjectId, ObjectKind, ReadRequest};
 #[cfg(any(unix, windows))]

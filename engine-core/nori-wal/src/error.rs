@@ -2,9 +2,8 @@
 
 use core::fmt;
 
-use nori_env::{IoError, ObjectId};
+use nori_env::{FailedOpen, IoError, ObjectId};
 
-use crate::failed_open::FailedOpen;
 use crate::{Lsn, LsnRange};
 
 /// A refused or failed operation of a log.

@@ -15,7 +15,6 @@ extern crate std;
 mod commit;
 mod error;
 mod event;
-mod failed_open;
 mod format;
 #[cfg(feature = "fuzzing")]
 pub mod fuzz;

@@ -56,7 +56,7 @@ impl Wal {
             let (wal, _) = Self::open(store, Arc::new(nori_env::OsEntropy), config, &mut |_| {})?;
             Ok(wal)
         };
-        open().inspect_err(|error| crate::failed_open::note(error, path.as_ref()))
+        open().inspect_err(|error| nori_env::FailedOpen(error).note(path.as_ref()))
     }
 
     /// Opens the log in `store`, replays what it holds, and begins a new segment.

@@ -1,14 +1,9 @@
 //! A block store over the files of `js/store/files.ts`.
-//!
-//! **Invariant: after a failed sync, nothing is appended or synced through an object again.** The
-//! host's cache may have dropped the bytes, and the next sync would succeed without them.
 
 use std::sync::Arc;
 
-use nori_env::sync::Mutex;
-use nori_env::{
-    BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, ObjectId, ObjectKind, Owner,
-};
+use nori_env::file::{FileError, FileObject, HostFile};
+use nori_env::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, ObjectId, Owner};
 use wasm_bindgen::prelude::{JsValue, wasm_bindgen};
 
 use crate::host::integer;
@@ -55,33 +50,11 @@ extern "C" {
     fn errno(this: &Thrown) -> Option<i32>;
 }
 
+/// A file, which is closed when this is dropped.
 #[derive(Debug)]
-struct Object {
+struct OpenFile {
     files: Files,
-    id: ObjectId,
     file: File,
-    state: Mutex<State>,
-}
-
-#[derive(Debug, Default)]
-struct State {
-    /// Where the last append ended.
-    end: u64,
-    /// The file has zeros from `end` up to here.
-    zeros_end: u64,
-    syncs: u64,
-    is_poisoned: bool,
-}
-
-impl Files {
-    fn object(&self, id: ObjectId, file: File) -> Object {
-        Object {
-            files: self.clone(),
-            id,
-            file,
-            state: Mutex::default(),
-        }
-    }
 }
 
 impl BlockStore for Files {
@@ -100,7 +73,8 @@ impl BlockStore for Files {
 
     fn list(&self) -> Result<Vec<ObjectId>, IoError> {
         let names = self.list();
-        let names = names.map_err(|why| why.error(|kind| IoError::store(kind, IoOp::List)))?;
+        let names = names
+            .map_err(|why| FileError::from(why).into_io(|kind| IoError::store(kind, IoOp::List)))?;
         let mut ids = Vec::from_iter(names.iter().filter_map(|name| ObjectId::parse(name)));
         ids.sort_unstable();
         Ok(ids)
@@ -108,22 +82,25 @@ impl BlockStore for Files {
 
     fn create(&self, id: ObjectId, reserve: Option<u64>) -> Result<Arc<dyn BlockObject>, IoError> {
         let (name, failed) = (id.to_string(), failed(id, IoOp::Create, 0));
-        let object = self.object(id, self.create(&name).map_err(&failed)?);
+        let (files, file) = (self.clone(), self.create(&name).map_err(&failed)?);
+        let open = OpenFile { files, file };
         if let Some(bytes) = reserve {
-            let reserved = object.file.truncate(bytes as f64);
-            reserved
-                .map_err(failed)
-                .inspect_err(|_| drop(self.remove(&name)))?;
-            object.state.lock().zeros_end = bytes;
+            let reserved = open.file.truncate(bytes as f64).map_err(failed);
+            reserved.inspect_err(|_| drop(self.remove(&name)))?;
         }
-        Ok(Arc::new(object))
+        Ok(Arc::new(FileObject::new(id, open, 0, reserve.unwrap_or(0))))
     }
 
     fn open(&self, id: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
-        let file = self.open(&id.to_string());
-        let object = self.object(id, file.map_err(failed(id, IoOp::Open, 0))?);
-        object.state.lock().end = object.len()?;
-        Ok(Arc::new(object))
+        let file = self
+            .open(&id.to_string())
+            .map_err(failed(id, IoOp::Open, 0))?;
+        let open = OpenFile {
+            files: self.clone(),
+            file,
+        };
+        let end = open.file.size().map_err(failed(id, IoOp::Len, 0))?;
+        Ok(Arc::new(FileObject::new(id, open, integer(end), 0)))
     }
 
     fn recycle(&self, old: ObjectId, _new: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
@@ -140,113 +117,72 @@ impl BlockStore for Files {
 
     fn barrier(&self) -> Result<(), IoError> {
         let failure = |_| IoError::store(IoErrorKind::SyncFailed, IoOp::Barrier);
-        self.sync_names().map_err(|why| why.error(failure))
+        self.sync_names()
+            .map_err(|why| FileError::from(why).into_io(failure))
     }
 }
 
-impl Object {
-    /// Writes zeros after the end of a log that is synced often. A sync that also has to store a
-    /// new length takes twice as long. Recovery treats the zeros like bytes left by a crash.
-    fn write_zeros_ahead(&self, state: &mut State) {
-        let is_busy_log = self.id.kind == ObjectKind::Log && state.syncs >= BUSY_SYNCS;
-        if is_busy_log && state.end > state.zeros_end {
-            // If this fails, syncs only take longer.
-            let _slower = self.file.write(&vec![0; ZEROS_BYTES], state.end as f64);
-            state.zeros_end = state.end + ZEROS_BYTES as u64;
-        }
-    }
-}
-
-impl BlockObject for Object {
-    fn id(&self) -> ObjectId {
-        self.id
+impl HostFile for OpenFile {
+    fn size(&self) -> Result<u64, FileError> {
+        Ok(integer(self.file.size()?))
     }
 
-    fn len(&self) -> Result<u64, IoError> {
-        let size = self.file.size();
-        size.map(integer).map_err(failed(self.id, IoOp::Len, 0))
-    }
-
-    fn append(&self, at: u64, bufs: &[&[u8]]) -> Result<(), IoError> {
-        let mut state = self.state.lock();
-        if state.is_poisoned {
-            return Err(self.id.error(IoErrorKind::SyncFailed, IoOp::Append, at));
-        }
-        assert!(at >= state.end, "an append never goes back");
-        let joined;
-        let bytes = if let [one] = bufs {
-            *one
-        } else {
-            joined = bufs.concat();
-            &joined
-        };
-        let written = self.file.write(bytes, at as f64);
-        let written = written.map_err(failed(self.id, IoOp::Append, at));
-        match &written {
-            Ok(()) => state.end = at + bytes.len() as u64,
-            Err(error) if error.kind == IoErrorKind::NoSpace => {
-                // No part of the append may count. If this fails too, the bytes are a torn tail.
-                let _torn = self.file.truncate(state.end as f64);
-                state.zeros_end = 0;
-            }
-            Err(_) => {}
-        }
-        written
-    }
-
-    fn sync(&self) -> Result<(), IoError> {
-        let mut state = self.state.lock();
-        let failure = |_| self.id.error(IoErrorKind::SyncFailed, IoOp::Sync, 0);
-        if state.is_poisoned {
-            return Err(failure(IoErrorKind::SyncFailed));
-        }
-        self.write_zeros_ahead(&mut state);
-        let mut synced = self.file.sync();
-        if state.syncs == 0 {
-            synced = synced.and_then(|()| self.files.sync_names());
-        }
-        state.syncs += 1;
-        state.is_poisoned = synced.is_err();
-        synced.map_err(|why| why.error(failure))
-    }
-
-    fn read_at(&self, offset: u64, dst: &mut [u8]) -> Result<(), IoError> {
-        let read = self.file.read(dst, offset as f64);
-        if read.map_err(failed(self.id, IoOp::Read, offset))? < dst.len() {
-            return Err(self.id.error(IoErrorKind::ShortRead, IoOp::Read, offset));
+    fn read_exact(&self, dst: &mut [u8], at: u64) -> Result<(), FileError> {
+        if self.file.read(dst, at as f64)? < dst.len() {
+            return Err(IoErrorKind::ShortRead.into());
         }
         Ok(())
     }
+
+    fn write_all(&self, bytes: &[u8], at: u64) -> Result<(), FileError> {
+        Ok(self.file.write(bytes, at as f64)?)
+    }
+
+    fn truncate(&self, size: u64) -> Result<(), FileError> {
+        Ok(self.file.truncate(size as f64)?)
+    }
+
+    fn sync(&self, earlier: u64) -> Result<(), FileError> {
+        self.file.sync()?;
+        if earlier == 0 {
+            self.files.sync_names()?;
+        }
+        Ok(())
+    }
+
+    fn zeros_after(&self, _end: u64, syncs: u64) -> usize {
+        if syncs < BUSY_SYNCS { 0 } else { ZEROS_BYTES }
+    }
 }
 
-impl Drop for Object {
+impl Drop for OpenFile {
     fn drop(&mut self) {
         let _nothing_to_do = self.file.close();
     }
 }
 
-impl Thrown {
-    /// The error that `with_kind` makes, with the system's number if there is one.
-    fn error(&self, with_kind: impl FnOnce(IoErrorKind) -> IoError) -> IoError {
-        let word = self.code().as_string().or_else(|| self.name().as_string());
-        let error = with_kind(match word.as_deref() {
+impl From<Thrown> for FileError {
+    fn from(thrown: Thrown) -> Self {
+        let word = thrown
+            .code()
+            .as_string()
+            .or_else(|| thrown.name().as_string());
+        let kind = match word.as_deref() {
             Some("ENOENT" | "NotFoundError") => IoErrorKind::NotFound,
             Some("EEXIST" | "InvalidModificationError") => IoErrorKind::Exists,
             Some("ENOSPC" | "EDQUOT" | "EFBIG" | "QuotaExceededError") => IoErrorKind::NoSpace,
             Some("EIO" | "NotReadableError") => IoErrorKind::Media,
             _ => IoErrorKind::Other,
-        });
-        match self.errno() {
-            Some(number) => error.with_os_error(number.abs()),
-            None => error,
-        }
+        };
+        let os_error = thrown.errno().map(i32::abs);
+        Self { kind, os_error }
     }
 }
 
 fn failed(id: ObjectId, op: IoOp, offset: u64) -> impl Fn(Thrown) -> IoError {
-    move |why| why.error(|kind| id.error(kind, op, offset))
+    move |why| FileError::from(why).into_io(|kind| id.error(kind, op, offset))
 }
 
-/// Opening a segment syncs it fewer times than this.
+/// Only a log that is synced this often gets zeros. Opening a segment syncs it fewer times.
 const BUSY_SYNCS: u64 = 8;
 const ZEROS_BYTES: usize = 128 << 10;

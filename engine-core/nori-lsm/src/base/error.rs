@@ -1,10 +1,6 @@
 //! Errors, and the state of the store after each.
 
-mod failed_open;
-
-use nori_env::{IoError, IoErrorKind, ObjectId};
-
-use self::failed_open::FailedOpen;
+use nori_env::{FailedOpen, IoError, IoErrorKind, ObjectId};
 
 /// A failed operation of an [`Lsm`](crate::Lsm).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

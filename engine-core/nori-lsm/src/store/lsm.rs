@@ -59,7 +59,7 @@ impl Lsm {
     #[cfg(any(unix, windows))]
     pub fn open(path: impl AsRef<std::path::Path>, options: Options) -> Result<Self, Error> {
         let path = path.as_ref();
-        Self::open_dir(path, options).inspect_err(|error| error.note_failed_open(path))
+        Self::open_dir(path, options).inspect_err(|error| nori_env::FailedOpen(error).note(path))
     }
 
     #[cfg(any(unix, windows))]

@@ -94,7 +94,8 @@ impl BlockObject for Segment {
             // Append the zeros through a second handle, so that the first handle's next append
             // overwrites them. If this fails, syncs only take longer.
             let second = self.store.open(self.id());
-            let _slower = second.and_then(|second| second.append(end, &[&zeros_after(end)]));
+            let zeros = alloc::vec![0; zeros_after(end)];
+            let _slower = second.and_then(|second| second.append(end, &[&zeros]));
         }
         Ok(())
     }

@@ -4,12 +4,13 @@ use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use nori_env::file::FileObject;
 use nori_env::sync::Mutex;
 use nori_env::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, ObjectId, Owner};
 
 use super::claim::Claim;
 use super::file::{READ_WRITE, kind_of};
-use super::object::Object;
+use super::object::ObjectFile;
 use crate::bindings::wasi::filesystem::types::{Descriptor, OpenFlags, PathFlags};
 
 /// The objects of a directory.
@@ -78,13 +79,8 @@ impl BlockStore for Dir {
             return Err(failed(kind_of(error)));
         }
         let claim = Arc::clone(&self.claim);
-        Ok(Arc::new(Object::new(
-            claim,
-            id,
-            file,
-            0,
-            reserve.unwrap_or(0),
-        )))
+        let file = ObjectFile { claim, file };
+        Ok(Arc::new(FileObject::new(id, file, 0, reserve.unwrap_or(0))))
     }
 
     fn open(&self, id: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
@@ -92,7 +88,8 @@ impl BlockStore for Dir {
         let stat = file.stat();
         let end = stat.map_err(|error| id.error(kind_of(error), IoOp::Open, 0))?;
         let claim = Arc::clone(&self.claim);
-        Ok(Arc::new(Object::new(claim, id, file, end.size, 0)))
+        let file = ObjectFile { claim, file };
+        Ok(Arc::new(FileObject::new(id, file, end.size, 0)))
     }
 
     fn recycle(&self, old: ObjectId, _new: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {

@@ -1,9 +1,6 @@
 //! Positional reads and writes of files. One call to the host may read or write less than
 //! requested.
 
-use alloc::vec;
-use alloc::vec::Vec;
-
 use nori_env::IoErrorKind;
 
 use crate::bindings::wasi::filesystem::types::{Descriptor, DescriptorFlags, ErrorCode};
@@ -50,12 +47,12 @@ pub(super) fn read_exact(
     Ok(())
 }
 
-/// Returns the zeros to write after a log segment that ends at `end`. They double the segment's
+/// How many zeros to write after a log segment that ends at `end`. They double the segment's
 /// length, within fixed bounds. The amount starts small because most instances write little, and
 /// the zeros have to be read when the store is next opened.
-pub(super) fn zeros_after(end: u64) -> Vec<u8> {
+pub(super) fn zeros_after(end: u64) -> usize {
     let bytes = usize::try_from(end).unwrap_or(usize::MAX);
-    vec![0; bytes.clamp(ZEROS_BYTES_MIN, ZEROS_BYTES_MAX)]
+    bytes.clamp(ZEROS_BYTES_MIN, ZEROS_BYTES_MAX)
 }
 
 /// Converts a host's error to the kinds that the engine distinguishes.
