@@ -9,6 +9,8 @@
 
 mod broken;
 pub mod cluster;
+#[cfg(not(slim))]
+mod file;
 mod gossip;
 mod panic;
 #[cfg(not(slim))]

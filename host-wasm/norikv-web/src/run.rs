@@ -3,14 +3,15 @@
 //! **Invariant: a finite run is checked once, at the same step as on every other host.** The number
 //! of steps that the page takes at a time does not matter.
 
-mod open;
 mod recorded;
 
-use norikv_sim::{SimConfig, Simulation};
+use norikv_sim::{Scenario, SimConfig, Simulation};
 use norikv_types::Mono;
 use serde::Serialize;
 
 use crate::broken::Broken;
+use crate::file::File;
+use crate::world::NODES_MAX;
 use recorded::Recorded;
 
 /// The configuration and state of the run that a [`World`](crate::World) executes.
@@ -68,15 +69,7 @@ pub(crate) struct RunView<'a> {
 impl Run {
     /// Creates an endless run of a fault-free cluster.
     pub(crate) fn cluster(seed: u64, nodes: u32) -> Self {
-        Self {
-            config: SimConfig::demo(seed, nodes),
-            kind: RunKind::Cluster,
-            note: String::new(),
-            goal: Goal::None,
-            over: false,
-            broken: None,
-            recorded: None,
-        }
+        Self::new(SimConfig::demo(seed, nodes), RunKind::Cluster, Goal::None)
     }
 
     /// Creates the standard randomised run for `seed`, which ends with the final checks.
@@ -84,16 +77,45 @@ impl Run {
         Self::with_final_checks(SimConfig::standard(seed), RunKind::Seed)
     }
 
-    fn with_final_checks(config: SimConfig, kind: RunKind) -> Self {
-        let end = core::time::Duration::from_millis(config.plan_end_ms());
+    /// Creates the run of a scenario or a trace.
+    pub(crate) fn open(bytes: Vec<u8>) -> Result<Self, String> {
+        let File {
+            scenario,
+            recording,
+        } = File::parse(bytes)?;
+        let scenario = Scenario::parse(&scenario).map_err(|error| error.to_string())?;
+        let note = scenario.note.clone();
+        let config = (scenario.into_cluster())
+            .ok_or("it runs in another world; this page shows clusters")?;
+        let nodes = config.nodes;
+        if !(1..=NODES_MAX).contains(&nodes) {
+            return Err(format!(
+                "a cluster of {nodes}; this page shows 1 to {NODES_MAX} nodes"
+            ));
+        }
+        let mut run = Self::with_final_checks(config, RunKind::Scenario);
+        run.note = note;
+        if let Some(recording) = recording {
+            if !recording.is_to_the_end() {
+                run.goal = Goal::Steps(recording.steps());
+            }
+            (run.kind, run.recorded) = (RunKind::Trace, Some(Recorded::new(recording)));
+        }
+        Ok(run)
+    }
+
+    fn with_final_checks(mut config: SimConfig, kind: RunKind) -> Self {
+        let end = Mono::ZERO + core::time::Duration::from_millis(config.plan_end_ms());
+        config.watched = true;
+        Self::new(config, kind, Goal::Verdict(end))
+    }
+
+    const fn new(config: SimConfig, kind: RunKind, goal: Goal) -> Self {
         Self {
-            config: SimConfig {
-                watched: true,
-                ..config
-            },
+            config,
             kind,
             note: String::new(),
-            goal: Goal::Verdict(Mono::ZERO + end),
+            goal,
             over: false,
             broken: None,
             recorded: None,

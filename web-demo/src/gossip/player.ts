@@ -5,9 +5,8 @@
  * replay from the seed.
  */
 
-import { wrap } from "comlink";
-
 import type { GossipActKind, GossipRun } from "../../pkg/slim/norikv_web.js";
+import { Session, type Listener } from "../kit/session";
 import { Recording } from "./recording";
 import { Scene } from "./scene";
 import type { EventName } from "./story";
@@ -18,33 +17,25 @@ const SEARCH_MS = 20_000;
 /** A slow engine or a hidden tab makes up for no more real time than this. */
 const LAG_MS = 250;
 
-interface Listener {
-  changed(): void;
-  reached(): void;
-  failed(error: unknown): void;
+interface SceneListener extends Listener {
   /** Called before `scene` gives way to another run. */
   leaving(scene: Scene): void;
 }
 
-export class Player {
+export class Player extends Session<Engine> {
   scene: Scene | undefined;
-  playing = false;
   /** Virtual time per real time, or 0 for the automatic speed. */
   speed = 0;
   /** How far a replay has come, from 0 to 1. */
   progress: number | undefined;
 
-  private readonly worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
-  private readonly engine = wrap<Engine>(this.worker);
-  private queue = Promise.resolve();
-  private tasks = 0;
   /** Counts the times that movement was interrupted, and the runs that were opened. */
   private pauses = 0;
   private runs = 0;
   private until: EventName | undefined;
 
-  constructor(private readonly listener: Listener) {
-    this.worker.onerror = () => listener.failed("The engine could not be loaded. Reload the page.");
+  constructor(protected override readonly listener: SceneListener) {
+    super(new Worker(new URL("./worker.ts", import.meta.url), { type: "module" }), listener);
   }
 
   /** Whether the picture is about to change although the run is paused. */
@@ -52,14 +43,9 @@ export class Player {
     return this.progress !== undefined || (this.tasks > 0 && !this.playing);
   }
 
-  /** Resolves when the commands so far have been carried out. */
-  get settled() {
-    return this.queue;
-  }
-
-  close() {
+  override close() {
     this.pause();
-    this.worker.terminate();
+    super.close();
   }
 
   /** Opens `run` at `at`, and abandons a replay that is under way. */
@@ -180,21 +166,13 @@ export class Player {
     for (const tick of await this.engine.advance(most, stopAtNews)) recording.append(tick);
   }
 
-  /** Tasks that use the engine run one at a time. */
-  private enqueue(task: () => Promise<void>) {
-    this.tasks++;
+  protected halt() {
+    this.pause();
+  }
+
+  protected override enqueue(task: () => Promise<void>) {
+    const done = super.enqueue(() => task().finally(() => (this.progress = undefined)));
     this.listener.changed();
-    this.queue = this.queue
-      .then(task)
-      .catch((error: unknown) => {
-        this.pause();
-        this.listener.failed(error);
-      })
-      .finally(() => {
-        this.tasks--;
-        this.progress = undefined;
-        this.listener.changed();
-      });
-    return this.queue;
+    return done;
   }
 }

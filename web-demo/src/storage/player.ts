@@ -1,8 +1,7 @@
 /** Moves through a run: plays, seeks and acts, one request at a time. */
 
-import { wrap } from "comlink";
-
 import type { StoreEvent, StoreFrame } from "../../pkg/slim/norikv_web.js";
+import { Session, type Listener } from "../kit/session";
 import type { Engine } from "./engine.worker";
 import { isNotable } from "./moment";
 
@@ -10,35 +9,24 @@ export const TICK_MS = 50;
 /** An address with `until` and no time opens this long before its event. */
 const LEAD_MS = 3500;
 
-interface Listener {
-  changed(): void;
-  reached(): void;
-  failed(error: unknown): void;
-}
-
-export class Player {
+export class Player extends Session<Engine> {
   seed = "1";
   acts = "";
   keys: string[] = [];
   frame: StoreFrame | undefined;
   /** All that are known; after a rewind some lie in the future. */
   events: StoreEvent[] = [];
-  playing = false;
   /** Where the playhead was dragged, until the engine has caught up. */
   wanted: number | undefined;
 
-  readonly #worker = new Worker(new URL("./engine.worker.ts", import.meta.url), { type: "module" });
-  readonly #engine = wrap<Engine>(this.#worker);
   readonly #timer = setInterval(() => this.#tick(), TICK_MS);
-  #queue = Promise.resolve();
-  #waiting = 0;
   #tickedAt = 0;
   /** The event at which playing stops, and the one that the address waits for. */
   #until = "";
   #awaited = "";
 
-  constructor(private readonly listener: Listener) {
-    this.#worker.onerror = () => listener.failed("The engine could not be loaded.");
+  constructor(listener: Listener) {
+    super(new Worker(new URL("./engine.worker.ts", import.meta.url), { type: "module" }), listener);
   }
 
   get now() {
@@ -46,14 +34,14 @@ export class Player {
   }
 
   open(params: URLSearchParams) {
-    this.#enqueue(async () => {
+    void this.enqueue(async () => {
       const [at, hash] = [params.get("at"), params.get("hash")];
       if (at !== null && !/^\d{1,9}$/.test(at))
         throw new Error(`The time must be in whole milliseconds, not "${at}".`);
       this.seed = params.get("seed") ?? "1";
-      this.keys = await this.#engine.open(this.seed, params.get("acts") ?? "");
+      this.keys = await this.engine.open(this.seed, params.get("acts") ?? "");
       const until = params.get("until") ?? "";
-      const event = until && at === null ? await this.#engine.find(until) : 0;
+      const event = until && at === null ? await this.engine.find(until) : 0;
       await this.#seek(at === null ? Math.max(0, (event ?? 0) - LEAD_MS) : Number(at));
       if (at !== null && hash !== null && hash !== this.frame?.hash) {
         this.listener.failed(
@@ -65,9 +53,9 @@ export class Player {
     });
   }
 
-  close() {
+  override close() {
     clearInterval(this.#timer);
-    this.#worker.terminate();
+    super.close();
   }
 
   play(playing: boolean) {
@@ -92,7 +80,7 @@ export class Player {
   }
 
   next() {
-    this.#move(async () => this.#seek((await this.#engine.find("any")) ?? this.now));
+    this.#move(async () => this.#seek((await this.engine.find("any")) ?? this.now));
   }
 
   /** Acts and pauses, or plays on to the event `until`. */
@@ -100,7 +88,7 @@ export class Player {
     this.#move(async () => {
       if (this.now === this.frame?.end)
         throw new Error("The run has ended. Go back in time to act.");
-      await this.#engine.act(action);
+      await this.engine.act(action);
       await this.#seek(this.now, "", 0);
       this.#until = until || this.#awaited;
       this.play(until !== "");
@@ -114,22 +102,22 @@ export class Player {
       const nth = acts.findLastIndex(
         (act) => /^\d+\.(flip|lie)/.test(act) && parseInt(act) <= this.now,
       );
-      await this.#engine.open(this.seed, acts.slice(0, Math.max(0, nth)).join("_"));
+      await this.engine.open(this.seed, acts.slice(0, Math.max(0, nth)).join("_"));
       await this.#seek(parseInt(acts[nth] ?? "0"), "", 0);
     });
   }
 
   #tick() {
-    if (!this.playing || this.#waiting > 0 || document.hidden) return;
+    if (!this.playing || this.tasks > 0 || document.hidden) return;
     // A slow machine skips some frames, but never so many that a job goes unseen.
     const due = Math.round((performance.now() - this.#tickedAt) / TICK_MS);
     const ticks = Math.min(5, Math.max(1, due));
     this.#tickedAt = performance.now();
-    this.#enqueue(() => this.#seek(this.now + ticks * TICK_MS, this.#until));
+    void this.enqueue(() => this.#seek(this.now + ticks * TICK_MS, this.#until));
   }
 
   async #seek(at: number, until = "", known = this.events.length) {
-    const { frame, events, acts, reached } = await this.#engine.seek(at, until, known);
+    const { frame, events, acts, reached } = await this.engine.seek(at, until, known);
     const before = this.frame?.skipped;
     this.frame = frame;
     if (frame.skipped && frame.skipped !== before) this.listener.failed(frame.skipped);
@@ -146,21 +134,11 @@ export class Player {
   #move(task: () => Promise<void>) {
     if (!this.frame) return;
     this.play(false);
-    this.#enqueue(task);
+    void this.enqueue(task);
   }
 
-  #enqueue(task: () => Promise<void>) {
-    this.#waiting++;
-    this.#queue = this.#queue
-      .then(task)
-      .catch((error: unknown) => {
-        this.playing = false;
-        this.#until = this.#awaited = "";
-        this.listener.failed(error);
-      })
-      .finally(() => {
-        this.#waiting--;
-        this.listener.changed();
-      });
+  protected halt() {
+    this.playing = false;
+    this.#until = this.#awaited = "";
   }
 }

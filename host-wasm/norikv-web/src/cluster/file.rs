@@ -6,6 +6,8 @@ use serde::Serialize;
 use tsify::Tsify;
 use wasm_bindgen::prelude::wasm_bindgen;
 
+use crate::file::File;
+
 #[derive(Serialize, Tsify)]
 struct OpenedFile {
     query: Vec<(&'static str, String)>,
@@ -20,8 +22,11 @@ struct OpenedFile {
 #[wasm_bindgen]
 pub fn cluster_read_file(bytes: Vec<u8>) -> Result<String, String> {
     let (mut query, mut comparison) = (Vec::new(), None);
-    let toml = if bytes.starts_with(b"NTRC") {
-        let recording = Recording::parse(bytes).map_err(|error| error.to_string())?;
+    let File {
+        scenario,
+        recording,
+    } = File::parse(bytes)?;
+    if let Some(recording) = recording {
         if recording.is_to_the_end() {
             query.push(("at", "end".into()));
         } else {
@@ -35,13 +40,9 @@ pub fn cluster_read_file(bytes: Vec<u8>) -> Result<String, String> {
             query.extend([("run", "swarm".into()), ("seed", seed.to_string())]);
             return Ok(crate::json(&OpenedFile { query, comparison }));
         }
-        recording.scenario().into()
-    } else {
-        String::from_utf8(bytes)
-            .map_err(|error| format!("neither a trace nor a scenario in UTF-8: {error}"))?
-    };
-    Playback::open(&[("toml", &toml)])?;
-    query.push(("toml", toml));
+    }
+    Playback::open(&[("toml", &scenario)])?;
+    query.push(("toml", scenario));
     Ok(crate::json(&OpenedFile { query, comparison }))
 }
 
