@@ -2,7 +2,7 @@
 name: norikv
 
 x-image: &image
-  image: norikv:0.1.0
+  image: norikv:0.1.1
   pull_policy: never
 
 x-node: &node
