@@ -147,7 +147,7 @@ fn every_image_is_pinned_to_this_version() {
         "deploy/Containerfile",
         "deploy/compose.yaml",
         "deploy/kubernetes.yaml",
-        "containers.md",
+        "operate/containers.md",
     ] {
         assert!(
             doc(name).contains(concat!("norikv:", env!("CARGO_PKG_VERSION"))),
