@@ -1,4 +1,4 @@
-//! The tables of `docs/operate/security.md`, cell by cell. `redis.rs` has the rows of its socket.
+//! The tables of `docs/reference/access.md`, cell by cell. `redis.rs` has the rows of its socket.
 
 mod grpc;
 mod peers;
@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::access::{SecuredCluster, status_at};
 use crate::members::address;
 
-const PAGE: &str = include_str!("../../../../docs/operate/security.md");
+const PAGE: &str = include_str!("../../../../docs/reference/access.md");
 
 const BOTH: &str = "`http`, `operators`";
 const PLAIN: &str = "either without TLS";
@@ -21,17 +21,21 @@ type Row = (&'static str, Vec<&'static str>);
 
 /// The cells of each row of the tables for the protocols.
 fn rows() -> impl Iterator<Item = Vec<&'static str>> {
-    let (_, tables) = PAGE.split_once("\n### HTTP").unwrap();
-    let (tables, _) = tables.split_once("\n## ").unwrap();
-    let rows = tables.lines().filter_map(|line| line.strip_prefix("| "));
+    let rows = PAGE.lines().filter_map(|line| line.strip_prefix("| "));
     let rows = rows.map(|row| row.split_terminator('|').map(str::trim).collect::<Vec<_>>());
     rows.filter(|row| row[0] != "socket")
 }
 
-/// The rows that are about `socket`. There is at least one.
+/// The requests that are about `socket`, in the page's order. There is at least one.
 pub(crate) fn cells(socket: &str) -> Vec<Row> {
     let rows = rows().filter(|row| row[0] == socket);
-    let rows: Vec<Row> = rows.map(|row| (row[1], row[2..].to_vec())).collect();
+    let rows = rows.flat_map(|row| {
+        // Requests with the same answers share a row.
+        let (requests, answers): Row = (row[1], row[2..].to_vec());
+        let requests = requests.split(" <br> ");
+        requests.map(move |request| (request, answers.clone()))
+    });
+    let rows: Vec<Row> = rows.collect();
     assert!(!rows.is_empty(), "no row is about {socket}");
     rows
 }

@@ -53,6 +53,10 @@ pub(super) const OPERATIONS: Page = Page {
     path: "docs/operate/operations.md",
     scene: &[ONE_NODE[0], ONE_NODE[1], "norikv put hello world"],
     notes: &[
+        (
+            "[[peers]]",
+            &[Saved("whole.toml"), Then("accepts whole.toml")],
+        ),
         // A node writes a table when it stops.
         (
             "norikv inspect",
@@ -85,10 +89,6 @@ pub(super) const OPERATIONS: Page = Page {
         // The page says to run a command again if its deadline passes.
         ("norikv shard", &[Eventually]),
         ("shard move-replica", &[Then("eventually voters 0 '1 3 4'")]),
-        (
-            "[[peers]]",
-            &[Saved("whole.toml"), Then("accepts whole.toml")],
-        ),
         (
             "norikv start",
             &[

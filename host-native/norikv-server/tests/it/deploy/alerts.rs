@@ -15,7 +15,7 @@ use crate::{http, norikv, wait_for};
 
 #[test]
 fn every_alert_has_a_test_and_a_line_in_the_manual() {
-    let (rules, manual) = (doc("deploy/alerts.yml"), doc("operate/monitoring.md"));
+    let (rules, manual) = (doc("deploy/alerts.yml"), doc("reference/checks.md"));
     for rule in rules.split("- alert: ").skip(1) {
         let alert = rule.lines().next().unwrap();
         assert!(include_str!("alerts.rs").contains(alert), "{alert}");
