@@ -1,4 +1,5 @@
-//! `docs/operate/cluster.md` and `docs/operate/deploy.md`, command by command. Each machine is a folder and a loopback address.
+//! `cluster.md`, `upgrading.md` and `deploy.md` of `docs/operate`, command by command. Each machine
+//! is a folder and a loopback address.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,6 +15,7 @@ use crate::{output_text, wait_for};
 
 const CLUSTER: &str = include_str!("../../../../docs/operate/cluster.md");
 const DEPLOY: &str = include_str!("../../../../docs/operate/deploy.md");
+const UPGRADING: &str = include_str!("../../../../docs/operate/upgrading.md");
 
 /// `scp FILE... HOST:` for machines that are folders.
 const SCP: &str = "#!/bin/sh
@@ -158,7 +160,9 @@ impl World {
 fn every_command_of_the_manual_works() {
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();
-    let page = CLUSTER.replace("10.0.0.", &format!("{network}."));
+    // The upgrade is that of the first three machines.
+    let (founding, changes) = CLUSTER.split_once("## Another machine").unwrap();
+    let page = format!("{founding}{UPGRADING}{changes}").replace("10.0.0.", &format!("{network}."));
     let mut world = World::new();
     let (mut in_block, mut has_majority, mut commands) = (false, true, 0);
     let mut summary = "every replica is where it belongs";
@@ -192,11 +196,17 @@ fn every_command_of_the_manual_works() {
             }
         }
     }
-    assert!(commands > 12, "{commands}");
+    assert!(commands > 20, "{commands}");
+    // The recovery outlasts a restart of the only survivor.
+    let survivor = format!("{network}.1");
+    world.start(&survivor, "norikv start --config node-1/norikv.toml");
+    let retries = "--retry 60 --retry-delay 1 --retry-all-errors";
+    world.operate(&format!("curl -fs {retries} http://{survivor}:7000/readyz"));
+    world.wait_until_settled(summary);
     assert_eq!(world.operate("norikv get hello"), "world");
     let status = world.operate("norikv cluster status");
     assert!(!status.contains(&format!("{network}.2:")), "{status}");
-    world.assert_closed(&format!("{network}.1"), "node-1");
+    world.assert_closed(&survivor, "node-1");
 }
 
 /// The command that a unit of systemd starts.
