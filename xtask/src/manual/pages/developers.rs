@@ -1,7 +1,8 @@
 //! Notes on the pages for newcomers and developers.
 
 use crate::manual::notes::Note::{
-    Alone, Eventually, Exits, Given, Meanwhile, OtherNumbers, Saved, Smaller, Stays, Then, With,
+    Alone, Eventually, Except, Exits, Given, Meanwhile, OtherNumbers, Saved, Smaller, Stays, Then,
+    With,
 };
 use crate::manual::notes::{ALL_OPEN, APPLICATION, ONE_NODE, Page};
 
@@ -16,27 +17,41 @@ pub(super) const GETTING_STARTED: Page = Page {
     scene: &[],
     notes: &[
         ALL_OPEN,
-        ("-- dev", &[Stays("ready; Ctrl-C")]),
-        ("get hello", &[Then("said world")]),
-        ("scan h", &[Then("said hello")]),
-        ("cas hello", &[Exits(&[1]), Then("holds hello world")]),
-        ("incr visits", &[Then("holds visits 1")]),
+        (
+            "-- dev",
+            &[
+                Stays("ready; Ctrl-C"),
+                Then("HTTP=$(awk '$1 == 1 { print $3 }' $SAID) && test -n \"$HTTP\""),
+                Then("NODE_3=$(awk '$1 == 3 { print $2 }' $SAID) && test -n \"$NODE_3\""),
+            ],
+        ),
+        ("put hello", &[OtherNumbers]),
+        (
+            "cas hello",
+            &[Exits(&[1]), OtherNumbers, Then("holds hello world")],
+        ),
+        (
+            "scan --cursor",
+            &[
+                OtherNumbers,
+                Except("cursor"),
+                Then("CURSOR=$(awk '$1 == \"cursor\" { print $2 }' $SAID)"),
+            ],
+        ),
+        (
+            "norikv watch",
+            &[With("AQgAAgECAgMDAgQCBQIGAgcC", "$CURSOR"), OtherNumbers],
+        ),
         (
             "norikv txn",
             &[
-                Given("norikv put {shop}.stock 5"),
-                Then("holds {shop}.stock 4"),
+                OtherNumbers,
+                Then("holds {shop}.stock 5 && holds {shop}.open yes"),
             ],
         ),
-        ("watch", &[Meanwhile("norikv put user:1 ann"), Stays("ann")]),
-        // A slow or nearly full disk needs attention, and the status is then 1.
-        ("doctor", &[Exits(&[0, 1]), Then("said 'release '")]),
-        ("norikv shard", &[Eventually]),
-        ("--data-binary", &[Then("said version")]),
-        ("curl -i", &[Then("said '200 OK' world")]),
-        ("kv?prefix=h", &[Then("said hello")]),
-        ("/incr/", &[Then("holds visits 3")]),
-        ("/metrics", &[Then("said norikv_requests_total")]),
+        ("curl", &[With("127.0.0.1:13794", "$HTTP")]),
+        ("cluster status", &[Eventually, OtherNumbers]),
+        ("kill -9", &[With("14527", "$NODE_3")]),
     ],
     prose: &[],
 };
@@ -46,6 +61,8 @@ pub(super) const HTTP: Page = Page {
     scene: ONE_NODE,
     notes: &[
         ("export HTTP", &[With("10.0.0.1", "$OWN"), Then("eventually norikv scan any")]),
+        ("--data-binary world", &[OtherNumbers]),
+        ("/incr/", &[Then("holds visits 2")]),
         ("?key=..", &[Then("holds .. v")]),
         ("/batch", &[OtherNumbers, Then("holds a 1")]),
         (
@@ -129,7 +146,13 @@ pub(super) const IMPORT_EXPORT: Page = Page {
     prose: &[],
 };
 
-pub(super) const KEYS_AND_VALUES: Page = Page {
+pub(super) const CONCEPTS: Page = Page {
+    path: "docs/concepts/overview.md",
+    scene: APPLICATION,
+    ..Page::PLAIN
+};
+
+pub(super) const GUARANTEES: Page = Page {
     path: "docs/concepts/guarantees.md",
     scene: APPLICATION,
     notes: &[
@@ -181,4 +204,86 @@ pub(super) const WATCHES: Page = Page {
         ],
     )],
     ..Page::PLAIN
+};
+
+pub(super) const RECIPES: Page = Page {
+    path: "docs/develop/recipes.md",
+    scene: APPLICATION,
+    notes: &[
+        (
+            "norikv export",
+            &[
+                Saved("config.sh"),
+                Then("bash config.sh &"),
+                Then("eventually test -f config.tsv"),
+            ],
+        ),
+        (
+            "cat config.tsv",
+            &[
+                Eventually,
+                Then("norikv del config/log-level && eventually test ! -s config.tsv"),
+            ],
+        ),
+        (
+            "until norikv lock",
+            &[
+                // Each leader notes its token, and whether the previous leader still runs.
+                Given(
+                    "echo '#!/bin/sh
+                    test -d /proc/$(cat leader.pid) && touch overlap
+                    echo $$ >leader.pid && echo $NORIKV_LOCK_VERSION >>tokens
+                    exec sleep 600' >scheduler && chmod +x scheduler && echo 0 >leader.pid",
+                ),
+                Saved("elect.sh"),
+                Then("bash elect.sh &"),
+                Then("bash elect.sh &"),
+                Then("eventually test -s tokens"),
+            ],
+        ),
+        (
+            "get scheduler",
+            &[
+                Except(", process "),
+                Then("said ', process ' && kill $(cat leader.pid)"),
+                Then("eventually awk 'END { exit NR < 2 }' tokens"),
+                Then("sort --check --unique --version-sort tokens && test ! -e overlap"),
+            ],
+        ),
+        (
+            "services/api/$1",
+            &[
+                Saved("register.sh"),
+                Then("bash -c 'echo $$ >register.pid; exec bash register.sh web1 web1:8080' &"),
+            ],
+        ),
+        ("scan services/api/", &[Eventually, OtherNumbers]),
+        (
+            "--count",
+            &[
+                Given("said web1:8080 && kill $(cat register.pid)"),
+                // `OtherNumbers` lets any count pass, so wait for the expiry first.
+                Given("until test $(norikv scan services/api/ --count) = 0; do sleep 0.1; done"),
+            ],
+        ),
+        (
+            "If-None-Match",
+            &[Then("holds session/$ID '{\"user\":\"ann\"}'")],
+        ),
+        ("-X DELETE", &[Then("! norikv get session/$ID")]),
+        ("kvcurl -X", &[OtherNumbers]),
+        (
+            "key=rate/",
+            &[
+                // The minute must not change while the requests are counted.
+                With("$(date +%s)", "0"),
+                Saved("allow.sh"),
+                Then(
+                    "test $(seq 8 | xargs -P 8 -I {} sh -c 'bash allow.sh bob 3 && echo; :' | wc -l) = 3",
+                ),
+                Then("norikv get rate/bob/0 --output json | grep expires_at_ms"),
+            ],
+        ),
+    ],
+    prose: &[],
 };
