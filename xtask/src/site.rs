@@ -3,11 +3,11 @@
 //! **Invariant: a build that succeeds has no broken link within the site or to a file of the
 //! repository.** Links to other sites are not followed.
 //!
-//! Pages keep their paths, so `docs/develop/http.md` becomes `docs/http.html`. rustdoc is in `api/` and the
-//! demo in `demo/`.
+//! Pages keep their paths, so `docs/develop/http.md` becomes `docs/develop/http.html`. rustdoc is in
+//! `api/` and the demo in `demo/`.
 
 mod check;
-mod links;
+pub(crate) mod links;
 mod markdown;
 mod outline;
 mod rustdoc;
@@ -44,9 +44,9 @@ pub(crate) fn build(shell: &Shell, demo: Option<&Path>) -> Result<PathBuf> {
     let links = Links {
         root: shell.current_dir(),
         pages: outline.pages().map(str::to_owned).collect(),
-        crates: crates.keys().cloned().collect(),
     };
     write_book(shell, &book, &outline, &links, demo.is_some())?;
+    shell.write_file(book.join("src").join(rustdoc::PAGE), rustdoc::page(&crates))?;
 
     let mdbook = tools::ensure_mdbook(shell)?;
     shell.remove_path(&site)?;
@@ -63,7 +63,7 @@ pub(crate) fn build(shell: &Shell, demo: Option<&Path>) -> Result<PathBuf> {
     Ok(site)
 }
 
-/// Writes mdbook's input into `book`.
+/// Writes mdbook's settings and the repository's pages into `book`.
 fn write_book(
     shell: &Shell,
     book: &Path,
@@ -77,7 +77,6 @@ fn write_book(
     shell.write_file(book.join("site.css"), include_str!("site/site.css"))?;
     let source = book.join("src");
     shell.write_file(source.join("SUMMARY.md"), outline.summary())?;
-    shell.write_file(source.join(rustdoc::PAGE), rustdoc::page(&links.crates))?;
     for page in outline.pages() {
         let text = shell.read_file(page)?;
         for image in links::images(page, &text) {

@@ -4,7 +4,6 @@
 //! |---|---|
 //! | a page of the book | that page |
 //! | another file or folder | the repository's URL |
-//! | docs.rs, for a crate that the site documents | the site's own rustdoc |
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -20,8 +19,6 @@ pub(super) struct Links {
     pub(super) root: PathBuf,
     /// The pages of the book, by their paths in the repository.
     pub(super) pages: BTreeSet<String>,
-    /// The crates whose rustdoc is in the site.
-    pub(super) crates: BTreeSet<String>,
 }
 
 impl Links {
@@ -48,11 +45,6 @@ impl Links {
     /// The site's address for `target`, a link in `page`; `None` if it stays as it is. `root` leads
     /// from the place where the link is shown to the site's root.
     pub(super) fn resolve(&self, page: &str, target: &str, root: &str) -> Result<Option<String>> {
-        if let Some(item) = target.strip_prefix("https://docs.rs/") {
-            return Ok(self
-                .local_item(item)
-                .map(|item| format!("{root}api/{item}")));
-        }
         if is_external(target) || target.starts_with('#') {
             return Ok(None);
         }
@@ -67,17 +59,6 @@ impl Links {
         let view = if file.is_dir() { "tree" } else { "blob" };
         Ok(Some(format!("{REPOSITORY}/{view}/HEAD/{path}{fragment}")))
     }
-
-    /// The path in rustdoc's output for `CRATE` or `CRATE/VERSION/PATH`.
-    fn local_item(&self, item: &str) -> Option<String> {
-        let mut parts = item.splitn(3, '/');
-        let name = parts.next().filter(|name| self.crates.contains(*name))?;
-        Some(match parts.nth(1) {
-            None | Some("") => format!("{}/index.html", name.replace('-', "_")),
-            Some(module) if module.ends_with('/') => format!("{module}index.html"),
-            Some(path) => path.to_owned(),
-        })
-    }
 }
 
 /// The repository's images that `page` shows.
@@ -87,7 +68,7 @@ pub(super) fn images(page: &str, text: &str) -> Vec<String> {
 }
 
 /// The path of `target`, which is relative to the file `from`; `None` if it is above the root.
-pub(super) fn join(from: &str, target: &str) -> Option<String> {
+pub(crate) fn join(from: &str, target: &str) -> Option<String> {
     let mut parts: Vec<&str> = from.split('/').collect();
     parts.pop();
     for part in target.split('/') {
@@ -110,7 +91,7 @@ pub(super) fn split_fragment(target: &str) -> (&str, &str) {
     target.split_at(target.find('#').unwrap_or(target.len()))
 }
 
-pub(super) fn is_external(target: &str) -> bool {
+pub(crate) fn is_external(target: &str) -> bool {
     let schemes = ["http://", "https://", "mailto:", "data:", "javascript:"];
     schemes.iter().any(|scheme| target.starts_with(scheme))
 }

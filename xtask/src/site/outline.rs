@@ -147,7 +147,7 @@ impl Outline {
     }
 }
 
-/// The title of a page without a heading, such as a generated table: `performance/cluster`.
+/// The title of a page without a heading, such as a generated table: its path in the manual.
 fn fallback_title(page: &str) -> &str {
     page.trim_start_matches("docs/").trim_end_matches(".md")
 }

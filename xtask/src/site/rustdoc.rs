@@ -1,6 +1,6 @@
 //! The API documentation of the library crates, as a part of the site.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -35,9 +35,9 @@ pub(super) fn crates(shell: &Shell) -> Result<Crates> {
 }
 
 /// The content of [`PAGE`].
-pub(super) fn page(crates: &BTreeSet<String>) -> String {
+pub(super) fn page(crates: &Crates) -> String {
     let item = |name: &String| format!("- [`{name}`](api/{}/index.html)\n", name.replace('-', "_"));
-    let items: String = crates.iter().map(item).collect();
+    let items: String = crates.keys().map(item).collect();
     format!("# rustdoc\n\n{items}\nFor another crate, run `cargo doc -p NAME --open`.\n")
 }
 

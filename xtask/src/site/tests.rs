@@ -6,25 +6,19 @@ fn rewrite(text: &str) -> Result<String> {
     let links = Links {
         root: tools::at_root()?.current_dir(),
         pages: ["README.md".to_owned()].into(),
-        crates: ["nori-wal".to_owned()].into(),
     };
-    links.rewrite("docs/page.md", text)
+    links.rewrite("docs/README.md", text)
 }
 
 #[test]
-fn links_lead_to_pages_rustdoc_or_the_repository() -> Result<()> {
+fn links_lead_to_pages_or_the_repository() -> Result<()> {
     let blob = format!("{}/blob/HEAD/Cargo.toml", links::REPOSITORY);
     let tree = format!("{}/tree/HEAD/xtask", links::REPOSITORY);
     for (old, new) in [
         ("../README.md#figures", "../README.html#figures"),
         ("../Cargo.toml", &blob),
         ("../xtask/", &tree),
-        ("https://docs.rs/nori-wal", "../api/nori_wal/index.html"),
-        (
-            "https://docs.rs/nori-wal/latest/nori_wal/struct.Wal.html#method.sync",
-            "../api/nori_wal/struct.Wal.html#method.sync",
-        ),
-        ("https://docs.rs/bytes", "https://docs.rs/bytes"),
+        ("https://example.org/a.md", "https://example.org/a.md"),
         ("#below", "#below"),
     ] {
         let page = |target| format!("[{old}]({target}), `[code]({old})` and [again]({target})");
