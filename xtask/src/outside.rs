@@ -114,9 +114,9 @@ pub(crate) fn git(shell: &Shell) -> Result<()> {
         let _debug = tools::without_debug_info(shell);
         let install = cmd!(
             shell,
-            "cargo install --quiet --debug --locked --root . --git {url} norikv-server"
+            "cargo install --debug --locked --root {folder} --git {url} norikv-server"
         );
-        installed::run(shell, install)?;
+        installed::run(shell, install, &folder)?;
         start_cluster(&folder)?;
     }
     Ok(shell.remove_path(folder)?)

@@ -2,6 +2,9 @@
 //!
 //! A line builds its packages alone, so it lacks features that the rest of the workspace enables.
 //! Optimised builds would take most of an hour.
+//!
+//! **Invariant: a line that installs from git has `--locked`, and prints no warning.** Without the flag
+//! cargo resolves only that package's dependencies, and warns of each profile override for another.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -21,7 +24,7 @@ pub(crate) fn run(shell: &Shell) -> Result<()> {
     let url = outside::committed(shell, &folder.join("repository"))?;
     let lines = cargo_lines(shell)?;
     for line in lines.iter().filter(|line| is_build(line)) {
-        cargo(shell, &unoptimised(line, &url, &folder))?;
+        cargo(shell, &unoptimised(line, &url, &folder)?)?;
     }
     shell.remove_path(folder)?;
     harness(shell)?;
@@ -34,36 +37,45 @@ pub(super) fn is_build(words: &[String]) -> bool {
     matches!(words, [cargo, verb, ..] if cargo == "cargo" && ["build", "install"].contains(&&**verb))
 }
 
-/// The words of each command in the pages' blocks that calls cargo.
-fn cargo_lines(shell: &Shell) -> Result<BTreeSet<Vec<String>>> {
+/// The words of each command in the pages' blocks that calls cargo, and of each installation from git
+/// in their prose.
+pub(super) fn cargo_lines(shell: &Shell) -> Result<BTreeSet<Vec<String>>> {
     let mut lines = BTreeSet::new();
     for page in tools::every_page(shell)? {
-        let blocks = markdown::blocks(&shell.read_file(page)?);
+        let text = shell.read_file(page)?;
+        let blocks = markdown::blocks(&text);
         let blocks = blocks.iter().filter(|block| block.is_commands());
         for command in blocks.flat_map(markdown::Code::commands) {
             lines.extend(command.text.split(" && ").map(words));
         }
+        let spans = markdown::spans(&text).into_iter();
+        let spans = spans.map(|span| words(&span.text));
+        lines.extend(spans.filter(|line| is_build(line) && value(line, "--git").is_some()));
     }
     lines.retain(|line| line.first().is_some_and(|program| program == "cargo"));
     Ok(lines)
 }
 
 /// Cargo's arguments for a debug build. An installation goes from the repository at `url` to `root`.
-pub(super) fn unoptimised(line: &[String], url: &str, root: &Path) -> Vec<String> {
+pub(super) fn unoptimised(line: &[String], url: &str, root: &Path) -> Result<Vec<String>> {
     let mut arguments = line[1..].to_vec();
     arguments.retain(|word| word != "--release");
     if let Some(flag) = arguments.iter().position(|word| word == "--git") {
+        let is_locked = line.iter().any(|word| word == "--locked");
+        ensure!(is_locked, "`{}` lacks `--locked`", line.join(" "));
         arguments[flag + 1] = url.to_owned();
         let root = root.display().to_string();
-        arguments.extend(["--debug", "--locked", "--root", &root].map(String::from));
+        arguments.extend(["--debug", "--root", &root].map(String::from));
     }
-    arguments
+    Ok(arguments)
 }
 
 /// Builds one harness for all `cargo run --features` lines, since the tests' build has no peers.
 pub(crate) fn harness(shell: &Shell) -> Result<()> {
     let lines = cargo_lines(shell)?;
-    let lines = lines.iter().filter(|it| value(it, "-p") == Some(HARNESS));
+    let lines = lines
+        .iter()
+        .filter(|line| value(line, "-p") == Some(HARNESS));
     let lists = lines.filter_map(|line| value(line, "--features"));
     let mut features: BTreeSet<&str> = lists.flat_map(|list| list.split(',')).collect();
     // Without the system's library the feature compiles RocksDB, which takes a quarter of an hour.
@@ -76,13 +88,14 @@ pub(crate) fn harness(shell: &Shell) -> Result<()> {
 }
 
 /// Runs cargo at the lowest priority, since tests may run meanwhile. Its output becomes the error.
-fn cargo(shell: &Shell, arguments: &[impl AsRef<OsStr>]) -> Result<()> {
+fn cargo(shell: &Shell, arguments: &[impl AsRef<OsStr> + AsRef<str>]) -> Result<()> {
     let _debug = tools::without_debug_info(shell);
-    let command = cmd!(shell, "nice -n 19 cargo {arguments...} --quiet");
+    let command = cmd!(shell, "nice -n 19 cargo {arguments...}");
     let command = command.env("CARGO_TARGET_DIR", tools::target_dir(shell));
-    if arguments.iter().any(|word| word.as_ref() == "--git") {
-        return outside::installed::run(shell, command);
+    if let Some(root) = value(arguments, "--root") {
+        return outside::installed::run(shell, command, Path::new(root));
     }
+    let command = command.arg("--quiet");
     let shown = command.to_string();
     let output = command.ignore_status().output()?;
     let said = String::from_utf8_lossy(&output.stderr);

@@ -52,7 +52,7 @@ fn something_runs_every_block() {
         let page = followed().find(|page| page.path == path);
         let package = path
             .strip_suffix("/README.md")
-            .and_then(|it| it.rsplit('/').next());
+            .and_then(|folder| folder.rsplit('/').next());
         let mut awaits_first_program = package.is_some_and(outside::has_first_program);
         for block in markdown::blocks(&fs::read_to_string(&file).unwrap()) {
             let is_first_program =
@@ -83,7 +83,9 @@ fn every_note_applies_to_some_code() {
         assert!(!commands.is_empty(), "{} has nothing to run", page.path);
         let parts = page.notes.iter().map(|(part, _)| part);
         for part in parts.chain(page.prose) {
-            let applies = commands.iter().any(|(_, it)| it.text.contains(part));
+            let applies = commands
+                .iter()
+                .any(|(_, command)| command.text.contains(part));
             assert!(applies, "{} has no {part:?}", page.path);
         }
     }
@@ -146,7 +148,10 @@ fn a_console_block_is_cut_into_commands_and_output() {
         panic!("one block");
     };
     let commands = block.commands();
-    let commands: Vec<_> = commands.iter().map(|it| (&*it.text, &*it.shown)).collect();
+    let commands: Vec<_> = commands
+        .iter()
+        .map(|command| (&*command.text, &*command.shown))
+        .collect();
     assert_eq!(commands, [("a 'b # c'", ""), ("d '\n$ e'   f", "out\n")]);
     let spans = markdown::spans(page);
     assert_eq!((block.line, spans[0].line, &*spans[0].text), (3, 10, "g h"));
@@ -187,10 +192,20 @@ fn sizes_replace_flags_of_the_same_name() {
 
 #[test]
 fn an_installation_uses_the_checkout_and_a_folder_of_its_own() {
-    let line = cargo::words("cargo install --git https://github.com/norikv/norikv norikv-edge");
-    let arguments = builds::unoptimised(&line, "file:///copy", Path::new("/own"));
-    let expected = "install --git file:///copy norikv-edge --debug --locked --root /own";
-    assert_eq!(arguments.join(" "), expected);
+    let line = "cargo install --locked --git https://github.com/norikv/norikv norikv-edge";
+    let arguments = builds::unoptimised(&cargo::words(line), "file:///copy", Path::new("/own"));
+    let expected = "install --locked --git file:///copy norikv-edge --debug --root /own";
+    assert_eq!(arguments.unwrap().join(" "), expected);
+}
+
+#[test]
+fn every_installation_from_git_is_locked() {
+    let check = |line: &[String]| builds::unoptimised(line, "file:///copy", Path::new("/own"));
+    assert!(check(&cargo::words("cargo install --git file://$PWD norikv-edge")).is_err());
+    let lines = builds::cargo_lines(&tools::at_root().unwrap()).unwrap();
+    for line in lines.iter().filter(|line| builds::is_build(line)) {
+        check(line).unwrap();
+    }
 }
 
 #[test]

@@ -1,7 +1,10 @@
-//! Makes `cargo install --git` build the commit that it is given.
+//! Makes `cargo install --git` build the commit that it is given, and fails if it warns.
 //!
 //! In a shared target directory, cargo takes the crates of an earlier commit for fresh. So a list
 //! names the commit and the files that were built from it, and another commit removes them.
+
+use std::env;
+use std::path::Path;
 
 use anyhow::{Result, ensure};
 use cargo_metadata::Message;
@@ -21,10 +24,15 @@ pub(super) fn forget_unless(shell: &Shell, commit: &str) -> Result<()> {
     Ok(())
 }
 
-/// Runs `install`, and adds the files of the project's crates to the list.
-pub(crate) fn run(shell: &Shell, install: Cmd<'_>) -> Result<()> {
+/// Runs `install`, which installs into `root`, and adds the files of the project's crates to the list.
+/// `install` must not have `--quiet`, which hides warnings.
+pub(crate) fn run(shell: &Shell, install: Cmd<'_>, root: &Path) -> Result<()> {
     let line = install.to_string();
-    let install = install.arg("--message-format=json-render-diagnostics");
+    // Cargo warns if it installs outside the `PATH`. A user's folder is in it.
+    let folders = shell.var_os("PATH").unwrap_or_default();
+    let folders = env::join_paths(env::split_paths(&folders).chain([root.join("bin")]))?;
+    let flags = ["--message-format=json-render-diagnostics", "--color=never"];
+    let install = install.env("PATH", folders).args(flags);
     let output = install.ignore_status().output()?;
     let path = tools::target_dir(shell).join(LIST);
     let mut list = vec![shell.read_file(&path)?];
@@ -38,7 +46,29 @@ pub(crate) fn run(shell: &Shell, install: Cmd<'_>) -> Result<()> {
     shell.write_file(path, list.join("\n"))?;
     let said = String::from_utf8_lossy(&output.stderr);
     ensure!(output.status.success(), "`{line}` failed:\n{said}");
+    ensure!(!said.lines().any(is_warning), "`{line}` warned:\n{said}");
     Ok(())
 }
 
+/// Whether cargo warns in this line. A download that it repeats is no fault of the project.
+fn is_warning(line: &str) -> bool {
+    line.starts_with("warning:") && !line.contains("spurious network error")
+}
+
 const LIST: &str = "installed-from-git";
+
+#[test]
+fn an_installation_that_warns_fails() -> Result<()> {
+    let shell = Shell::new()?;
+    let folder = shell.create_temp_dir()?;
+    shell.set_var("CARGO_TARGET_DIR", folder.path());
+    forget_unless(&shell, "a commit")?;
+    let passes = |said: &str| {
+        let install = shell.cmd("sh").args(["-c", "echo \"$0\" >&2", said]);
+        run(&shell, install, folder.path()).is_ok()
+    };
+    assert!(passes("   Compiling bytes v1.12.0"));
+    assert!(passes("warning: spurious network error"));
+    assert!(!passes("warning: profile package spec did not match"));
+    Ok(())
+}
