@@ -50,13 +50,13 @@ impl Machine {
     }
 }
 
-/// The processors, the memory and the kernel.
+/// The processors and the memory. Only the JSON has the kernel.
 impl fmt::Display for Machine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} × {}, {} MiB, Linux {}",
-            self.cpus, self.cpu_model, self.memory_mib, self.kernel
+            "{} × {}, {} MiB",
+            self.cpus, self.cpu_model, self.memory_mib
         )
     }
 }

@@ -37,3 +37,15 @@ fn proc_fields_are_parsed() {
 fn this_machine_has_processors() {
     assert!(Machine::of(Path::new(".")).cpus > 0);
 }
+
+#[test]
+fn a_table_names_the_processor_and_not_the_kernel() {
+    let machine = Machine {
+        cpus: 2,
+        cpu_model: "Some CPU".to_owned(),
+        memory_mib: 512,
+        kernel: "6.1.0-build".to_owned(),
+        ..Machine::of(Path::new("."))
+    };
+    assert_eq!(machine.to_string(), "2 × Some CPU, 512 MiB");
+}
