@@ -2,7 +2,7 @@
 //! `cargo run --release -p nori-lsm --example ablation`.
 //!
 //! It runs in memory, in one thread and from a fixed seed, so the figures are the same on every
-//! machine. It prints the table in `docs/embed/compaction.md`.
+//! machine. It prints the table in `docs/internals/performance/compaction.md`.
 #![expect(clippy::print_stdout, reason = "a program for people")]
 
 use std::sync::Arc;
@@ -23,7 +23,7 @@ const PARTS: u64 = 8;
 
 fn main() -> Result<(), Error> {
     println!(
-        "| | write amplification | runs over a key | reads of the store a get | a scan of 10 | \
+        "| | write amplification | runs over a key | store reads per get | per scan of 10 | \
          space, mean | most | settled |"
     );
     println!("|---|--:|--:|--:|--:|--:|--:|--:|");
