@@ -28,10 +28,10 @@ pub enum IoErrorKind {
     #[error("no such object")]
     NotFound,
     /// An object with that id exists already.
-    #[error("the object exists already")]
+    #[error("the object already exists")]
     Exists,
     /// The range asked for reaches beyond the object's end; nothing was read.
-    #[error("the range reaches beyond the end of the object")]
+    #[error("the range extends past the end of the object")]
     ShortRead,
     /// The device is full. Treat the operation as not done; it can be repeated once there is space.
     #[error("no space left on the device; free some and try again")]
@@ -44,7 +44,7 @@ pub enum IoErrorKind {
     Interrupted,
     /// Another owner holds the store.
     #[error(
-        "the store is open already, in another process or in this one; a snapshot or an iterator keeps it open too"
+        "the store is already open, in this process or another; a snapshot or an iterator keeps it open too"
     )]
     Fenced,
     /// A sync failed. **The object is poisoned: bytes appended since the last good sync may be

@@ -66,7 +66,7 @@ pub enum Damage {
     #[error("the device cannot read the block (input/output error)")]
     Unreadable,
     /// The block's own checksum does not match its bytes.
-    #[error("checksum {got:#010x} where the block says {expected:#010x}")]
+    #[error("checksum {got:#010x}, but the block stores {expected:#010x}")]
     Checksum {
         /// As stored in the block.
         expected: u32,
@@ -75,7 +75,7 @@ pub enum Damage {
     },
     /// The block passes its own checksum, but its parent stores a different checksum. The block is
     /// stale or misdirected.
-    #[error("checksum {got:#010x} where the parent says {expected:#010x}")]
+    #[error("checksum {got:#010x}, but the parent stores {expected:#010x}")]
     NotTheChild {
         /// As stored in the parent.
         expected: u32,
@@ -83,7 +83,7 @@ pub enum Damage {
         got: u32,
     },
     /// The footer does not end in the magic of a table.
-    #[error("no magic of a table")]
+    #[error("bad table magic")]
     Magic,
     /// The footer does not belong to the table that the manifest describes.
     #[error("the footer describes another table")]
@@ -92,7 +92,7 @@ pub enum Damage {
     #[error("a handle points outside the table")]
     Handle,
     /// The block is not of the kind that its parent expects.
-    #[error("block kind {got} where {expected} belongs")]
+    #[error("block kind {got}, expected {expected}")]
     Kind {
         /// What the parent needs.
         expected: u8,
@@ -103,13 +103,13 @@ pub enum Damage {
     #[error("unknown compression {0}")]
     Compression(u8),
     /// The uncompressed length is over the bound, or not what decompression gives.
-    #[error("uncompressed length {0} is impossible")]
+    #[error("invalid uncompressed length {0}")]
     Length(u32),
     /// The compressed bytes do not decompress.
     #[error("the block does not decompress")]
     Decompress,
     /// The restart points are impossible.
-    #[error("impossible restart points")]
+    #[error("invalid restart points")]
     Restarts,
     /// An entry is malformed.
     #[error("a malformed entry")]
@@ -130,19 +130,19 @@ pub enum Damage {
     #[error("the hash index misses a key")]
     HashIndex,
     /// A filter rejects a key that is in the table.
-    #[error("the filter denies a key that is there")]
+    #[error("the filter rejects a stored key")]
     FilterDenies,
     /// The counted values differ from those in the properties or the parent.
-    #[error("the counts of the table are not those stated")]
+    #[error("the table's stored counts are wrong")]
     Counts,
     /// Bytes between blocks, or a block in the wrong place.
-    #[error("the blocks of the table do not follow each other")]
+    #[error("the table's blocks are not contiguous")]
     Gap,
     /// The filter is of an unknown kind.
-    #[error("unknown kind of filter {0}")]
+    #[error("unknown filter kind {0}")]
     FilterKind(u8),
     /// The filter's size is impossible.
-    #[error("an impossible filter")]
+    #[error("invalid filter size")]
     Filter,
 }
 

@@ -30,7 +30,7 @@ pub enum Error {
     },
     /// An earlier sync or append failed. Batches that were not acknowledged by then may or may not
     /// survive. The log accepts no more writes; reopen it to see which batches survived.
-    #[error("an earlier sync or append failed; open the log anew")]
+    #[error("an earlier sync or append failed; reopen the log")]
     Poisoned,
     /// The log was closed. Nothing was staged.
     #[error("the log is closed")]
@@ -125,7 +125,7 @@ impl fmt::Display for CorruptRange {
             }
             Damage::Header => write!(f, "the header of {object} does not verify, before {lsns}"),
             Damage::Frame => write!(f, "bytes {start}..{end} of {object} ({lsns}) do not verify"),
-            Damage::Missing => write!(f, "{object}, which held {lsns}, is not there"),
+            Damage::Missing => write!(f, "{object}, which held {lsns}, is missing"),
         }
     }
 }

@@ -25,7 +25,7 @@ pub enum CasError {
     Store(#[from] Error),
     /// The key was written since it was read. The enclosed handle has read the new value and can be
     /// used to retry the swap.
-    #[error("somebody else wrote to the key")]
+    #[error("the key changed concurrently")]
     Failed(Cas),
 }
 

@@ -6,7 +6,7 @@ use alloc::string::{String, ToString};
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// There is no bucket of that name.
-    #[error("there is no bucket of that name")]
+    #[error("no such bucket")]
     NoSuchStore,
     /// The bucket was not granted.
     #[error("access denied")]

@@ -76,7 +76,7 @@ pub enum Error {
     },
     /// The merge operator refused the stored value or operands of a key. Nothing changed. A put or
     /// a delete of the key clears the error.
-    #[error("the merge operator of keyspace {keyspace} refused with code {code}")]
+    #[error("the merge operator of keyspace {keyspace} failed with code {code}")]
     Merge {
         /// Its number.
         keyspace: u16,
@@ -126,7 +126,7 @@ pub enum Error {
     },
     /// No more keyspaces can be made. Nothing changed.
     #[error(
-        "a store has 65,534 keyspaces at most; a dropped one counts until its handles and older snapshots are gone"
+        "a store has at most 65,534 keyspaces; a dropped one counts until its handles and older snapshots are gone"
     )]
     KeyspacesFull,
     /// An entry is out of order or out of range. An ingestion rejects only the entry that is out of
@@ -161,16 +161,16 @@ pub enum Damage {
     #[error("the device cannot read it (input/output error)")]
     Unreadable,
     /// The head of a manifest fails its checksum.
-    #[error("its head fails its checks")]
+    #[error("its header is corrupt")]
     Head,
     /// A record fails its checks although it was durable.
-    #[error("a record that was durable fails its checks")]
+    #[error("a durable record is corrupt")]
     Record,
     /// A record passes its checksum, but its content is impossible.
     #[error("a record is malformed")]
     Malformed,
     /// An edit removes a table that is not there, or adds one that is.
-    #[error("an edit does not fit the tables before it")]
+    #[error("an edit conflicts with the live tables")]
     Edit,
     /// Two tables of one level overlap.
     #[error("tables of one level overlap")]
@@ -188,10 +188,10 @@ pub enum Damage {
     #[error("the store has data but no manifest")]
     NoManifest,
     /// A value pointer is invalid, or the pointers in the tables disagree with the manifest.
-    #[error("pointers to values are not those that were written")]
+    #[error("value pointers are invalid or inconsistent")]
     Pointer,
     /// A log record is not a valid batch, or its sequence numbers decrease.
-    #[error("a record of the log is not a batch in order")]
+    #[error("a log record is malformed or out of order")]
     Batch,
 }
 

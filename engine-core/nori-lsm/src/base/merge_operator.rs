@@ -65,7 +65,7 @@ fn together<'a>(
 
 /// The operator cannot merge what it was given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the merge operator refused with code {0}")]
+#[error("the merge operator failed with code {0}")]
 pub struct MergeRefused(
     /// The operator's own number for the reason.
     pub u32,

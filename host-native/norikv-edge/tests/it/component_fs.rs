@@ -20,7 +20,7 @@ fn newer_instance_fences_older_and_keeps_acknowledged_writes() {
         older.store.data_mut().disk = newer.store.data().disk.after_kill();
         match older.set("k", b"too late") {
             Err(Failure::Refused(why)) => {
-                assert!(why.contains("open already"), "{why}");
+                assert!(why.contains("already open"), "{why}");
             }
             other => panic!("{other:?}"),
         }
