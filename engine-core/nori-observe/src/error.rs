@@ -24,10 +24,10 @@ pub enum Error {
     #[error("the label `{0}` is given twice")]
     DuplicateLabel(Box<str>),
     /// The same name with the same labels is registered already.
-    #[error("`{0}` with these labels is registered already")]
+    #[error("`{0}` is already registered with these labels")]
     Duplicate(Box<str>),
     /// The name is registered as another kind of metric.
-    #[error("`{name}` is registered as a {registered} already")]
+    #[error("`{name}` is already registered as a {registered}")]
     KindMismatch {
         /// The name asked for.
         name: Box<str>,
@@ -38,6 +38,6 @@ pub enum Error {
     #[error("`{0}` is registered with another help text or unit")]
     DescriptionMismatch(Box<str>),
     /// A sample that an encoder would write for this metric belongs to another one.
-    #[error("`{0}` would write a sample that another metric writes already")]
+    #[error("`{0}` would write a sample that another metric already writes")]
     Clash(Box<str>),
 }

@@ -24,7 +24,7 @@ pub enum Error {
         got: u64,
     },
     /// An interval outside of 1 ms to 1 h.
-    #[error("an interval of {got:?} is outside of 1 ms to 1 h")]
+    #[error("an interval of {got:?} is outside 1 ms to 1 h")]
     Interval {
         /// The interval given.
         got: Duration,
@@ -46,7 +46,7 @@ pub enum Error {
         max: u32,
     },
     /// A packet size outside of 400 to 65,507 bytes.
-    #[error("a packet size of {got} bytes is outside of 400 to 65507")]
+    #[error("a packet size of {got} bytes is outside 400 to 65507")]
     PacketSize {
         /// Bytes given.
         got: u32,

@@ -82,10 +82,10 @@ pub enum ScenarioError {
     #[error("a scenario has one of the tables {WORLDS:?}; this one has {0}")]
     Worlds(usize),
     /// The scenario is for a different kind of simulation than the caller expected.
-    #[error("it runs in another world than this")]
+    #[error("it is for a different world")]
     OtherWorld,
     /// The cluster configuration is invalid.
-    #[error("no such cluster: {0}")]
+    #[error("invalid cluster: {0}")]
     Impossible(String),
     /// An entry of the plan has a field that its action does not have.
     #[error("entry {entry} of the plan ({action}) has no field {field:?}")]
@@ -261,7 +261,7 @@ fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
     let impossible = |why: String| Err(ScenarioError::Impossible(why));
     let (nodes, replication) = (config.nodes, config.replication);
     if nodes > NODES_MAX {
-        return impossible(format!("{nodes} nodes; at most {NODES_MAX} can be"));
+        return impossible(format!("{nodes} nodes; the limit is {NODES_MAX}"));
     }
     if replication == 0 || replication > nodes {
         return impossible(format!("{replication} replicas on {nodes} nodes"));

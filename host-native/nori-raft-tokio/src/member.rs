@@ -246,7 +246,9 @@ impl<M: StateMachine> Member<M> {
         let room =
             Arc::clone(&self.0.room).acquire_many_owned(u32::try_from(size).unwrap_or(u32::MAX));
         let Ok(Ok(room)) = timeout_at(deadline, room).await else {
-            return Err(Error::unavailable("timed out behind too many other calls"));
+            return Err(Error::unavailable(
+                "timed out in the queue: too many calls are in progress",
+            ));
         };
         let (reply, answer) = oneshot::channel();
         let request = Request {
@@ -276,7 +278,7 @@ impl<M: StateMachine> Member<M> {
             let detail = match &*phase.borrow_and_update() {
                 Phase::Running(status) if is_done(status) => return Ok(()),
                 Phase::Running(_) => {
-                    "the change is accepted, and waits for members to catch up".into()
+                    "the change was accepted and is waiting for members to catch up".into()
                 }
                 Phase::Founding(why) => format!("this member does not know its group yet: {why}"),
                 Phase::Stopped(reason) => return Err(reason.clone()),

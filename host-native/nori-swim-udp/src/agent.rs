@@ -103,7 +103,7 @@ impl Agent {
         let mut addresses: Vec<_> = lookup_host(&seed).await.map_err(failed)?.collect();
         addresses.retain(|address| address.is_ipv4() == self.bound.is_ipv4());
         if addresses.is_empty() {
-            let text = format!("its IP version is not that of {}", self.bound);
+            let text = format!("its IP version differs from that of {}", self.bound);
             return Err(failed(io::Error::other(text)));
         }
         for address in addresses {

@@ -44,7 +44,7 @@ impl WalLog {
                 }
                 Ok(()) if found == 0 && bytes_left == 0 => break,
                 Ok(()) if found == 0 => {
-                    let detail = format!("log: the entry {next} of {group} is not in its place");
+                    let detail = format!("log: entry {next} of {group} is misplaced");
                     return Err(PortError::new(PortErrorKind::Corrupt, detail));
                 }
                 // The entries before the error are good.

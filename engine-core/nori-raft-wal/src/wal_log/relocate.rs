@@ -131,7 +131,7 @@ impl WalLog {
             return Ok(ranges.collect());
         }
         let number = segment.number;
-        let detail = format!("log: {left} entries that count are not in segment {number}");
+        let detail = format!("log: {left} live entries are missing from segment {number}");
         Err(PortError::new(PortErrorKind::Corrupt, detail))
     }
 

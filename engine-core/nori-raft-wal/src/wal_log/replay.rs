@@ -353,7 +353,7 @@ impl ReplayedGroup {
         };
         let (start, last, count) = (self.start.index, self.last, self.entries.len());
         let detail = format!(
-            "log: of the entries {start}..={last} of {group} only {count} are there, not {}",
+            "log: {group} has only {count} of entries {start}..={last}; {} is missing",
             missing.from
         );
         Err(PortError::new(PortErrorKind::Corrupt, detail))

@@ -81,7 +81,7 @@ pub enum ConfigurationFault {
     #[error("no voter is left")]
     NoVoters,
     /// All voters are witnesses, so no voter would hold the data.
-    #[error("no voter is left that holds data")]
+    #[error("no remaining voter holds data")]
     OnlyWitnesses,
     /// Node 0 never exists.
     #[error("0 is not a valid node id")]
@@ -96,7 +96,7 @@ pub enum ConfigurationFault {
     #[error("more than one voter changes without a joint configuration")]
     ManyVoters,
     /// The configuration is joint, and must be left before another change.
-    #[error("the configuration is joint already")]
+    #[error("the configuration is already joint")]
     Joint,
     /// There is no joint configuration to leave.
     #[error("the configuration is not joint")]

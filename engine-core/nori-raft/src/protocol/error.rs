@@ -26,7 +26,7 @@ pub enum Error {
         fault: RestoredFault,
     },
     /// A peer sent a message that no correct peer sends. All of it was ignored, its term included.
-    #[error("{from} misused the protocol in term {term}: {misuse:?}")]
+    #[error("{from} violated the protocol in term {term}: {misuse:?}")]
     PeerMisuse {
         /// The peer.
         from: NodeId,

@@ -43,7 +43,7 @@ pub(super) fn read(raw_len: u32, cursor: &mut Cursor<'_>) -> Result<Vec<u8>, Rec
     let mut records = vec![0; raw_len as usize];
     match decompress_into(compressed, &mut records) {
         Ok(len) if len == records.len() => Ok(records),
-        _ => Err(damaged("a chunk is no LZ4 block of the length it claims")),
+        _ => Err(damaged("a chunk is not an LZ4 block of its stated length")),
     }
 }
 

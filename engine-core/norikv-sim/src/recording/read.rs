@@ -56,13 +56,13 @@ pub(super) fn parse(bytes: Vec<u8>) -> Result<Recording, RecordingError> {
         what,
     };
     if !cursor.rest.is_empty() {
-        return Err(damaged("something stands behind the end"));
+        return Err(damaged("data follows the end"));
     }
     if end.records != records {
-        return Err(damaged("the number of records is not that of the end"));
+        return Err(damaged("the record count does not match the end"));
     }
     if end.hash != fingerprint.value() {
-        return Err(damaged("the trace hash is not that of the records"));
+        return Err(damaged("the trace hash does not match the records"));
     }
     let scenario = scenario.to_string();
     Ok(Recording {
@@ -94,9 +94,9 @@ fn scenario<'a>(cursor: &mut Cursor<'a>) -> Result<&'a str, RecordingError> {
         return Err(damaged("the checksum of the head and the scenario"));
     }
     if head[6..] != [0; 2] {
-        return Err(damaged("the head has flags that this build does not know"));
+        return Err(damaged("the head has unknown flags"));
     }
-    core::str::from_utf8(text).map_err(|_utf8| damaged("the scenario is no UTF-8"))
+    core::str::from_utf8(text).map_err(|_utf8| damaged("the scenario is not UTF-8"))
 }
 
 /// Reads the footer. The footer follows a zero where the next chunk's length would be.

@@ -98,8 +98,9 @@ impl<R> Requests<R> {
 
     /// A snapshot up to `last` replaced entries, so this member cannot tell what they held.
     pub(super) fn skipped(&mut self, last: SnapshotMeta) {
-        let error =
-            Error::unavailable("this member caught up by a snapshot, which has no responses");
+        let error = Error::unavailable(
+            "the response is lost because this member caught up from a snapshot",
+        );
         self.fail(
             &error,
             |_, stage| matches!(stage, Stage::Proposed(term) if term <= last.term),
