@@ -111,7 +111,9 @@ impl Write {
                 ..Self::put(key, value)
             }),
             Step::Delete { key } => Ok(Self::delete(key)),
-            Step::Get { .. } => Err("a batch only puts and deletes; read in a transaction".into()),
+            Step::Get { .. } => {
+                Err("a batch can only put and delete; use a transaction to read".into())
+            }
         }
     }
 

@@ -112,13 +112,13 @@ pub const fn http_status(kind: ErrorKind) -> u16 {
 pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
     match (kind, applied) {
         (ErrorKind::TimedOut, Applied::Unknown) => {
-            "read the key to see, or repeat the write with the same Idempotency-Key"
+            "read the key to check, or repeat the write with the same Idempotency-Key"
         }
-        (ErrorKind::TimedOut, _) => "ask again",
+        (ErrorKind::TimedOut, _) => "try again",
         (ErrorKind::NotLeader | ErrorKind::NoLeader, _) => {
-            "wait for an election (about a second) and ask again; `norikv cluster status` shows which nodes are alive"
+            "wait for an election (about a second) and try again; `norikv cluster status` shows which nodes are alive"
         }
-        (ErrorKind::Overloaded, _) => "ask again more slowly",
+        (ErrorKind::Overloaded, _) => "try again at a lower rate",
         (ErrorKind::PreconditionFailed, _) => "read the key's version and decide whether to retry",
         (ErrorKind::IdempotencyMismatch, _) => "use a new Idempotency-Key for another request",
         (ErrorKind::IdempotencyExpired, _) => {
@@ -126,7 +126,7 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
         }
         (ErrorKind::NotFound, _) => "nothing to do: there is no such key",
         (ErrorKind::NotANumber, _) => "read the value; `put` a decimal number, or use another key",
-        (ErrorKind::Overflow, _) => "read the number; the sum does not fit into 64 bits",
+        (ErrorKind::Overflow, _) => "read the number, and use a smaller increment",
         (ErrorKind::SeveralGroups, _) => {
             "give the keys a common tag in braces, like {user7}.name, or make several transactions"
         }
@@ -143,7 +143,7 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
             "delete keys, or enlarge the node's disk; writes resume when there is room"
         }
         (ErrorKind::Corrupt, _) => {
-            "keep the data directory, and run `norikv doctor`, which names the damage and the way out"
+            "keep the data directory, and run `norikv doctor`, which reports the damage and how to repair it"
         }
         _ => "read the node's log",
     }

@@ -40,7 +40,9 @@ pub fn decode(mut body: Bytes) -> Result<Vec<Item>, String> {
     let mut items = Vec::new();
     while !body.is_empty() {
         let item = take_item(&mut body);
-        items.push(item.ok_or_else(|| format!("item {} of the page is cut", items.len() + 1))?);
+        items.push(
+            item.ok_or_else(|| format!("item {} of the page is truncated", items.len() + 1))?,
+        );
     }
     Ok(items)
 }

@@ -241,7 +241,7 @@ impl StepBody {
             return Ok(Step::Put { key, value, ttl_ms });
         }
         if self.value.is_some() || self.value_b64.is_some() || self.ttl_ms.is_some() {
-            return Err("only a put has a value and a time to live".to_owned());
+            return Err("only a put can have a value or a time to live".to_owned());
         }
         Ok(match self.op {
             StepOp::Delete => Step::Delete { key },

@@ -434,7 +434,7 @@ fn error_body(endpoint: &str, answer: &Answer) -> Result<ErrorBody, Error> {
         return Ok(ErrorBody::refused(ErrorKind::NotFound, "no such key"));
     }
     if upgrade::is_unknown_method(answer) {
-        return Ok(upgrade::too_old(endpoint, "it lacks the method"));
+        return Ok(upgrade::too_old(endpoint, "it does not support the method"));
     }
     serde_json::from_slice(&answer.body)
         .map(|body| upgrade::explain(endpoint, body))

@@ -38,7 +38,7 @@ pub enum Error {
     },
     /// The answer to a read was still arriving when the timeout ended.
     #[error(
-        "the answer did not arrive whole within {}: {last}; ask for less at once, or allow more time",
+        "the answer was still incomplete after {}: {last}; ask for less at once, or allow more time",
         format_seconds(*seconds)
     )]
     TooSlow {

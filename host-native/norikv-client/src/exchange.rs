@@ -55,7 +55,7 @@ impl Timeouts {
 impl Failed {
     /// No answer came within `timeout`.
     pub(crate) fn after(timeout: Duration) -> Self {
-        Self::Lost(format!("nothing within {} ms", timeout.as_millis()))
+        Self::Lost(format!("no response within {} ms", timeout.as_millis()))
     }
 
     pub(crate) fn into_cause(self) -> String {

@@ -113,7 +113,7 @@ impl Link {
     /// # Errors
     /// When the connection ends first.
     pub(crate) async fn rpc(&self, request: Option<wire::Request>) -> Result<wire::Answer, Failed> {
-        let ended = || "the connection has ended".to_owned();
+        let ended = || "the connection was closed".to_owned();
         let (reply, answer) = oneshot::channel();
         let sent = self.queue.send(Queued { request, reply });
         sent.map_err(|_closed| Failed::NotSent(ended()))?;

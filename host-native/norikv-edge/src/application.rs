@@ -62,7 +62,7 @@ pub(crate) fn load(
     match bytes.get(..8) {
         Some(b"\0asm\x01\0\0\0") => {
             bail!(
-                "{file} is a core module; build it with `--target wasm32-wasip2`, or make a component of it with `wasm-tools component new`"
+                "{file} is a core module; build it with `--target wasm32-wasip2`, or convert it to a component with `wasm-tools component new`"
             )
         }
         Some([0, b'a', b's', b'm', ..]) => {}

@@ -165,12 +165,14 @@ fn environment_variable(text: &str) -> Result<(String, String), &'static str> {
         return pair(text);
     }
     let value =
-        std::env::var(text).or(Err("this process has no such variable, or it is not text"))?;
+        std::env::var(text).or(Err("the environment variable is not set, or is not UTF-8"))?;
     Ok((text.to_owned(), value))
 }
 
 fn seconds(text: &str) -> Result<Duration, String> {
-    let seconds = text.parse().map_err(|_bad| "write seconds, such as 30")?;
+    let seconds = text
+        .parse()
+        .map_err(|_bad| "write a number of seconds, such as 30")?;
     let time = Duration::try_from_secs_f64(seconds).map_err(|why| why.to_string())?;
     if time.is_zero() {
         Err("the time must be greater than zero".to_owned())

@@ -43,5 +43,5 @@ pub(crate) async fn run(args: Run) -> Result<ExitCode> {
         },
         Err(_elapsed) => Failure::Time(limits.time),
     };
-    Err(anyhow!("{file} did not end: {failure}"))
+    Err(anyhow!("{file} did not finish: {failure}"))
 }

@@ -49,7 +49,7 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
     let file = args.component.display();
     let handler = Handler::new(pre).map_err(anyhow::Error::from);
     let handler = handler.with_context(|| {
-        format!("{file} answers no HTTP requests; `norikv-edge run` runs commands")
+        format!("{file} does not handle HTTP requests; `norikv-edge run` runs commands")
     })?;
     let (buckets, location) = args.buckets.open()?;
     let server = Arc::new(Server {
@@ -90,7 +90,7 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
         () = next_signal() => false,
     };
     if !is_drained {
-        tracing::warn!("stopping with requests under way");
+        tracing::warn!("stopping with requests in progress");
     }
     Ok(ExitCode::SUCCESS)
 }

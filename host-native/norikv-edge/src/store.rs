@@ -143,7 +143,7 @@ impl From<wasmtime::Error> for StoreError {
 impl From<draft2::Error> for StoreError {
     fn from(error: draft2::Error) -> Self {
         Self::Refused(match error {
-            draft2::Error::NoSuchStore => "there is no store of that name".to_owned(),
+            draft2::Error::NoSuchStore => "no such store".to_owned(),
             draft2::Error::AccessDenied => "access denied".to_owned(),
             draft2::Error::Other(why) => why,
         })

@@ -243,7 +243,7 @@ fn upload_bytes(usage: &Usage) -> usize {
 
 fn budget_exhausted(waited: Duration) -> Failure {
     let why = format!(
-        "earlier reads kept the memory for answers busy for {waited:?}; send fewer reads at once, \
+        "earlier reads held all response memory for {waited:?}; send fewer reads at once, \
          or raise `client_memory_bytes` under [tuning]"
     );
     Failure::refused(ErrorKind::Overloaded, why)

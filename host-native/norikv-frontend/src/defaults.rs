@@ -26,6 +26,6 @@ pub fn consistency(word: Option<&str>) -> Result<Consistency, String> {
     let level = levels.into_iter().find(|level| level.word() == word);
     level.ok_or_else(|| {
         let known = levels.map(Consistency::word).join(", ");
-        format!("consistency {word} is none of {known}")
+        format!("consistency {word} is not one of {known}")
     })
 }

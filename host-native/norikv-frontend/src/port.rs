@@ -128,8 +128,7 @@ async fn check_client(
     if !apis.iter().any(|api| api.is_for_operators(&request)) {
         return next.run(request).await;
     }
-    let why =
-        "this socket serves no operators; use the address of `operators` in the node's norikv.toml";
+    let why = "this socket does not serve operator requests; use the address of `operators` in the node's norikv.toml";
     let refused = reply::refused(ErrorKind::Forbidden, why);
     match error_format(&apis, request.headers()) {
         Some(format) => reformat(refused, format).await,

@@ -39,7 +39,7 @@ pub trait Service: Send + Sync + 'static {
         _caller: &Caller,
         _timeout: Duration,
     ) -> impl Future<Output = Result<HealthBody, Failure>> + Send {
-        let why = "this server does not gather the health of a cluster";
+        let why = "this server does not report cluster health";
         async move { Err(Failure::refused(ErrorKind::NotFound, why)) }
     }
 

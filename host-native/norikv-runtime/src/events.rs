@@ -81,8 +81,8 @@ const DISMISSED: &str = "was removed from the cluster: stop it, and remove its d
 const CLOCK_OUTVOTED: &str = "this node's clock disagrees with the other nodes, so it uses their \
     time: synchronise all clocks with NTP";
 /// Logged when two sides of a cluster went on without each other.
-const SPLIT: &str = "have each removed the other, and both sides may take writes: stop the nodes of \
-    one side for good";
+const SPLIT: &str = "have each removed the other, and both sides may take writes: stop the nodes \
+    of one side permanently";
 /// Logged when a replica's storage has gone back in time.
 const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, as on an old copy of \
     the disk; its leader replaces it, so stop no other node until this one is ready";
@@ -91,4 +91,4 @@ const DISK_STALLED: &str = "the disk is stalled: a call has not returned for sec
     hung, `norikv doctor` says whether to stop this node";
 /// Logged when the storage meets damage.
 const STORAGE_DAMAGED: &str = "a table is damaged, so this node lets its peers lead and fetches the \
-    groups from them; `norikv doctor` says if that needs help";
+    groups from them; `norikv doctor` says whether you need to act";

@@ -84,7 +84,7 @@ impl RuntimeHandle {
                 .shared
                 .failure()
                 .unwrap_or_else(|| "it is shutting down".to_owned());
-            let message = format!("{} does not serve: {why}", inner.id);
+            let message = format!("{} is unavailable: {why}", inner.id);
             Failure::new(ErrorKind::Internal, applied, message)
         };
         if inner.closing.load(Ordering::Acquire) {
@@ -93,7 +93,7 @@ impl RuntimeHandle {
         let before = inner.calls.fetch_add(1, Ordering::AcqRel);
         let _guard = CallGuard(&inner.calls);
         if before >= inner.calls_max {
-            let message = format!("{before} calls are under way at {}", inner.id);
+            let message = format!("too many calls ({before}) are in progress on {}", inner.id);
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
         let (reply, answer) = oneshot::channel();

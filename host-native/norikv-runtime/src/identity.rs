@@ -118,8 +118,8 @@ impl Identity {
         if self.directory.standing == FoundingRole::Joined {
             return Ok(());
         }
-        let (stored, configured) = ("with the cluster", "in place of a lost one");
-        foreign(directory, "directory made", stored, configured)
+        let (stored, configured) = ("a founding member", "a replacement for a lost node");
+        foreign(directory, "origin", stored, configured)
     }
 
     /// Whether the directory is this node's.

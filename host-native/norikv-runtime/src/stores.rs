@@ -185,7 +185,7 @@ impl Stores {
         }
         if report.uncertain_bytes > 0 {
             let bytes = report.uncertain_bytes;
-            tracing::warn!(bytes, path = %path.display(), "a torn tail of the log was cut");
+            tracing::warn!(bytes, path = %path.display(), "truncated a torn tail of the log");
         }
         Ok(wal)
     }
@@ -288,7 +288,7 @@ fn make_private_if_new(path: &Path) {
     let is_new = path.read_dir().is_ok_and(|mut all| all.next().is_none());
     // A mount point may belong to another user, and some file systems have no modes.
     if is_new && let Err(error) = fs::set_permissions(path, Permissions::from_mode(0o700)) {
-        tracing::warn!(path = %path.display(), %error, "cannot close the directory to other users");
+        tracing::warn!(path = %path.display(), %error, "cannot make the directory private");
     }
 }
 

@@ -103,7 +103,7 @@ async fn execute_one<S: Service>(node: &Guarded<S>, operation: Operation) -> Out
         }
         Some(operation::Request::Scan(scan)) => ask(node, scan, timeout, Answer::Scan).await,
         None => {
-            let why = "the operation has no request that this version knows";
+            let why = "the operation is empty, or this version does not support it";
             let failure = Failure::refused(ErrorKind::Invalid, why);
             Answer::Error(errors::message(&failure))
         }

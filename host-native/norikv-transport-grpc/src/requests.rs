@@ -53,7 +53,7 @@ pub(crate) async fn ask<S: Service, A: UnaryRequest>(
 
 pub(crate) fn put(request: PutRequest) -> Result<Call, String> {
     let expect = match (request.if_match, request.if_absent) {
-        (Some(_), true) => return Err("if_match and if_absent exclude each other".to_owned()),
+        (Some(_), true) => return Err("if_match and if_absent are mutually exclusive".to_owned()),
         (None, true) => Expect::Absent,
         (version, false) => expect(version),
     };

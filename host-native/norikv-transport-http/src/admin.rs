@@ -133,9 +133,9 @@ async fn parse<B: DeserializeOwned>(
     group: Group,
     request: Request,
 ) -> Result<(GroupId, B, Duration), String> {
-    let Path(group) = group.map_err(|why| format!("a group is a number: {why}"))?;
+    let Path(group) = group.map_err(|why| format!("the group must be a number: {why}"))?;
     let number = group.parse::<u32>();
-    let group = number.map_err(|_bad| format!("a group is a number, not {group:?}"))?;
+    let group = number.map_err(|_bad| format!("the group must be a number, not {group:?}"))?;
     let (body, timeout) = body(request).await?;
     Ok((GroupId(group), body, timeout))
 }
@@ -146,9 +146,9 @@ async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), St
     preconditions::refuse(&head.headers)?;
     let query = Query::parse(head.uri.query(), &["timeout_ms"])?;
     let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
-    let body = body.map_err(|why| format!("the body did not arrive whole: {why}"))?;
-    let body =
-        serde_json::from_slice(&body.to_bytes()).map_err(|why| format!("the body: {why}"))?;
+    let body = body.map_err(|why| format!("the body is incomplete: {why}"))?;
+    let body = serde_json::from_slice(&body.to_bytes())
+        .map_err(|why| format!("the body is invalid: {why}"))?;
     Ok((body, query.timeout()))
 }
 

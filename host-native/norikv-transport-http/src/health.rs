@@ -52,14 +52,14 @@ pub(crate) async fn may_stop<S: Service>(
     uri: Uri,
 ) -> Response<Body> {
     let Ok(Path(node)) = node else {
-        return reply::refused(ErrorKind::Invalid, "a node is a number");
+        return reply::refused(ErrorKind::Invalid, "the node must be a number");
     };
     let health = match gather(&service, &uri).await {
         Ok(health) => health,
         Err(failure) => return reply::of_result(Err(failure)),
     };
     let Some(verdict) = health.stops.into_iter().find(|own| own.node == node) else {
-        let why = format!("node {node} is no member of this cluster");
+        let why = format!("node {node} is not a member of this cluster");
         return reply::refused(ErrorKind::Invalid, why);
     };
     if verdict.may_stop {
@@ -73,7 +73,7 @@ pub(crate) async fn may_stop<S: Service>(
             next,
         )
     } else {
-        let next = "ask again when the other nodes have caught up";
+        let next = "try again when the other nodes have caught up";
         (StatusCode::SERVICE_UNAVAILABLE, ErrorKind::NoLeader, next)
     };
     let mut body = ErrorBody::refused(kind, verdict.reason);

@@ -141,7 +141,7 @@ pub(crate) async fn write<S: Service>(
     while conditions.is_matched(actual) && !conditions.fails_if_none_match(actual) {
         let left = deadline.saturating_duration_since(Instant::now());
         if left.is_zero() {
-            let why = "others kept writing to the key";
+            let why = "other clients kept changing the key";
             return Err(Failure::refused(ErrorKind::TimedOut, why));
         }
         let write = expecting(&write, actual.map_or(Expect::Absent, Expect::Version));

@@ -108,7 +108,7 @@ async fn parse_deletion(request: Request) -> Result<(RangeWalk, Deletion), Refus
     deletion.idempotency = idempotency(&head.headers)?;
     let walk = walk(&query).map_err(invalid)?;
     if query.starts_at_empty_key() && !deletion.all && !deletion.dry_run {
-        let why = "`from` is empty, so this would delete every key from the lowest on; \
+        let why = "`from` is empty, so this would delete every key, starting at the first; \
                    give a key or a prefix, or confirm with all=true";
         return Err(invalid(why.to_owned()));
     }

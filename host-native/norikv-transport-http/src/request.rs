@@ -26,7 +26,7 @@ pub(crate) fn key(uri: &Uri, prefix: &str, query: &Query) -> Result<Bytes, Refus
         )),
         ("", Some(key)) => Ok(key),
         (_, Some(_)) => Err(invalid(
-            "there is a key in the path and one in the query".to_owned(),
+            "both the path and the query have a key; give only one".to_owned(),
         )),
         (path, None) => path::decode(path).map_err(invalid),
     }
@@ -72,7 +72,7 @@ pub(crate) async fn read_body(body: Body) -> Result<Bytes, Refused> {
                 let response = reply::of_result(Err(failure));
                 Box::new(reply::with_status(response, StatusCode::REQUEST_TIMEOUT))
             } else {
-                invalid(format!("the body did not arrive whole: {why}"))
+                invalid(format!("the body is incomplete: {why}"))
             }
         })
 }

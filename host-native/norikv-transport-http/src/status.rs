@@ -28,7 +28,7 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
         Some(status) if status.halted => reply::with_status(
             reply::refused(
                 ErrorKind::Internal,
-                "the disk failed; this node answers nothing",
+                "the disk failed; this node no longer serves requests",
             ),
             StatusCode::SERVICE_UNAVAILABLE,
         ),
@@ -36,13 +36,13 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
         Some(status) if status.disk_stall.is_some() => stalled(),
         Some(status) if any_in_doubt(&status) => reply::refused(
             ErrorKind::NoLeader,
-            "votes of this node may be lost because its log is damaged or an old copy; it counts \
-             again once its replicas are replaced by leaders that a majority of the other replicas \
-             follows",
+            "this node's votes may be lost because its log is damaged or an old copy; it votes \
+             again once the leaders have replaced its replicas, which needs a majority of the \
+             other replicas",
         ),
         Some(_) if *service.access() == KnownAccess::Unknown => reply::refused(
             ErrorKind::NoLeader,
-            "this node waits for its peers to found the cluster or to send its map; \
+            "this node is waiting for its peers to found the cluster or to send its map; \
              start them, and see this node's log for those that it cannot reach",
         ),
         Some(status) if lacks_votes(&status) => reply::refused(

@@ -49,7 +49,7 @@ fn config(words: &[Bytes]) -> Result<Reply, Reply> {
     let (what, patterns) = words.split_first().ok_or(Reply::Null)?;
     if !what.eq_ignore_ascii_case(b"get") {
         return Err(Reply::error(
-            "only CONFIG GET is served; a node reads its norikv.toml",
+            "only CONFIG GET is supported; a node reads its norikv.toml",
         ));
     }
     let bytes: usize = patterns.iter().map(|pattern| pattern.len() + 1).sum();

@@ -80,7 +80,7 @@ async fn execute<S: Service>(
                 continue;
             }
             if decoder.is_within_request() {
-                let why = "Protocol error: the request did not arrive whole";
+                let why = "Protocol error: the request is incomplete";
                 outbox.send(session.encoded(&Reply::error(why)));
             }
             return Ok(());

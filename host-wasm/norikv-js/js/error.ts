@@ -51,7 +51,7 @@ export function toText(thrown: unknown): string {
 
 /** The runtime cannot keep a durable store. */
 export const onlyInMemory = (why: string) =>
-  new NoriError("UNSUPPORTED", `${why}; { memory: true } works without`);
+  new NoriError("UNSUPPORTED", `${why}; { memory: true } still works`);
 
 export const isQuota = (thrown: unknown) => toError(thrown).code === "QUOTA";
 

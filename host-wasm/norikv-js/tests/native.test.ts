@@ -74,7 +74,7 @@ for (const [name, holder] of Object.entries({ Rust: RUST, Node: NODE, Deno: DENO
         if (removesLock) rmSync(join(path, "lock"));
         await assert.rejects(open(path), { code: "LOCKED" });
         assert.match(run(RUST, path).stderr, /Fenced/);
-        assert.match(run(DENO, path).stderr, /is open already/);
+        assert.match(run(DENO, path).stderr, /is already open/);
       }
     } finally {
       await kill(child);

@@ -184,7 +184,7 @@ impl Client {
                     Err(AttemptError::Refused(Box::new(body)))
                 }
                 answer => A::of_stream(answer)
-                    .ok_or_else(|| malformed("an answer to another request".to_owned())),
+                    .ok_or_else(|| malformed("the answer belongs to another request".to_owned())),
             }
         };
         let failed = tokio::select! {

@@ -73,7 +73,7 @@ fn open_directory(path: &Path, options: Options) -> Result<Lsm, Error> {
 fn device(path: &Path) -> Result<ExtentStore> {
     let device = FileDevice::open(path).map_err(|error| match error.kind {
         IoErrorKind::NotFound => anyhow::anyhow!(
-            "there is no such file; make one that is as long as the store may become: fallocate -l 1G {}",
+            "there is no such file; create one with the store's maximum size: fallocate -l 1G {}",
             path.display()
         ),
         IoErrorKind::Fenced => anyhow::anyhow!(IN_USE),
@@ -89,7 +89,7 @@ fn device(path: &Path) -> Result<ExtentStore> {
         Err(error) if error.kind == IoErrorKind::NotFound => {
             ensure!(
                 is_empty(&*device)?,
-                "there is something else in it; a store is made only where the first MiB is zero"
+                "it holds other data; a store is created only if the first MiB is all zeros"
             );
             Ok(ExtentStore::format(device)?)
         }

@@ -29,12 +29,12 @@ pub(super) fn complete<B>(
     };
     let mut hosts = headers.get_all(HOST).iter().map(HeaderValue::as_bytes);
     let (host, None) = (hosts.next().map(authority).transpose()?, hosts.next()) else {
-        return Err("a request has one Host header\n");
+        return Err("a request must have one Host header\n");
     };
     let in_target = request.uri().authority().map(|it| it.as_str().as_bytes());
     let host = match forwarded("x-forwarded-host").or(in_target) {
         Some(text) => authority(text)?,
-        None => host.ok_or("a request names its host\n")?,
+        None => host.ok_or("a request must name its host\n")?,
     };
     let path = request.uri().path_and_query();
     let path = path
@@ -62,7 +62,7 @@ pub(super) fn complete<B>(
 
 fn authority(text: &[u8]) -> Result<Authority, &'static str> {
     let authority = Authority::try_from(text).ok().filter(is_host_and_port);
-    authority.ok_or("the host of a request is a name or an address, with an optional port\n")
+    authority.ok_or("the host of a request must be a name or an address, with an optional port\n")
 }
 
 /// The last item of a header's list. The nearest proxy has added it; a client may have sent the others.
@@ -73,4 +73,4 @@ fn last_of<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a [u8]> {
         .map(<[u8]>::trim_ascii)
 }
 
-const BAD_TARGET: &str = "the target of a request is a path\n";
+const BAD_TARGET: &str = "the target of a request must be a path\n";

@@ -125,7 +125,7 @@ fn startup_errors_explain_their_cause() {
         ),
         (
             &["run", &command, "--device", &path("photo")],
-            "something else in it",
+            "holds other data",
         ),
         (
             &["run", &command, "--cluster", "127.0.0.1"],

@@ -186,7 +186,7 @@ fn shutdown_does_not_wait_for_ever_and_the_log_has_no_query() {
     stalled.write_all(b"GET / HTTP/1.1\r\nHo").unwrap();
     raw(&server, "/trap-in-body?secret", "1.1", "host: a\r\n");
     let log = server.stop();
-    assert!(log.contains("stopping with requests under way"), "{log}");
+    assert!(log.contains("stopping with requests in progress"), "{log}");
     assert!(
         log.contains("GET /trap-in-body: the application failed"),
         "{log}"

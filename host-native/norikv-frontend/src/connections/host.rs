@@ -18,7 +18,7 @@ pub(super) fn refusal<B>(request: &mut Request<B>) -> Option<Response<Body>> {
     if let (Version::HTTP_2, Some(Ok(authority))) = (request.version(), authority) {
         let also = request.headers_mut().insert(HOST, authority.clone());
         if also.is_some_and(|also| also != authority) {
-            let why = "the Host header is not the request's :authority";
+            let why = "the Host header does not match the request's :authority";
             return Some(reply::refused(ErrorKind::Invalid, why));
         }
     }
@@ -26,6 +26,6 @@ pub(super) fn refusal<B>(request: &mut Request<B>) -> Option<Response<Body>> {
     if count == 1 || count == 0 && request.version() == Version::HTTP_10 {
         return None;
     }
-    let why = format!("a request has one Host header, not {count}");
+    let why = format!("a request must have one Host header, not {count}");
     Some(reply::refused(ErrorKind::Invalid, why))
 }

@@ -167,7 +167,7 @@ fn founder_directory_is_refused_as_a_replacement() {
     Identity::settle(folder.path(), &config(), &founder()).expect("written");
     let error = claim(folder.path(), &replacement).expect_err("it has promised things");
     assert!(
-        error.to_string().contains("in place of a lost one"),
+        error.to_string().contains("a replacement for a lost node"),
         "{error}"
     );
 }

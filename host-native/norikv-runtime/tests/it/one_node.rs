@@ -122,7 +122,7 @@ async fn calls_after_shutdown_fail_as_not_applied() {
         (ErrorKind::Internal, Applied::No)
     );
     assert!(
-        failure.message.contains("node 1 does not serve"),
+        failure.message.contains("node 1 is unavailable"),
         "{failure}"
     );
     assert_eq!(handle.node_status().await, None);

@@ -122,7 +122,7 @@ fn node_with_a_lost_disk_votes_again_after_replacement() {
         .unwrap();
     assert!(!refused.status.success(), "it has data: {refused:?}");
     assert!(
-        output_text(&refused).contains("in place of a lost one"),
+        output_text(&refused).contains("a replacement for a lost node"),
         "{refused:?}"
     );
     fs::remove_dir_all(lost.folder.join("store")).unwrap();

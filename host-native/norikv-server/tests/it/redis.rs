@@ -177,7 +177,7 @@ fn malformed_request_is_refused_and_the_node_keeps_serving() {
         ),
         (
             b"*2\r\n$3\r\nGET\r\n",
-            "-ERR Protocol error: the request did not arrive whole",
+            "-ERR Protocol error: the request is incomplete",
         ),
     ] {
         let mut stream = connect(&address);

@@ -40,7 +40,7 @@ async fn idle_connection_of_an_admitted_client_stays_open() {
 async fn idle_connection_is_closed_without_admission_or_within_a_request() {
     for (store, sent, expected) in [
         (Store::default(), "PING\r\n", "access rules"),
-        (Store::open(), "PING\r\nGET", "did not arrive whole"),
+        (Store::open(), "PING\r\nGET", "the request is incomplete"),
     ] {
         let mut stream = connect(store, &Budget::default(), SOON);
         stream.write_all(sent.as_bytes()).await.unwrap();

@@ -73,7 +73,7 @@ export class Keyspace {
   async batch(operations: readonly Operation[], options?: WriteOptions): Promise<void> {
     checkNames(options, ["sync"]);
     const given: unknown = operations;
-    if (!Array.isArray(given)) throw invalid("a batch is an array of operations");
+    if (!Array.isArray(given)) throw invalid("a batch must be an array of operations");
     const types = Array.from(given as (Operation | undefined)[], (operation) => operation?.type);
     const wrong = types.findIndex((type) => type !== "put" && type !== "delete");
     if (wrong >= 0) throw invalid(`operation ${wrong} needs the type "put" or "delete"`);

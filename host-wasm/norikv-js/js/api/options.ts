@@ -89,11 +89,11 @@ export function checkTtl(ttlMs: number | undefined): number | undefined {
 export function checkLimit(limit = Infinity): number {
   if (limit === Infinity || (Number.isInteger(limit) && limit >= 0))
     return Math.min(limit, Number.MAX_SAFE_INTEGER);
-  throw invalid("limit must be a whole number from 0");
+  throw invalid("limit must be a non-negative integer");
 }
 
 export function checkName(name: unknown, what: string, bytesMax: number): string {
   const isText = typeof name === "string" && name.isWellFormed() && !name.includes("\0");
   if (isText && name !== "" && toBytes(name, what).length <= bytesMax) return name;
-  throw invalid(`the name of ${what} is a string of 1 to ${bytesMax} bytes, without NUL`);
+  throw invalid(`the name of ${what} must be a string of 1 to ${bytesMax} bytes, without NUL`);
 }

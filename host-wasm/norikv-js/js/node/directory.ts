@@ -39,7 +39,7 @@ export class Directory implements Files {
     } finally {
       if (!lock) directory?.unlock();
     }
-    const why = `${this.path} is open already, in this process or in another one`;
+    const why = `${this.path} is already open, in this process or another`;
     if (!directory || !lock) throw new NoriError("LOCKED", why);
     [this.#directory, this.#lock] = [directory, lock];
   }
