@@ -66,13 +66,13 @@ impl<'a> Listen<'a> {
         // The other nodes have this node's peer address in their own files.
         let also = match (*field, advertised) {
             ("quic", false) => " and in the other nodes' files",
-            ("quic", true) => ", there under [advertise] too, and in the other nodes' files",
+            ("quic", true) => ", under [advertise] too, and in the other nodes' files",
             (_, false) => "",
-            (_, true) => ", there under [advertise] too",
+            (_, true) => ", under [advertise] too",
         };
         match why.kind() {
             ErrorKind::AddrInUse => format!(
-                "node {node}: its {field} port {address} is taken; stop the program that has it, or change `{field}` in {file}{also}"
+                "node {node}: its {field} port {address} is taken; stop the program that uses it, or change `{field}` in {file}{also}"
             ),
             // The advertised address may be correct, so do not suggest changing it.
             ErrorKind::AddrNotAvailable if *advertised => format!(

@@ -80,7 +80,7 @@ impl Catalog {
                 let (store, name) = (store.name(), names::manifest(number));
                 self.add(
                     number,
-                    Err(anyhow!("{store} lists {name}, but does not find it")),
+                    Err(anyhow!("{store} lists {name}, but cannot find it")),
                 );
             }
         }

@@ -44,12 +44,12 @@ fn remedy(error: &anyhow::Error, text: &str) -> &'static str {
     use io::ErrorKind::{PermissionDenied, QuotaExceeded, StorageFull};
     let io = error.chain().find_map(|it| it.downcast_ref::<io::Error>());
     match (element(text, "Code"), io.map(io::Error::kind)) {
-        (Some("NoSuchBucket"), _) => "; make the bucket first",
+        (Some("NoSuchBucket"), _) => "; create the bucket first",
         (Some("AuthorizationHeaderMalformed"), _) => "; check AWS_REGION and AWS_ACCESS_KEY_ID",
         (Some("RequestTimeTooSkewed"), _) => "; set this machine's clock",
         (_, Some(PermissionDenied)) => "; run the command as the owner of the backups",
         (_, Some(StorageFull | QuotaExceeded)) => {
-            "; the disk is full: free some of it, for instance with `norikv backup prune`"
+            "; the disk is full: free some space, for instance with `norikv backup prune`"
         }
         _ if text.contains("403 Forbidden") || text.contains("401 Unauthorized") => {
             "; check that the keys are right, and may read and write there"

@@ -28,7 +28,7 @@ impl<'a> Location<'a> {
                 let is_allowed = |it: char| it.is_ascii_alphanumeric() || ".-_:".contains(it);
                 ensure!(
                     name.starts_with(char::is_alphanumeric) && name.chars().all(is_allowed),
-                    "{name:?} is not a bucket's name, which has letters, digits, dots and hyphens; write s3://BUCKET/FOLDER"
+                    "{name:?} is not a bucket name, which may have only letters, digits, dots and hyphens; write s3://BUCKET/FOLDER"
                 );
                 ensure!(
                     rest.len() <= BYTES_MAX,

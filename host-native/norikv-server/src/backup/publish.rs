@@ -53,7 +53,7 @@ pub(super) async fn publish(
         }
     }
     bail!(
-        "{} refuses every new manifest; it must support `If-None-Match: *`, and other backups must leave a pause",
+        "{} refuses every new manifest; it must support `If-None-Match: *`, and other backups must not run back to back",
         store.name()
     )
 }

@@ -134,7 +134,7 @@ async fn choose(client: &Client, catalog: &Catalog, request: &Request) -> Result
     let begin = highest.index.saturating_add(INDEX_MARGIN - 1);
     ensure!(
         *cluster == own || is_above(client, request.keys.prefix(), begin).await?,
-        "the backups are of another cluster than this one, {own}; add `--cluster {cluster}` to use them"
+        "the backups belong to another cluster (this one is {own}); add `--cluster {cluster}` to use them"
     );
     Ok(number)
 }

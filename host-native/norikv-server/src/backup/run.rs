@@ -137,7 +137,7 @@ fn decode(compressed: &[u8], keys: u64) -> Result<Vec<Change>> {
     );
     ensure!(
         changes.is_sorted_by(|a, b| a.key < b.key),
-        "its keys do not ascend"
+        "its keys are not sorted"
     );
     Ok(changes)
 }

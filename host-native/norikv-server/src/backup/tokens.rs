@@ -31,7 +31,7 @@ pub(super) async fn fetch(client: &Client) -> Result<Vec<HashedTokenBody>, Strin
         Ok(Err(Error::Refused(body)))
             if matches!(body.code, ErrorKind::Invalid | ErrorKind::NotFound) =>
         {
-            Err("the node's release does not give them out; upgrade it".to_owned())
+            Err("the node's release cannot export them; upgrade it".to_owned())
         }
         Ok(Err(Error::Refused(body))) => Err(body.message),
         Ok(Err(why)) => Err(why.to_string()),

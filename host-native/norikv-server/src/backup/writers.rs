@@ -231,7 +231,7 @@ async fn write_single(client: Client, record: Record, conflict: Conflict) -> Res
                 Some((existing, version)) if existing == *value => version,
                 _ if conflict == Conflict::Skip => return Ok(1),
                 _ => bail!(
-                    "somebody else writes to this cluster; restore the backup before clients use it"
+                    "another client is writing to this cluster; restore the backup before clients use it"
                 ),
             }
         }

@@ -24,7 +24,7 @@ pub(super) async fn run(client: &Client, only: Option<u64>, output: Output) -> R
         nodes.retain(|member, _| *member == node);
         ensure!(
             !nodes.is_empty(),
-            "node {node} is no member of this cluster; `norikv cluster status` lists the members"
+            "node {node} is not a member of this cluster; `norikv cluster status` lists the members"
         );
     }
     let mut code = ExitCode::SUCCESS;
@@ -41,7 +41,7 @@ pub(super) async fn run(client: &Client, only: Option<u64>, output: Output) -> R
             }
             (Err(error), _) => {
                 output::note(format!(
-                    "node {node} is not compacted: {}",
+                    "node {node} was not compacted: {}",
                     output::sentence(&error)
                 ));
                 code = ExitCode::FAILURE;
@@ -102,7 +102,7 @@ async fn follow(client: &Client, bar: &ProgressBar) -> Result<CompactionBody> {
         match progress.state {
             CompactionState::Done => return Ok(progress),
             CompactionState::Running => {}
-            _ => bail!("it has restarted meanwhile; run the command again"),
+            _ => bail!("it restarted during the compaction; run the command again"),
         }
         if progress.remaining_bytes != remaining {
             (remaining, advanced_at) = (progress.remaining_bytes, Instant::now());

@@ -186,7 +186,7 @@ fn lock(data_dir: &Path) -> Result<File> {
     match fs4::FileExt::try_lock(&file) {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => bail!(
-            "another `norikv dev` runs on {}; stop it, or choose another folder with --data-dir",
+            "another `norikv dev` is running on {}; stop it, or choose another folder with --data-dir",
             data_dir.display()
         ),
         Err(TryLockError::Error(why)) => {

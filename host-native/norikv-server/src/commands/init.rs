@@ -52,7 +52,7 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     }
     output::line(table.to_string())?;
     output::line(format!(
-        "Copy each folder to its machine and start the nodes; the cluster forms once all of them run. Keep {}, which invites further nodes, and {}, which allows you everything; neither leaves this machine",
+        "Copy each folder to its machine and start the nodes; the cluster forms once all of them run. Keep {}, which invites further nodes, and {}, which grants full access; neither should leave this machine",
         shell::path(&out.join(folders::AUTHORITY)),
         shell::path(&out.join(token::FILE_NAME))
     ))?;

@@ -56,14 +56,14 @@ fn open(file: &InspectFile, kind: ObjectKind) -> Result<(Arc<dyn BlockStore>, Ob
     let name = path.file_name().and_then(|name| name.to_str());
     let Some(id) = name.and_then(ObjectId::parse) else {
         bail!(
-            "{}: a file of a store is named like {}; give it back the name that it had, which is part of its checksums",
+            "{}: a store's files have names like {}; restore its original name, which is part of its checksums",
             path.display(),
             ObjectId { kind, number: 12 }
         );
     };
     ensure!(
         id.kind == kind,
-        "{}: this is no .{} file",
+        "{}: this is not a .{} file",
         path.display(),
         kind.word()
     );

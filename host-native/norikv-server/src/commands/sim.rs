@@ -45,14 +45,16 @@ pub(super) fn run(args: &Sim, output: Output) -> Result<ExitCode> {
     }
     if let Some(path) = &args.trace {
         let Some(config) = swarm.only_seed().and_then(|seed| case.config(seed)) else {
-            output::note("no promise was broken, so no trace was written");
+            output::note("no invariant was violated, so no trace was written");
             return Ok(ExitCode::SUCCESS);
         };
         record(&case, &config, path)?;
     }
-    for (asked, what) in [(args.minimise, "make small"), (args.svg.is_some(), "draw")] {
+    for (asked, what) in [(args.minimise, "minimise"), (args.svg.is_some(), "draw")] {
         if asked {
-            output::note(format!("no promise was broken: there is nothing to {what}"));
+            output::note(format!(
+                "no invariant was violated: there is nothing to {what}"
+            ));
         }
     }
     Ok(ExitCode::SUCCESS)

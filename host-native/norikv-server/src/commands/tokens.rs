@@ -48,7 +48,7 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
     if matches!(args.scope, ScopeArg::Monitor) {
         ensure!(
             body.prefixes.is_empty(),
-            "a monitor token reads no keys; leave --prefix out"
+            "a monitor token cannot read keys; leave --prefix out"
         );
         ensure!(
             client.map().await?.version >= NarrowScope::CLUSTER_VERSION_MIN,
@@ -74,7 +74,7 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
         ));
         if map.access.mode == AccessMode::Off {
             output::note(
-                "the cluster asks for no tokens yet; `norikv cluster set access optional` enables them",
+                "the cluster does not check tokens yet; `norikv cluster set access optional` enables them",
             );
         }
     }
@@ -98,7 +98,7 @@ fn list(access: &AccessBody, output: Output) -> Result<()> {
     let AccessBody { mode, tokens } = access;
     if *mode != AccessMode::Required {
         output::note(
-            "a client without a token may do everything; `norikv cluster set access required` ends that",
+            "a client without a token has full access; `norikv cluster set access required` changes that",
         );
     }
     if output == Output::Json {

@@ -71,12 +71,13 @@ impl Checkpoint {
             counts: Counts::default(),
         };
         let Some(identity) = identity else {
-            observer.note("this input can be read only once: if the import is interrupted, it has to begin anew");
+            observer.note("this input can be read only once: if the import is interrupted, it has to start over");
             return Ok(checkpoint);
         };
         if identity.lock.is_none() {
-            observer
-                .note("another import of this file is under way, so this one keeps no progress");
+            observer.note(
+                "another import of this file is running, so this one does not save its progress",
+            );
             return Ok(checkpoint);
         }
         let candidate_paths = candidate_paths(file, identity);
@@ -87,12 +88,12 @@ impl Checkpoint {
         if let Some((path, text)) = left {
             match checkpoint.take_over(identity, &text) {
                 Ok(line) => observer.note(&format!(
-                    "going on in line {line}, where an import was interrupted; \
-                     to begin anew, delete {}",
+                    "resuming at line {line}, where an import was interrupted; to start over, \
+                     delete {}",
                     path.display()
                 )),
                 Err(why) => observer.note(&format!(
-                    "beginning anew: {} is left over from an interrupted import, and {why}",
+                    "starting over: {} is left over from an interrupted import, and {why}",
                     path.display()
                 )),
             }
@@ -109,7 +110,7 @@ impl Checkpoint {
         }
         if let Some(why) = refused {
             observer.note(&format!(
-                "no progress can be kept ({why}): if the import is interrupted, it has to begin anew"
+                "progress cannot be saved ({why}): if the import is interrupted, it has to start over"
             ));
         }
         Ok(checkpoint)
@@ -161,7 +162,7 @@ impl Checkpoint {
         };
         if let Err(why) = self.write(path, identity.hash) {
             observer.note(&format!(
-                "the progress can no longer be kept ({}: {why})",
+                "progress can no longer be saved ({}: {why})",
                 path.display()
             ));
             self.remove();

@@ -27,7 +27,7 @@ impl Omissions {
                 continue;
             }
             messages.push(if self.fields.len() > FIELDS_MAX {
-                format!("line {line}: more fields are ignored, and not named")
+                format!("line {line}: further ignored fields are not listed")
             } else {
                 format!("line {line}: the field `{field}` is ignored, here and in later records")
             });

@@ -27,7 +27,7 @@ pub(super) fn write(
     let Ok(field) = key_of(&record.value, name) else {
         let shown = output::text(&record.key);
         return Err(format!(
-            "the value of {shown} is no JSON object with a field {name}; \
+            "the value of {shown} is not a JSON object with a field {name}; \
              export without --key, or as tsv"
         ));
     };

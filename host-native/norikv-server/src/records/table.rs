@@ -83,14 +83,14 @@ impl Table {
         let (has, named) = (cells.len(), self.names.len());
         if has < named && !self.fill_rows {
             return Err(format!(
-                "the row has {has} fields and the header {named}; \
-                 with --fill-rows the missing ones are empty"
+                "the row has {has} fields, but the header has {named}; with --fill-rows the \
+                 missing ones are empty"
             ));
         }
         if cells.iter().skip(named).any(|cell| !cell.is_empty()) {
             return Err(format!(
-                "the row has {has} fields and the header {named}; \
-                 a field with a separator in it needs quotes"
+                "the row has {has} fields, but the header has {named}; a field with a separator \
+                 in it needs quotes"
             ));
         }
         cells.resize(named, Cell::new());
@@ -98,7 +98,7 @@ impl Table {
             .position(|(name, cell)| name.is_empty() && !cell.is_empty());
         match unnamed {
             Some(column) => Err(format!(
-                "column {} has no name in the header, and here it is not empty",
+                "column {} has no name in the header, but has a value in this row",
                 column + 1
             )),
             None => Ok(()),

@@ -53,7 +53,7 @@ impl Plan {
         let plan = RecoveryPlan::new(&lost, &views, &map_replicas).map_err(|empty| {
             let nodes = empty.nodes.iter().map(|node| node.0).collect();
             anyhow!(
-                "{} would still have no majority, because the data of {} is lost too; stop {1} for good, and repeat this with --gone {}",
+                "{} would still have no majority, because the data of {} is lost too; stop {1} permanently, and repeat this with --gone {}",
                 name_groups(empty.groups),
                 format_nodes(&nodes),
                 numbers(&(gone | &nodes), ",")
@@ -98,7 +98,7 @@ impl fmt::Display for Plan {
             f,
             "{count} of {all} groups lost the majority of their replicas with {gone}. In each group, the survivor with the newest log takes over:\n"
         )?;
-        let mut table = output::table(["GROUP", "GOES ON AT", "LAST ENTRY", "FOLLOWED BY"]);
+        let mut table = output::table(["GROUP", "NEW LEADER", "LAST ENTRY", "FOLLOWED BY"]);
         for loss in &self.losses {
             let name = match loss.group {
                 group if group == GroupId::MAP.0 => "map".to_owned(),

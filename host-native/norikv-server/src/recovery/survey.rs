@@ -50,7 +50,7 @@ impl Survey {
         // Each answer may name members that were not known before.
         while let Some(node) = survey.next_to_ask(gone) {
             let address = survey.addresses.get(&node).with_context(|| {
-                format!("it is not known where node {node} serves clients; name it with --endpoint")
+                format!("the client address of node {node} is not known; name it with --endpoint")
             })?;
             let view = client.status_of(address).await.with_context(|| {
                 format!(
@@ -123,14 +123,14 @@ impl Survey {
                 && view.node == *node
             {
                 bail!(
-                    "node {node} answers at {address}, so it is not lost; leave it out of --gone, or stop it for good"
+                    "node {node} answers at {address}, so it is not lost; leave it out of --gone, or stop it permanently"
                 );
             }
             for view in self.views.values() {
                 let mut members = view.members.iter();
                 if members.any(|member| member.node == *node && member.state == "alive") {
                     bail!(
-                        "node {node} answered node {} a moment ago; if it never comes back, ask again in half a minute",
+                        "node {node} answered node {} a moment ago; if it never comes back, try again in 30 s",
                         view.node
                     );
                 }
@@ -175,7 +175,7 @@ impl Survey {
                 Err(error) => return Err(error.into()),
             }
         }
-        let why = refused.map_or_else(|| "nobody holds it".to_owned(), |why| why.to_string());
+        let why = refused.map_or_else(|| "no node holds it".to_owned(), |why| why.to_string());
         bail!("{} was not recovered: {why}", name_groups([loss.group]))
     }
 }

@@ -211,8 +211,14 @@ fn invalid_path_or_open_store_is_refused_with_the_reason() {
     let other = empty.path().join("notes.txt");
     fs::write(&other, "hello").unwrap();
     let (code, shown) = run(&["inspect", "sst", text(&other)]);
-    assert!(code == Some(1) && shown.contains("named like"), "{shown}");
+    assert!(
+        code == Some(1) && shown.contains("have names like"),
+        "{shown}"
+    );
     let table = files(dir.path(), "sst").remove(0);
     let (code, shown) = run(&["inspect", "manifest", text(&table)]);
-    assert!(code == Some(1) && shown.contains("no .manifest"), "{shown}");
+    assert!(
+        code == Some(1) && shown.contains("not a .manifest"),
+        "{shown}"
+    );
 }

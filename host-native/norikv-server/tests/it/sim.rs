@@ -70,7 +70,10 @@ fn trace_replays_and_a_damaged_one_is_refused() {
         output_text.contains(&format!("{:016x}", report.hash)),
         "{output_text}"
     );
-    assert!(output_text.contains("the same again"), "{output_text}");
+    assert!(
+        output_text.contains("the replay matches the trace"),
+        "{output_text}"
+    );
 
     let mut bytes = fs::read(&path).unwrap();
     let middle = bytes.len() / 2;
@@ -190,8 +193,5 @@ fn search_without_a_violation_stops_after_the_last_seed() {
     let (code, output_text) = sim(&args);
     assert_eq!(code, Some(0), "{output_text}");
     assert_eq!(runs(&output_text).len(), 3, "{output_text}");
-    assert!(
-        output_text.contains("nothing to make small"),
-        "{output_text}"
-    );
+    assert!(output_text.contains("nothing to minimise"), "{output_text}");
 }

@@ -64,8 +64,8 @@ fn compact_frees_the_nodes_that_answer_and_names_the_others() {
 
     cluster.nodes[1].kill();
     for (node, why) in [
-        ("2", "node 2 is not compacted"),
-        ("7", "node 7 is no member"),
+        ("2", "node 2 was not compacted"),
+        ("7", "node 7 is not a member"),
     ] {
         let refused = cluster.run(&["compact", "--node", node, "--timeout", "2"]);
         assert_eq!(refused.status.code(), Some(1));

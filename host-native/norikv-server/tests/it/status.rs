@@ -140,7 +140,7 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
     wait_for("the same answer over HTTP", || {
         (get("/admin/nodes/1/may-stop").status == 200).then_some(())
     });
-    assert!(output_text(&may_stop(&["9", "--wait"])).contains("no member"));
+    assert!(output_text(&may_stop(&["9", "--wait"])).contains("not a member"));
 
     cluster.nodes[2].kill();
     let refused = wait_for("node 3 to be missing", || {

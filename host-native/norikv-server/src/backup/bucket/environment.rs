@@ -48,11 +48,11 @@ impl Settings {
             }
         }
         check_credentials(&builder)
-            .with_context(|| format!("there are no keys for s3://{bucket}"))?;
+            .with_context(|| format!("there are no access keys for s3://{bucket}"))?;
         let has = |key| builder.get_config_value(&key).is_some();
         ensure!(
             has(Key::Endpoint) || has(Key::S3Endpoint) || is_url(&format!("https://{bucket}.s3")),
-            "{bucket:?} is not a bucket's name; the address of a server belongs in AWS_ENDPOINT_URL"
+            "{bucket:?} is not a bucket name; the address of a server belongs in AWS_ENDPOINT_URL"
         );
         Ok(Self {
             builder: builder.with_bucket_name(bucket),

@@ -80,9 +80,13 @@ impl Connector {
         let body = match Limited::new(body, BODY_BYTES_MAX).collect().await {
             Ok(body) => body.to_bytes(),
             Err(why) if why.is::<LengthLimitError>() => {
-                return Err(lasting(format!("the answer of {host} is too long")));
+                return Err(lasting(format!("the response from {host} is too long")));
             }
-            Err(why) => return Err(passing(format!("the answer of {host} broke off: {why}"))),
+            Err(why) => {
+                return Err(passing(format!(
+                    "the response from {host} was interrupted: {why}"
+                )));
+            }
         };
         if head.status.is_success() && uri.query().is_some_and(|it| it.contains("list-type=2")) {
             let page = without_foreign_keys(&String::from_utf8_lossy(&body)).ok_or_else(|| {

@@ -18,7 +18,7 @@ fn s3_error_is_reported_with_its_message_and_a_remedy() {
     };
     assert_eq!(
         answer("404 Not Found", "NoSuchBucket", "It does not exist"),
-        "listing the objects in s3://b/f failed: It does not exist; make the bucket first"
+        "listing the objects in s3://b/f failed: It does not exist; create the bucket first"
     );
     let wrong = answer("403 Forbidden", "SignatureDoesNotMatch", "Check your key");
     assert!(wrong.contains("Check your key; check that"), "{wrong}");

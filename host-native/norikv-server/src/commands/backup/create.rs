@@ -75,7 +75,7 @@ fn announce(
         report::unusable(series.catalog());
     }
     if let Some(why) = created.full_because {
-        output::note(format!("{why}: this one has every key"));
+        output::note(format!("{why}, so this is a full backup"));
     }
     if let Some(why) = &created.no_tokens_because
         && (had_tokens || is_full)

@@ -131,7 +131,7 @@ pub(super) fn restored(request: &Request, restored: &Restored, output: Output) -
     } else if request.keys != Keys::None {
         let found = match keys.found {
             0 => String::new(),
-            found => format!(", {found} were there already"),
+            found => format!(", {found} were already there"),
         };
         output::line(format!(
             "backup {number} is restored: {} keys written{found}",
@@ -139,7 +139,7 @@ pub(super) fn restored(request: &Request, restored: &Restored, output: Output) -
         ))?;
     }
     output::note(format!(
-        "backup {number} is of cluster {cluster}, from {}",
+        "backup {number} was taken from cluster {cluster} at {}",
         time(restored.made_at_ms)
     ));
     if keys.skipped > 0 {
@@ -175,7 +175,7 @@ fn tokens(tokens: &Tokens, backup: u64, were_requested: bool) -> ExitCode {
         ));
         list(&tokens.restored);
     } else if !tokens.missing.is_empty() {
-        output::note("these tokens of the backup are missing in the cluster:");
+        output::note("these tokens of the backup are missing from the cluster:");
         list(&tokens.missing);
         output::note(format!(
             "`--backup {backup} --only-tokens` brings them back, including any that was revoked after the backup"
@@ -188,7 +188,7 @@ fn tokens(tokens: &Tokens, backup: u64, were_requested: bool) -> ExitCode {
 pub(super) fn pruned(pruned: &Pruned, output: Output) -> Result<()> {
     if !pruned.unusable.is_empty() {
         output::note(format!(
-            "parts that no manifest names are spared until that of backup {} is readable or deleted",
+            "unreferenced parts are kept until the manifest of backup {} is readable or deleted",
             ranges(&pruned.unusable)
         ));
     }

@@ -38,17 +38,17 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
     };
     let what = match change {
         MapChangeBody::Access(AccessMode::Off) => {
-            return "no client needs a token: everybody who reaches a node may do everything"
+            return "no client needs a token: anyone who can reach a node has full access"
                 .to_owned();
         }
         MapChangeBody::Access(AccessMode::Optional) => {
-            return "a token is checked if a client sends one; without one, a client may do everything".to_owned();
+            return "a token is checked if a client sends one; a client without one has full access".to_owned();
         }
         MapChangeBody::Access(AccessMode::Required) => {
             return "every client needs a token; `norikv token create` makes one".to_owned();
         }
         MapChangeBody::CreateToken(_) | MapChangeBody::RevokeToken(_) => {
-            return "the cluster's tokens are changed".to_owned();
+            return "the cluster's tokens were changed".to_owned();
         }
         MapChangeBody::Invite(_) => "a new node is expected".to_owned(),
         MapChangeBody::Drain(node) => format!(
@@ -63,7 +63,7 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
             );
         }
         MapChangeBody::Remove(node) => format!(
-            "node {node} leaves: other nodes take over its replicas ({} groups). Once `cluster status` does not show it any more, stop it and delete its folder",
+            "node {node} is leaving: other nodes take over its replicas ({} groups). Once `cluster status` does not show it any more, stop it and delete its folder",
             held(node)
         ),
         MapChangeBody::Replication(replicas) => {

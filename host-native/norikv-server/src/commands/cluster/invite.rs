@@ -54,7 +54,7 @@ pub(in crate::commands) async fn run(
         }
     };
     output::note(format!(
-        "for node {}, once, within {} minutes; it holds the node's key, so keep it secret. On the new machine:\n  norikv start --join {source} --data-dir norikv --quic IP:PORT --http IP:PORT",
+        "this invitation for node {} can be used once within {} minutes; it holds the node's key, so keep it secret. On the new machine:\n  norikv start --join {source} --data-dir norikv --quic IP:PORT --http IP:PORT",
         invitation.node, args.minutes
     ));
     Ok(ExitCode::SUCCESS)

@@ -18,7 +18,7 @@ pub(super) async fn run(client: &Client, args: &MayStop, output: Output) -> Resu
         let is_member = survey.seen.members.iter().any(|own| own.node == node);
         ensure!(
             is_member,
-            "node {node} is no member of this cluster; `norikv cluster status` lists them"
+            "node {node} is not a member of this cluster; `norikv cluster status` lists them"
         );
         let verdict = survey.may_stop(node);
         if args.wait && !verdict.may_stop && !verdict.lasting {

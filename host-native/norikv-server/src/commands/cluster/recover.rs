@@ -33,12 +33,12 @@ pub(in crate::commands) async fn run(
         .filter(|node| survey.map.member(**node).is_none())
     {
         output::note(format!(
-            "node {node} is no member as far as the survivors know; its number is not given out again"
+            "node {node} is not a member as far as the survivors know; its number will not be reused"
         ));
     }
     if !args.yes {
         output::note(format!(
-            "nothing was changed; `norikv cluster recover --gone {} --yes` does it",
+            "nothing was changed; `norikv cluster recover --gone {} --yes` performs the recovery",
             numbers(&gone, ",")
         ));
         return Ok(ExitCode::SUCCESS);
@@ -60,6 +60,6 @@ fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
         Some(first) => format!(
             "{why}, so nothing is lost; `norikv cluster remove {first}` moves a node's replicas to the others"
         ),
-        None => format!("{why}, given up already: nothing is left to do"),
+        None => format!("{why}, which the cluster has already given up; nothing is left to do"),
     }
 }

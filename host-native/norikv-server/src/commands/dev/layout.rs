@@ -56,7 +56,7 @@ impl Layout {
             folders::make_local(data_dir, count, groups, begin)?;
         } else if begin.is_some() {
             bail!(
-                "{} holds a cluster already, and its starting position is fixed; leave --after-backup out, or choose another folder with --data-dir",
+                "{} already holds a cluster, and its starting position is fixed; leave --after-backup out, or choose another folder with --data-dir",
                 data_dir.display()
             );
         }

@@ -157,10 +157,10 @@ impl Nodes {
             .with_context(|| format!("starting node {number}"))?;
         let pid = child
             .id()
-            .ok_or_else(|| anyhow!("node {number} ended at once"))?;
+            .ok_or_else(|| anyhow!("node {number} exited immediately"))?;
         let stdin = child.stdin.take();
         let next = if self.restart {
-            "it is started again".to_owned()
+            "restarting it".to_owned()
         } else {
             format!(
                 "bring it back with: {} start --config {}",

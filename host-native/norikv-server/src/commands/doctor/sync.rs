@@ -45,7 +45,7 @@ fn evaluate(folder: &Path, times: &[Duration]) -> Finding {
             "sync",
             folder.display(),
             found,
-            "use an SSD with power-loss protection, or one that nobody else writes to",
+            "use an SSD with power-loss protection, or a disk that no other program writes to",
         )
     } else {
         Finding::healthy("sync", folder.display(), found)

@@ -52,7 +52,7 @@ pub(super) fn replay(url: &str, scenario: Option<&Path>, output: Output) -> Resu
     let mut pairs: Vec<_> = form_urlencoded::parse(query.as_bytes()).collect();
     if let Some(path) = scenario {
         let text =
-            fs::read_to_string(path).with_context(|| format!("{} was not read", path.display()))?;
+            fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
         pairs.insert(0, ("toml".into(), text.into()));
     }
     let query: Vec<_> = pairs
@@ -95,7 +95,7 @@ impl Replay {
         let comparison = match self.same {
             Some(true) => ", as in the page",
             Some(false) => {
-                "; the address has ANOTHER hash, so it was changed or is of another build"
+                "; the address has a DIFFERENT hash, so it was changed or comes from another build"
             }
             None => "",
         };

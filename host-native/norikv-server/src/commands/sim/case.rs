@@ -60,7 +60,7 @@ impl Case {
         let base = if let Some(path) = &args.scenario {
             let shown = path.display();
             command += &format!(" --scenario {shown}");
-            let text = fs::read_to_string(path).with_context(|| format!("{shown} was not read"))?;
+            let text = fs::read_to_string(path).with_context(|| format!("cannot read {shown}"))?;
             let scenario = Scenario::parse(&text).with_context(|| format!("{shown}"))?;
             toml = Some(text);
             Base::Scenario(Box::new(scenario.world))

@@ -30,7 +30,7 @@ pub(super) fn run(config: &SimConfig, args: &Sim, output: Output) -> Result<()> 
     let started = Instant::now();
     let time_limit = Duration::try_from_secs_f64(args.minutes * 60.0).unwrap_or(Duration::MAX);
     let Some(goal) = Goal::of(config) else {
-        bail!("the run breaks no promise by itself: there is nothing to make small");
+        bail!("the run violates no invariant by itself: there is nothing to minimise");
     };
     let bar = spinner();
     let jobs = swarm::jobs(args);

@@ -27,7 +27,7 @@ struct Replay {
 
 pub(super) fn run(path: &Path, output: Output) -> Result<ExitCode> {
     let shown = path.display();
-    let bytes = fs::read(path).with_context(|| format!("{shown} was not read"))?;
+    let bytes = fs::read(path).with_context(|| format!("cannot read {shown}"))?;
     let recording = Recording::parse(bytes).with_context(|| format!("{shown}"))?;
     let world = recording.run_again();
     let same = world.trace_hash() == recording.hash();
@@ -60,11 +60,11 @@ pub(super) fn run(path: &Path, output: Output) -> Result<ExitCode> {
                 "seed {seed} {trace_hash} {steps} steps, {records} records"
             ))?;
             match replay.first_difference {
-                _ if same => output::line("the same again")?,
+                _ if same => output::line("the replay matches the trace")?,
                 Some(nth) => output::line(format!(
-                    "OTHERWISE NOW: {hash_now}; record {nth} is the first that differs"
+                    "THE REPLAY DIFFERS: {hash_now}; record {nth} is the first that differs"
                 ))?,
-                None => output::line(format!("OTHERWISE NOW: {hash_now}"))?,
+                None => output::line(format!("THE REPLAY DIFFERS: {hash_now}"))?,
             }
             if let Some(violation) = &replay.violation {
                 output::line(format!("VIOLATION {violation}"))?;

@@ -11,7 +11,7 @@ use super::peek;
 const UNSUPPORTED: [(&[u8], &str); 9] = [
     (
         b"PK\x03\x04",
-        "a zip archive, as an .xlsx workbook is one: unpack it, or save the sheet as CSV",
+        "a zip archive or an .xlsx workbook: unpack it, or save the sheet as CSV",
     ),
     (b"BZh", "compressed with bzip2: pipe it through bzcat"),
     (b"\xfd7zXZ\0", "compressed with xz: pipe it through xzcat"),

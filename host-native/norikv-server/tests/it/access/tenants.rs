@@ -107,7 +107,7 @@ fn monitor_token_reads_the_health_and_no_keys() {
     }
     assert!(output_text(&cluster.run(&["token", "list"])).contains(" monitor "));
     for (scope, prefix, why) in [
-        ("monitor", "a", "reads no keys"),
+        ("monitor", "a", "cannot read keys"),
         ("read", "", "empty prefix"),
     ] {
         let made = cluster.run(&["token", "create", "x", "--scope", scope, "--prefix", prefix]);

@@ -60,8 +60,8 @@ fn what_could_not_be_read_is_not_damaged() {
         key.ends_with("3.json")
             .then_some(Fault::Refuse(404, "NoSuchKey"))
     });
-    expect_refused(&run("backup restore --prefix a"), &["does not find it"]);
-    for (status, words) in [(404, "make the bucket"), (200, "does not answer like S3")] {
+    expect_refused(&run("backup restore --prefix a"), &["cannot find it"]);
+    for (status, words) in [(404, "create the bucket"), (200, "does not answer like S3")] {
         bucket.plan(move |_, _| Some(Fault::Refuse(status, "NoSuchBucket")));
         expect_refused(&run("backup list"), &[words]);
     }

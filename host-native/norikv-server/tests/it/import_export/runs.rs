@@ -44,7 +44,7 @@ fn killed_import_resumes_from_its_checkpoint() {
         output_text.contains(r#"{"lines":200000,"written":200000,"refused":0}"#),
         "{output_text}"
     );
-    assert!(output_text.contains("going on in line"), "{output_text}");
+    assert!(output_text.contains("resuming at line"), "{output_text}");
     assert!(
         !progress.exists(),
         "a complete import leaves no progress file"
@@ -88,7 +88,7 @@ fn import_from_a_pipe_completes_and_warns_that_it_cannot_resume() {
     let output = cluster.import_piped(b"one\t1\ntwo\t2\n", &["--format", "tsv"]);
     let output_text = output_text(&output);
     assert!(output_text.contains(r#""written":2"#), "{output_text}");
-    assert!(output_text.contains("begin anew"), "{output_text}");
+    assert!(output_text.contains("start over"), "{output_text}");
     assert_eq!(cluster.export(&[]), "one\t1\ntwo\t2\n");
 }
 
@@ -134,7 +134,7 @@ fn import_succeeds_when_the_progress_file_is_unwritable() {
         .unwrap();
     assert!(output.status.success(), "{}", output_text(&output));
     assert!(
-        output_text(&output).contains("no progress can be kept"),
+        output_text(&output).contains("progress cannot be saved"),
         "{}",
         output_text(&output)
     );
