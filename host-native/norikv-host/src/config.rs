@@ -213,7 +213,7 @@ impl NodeFile {
         self.begin.as_ref().map_or(Ok(()), Begin::check)?;
         let mut seen = BTreeSet::from([self.node]);
         for peer in &self.peers {
-            ensure!(seen.insert(peer.node), "node {} is there twice", peer.node);
+            ensure!(seen.insert(peer.node), "node {} is listed twice", peer.node);
             ensure!(
                 peer.node > 0,
                 "a peer's node is 0; nodes are numbered from 1"
@@ -253,7 +253,7 @@ fn address<'de, D: Deserializer<'de>>(from: D) -> Result<SocketAddr, D::Error> {
     let text = String::deserialize(from)?;
     text.parse().map_err(|_other| {
         D::Error::custom(format!(
-            "{text:?} is no IP address with a port, such as 127.0.0.1:7001; host names are allowed only under [advertise]"
+            "{text:?} is not an IP address with a port, such as 127.0.0.1:7001; host names are allowed only under [advertise]"
         ))
     })
 }
@@ -288,7 +288,7 @@ pub fn parse_cluster(text: &str) -> Result<u64> {
 /// # Errors
 /// When the system's random source fails.
 pub fn draw() -> Result<u64> {
-    getrandom::u64().context("the system has no random bytes")
+    getrandom::u64().context("cannot get random bytes from the system")
 }
 
 /// The configuration files of the nodes under `data_dir`, in order of their numbers. If `data_dir`

@@ -90,7 +90,7 @@ impl Server {
             .is_some_and(|status| status.ready)
         {
             if let Some(why) = self.handle().failure() {
-                bail!("node {} cannot go on: {why}", self.service.file.node);
+                bail!("node {} cannot continue: {why}", self.service.file.node);
             }
             tokio::time::sleep(READY_POLL_INTERVAL).await;
         }
@@ -136,7 +136,7 @@ impl Server {
         let served = async { while self.listeners.join_next().await.is_some() {} };
         if tokio::time::timeout(DRAIN_TIMEOUT, served).await.is_err() {
             let seconds = DRAIN_TIMEOUT.as_secs();
-            tracing::warn!(node, "requests under way were cut off after {seconds} s");
+            tracing::warn!(node, "requests in progress were aborted after {seconds} s");
         }
         if let Some(pushes) = self.pushes {
             let _late = tokio::time::timeout(FINAL_PUSH_TIMEOUT, pushes).await;
@@ -145,7 +145,7 @@ impl Server {
         drop(self.threads);
         // The first failure is the cause; others follow from it.
         if let Some(why) = failure {
-            bail!("node {node} cannot go on: {why}");
+            bail!("node {node} cannot continue: {why}");
         }
         closed.with_context(|| format!("node {node} did not stop cleanly"))
     }

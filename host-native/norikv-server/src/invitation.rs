@@ -101,7 +101,7 @@ pub(crate) fn check_vacant(folder: &Path) -> Result<()> {
     let file = folder.join(crate::config::FILE_NAME);
     ensure!(
         !file.exists(),
-        "{} is there already; start its node with: {} start --config {}",
+        "{} already exists; start its node with: {} start --config {}",
         file.display(),
         crate::shell::norikv(),
         crate::shell::path(&file)

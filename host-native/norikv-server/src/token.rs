@@ -47,8 +47,8 @@ fn read(path: &Path) -> Result<BearerToken> {
 /// When the system has no random bytes.
 pub(crate) fn draw(name: String, scope: Scope) -> Result<(BearerToken, CreateTokenBody)> {
     let mut secret = [0; 32];
-    getrandom::fill(&mut secret).context("the system has no random bytes")?;
-    let id = getrandom::u32().context("the system has no random bytes")?;
+    getrandom::fill(&mut secret).context("cannot get random bytes from the system")?;
+    let id = getrandom::u32().context("cannot get random bytes from the system")?;
     let token = BearerToken::new(TokenId(id), secret);
     let body = CreateTokenBody {
         id: token.id(),

@@ -15,7 +15,7 @@ export async function ask(token: string): Promise<Answer> {
   if (!/^(norikv_[!-~]{52})?$/.test(token)) {
     return {
       kind: "locked",
-      message: "that is no token; a token has 59 characters, and begins with `norikv_`",
+      message: "that is not a token; a token has 59 characters, and begins with `norikv_`",
     };
   }
   try {

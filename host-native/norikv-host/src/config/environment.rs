@@ -72,7 +72,7 @@ impl Overrides {
             let Some(key) = KEYS.iter().find(|key| variable(key) == name) else {
                 ensure!(
                     !is_mistyped(&name),
-                    "the variable {name:?} names no setting; correct it or unset it"
+                    "the variable {name:?} does not match any setting; correct it or unset it"
                 );
                 continue;
             };

@@ -37,7 +37,7 @@ impl NodeFile {
         }
         ensure!(
             !seen.contains(&self.node),
-            "founders has node {} itself; the cluster was made with it, so leave `founders` out",
+            "founders includes this node ({}); it is a founding member, so leave `founders` out",
             self.node
         );
         ensure!(

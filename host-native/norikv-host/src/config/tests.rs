@@ -65,7 +65,7 @@ fn what_makes_no_sense_is_refused_by_name() {
         (
             "groups = 8",
             "groups = 8\nfounders = [1, 2]",
-            "node 1 itself",
+            "includes this node (1)",
         ),
         (
             "groups = 8",
@@ -95,7 +95,7 @@ fn what_makes_no_sense_is_refused_by_name() {
             "127.0.0.1:4318",
             "http://HOST:PORT",
         ),
-        ("127.0.0.1:7001", "localhost:7001", "no IP address"),
+        ("127.0.0.1:7001", "localhost:7001", "not an IP address"),
         ("127.0.0.1:7002", "127.0.0.1", "HOST:PORT"),
         ("db1.example:7001", "db1.example", "HOST:PORT"),
         ("db1.example:7001", "0.0.0.0:7001", "is 0.0.0.0:7001"),

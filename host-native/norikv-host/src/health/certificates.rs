@@ -8,11 +8,11 @@ pub const fn ends_soon(end: i64, now: i64) -> bool {
 /// As in `ends in 3 days`.
 pub fn describe(end: i64, now: i64) -> String {
     match days_left(end, now) {
-        -1 => "ended within the last day".to_owned(),
-        0 => "ends within a day".to_owned(),
-        1 => "ends in 1 day".to_owned(),
-        days @ ..-1 => format!("ended {} days ago", -days),
-        days => format!("ends in {days} days"),
+        -1 => "expired within the last day".to_owned(),
+        0 => "expires within a day".to_owned(),
+        1 => "expires in 1 day".to_owned(),
+        days @ ..-1 => format!("expired {} days ago", -days),
+        days => format!("expires in {days} days"),
     }
 }
 

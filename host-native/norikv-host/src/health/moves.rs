@@ -71,8 +71,8 @@ fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, seconds_left: Option<u64
     let extra: usize = moves.values().map(|moves| moves.gives.len()).sum();
     let placed = match (count, extra) {
         (0, 0) => "every replica is where it belongs".to_owned(),
-        (0, 1) => "1 replica is still to be given up".to_owned(),
-        (0, extra) => format!("{extra} replicas are still to be given up"),
+        (0, 1) => "1 replica is still to be removed".to_owned(),
+        (0, extra) => format!("{extra} replicas are still to be removed"),
         (1, _) => "1 replica is still to move".to_owned(),
         (count, _) => format!("{count} replicas are still to move"),
     };
@@ -107,7 +107,7 @@ pub fn stall_reason(map: &MapBody) -> Option<String> {
             Some("nothing moves: paused; `norikv cluster resume` resumes the moves".to_owned())
         }
         (false, Some(first)) => Some(format!(
-            "nothing moves: nodes {} are gone at once, and the cluster waits for all but one; start them, or give one up with `norikv cluster remove {first}`",
+            "nothing moves: nodes {} are down at the same time, and the cluster is waiting for all but one; start them, or give one up with `norikv cluster remove {first}`",
             awaited.join(" and ")
         )),
         (false, None) => None,

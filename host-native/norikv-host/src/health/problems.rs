@@ -40,21 +40,21 @@ impl Survey {
             problem(
                 &few,
                 "fewer replicas answer than there should be",
-                "bring back the nodes that are away, or add one with `norikv cluster invite`; `norikv cluster rebalance` undoes moves by hand",
+                "bring back the nodes that are away, or add one with `norikv cluster invite`; `norikv cluster rebalance` undoes manual moves",
             ),
             problem(
                 &self.groups_in(Condition::NoLeader),
                 "there is no leader",
-                "ask again in a moment; if it lasts, check that the nodes reach each other over UDP",
+                "try again in a moment; if this persists, check that the nodes can reach each other over UDP",
             ),
             problem(
                 &self.groups_in(Condition::Unknown),
                 "too few replicas can be reached from here to tell whether they serve",
-                "ask again in a moment, or from a machine that reaches all nodes",
+                "try again in a moment, or from a machine that reaches all nodes",
             ),
             problem(
                 &Vec::from_iter(waiting),
-                "no majority has disks that answer, so writes wait",
+                "too many disks are stalled for a majority, so writes are blocked",
                 "look for a cause that the stalled disks share, and stop no node",
             ),
             problem(
@@ -66,7 +66,7 @@ impl Survey {
                 check: "groups",
                 place: "the cluster".to_owned(),
                 found: format!("it is split: another side takes writes too (node {})", rivals.join(", ")),
-                remedy: "stop the nodes of one side for good; `norikv export --endpoint` saves their keys first".to_owned(),
+                remedy: "stop the nodes of one side permanently; `norikv export --endpoint` saves their keys first".to_owned(),
             }),
         ];
         let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
@@ -145,7 +145,7 @@ impl Survey {
         Problem {
             check: "links",
             place: format!("nodes {} and {}", ends[0].0, ends[1].0),
-            found: "they do not reach each other".to_owned(),
+            found: "they cannot reach each other".to_owned(),
             remedy: format!("let UDP pass between them in both directions{until_then}"),
         }
     }
@@ -210,7 +210,7 @@ fn isolated(node: NodeId, links: &[[NodeId; 2]]) -> Problem {
     Problem {
         check: "links",
         place: name_nodes([node.0]),
-        found: format!("it does not reach {}", name_nodes(others.map(|other| other.0))),
+        found: format!("it cannot reach {}", name_nodes(others.map(|other| other.0))),
         remedy: "let UDP pass between them in both directions; until then ask `norikv cluster may-stop` before any node stops".to_owned(),
     }
 }
@@ -223,7 +223,7 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     };
     let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
         format!(
-            "no peer delivers {groups}, so start the nodes that are away; without a sound copy keep every folder, and restore a backup into a new cluster; `norikv get` still reads the keys outside the damaged blocks"
+            "no peer can supply {groups}, so start the nodes that are away; if there is no intact copy, keep every folder, and restore a backup into a new cluster; `norikv get` still reads the keys outside the damaged blocks"
         )
     } else if let Some(groups) = groups_in(RepairState::NoRoom) {
         format!(

@@ -24,7 +24,7 @@ impl Survey {
         let is_last_copy = |own: &&&GroupHealth| own.has_only_damaged_peers(NodeId(node));
         let last_copies = Vec::from_iter(needing.iter().filter(is_last_copy).map(|own| own.group));
         let reason = if needing.is_empty() {
-            format!("node {node} may stop now: it costs no group its majority")
+            format!("node {node} may stop now: every group keeps its majority")
         } else if !dead.is_empty() {
             format!(
                 "waiting cannot help: most voters of {} have lost their data; see `norikv cluster recover --help`",
@@ -37,7 +37,7 @@ impl Survey {
             )
         } else if let Some([one, other]) = self.cut_links.first().filter(|_| lasting.is_empty()) {
             format!(
-                "node {node} must not stop now: nodes {} and {} do not reach each other, and {} would have no majority; see `norikv doctor`",
+                "node {node} must not stop now: nodes {} and {} cannot reach each other, and {} would have no majority; see `norikv doctor`",
                 one.0,
                 other.0,
                 name_groups(needing.iter().map(|group| group.group))

@@ -50,7 +50,7 @@ pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certi
                 Err(why) => {
                     refused = Some(files);
                     if !was_refused {
-                        tracing::warn!("the certificates stay as they are: {why:#}");
+                        tracing::warn!("keeping the current certificates: {why:#}");
                     }
                 }
             }

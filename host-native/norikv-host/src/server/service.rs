@@ -83,7 +83,12 @@ impl Node {
             client.map_err(|why| Failure::refused(ErrorKind::Internal, why.to_string()))?;
         let own = tokio::time::timeout(timeout / 2, self.report());
         let (own, map) = tokio::join!(own, self.handle.execute(Call::Map, timeout / 2));
-        let late = || Failure::refused(ErrorKind::TimedOut, "this node gave no status in time");
+        let late = || {
+            Failure::refused(
+                ErrorKind::TimedOut,
+                "this node did not report its status in time",
+            )
+        };
         let map = match map {
             Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
             _ => None,

@@ -124,7 +124,7 @@ impl Recovery {
     /// The token in `body`, if its proof holds. Only then is the challenge used up.
     async fn proven(&self, body: Body) -> Result<CreateTokenBody, Failure> {
         let proof = read(body).await.map_err(|why| {
-            Failure::refused(ErrorKind::Invalid, format!("this is no proof: {why}"))
+            Failure::refused(ErrorKind::Invalid, format!("the proof is invalid: {why}"))
         })?;
         let is_signed = self.is_signed(&proof).await.map_err(|_has_paths| {
             let why = "this node cannot read its folder `tls`; see its log";
@@ -140,7 +140,7 @@ impl Recovery {
             .await
             .take(&proof.challenge, Instant::now())
         {
-            let why = "the challenge is used, too old, or another node's";
+            let why = "the challenge was already used, has expired, or belongs to another node";
             return Err(Failure::refused(ErrorKind::PreconditionFailed, why));
         }
         Ok(proof.token)

@@ -59,7 +59,7 @@ fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
         "WHAT TO DO",
         "a sync takes",
         "every node serves: 1, 2, 3",
-        "ends in",
+        "expires in",
     ] {
         assert!(table.contains(words), "{words}: {table}");
     }

@@ -112,7 +112,7 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
     assert_eq!(member["client_address"], fourth);
     assert_eq!(http::get(&fourth, "/kv/hello").unwrap().body, b"world");
     let again = refused(&machines.path().join("fifth"), &invitation, &address(105));
-    assert!(again.contains("used before"), "{again}");
+    assert!(again.contains("already used"), "{again}");
 
     // From now on the node needs only its own folder.
     drop(joined);
@@ -188,7 +188,7 @@ fn revoked_or_truncated_invitation_is_refused() {
     assert!(cluster.run(&["cluster", "remove", "2"]).status.success());
     let ended = refused(&folder, &invitation, &address(107));
     assert!(
-        ended.contains("has ended") && ended.contains("cluster invite"),
+        ended.contains("was revoked") && ended.contains("cluster invite"),
         "{ended}"
     );
     fs::write(&invitation, &line[..line.len() / 2]).unwrap();

@@ -48,14 +48,14 @@ fn diagnose(
         // It may have stopped a moment ago, or only this machine cannot reach it.
         None if is_alive => (
             "it does not answer; others see it as alive",
-            "ask again in a few seconds; if that stays so, check the way from here to its client address",
+            "try again in a few seconds; if this persists, check the network path to its client address",
         ),
         None => {
             let found = format!("it does not answer; others see it as {}", member.state);
             return Some((found, remedy_for_missing(survey, member.node)));
         }
         Some(view) if view.halted => (
-            "it stopped for a failure of its disk",
+            "it stopped after a disk failure",
             "see its log/norikv.log, replace the disk, and start it again",
         ),
         // A stalled disk is a finding of its own.

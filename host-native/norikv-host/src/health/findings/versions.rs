@@ -25,7 +25,7 @@ pub(super) fn check(survey: &Survey) -> Finding {
             "versions",
             "cluster",
             found,
-            "upgrade the others, one after the other",
+            "upgrade the older nodes, one at a time",
         ),
     }
 }

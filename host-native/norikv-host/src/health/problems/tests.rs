@@ -49,7 +49,7 @@ fn timeouts_are_named_once_unless_a_cut_link_explains_them() {
     };
     let slow = "requests to the leaders on nodes 1, 2 timed out in the last 10 s";
     assert_eq!(found(&[]), [slow]);
-    assert_eq!(found(&[1, 2]), ["they do not reach each other"]);
+    assert_eq!(found(&[1, 2]), ["they cannot reach each other"]);
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn certificates_that_end_soon_are_named_once() {
     let problems = survey(|node| json!({"certificate_ends_at": ends_at(node)})).problems();
     let found = Vec::from_iter(problems.iter().map(|it| (&*it.place, &*it.found)));
     let place = format!("a certificate of {}", name_nodes([1, 2, 3]));
-    assert_eq!(found, [(&*place, "ends within a day")]);
+    assert_eq!(found, [(&*place, "expires within a day")]);
 }
 
 #[test]

@@ -113,14 +113,14 @@ async fn check_valid(invitation: &Invitation) -> Result<()> {
     // The token ends with the invitation.
     ensure!(
         !matches!(&map, Err(Error::Refused(body)) if body.code == ErrorKind::Unauthenticated),
-        "the invitation of node {node} was used before, or has ended; make another one with `norikv cluster invite`, or start that node with its own folder"
+        "the invitation of node {node} was already used, has expired or was revoked; create another one with `norikv cluster invite`, or start that node with its own folder"
     );
     let map = map.context("asking the cluster whether the invitation is still valid")?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now_ms = now.map_or(0, |since| since.as_millis());
     match map.member(node) {
         Some(member) if member.role != "invited" => bail!(
-            "the invitation was used before: node {node} is a member already; make another one with `norikv cluster invite`, or start that node with its own folder"
+            "the invitation was already used: node {node} is a member; create another one with `norikv cluster invite`, or start that node with its own folder"
         ),
         Some(member)
             if member
@@ -130,7 +130,7 @@ async fn check_valid(invitation: &Invitation) -> Result<()> {
             Ok(())
         }
         _ => bail!(
-            "the invitation of node {node} has ended; make another one with `norikv cluster invite`"
+            "the invitation of node {node} has expired or was revoked; create another one with `norikv cluster invite`"
         ),
     }
 }
