@@ -151,3 +151,28 @@ fn node_with_a_lost_disk_votes_again_after_replacement() {
     let put = || http::put(&third.http, "/kv/after", b"all");
     wait_for("a write", || (put()?.status == 200).then_some(()));
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn a_shard_in_place_of_a_group_is_refused_with_its_group() {
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
+    let refusal = |command: &str| {
+        let refused = cluster.run(&Vec::from_iter(command.split(' ')));
+        assert_eq!(refused.status.code(), Some(1), "{command}: {refused:?}");
+        output_text(&refused)
+    };
+    for command in [
+        "shard transfer 309 1",
+        "shard add-replica 309 1",
+        "shard remove-replica 309 1",
+        "shard move-replica 309 1 2",
+    ] {
+        let said = refusal(command);
+        let advice = "takes a group, not a shard: shard 309 is in group 2";
+        assert!(said.contains(advice), "{command}: {said}");
+    }
+    for command in ["shard transfer 1024 1", "shard transfer 2 9"] {
+        let said = refusal(command);
+        assert!(!said.contains("not a shard"), "{command}: {said}");
+    }
+}

@@ -6,10 +6,11 @@ use std::process::ExitCode;
 use anyhow::Result;
 use norikv_api::{ClusterBody, GroupBody, ReplicaBody, ReplicasBody};
 use norikv_client::{Client, Error};
-use norikv_types::Remedy;
+use norikv_placement::{Placement, SHARD_COUNT};
+use norikv_types::{ErrorKind, GroupId, NodeId, Remedy, ShardId};
 use serde::Serialize;
 
-use crate::health::Survey;
+use crate::health::{Survey, first_answer};
 use crate::output::{self, Output};
 
 #[derive(Serialize)]
@@ -147,6 +148,7 @@ pub(crate) async fn change(
     output: Output,
 ) -> Result<ExitCode> {
     let changed = client.change_replicas(group, add, remove).await;
+    let changed = explain_shard(client, group, changed).await;
     let changed = changed.map_err(|error| match &error {
         Error::Refused(body) if body.code.remedy() == Remedy::Fix => anyhow::Error::from(error),
         Error::Unreachable { .. } => anyhow::Error::from(error),
@@ -163,7 +165,34 @@ pub(crate) async fn transfer(
     node: u64,
     output: Output,
 ) -> Result<ExitCode> {
-    show(group, client.transfer(group, node).await?, output)
+    let changed = client.transfer(group, node).await;
+    show(group, explain_shard(client, group, changed).await?, output)
+}
+
+/// Replaces the advice of a refusal if `number` is a shard, which `shard locate` prints too.
+async fn explain_shard(
+    client: &Client,
+    number: u32,
+    mut result: Result<ReplicasBody, Error>,
+) -> Result<ReplicasBody, Error> {
+    if let Err(Error::Refused(body)) = &mut result
+        && body.code == ErrorKind::Invalid
+        && let Some(group) = group_of_shard(client, number).await
+    {
+        body.next =
+            format!("this command takes a group, not a shard: shard {number} is in {group}");
+    }
+    result
+}
+
+/// The group of shard `number`. `None` if there is no such shard, or if a group has this number.
+async fn group_of_shard(client: &Client, number: u32) -> Option<GroupId> {
+    let shard = u16::try_from(number).ok()?;
+    let (_, seen) = first_answer(client).await.ok()?;
+    let groups = u32::try_from(seen.groups.len()).ok()?;
+    // The group of a shard does not depend on the nodes, so any node will do.
+    let placement = Placement::new(&[NodeId(1)], groups, 1).ok()?;
+    (number >= groups && shard < SHARD_COUNT).then(|| placement.group_of(ShardId(shard)))
 }
 
 fn show(group: u32, replicas: ReplicasBody, output: Output) -> Result<ExitCode> {
