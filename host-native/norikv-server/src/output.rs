@@ -113,7 +113,6 @@ fn escape(bytes: &[u8], kept: &[char]) -> String {
 
 /// The beginning of [`text`], short enough for a table.
 pub(crate) fn excerpt(bytes: &[u8]) -> String {
-    const LETTERS_MAX: usize = 60;
     // A character takes at most four bytes.
     let shown = &bytes[..bytes.len().min(LETTERS_MAX * 4)];
     let text = text(shown);
@@ -124,6 +123,18 @@ pub(crate) fn excerpt(bytes: &[u8]) -> String {
     }
 }
 
+/// Whether the [`excerpt`] of `bytes` leaves something out.
+pub(crate) fn is_cut(bytes: &[u8]) -> bool {
+    bytes.len() > LETTERS_MAX * 4 || text(bytes).chars().count() > LETTERS_MAX
+}
+
+/// Says on standard error that values were cut, and how to see all of them.
+pub(crate) fn note_cut_values() {
+    note(format!(
+        "values are cut after {LETTERS_MAX} characters; --output json prints them in full"
+    ));
+}
+
 /// A table with these headings.
 pub(crate) fn table<const N: usize>(headings: [&str; N]) -> Table {
     let mut table = Table::new();
@@ -132,6 +143,9 @@ pub(crate) fn table<const N: usize>(headings: [&str; N]) -> Table {
     table.set_header(headings);
     table
 }
+
+/// The length of an [`excerpt`].
+const LETTERS_MAX: usize = 60;
 
 #[cfg(test)]
 mod tests;

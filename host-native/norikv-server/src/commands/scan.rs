@@ -52,6 +52,7 @@ async fn list(client: &Client, args: Scan, keys: KeySyntax, output: Output) -> R
     }
     let mut left = args.limit;
     let mut last = None;
+    let mut has_cut = false;
     let mut table = output::table(["KEY", "VALUE", "VERSION"]);
     while left > 0
         && let Some(items) = scan.next(left).await?
@@ -64,6 +65,7 @@ async fn list(client: &Client, args: Scan, keys: KeySyntax, output: Output) -> R
                     output::json(&KeyBody::of(item, is_folder))?;
                 }
                 Output::Table if listing.has_values() => {
+                    has_cut |= output::is_cut(&item.value);
                     table.add_row([
                         keys.show(&item.key),
                         output::excerpt(&item.value),
@@ -85,6 +87,9 @@ async fn list(client: &Client, args: Scan, keys: KeySyntax, output: Output) -> R
             Output::Json => output::json(&WatchLine::Cursor { cursor })?,
             Output::Table => output::line(format!("cursor\t{cursor}"))?,
         }
+    }
+    if has_cut {
+        output::note_cut_values();
     }
     if let Some(last) = last.filter(|_| scan.has_more()) {
         output::note(next_page(last, keys));

@@ -108,6 +108,7 @@ pub(super) async fn watch(
         watch = watch.with_expiries();
     }
     let mut left = args.limit.unwrap_or(u64::MAX);
+    let mut has_cut = false;
     while left > 0 {
         let watched = watch.next().await?;
         for event in &watched.events {
@@ -120,8 +121,12 @@ pub(super) async fn watch(
             let version = event.version;
             match &event.change {
                 Change::Put { value, .. } => {
-                    let value = output::excerpt(value);
-                    output::line(format!("put\t{version}\t{key}\t{value}"))?;
+                    let shown = output::excerpt(value);
+                    output::line(format!("put\t{version}\t{key}\t{shown}"))?;
+                    if !has_cut && output::is_cut(value) {
+                        has_cut = true;
+                        output::note_cut_values();
+                    }
                 }
                 Change::Delete if expired => output::line(format!("expired\t{version}\t{key}"))?,
                 Change::Delete => output::line(format!("del\t{version}\t{key}"))?,

@@ -31,3 +31,13 @@ fn an_error_names_each_cause_once() {
         "node 1: its certificate: reading node-1/tls: permission denied"
     );
 }
+
+#[test]
+fn a_value_is_cut_exactly_if_its_excerpt_is_incomplete() {
+    for letter in ["x", "ж", "🍙", "\n"] {
+        for count in [0, 30, 31, 60, 61, 241] {
+            let value = letter.repeat(count).into_bytes();
+            assert_eq!(is_cut(&value), excerpt(&value) != text(&value), "{value:?}");
+        }
+    }
+}

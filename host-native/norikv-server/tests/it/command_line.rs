@@ -148,3 +148,42 @@ fn endpoint_is_accepted_in_common_forms_or_refused_in_one_line() {
         );
     }
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn scan_and_watch_say_once_that_they_cut_values() {
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
+    let before = output_text(&cluster.run(&["scan", "k", "--cursor"]));
+    let cursor = before
+        .lines()
+        .find_map(|line| line.strip_prefix("cursor\t"));
+    let watch = format!("watch k-long --limit 2 --cursor {}", cursor.unwrap());
+    let long = "x".repeat(61);
+    for (key, value) in [
+        ("k-long-1", &*long),
+        ("k-long-2", &*long),
+        ("k-short", &long[1..]),
+    ] {
+        assert!(cluster.run(&["put", key, value]).status.success());
+    }
+    let run = |command: &str| {
+        let output = cluster.run(&Vec::from_iter(command.split(' ')));
+        assert!(output.status.success(), "{command}: {output:?}");
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
+    };
+    for command in ["scan k", watch.as_str()] {
+        let [values, notes] = run(command);
+        assert_eq!(values.matches('…').count(), 2, "{command}: {values}");
+        assert_eq!(
+            notes.matches("--output json").count(),
+            1,
+            "{command}: {notes}"
+        );
+        let [values, notes] = run(&format!("{command} --output json"));
+        assert!(
+            values.contains(&long) && notes.is_empty(),
+            "{command}: {values}{notes}"
+        );
+    }
+    assert_eq!(run("scan k-short")[1], "");
+}
