@@ -108,16 +108,21 @@ impl Caller {
         }
         match forbidden_key(token, call) {
             Some(key) => {
-                let (key, scope) = (prefix_text(key), scope.word());
-                let range = match call {
-                    Call::Scan(_) | Call::Count(_) | Call::DeleteRange(_) => {
-                        ", and a range must lie inside one of them"
-                    }
-                    _ => "",
+                let quoted = |bytes: &[u8]| format!("{:?}", prefix_text(bytes));
+                let prefixes = Vec::from_iter(token.prefixes.iter().map(|prefix| quoted(prefix)));
+                let (prefixes, scope) = (prefixes.join(" or "), scope.word());
+                let is_range = matches!(
+                    call,
+                    Call::Scan(_) | Call::Watch(_) | Call::Count(_) | Call::DeleteRange(_)
+                );
+                let asked = if is_range || key.is_empty() {
+                    "so this request must stay within one such prefix".to_owned()
+                } else {
+                    format!("but this request names {}", quoted(key))
                 };
                 forbidden(format!(
-                    "the token {id} ({name}) is limited to other prefixes than {key:?}{range}; \
-                     `norikv token create NAME --scope {scope} --prefix PREFIX` makes one for it"
+                    "the token {id} ({name}) is limited to keys that begin with {prefixes}, {asked}; \
+                     `norikv token create NAME --scope {scope} --prefix PREFIX` makes another one"
                 ))
             }
             None => Ok(()),

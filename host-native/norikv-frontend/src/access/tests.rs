@@ -19,7 +19,10 @@ fn access(mode: AccessMode, scope: Scope, prefixes: &[&str]) -> Access {
         id: TokenId(1),
         name: "ci".to_owned(),
         scope,
-        prefixes: prefixes.iter().map(|it| it.as_bytes().to_vec()).collect(),
+        prefixes: prefixes
+            .iter()
+            .map(|prefix| prefix.as_bytes().to_vec())
+            .collect(),
         hash: bearer(1).hash(),
         created: WallMs(0),
         expires: Some(WallMs(2_000)),
@@ -136,6 +139,24 @@ fn every_key_of_a_call_has_an_allowed_prefix() {
         let refused = refusal(&access, &call);
         assert_eq!(refused.is_none(), allowed, "{call:?}: {refused:?}");
         assert!(refused.is_none_or(|why| why.contains("--prefix")));
+    }
+}
+
+#[test]
+fn refusal_names_the_prefixes_of_the_token() {
+    let access = access(AccessMode::Required, Scope::Write, &["user:", "t/"]);
+    let access = KnownAccess::Map(access);
+    for (call, reason) in [
+        (get("order:1"), r#"but this request names "order:1""#),
+        (scan(""), "so this request must stay within one such prefix"),
+        (
+            watch("use"),
+            "so this request must stay within one such prefix",
+        ),
+    ] {
+        let why = refusal(&access, &call).unwrap();
+        let expected = format!(r#"is limited to keys that begin with "user:" or "t/", {reason};"#);
+        assert!(why.contains(&expected), "{why}");
     }
 }
 
