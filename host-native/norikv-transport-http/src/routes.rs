@@ -90,7 +90,7 @@ impl DirectApi for Http {
 async fn unknown_path(uri: Uri) -> Response<Body> {
     let path = uri.path();
     let message = format!(
-        "{path} is not a known path; see /kv, /count, /ttl, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+        "{path} is not a known path; a node's status page is at /ui, and its API at /kv, /count, /ttl, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
     );
     reply::with_status(
         reply::refused(ErrorKind::Invalid, message),

@@ -56,6 +56,17 @@ fn the_table_shows_every_node() {
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
+fn the_root_path_names_the_status_page() {
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
+    let get = |path| http::get(&cluster.nodes[0].http, path).unwrap();
+    let root = get("/");
+    let body = String::from_utf8_lossy(&root.body);
+    assert!(root.status == 404 && body.contains(" /ui,"), "{body}");
+    assert_eq!(get("/ui").status, 200);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_node_in_a_minority_is_alive_but_not_ready() {
     let cluster = Cluster::start();
     let [first, second, third] = &cluster.nodes[..] else {
