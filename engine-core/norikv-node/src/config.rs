@@ -200,7 +200,7 @@ impl NodeConfig {
             map: None,
             entry: NodeEntry::new(id),
             access: Some(Access::default()),
-            version_max: VERSION,
+            version_max: CLUSTER_VERSION_MAX,
             replace_after: Duration::from_secs(300),
             initial_cluster: InitialCluster::Unknown,
             boot: 0,
@@ -218,7 +218,7 @@ impl NodeConfig {
     }
 }
 
-/// The cluster version of this release.
+/// The highest cluster version that this release supports.
 ///
 /// | version | since then |
 /// |--:|---|
@@ -226,7 +226,7 @@ impl NodeConfig {
 /// | 2 | the cluster has a map with tokens, which a group of its own replicates; commands of format 3 |
 /// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
 /// | 4 | every member reports its disk, and answers for its health over the peers' connection |
-pub(crate) const VERSION: u16 = 4;
+pub const CLUSTER_VERSION_MAX: u16 = 4;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;
 

@@ -14,9 +14,11 @@ mod values;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
+use norikv_node::config::CLUSTER_VERSION_MAX;
 
 use crate::output::Output;
 pub(crate) use backup::Backup;
@@ -38,7 +40,7 @@ use values::{duration, groups, number, seconds};
 #[derive(Debug, Parser)]
 #[command(
     name = "norikv",
-    version,
+    version = VERSION.as_str(),
     after_help = "Examples:
   norikv dev                                  three nodes on this machine
   norikv put hello world && norikv get hello
@@ -362,6 +364,12 @@ pub(crate) enum Cert {
     },
 }
 
+/// What `--version` prints after the program's name.
+static VERSION: LazyLock<String> = LazyLock::new(|| {
+    let release = env!("CARGO_PKG_VERSION");
+    format!("{release}\ncluster version {CLUSTER_VERSION_MAX}")
+});
+
 /// The help heading for global options.
 const EVERYWHERE: &str = "Options of every command";
 
@@ -469,7 +477,10 @@ impl Target {
 
     /// The nodes that the command line names. A trailing comma or an empty variable names none.
     pub(crate) fn named_endpoints(&self) -> Vec<String> {
-        let named = self.endpoints.iter().filter(|it| !it.trim().is_empty());
+        let named = self
+            .endpoints
+            .iter()
+            .filter(|endpoint| !endpoint.trim().is_empty());
         named.cloned().collect()
     }
 }

@@ -12,6 +12,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use norikv_api::MapChangeBody;
 use norikv_client::Client;
+use norikv_node::config::CLUSTER_VERSION_MAX;
 use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
@@ -74,10 +75,10 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
     let Survey { seen, map, .. } = &survey;
     let mut rows = Vec::new();
     for member in &seen.members {
-        let own = survey.view_of(member.node);
+        let view = survey.view_of(member.node);
         let replicas = || {
-            own.iter()
-                .flat_map(|own| &own.groups)
+            view.iter()
+                .flat_map(|view| &view.groups)
                 .filter_map(|group| group.replica.as_ref())
         };
         let entry = map.as_ref().and_then(|map| map.member(member.node));
@@ -86,14 +87,16 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
             address: survey.address_of(member.node).cloned(),
             state: member.state.clone(),
             groups_led: (survey.groups.iter())
-                .filter(|own| own.leader == Some(NodeId(member.node)) && own.group != GroupId::MAP)
-                .map(|own| own.group.0)
+                .filter(|health| {
+                    health.leader == Some(NodeId(member.node)) && health.group != GroupId::MAP
+                })
+                .map(|health| health.group.0)
                 .collect(),
             term: replicas().map(|replica| replica.term).max(),
-            applied: own
+            applied: view
                 .as_ref()
                 .map(|_| replicas().map(|replica| replica.applied_index).sum()),
-            ready: own.as_ref().map(|own| own.ready),
+            ready: view.as_ref().map(|view| view.ready),
             role: entry.map(|entry| entry.role.clone()),
             zone: entry.and_then(|entry| entry.zone.clone()),
             gets: Vec::new(),
@@ -119,6 +122,11 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
         }
         Output::Table => {
             output::line(table(&rows).to_string())?;
+            // A node that has just started may have an older map, or none.
+            let maps = survey.views.iter().filter_map(|view| view.map.as_ref());
+            if let Some(version) = maps.map(|map| map.version).max() {
+                output::line(version_line(version))?;
+            }
             if let Some(progress) = moves::progress(&survey) {
                 output::line(progress)?;
             }
@@ -128,6 +136,14 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn version_line(version: u16) -> String {
+    if version < CLUSTER_VERSION_MAX {
+        format!("cluster version {version} (this release supports {CLUSTER_VERSION_MAX})")
+    } else {
+        format!("cluster version {version}")
+    }
 }
 
 fn table(rows: &[Row]) -> comfy_table::Table {
@@ -161,3 +177,6 @@ fn table(rows: &[Row]) -> comfy_table::Table {
     }
     table
 }
+
+#[cfg(test)]
+mod tests;

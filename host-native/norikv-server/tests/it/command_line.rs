@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::process::{Command, Stdio};
 
+use norikv_node::config::CLUSTER_VERSION_MAX;
+
 use crate::cluster::Cluster;
 use crate::{norikv, output_text};
 
@@ -186,4 +188,13 @@ fn scan_and_watch_say_once_that_they_cut_values() {
         );
     }
     assert_eq!(run("scan k-short")[1], "");
+}
+
+#[test]
+fn version_names_the_release_and_its_highest_cluster_version() {
+    let release = env!("CARGO_PKG_VERSION");
+    let expected = format!("norikv {release}\ncluster version {CLUSTER_VERSION_MAX}\n");
+    for flag in ["--version", "-V"] {
+        assert_eq!(output_text(&norikv().arg(flag).output().unwrap()), expected);
+    }
 }

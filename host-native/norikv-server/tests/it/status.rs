@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use norikv_node::config::CLUSTER_VERSION_MAX;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, alive, signal};
@@ -52,6 +53,11 @@ fn the_table_shows_every_node() {
         assert!(output.contains(&node.http), "{output}");
     }
     assert!(output.contains("GROUPS LED"), "{output}");
+    let version = format!("cluster version {CLUSTER_VERSION_MAX}");
+    wait_for("the cluster version below the table", || {
+        let output = output_text(&cluster.run(&["cluster", "status"]));
+        (output.lines().nth(1 + cluster.nodes.len())? == version).then_some(())
+    });
 }
 
 #[test]
