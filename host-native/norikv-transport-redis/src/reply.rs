@@ -137,7 +137,7 @@ impl From<Failure> for Reply {
             ErrorKind::Forbidden => "NOPERM",
             ErrorKind::SeveralGroups => {
                 return Self::Error(format!(
-                    "CROSSSLOT {message}; so are all keys of a cluster made with `--groups 1`"
+                    "CROSSSLOT {message}; give the keys a common tag in braces, like {{user7}}.name, or create the cluster with `--groups 1`"
                 ));
             }
             ErrorKind::NotLeader

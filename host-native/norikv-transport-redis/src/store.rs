@@ -142,7 +142,7 @@ impl State {
         }
         let group = |key| shard_of(key).0 / (SHARD_COUNT / 4);
         if call.keys().map(group).min() != call.keys().map(group).max() {
-            let why = "the keys are in several groups; use a tag in braces";
+            let why = "the keys are in several groups";
             return Err(Failure::refused(ErrorKind::SeveralGroups, why));
         }
         Ok(())

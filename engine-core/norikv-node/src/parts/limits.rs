@@ -28,7 +28,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
         return Err(Failure::upgrade_needed(feature, needed));
     }
     let idempotency = call.idempotency();
-    if idempotency.is_some_and(|own| own.key.is_none() && own.age_ms.is_some()) {
+    if idempotency.is_some_and(|given| given.key.is_none() && given.age_ms.is_some()) {
         let message = "an age belongs to the idempotency key of a write, and there is none";
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
@@ -89,7 +89,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
         Call::Watch(watch) => check_cursor(cx, &watch.cursor)?,
         _ => return Err(unsupported()),
     }
-    check_idempotency_key(cx, idempotency.and_then(|own| own.key.as_ref()))
+    check_idempotency_key(cx, idempotency.and_then(|given| given.key.as_ref()))
 }
 
 /// The failure of a call or an option that the protocol has, and this node does not.
@@ -126,7 +126,7 @@ pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
     };
     let bounds = bounds
         .into_iter()
-        .flat_map(|it| it.from.iter_mut().chain(&mut it.to));
+        .flat_map(|range| range.from.iter_mut().chain(&mut range.to));
     // With one byte more than the longest key, each compares to every key as before.
     for bytes in bounds.chain(after).chain([prefix]) {
         cut(
@@ -296,13 +296,14 @@ fn check_one_group(cx: &Context, call: &Call) -> Result<(), Failure> {
     let mut shards: Vec<_> = call.keys().map(|key| cx.router.shard_of(key)).collect();
     shards.sort_unstable();
     shards.dedup();
-    let mut message = String::from("the keys are in several groups:");
+    let mut message = String::from("the keys are in several groups");
+    let mut separator = ':';
     for shard in shards {
         let group = cx.router.group_of(shard);
         // Writing to a string never fails.
-        let _ = write!(message, " {shard} in {group},");
+        let _ = write!(message, "{separator} {shard} in {group}");
+        separator = ',';
     }
-    message.push_str(" keys that share a tag in braces, like {user7}.name, are together");
     Err(Failure::refused(ErrorKind::SeveralGroups, message))
 }
 
