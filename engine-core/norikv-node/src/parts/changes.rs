@@ -158,9 +158,9 @@ pub(crate) fn check(
 ) -> Result<(), Failure> {
     let refuse = |message| Err(Failure::refused(ErrorKind::Invalid, message));
     if group.0 >= cx.router.groups() {
-        let groups = cx.router.groups();
+        let (number, groups) = (group.0, cx.router.groups());
         return refuse(format!(
-            "there is no {group}; the cluster has {groups} groups"
+            "there is no group {number}; the cluster has {groups} groups"
         ));
     }
     let named: Vec<NodeId> = match work {

@@ -171,8 +171,12 @@ fn a_shard_in_place_of_a_group_is_refused_with_its_group() {
         let advice = "takes a group, not a shard: shard 309 is in group 2";
         assert!(said.contains(advice), "{command}: {said}");
     }
-    for command in ["shard transfer 1024 1", "shard transfer 2 9"] {
+    for (command, reason) in [
+        ("shard transfer 1024 1", "there is no group 1024;"),
+        ("shard transfer 2 9", "node 9"),
+    ] {
         let said = refusal(command);
+        assert!(said.contains(reason), "{command}: {said}");
         assert!(!said.contains("not a shard"), "{command}: {said}");
     }
 }
