@@ -15,7 +15,7 @@ pub enum Error {
         error: nori_raft::Error,
     },
     /// Nodes, groups and replication are incompatible.
-    #[error("the cluster's plan is impossible: {0}")]
+    #[error("invalid cluster placement: {0}")]
     Placement(norikv_placement::Error),
     /// A setting of failure detection is out of range.
     #[error("failure detection cannot start: {0}")]

@@ -76,40 +76,40 @@ impl fmt::Display for Mismatch {
                 let (theirs, ours) = (Ids(theirs), Ids(ours));
                 write!(
                     f,
-                    "{peer} was made for the nodes {theirs}, {node} for {ours}"
+                    "{peer} was created with nodes {theirs}, {node} with {ours}"
                 )?;
             }
             Setting::Groups { theirs, ours } => {
                 write!(
                     f,
-                    "{peer} was made with {theirs} groups, {node} with {ours}"
+                    "{peer} was created with {theirs} groups, {node} with {ours}"
                 )?;
             }
             Setting::Replication { theirs, ours } => {
                 write!(
                     f,
-                    "{peer} was made with {theirs} replicas of a group, {node} with {ours}"
+                    "{peer} was created with {theirs} replicas per group, {node} with {ours}"
                 )?;
             }
             Setting::Beginning { theirs, ours } => {
                 let (theirs, ours) = (Start(*theirs), Start(*ours));
                 write!(
                     f,
-                    "the groups of {peer} were to begin {theirs}, those of {node} {ours}"
+                    "the groups of {peer} start {theirs}, those of {node} {ours}"
                 )?;
             }
             Setting::Version { theirs, cluster } => {
                 return write!(
                     f,
-                    "the cluster is at version {cluster}, and {peer} runs a release that ends at {theirs}; \
+                    "the cluster is at version {cluster}, but {peer} supports only version {theirs}; \
                      upgrade {peer}"
                 );
             }
             Setting::Founding => {
                 return write!(
                     f,
-                    "{peer} and {node} hold data of two clusters that were founded one after the other; \
-                     empty the data directory of the one whose data is not wanted"
+                    "{peer} and {node} hold data of two separately founded clusters; empty the \
+                     data directory of the one whose data you do not need"
                 );
             }
             Setting::Unreadable => {
@@ -132,8 +132,8 @@ struct Start(Option<Beginning>);
 impl fmt::Display for Start {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
-            None => f.write_str("anew"),
-            Some(Beginning { at, time }) => write!(f, "behind {at} at {} ms", time.0),
+            None => f.write_str("empty"),
+            Some(Beginning { at, time }) => write!(f, "after {at} at {} ms", time.0),
         }
     }
 }

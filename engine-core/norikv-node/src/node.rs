@@ -338,7 +338,7 @@ impl Node {
             self.liveness
                 .wake_groups_of(&mut self.cx, &mut self.replicas, node, heard);
             let forwarded = self.requests.table().repeatable_at(node);
-            self.retry_if_safe(forwarded, "the node that had it is silent");
+            self.retry_if_safe(forwarded, "the node handling it is silent");
         }
         if self.liveness.time_out_membership(self.cx.now) {
             self.drain_membership();

@@ -63,13 +63,13 @@ pub enum MapChange {
 #[non_exhaustive]
 pub enum Refusal {
     /// The node is not a member.
-    #[error("{0} is no member of this cluster; name one of its members")]
+    #[error("{0} is not a member of this cluster")]
     NoMember(NodeId),
     /// The node is only invited, and the change requires a member that has joined.
     #[error("{0} is invited and has not joined yet; start it first, or remove it")]
     NotJoined(NodeId),
     /// The node is drained or leaving, so it cannot get a replica or lead.
-    #[error("{0} is to hold nothing; restore it first, or name another node")]
+    #[error("{0} is draining or leaving; restore it first, or name another node")]
     HoldsNothing(NodeId),
     /// A node appears more than once in the lists of nodes to add and remove.
     #[error("{0} is named twice; name each node once, either to add or to remove")]
@@ -113,16 +113,16 @@ pub enum Refusal {
         node: NodeId,
     },
     /// The highest node number is taken, and numbers are never reused.
-    #[error("no number is left for another node; found a new cluster with lower numbers")]
+    #[error("node numbers are exhausted; create a new cluster with lower numbers")]
     NoNumber,
     /// Another token has the same id.
-    #[error("there is another token {0}; draw a new one")]
+    #[error("token {0} already exists; generate another")]
     TokenTaken(TokenId),
     /// The map already holds the maximum number of tokens.
-    #[error("the cluster has {0} tokens, which is the most; revoke one first")]
+    #[error("the cluster is at its limit of {0} tokens; revoke one first")]
     TokenCount(usize),
     /// The token's name is invalid.
-    #[error("the name of a token has 1 to {0} bytes and no control characters")]
+    #[error("a token name must have 1 to {0} bytes and no control characters")]
     TokenName(usize),
     /// More prefixes than a token can have.
     #[error("a token has at most {count} prefixes with {bytes} bytes in all; make several tokens")]
@@ -138,7 +138,7 @@ pub enum Refusal {
     /// Tokens would be required without a non-expiring admin token, so operators could be locked
     /// out.
     #[error(
-        "a cluster that requires tokens needs an admin token without an end; make one first with \
+        "a cluster that requires tokens needs a non-expiring admin token; create one with \
          `norikv token create NAME --scope admin`"
     )]
     NoAdminToken,

@@ -16,7 +16,7 @@ pub enum Error {
     #[error("{0} groups do not divide the 1024 shards evenly")]
     GroupCount(u32),
     /// A group needs at least one replica.
-    #[error("a replication factor of 0 keeps nothing")]
+    #[error("the replication factor must not be 0")]
     NoReplication,
     /// A later release wrote the map in a format that this release cannot read.
     #[error(

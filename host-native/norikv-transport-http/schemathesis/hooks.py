@@ -22,7 +22,7 @@ REFUSALS = [
     (400, r"^node \d+ is (both added and removed|named twice)"),
     (400, r"^an admin token cannot be limited to prefixes"),
     # Rules about bytes; a schema counts characters.
-    (400, r"^the name of a token has 1 to 64 bytes"),
+    (400, r"^a token name must have 1 to 64 bytes"),
     (400, r"^a token has at most \d+ prefixes with \d+ bytes"),
     # A cursor is opaque: only a node can make one.
     (400, r" is not a cursor of a watch or a scan$"),
@@ -30,12 +30,12 @@ REFUSALS = [
     # Rules about the state of the cluster.
     (400, r"^the keys are in several groups"),
     (400, r"^there is no group \d+"),
-    (400, r"^there is another token "),
-    (400, r"^node \d+ (is no node|is no member|is invited|is to hold nothing|cannot go)"),
-    (400, r"^node \d+ (holds no replica|holds nothing|holds a replica|led group|answered a moment ago)"),
+    (400, r"^token \S+ already exists"),
+    (400, r"^node \d+ (is no node|is not a member|is invited|is draining or leaving|cannot go)"),
+    (400, r"^node \d+ (holds no replica|holds no data|holds a replica|is the last known leader|answered a moment ago)"),
     (400, r"^group \d+ would have no replica left"),
     (400, r"^the node does not vote in this group"),
-    (503, r"^node \d+ does not lead group \d+ alone"),
+    (503, r"^node \d+ cannot take over group \d+"),
 ]
 
 

@@ -107,7 +107,7 @@ impl Node {
                 if let Some(leader) = leader {
                     self.resume_parked(group);
                     let misdirected = self.requests.table().forwarded_elsewhere(group, leader);
-                    self.retry_if_safe(misdirected, "the leader that had it leads no more");
+                    self.retry_if_safe(misdirected, "the leader changed during the write");
                     // Transfers may be done now; other changes continue at the new leader.
                     self.advance_all(self.requests.table().changing(group), &Action::Change);
                 } else {

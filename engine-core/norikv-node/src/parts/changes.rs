@@ -92,7 +92,7 @@ impl Changes {
         }
         let step = match &pending.work {
             _ if replicas.awaits_skip(cx, group) => Step::Wait(String::from(
-                "its log moves above the entries of lost nodes",
+                "its log is skipping the entries of lost nodes",
             )),
             Work::Change { .. } if client == Client::Placing => {
                 self.next_placement(cx, replicas, liveness, map, replica)
@@ -112,7 +112,7 @@ impl Changes {
                     .get()
                     .is_some_and(|map| !is_planned_leader(map, group, *to)) =>
             {
-                Step::Wait(String::from("the group's leader is about to hear of it"))
+                Step::Wait(String::from("the leader has not received it yet"))
             }
             Work::Transfer { to } => Step::TransferLeadership(*to),
             _ => return None,
@@ -212,7 +212,7 @@ fn next_promotion(
         return Step::Done;
     }
     if requests.table().is_added_by_client(replica.id, nodes) {
-        return Step::Wait(String::from("an operator's change has the same node"));
+        return Step::Wait(String::from("an operator is changing the same node"));
     }
     next_step(cx, liveness, replica, nodes, &[])
 }
@@ -227,7 +227,7 @@ pub(crate) fn handle_refusal(
     let (kind, message) = match reason {
         raft::Refusal::BadChange(fault) => (
             ErrorKind::Invalid,
-            format!("there is no such configuration: {fault}"),
+            format!("invalid configuration: {fault}"),
         ),
         raft::Refusal::BadTarget => (
             ErrorKind::Invalid,
@@ -260,7 +260,7 @@ pub(crate) fn next_step(
         return Step::Wait(String::from("its configuration is not known yet"));
     };
     if !replica.is_configuration_applied() || configuration.is_joint() {
-        return Step::Wait(String::from("a configuration waits for its majority"));
+        return Step::Wait(String::from("a configuration is not committed yet"));
     }
     let absent = add.iter().filter(|node| !configuration.contains(**node));
     let learners: Vec<Change> = absent.map(|node| Change::AddLearner(*node)).collect();

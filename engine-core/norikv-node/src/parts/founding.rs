@@ -424,7 +424,7 @@ impl Founding {
     pub(crate) fn undecided_failure(&self, cx: &Context, kind: ErrorKind) -> Failure {
         let own = cx.config.id;
         let message = match self.awaited(cx).as_slice() {
-            [] => format!("{own} is just about to begin"),
+            [] => format!("{own} is still starting"),
             awaited => {
                 let awaited = Ids(awaited);
                 format!(

@@ -29,7 +29,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
     }
     let idempotency = call.idempotency();
     if idempotency.is_some_and(|given| given.key.is_none() && given.age_ms.is_some()) {
-        let message = "an age belongs to the idempotency key of a write, and there is none";
+        let message = "an idempotency key age requires an idempotency key";
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
     match call {
@@ -55,7 +55,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
         Call::Scan(Scan { limit: 0, .. })
         | Call::ScanShards(ScanShards { limit: 0, .. })
         | Call::Watch(Watch { limit: 0, .. }) => {
-            let message = "a page of 0 items was asked for";
+            let message = "the limit must be at least 1";
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
         Call::ScanShards(scan) => check_shard(scan.shard)?,
@@ -81,8 +81,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
             let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
             if !named.is_empty() && named.len() as u64 != u64::from(groups) {
                 let named = named.len();
-                let message =
-                    format!("the cursor of the page before names {named} of {groups} groups");
+                let message = format!("the previous page's cursor has {named} of {groups} groups");
                 return Err(Failure::refused(ErrorKind::Invalid, message));
             }
         }
@@ -165,7 +164,7 @@ pub(crate) fn check_load(cx: &Context, calls: usize, is_watch: bool) -> Result<(
         return check_watch_load(cx, calls);
     }
     if calls as u64 >= u64::from(cx.config.limits.calls_max) {
-        let message = format!("{calls} calls are under way here, which is the limit");
+        let message = format!("this node is at its limit of {calls} calls in progress");
         return Err(Failure::refused(ErrorKind::Overloaded, message));
     }
     Ok(())
@@ -207,7 +206,7 @@ pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Re
 fn check_watch_load(cx: &Context, calls: usize) -> Result<(), Failure> {
     let calls_max = cx.config.limits.calls_max;
     if calls as u64 >= u64::from(calls_max - calls_max / 4) {
-        let message = format!("{calls} calls are under way here, which is the limit for watches");
+        let message = format!("this node accepts no watches with {calls} calls in progress");
         return Err(Failure::refused(ErrorKind::Overloaded, message));
     }
     Ok(())
@@ -336,10 +335,8 @@ fn within(what: &str, len: usize, max: u32) -> Result<(), Failure> {
 
 fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
     let message = match expiry {
-        Expiry::AfterMs(0) => "a time to live of 0 ms was asked for".into(),
-        Expiry::At(at) if at > Command::END_MAX => {
-            format!("an end {} ms after 1970 is too late", at.0)
-        }
+        Expiry::AfterMs(0) => "the time to live must not be 0".into(),
+        Expiry::At(at) if at > Command::END_MAX => format!("expiry time {} ms is out of range", at.0),
         Expiry::Never | Expiry::AfterMs(_) | Expiry::At(_) => return Ok(()),
         _ => return Err(unsupported()),
     };

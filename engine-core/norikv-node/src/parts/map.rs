@@ -321,7 +321,7 @@ pub(crate) fn no_map(cx: &Context, founding: &Founding) -> Failure {
     let message = match lacking.as_slice() {
         _ if cx.config.directory.has_map() => {
             format!(
-                "{} has not learnt the cluster's map yet; ask again in a moment",
+                "{} has not received the cluster map yet; try again shortly",
                 cx.config.id
             )
         }

@@ -194,7 +194,7 @@ impl MapTasks {
                 TaskStep::Request(read_map(map, id, task))
             }
             (Err(failure), _) => TaskStep::End(Err(failure)),
-            (Ok(_), _) => fail("the map's group gave an answer to something else".into()),
+            (Ok(_), _) => fail("unexpected answer from the map's group".into()),
         })
     }
 

@@ -30,7 +30,7 @@ pub(crate) fn check(
     let own = cx.config.id;
     if map.get().is_none() {
         let message = format!(
-            "{own} knows no map of the cluster, and a cluster without one cannot go on without a majority; restore a backup"
+            "{own} has no cluster map, which is required to recover from a lost majority; restore a backup"
         );
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
@@ -59,7 +59,7 @@ pub(crate) fn begin(
         }
         let leader = replicas.leader_of(group);
         if let Some(leader) = leader.filter(|leader| !recovery.gone.contains(leader)) {
-            let message = format!("{leader} led {group} when it was last heard of; ask there");
+            let message = format!("{leader} is the last known leader of {group}; ask there");
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
         let since = Version {
@@ -69,12 +69,12 @@ pub(crate) fn begin(
         if lifecycle.awaits_invitation(cx, replicas, group) {
             lifecycle.create_empty(cx, group, since);
         }
-        let message = format!("an empty replica of {group} begins on {own}");
+        let message = format!("{own} is creating an empty replica of {group}");
         return Err(Failure::refused(ErrorKind::NoLeader, message));
     };
     let configuration = replica.raft.configuration();
     if configuration.is_none() && !empty {
-        let message = format!("{own} holds nothing of {group} yet; name a node that does");
+        let message = format!("{own} holds no data of {group} yet; name a node that does");
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
     let votes = |node: &NodeId| configuration.is_some_and(|members| members.is_voter(*node));
@@ -101,7 +101,7 @@ pub(crate) fn begin(
             } => ErrorKind::PreconditionFailed,
             _ => ErrorKind::Invalid,
         };
-        let message = format!("{own} does not lead {group} alone: {error}");
+        let message = format!("{own} cannot take over {group}: {error}");
         return Err(Failure::refused(kind, message));
     }
     Ok(())
@@ -126,7 +126,7 @@ fn check_gone(cx: &Context, liveness: &Liveness, gone: &[NodeId]) -> Result<(), 
         return Ok(());
     };
     let message = format!(
-        "{node} answered a moment ago, so it is not lost; leave it out, or stop it for good and ask again in half a minute"
+        "{node} answered a moment ago, so it is not lost; leave it out, or stop it permanently and try again in 30 s"
     );
     Err(Failure::refused(ErrorKind::Invalid, message))
 }

@@ -496,15 +496,14 @@ impl LocalReplicas {
     /// Refuses a write if the leader's storage has fallen behind.
     pub(crate) fn check_storage(&self, cx: &Context, group: GroupId) -> Result<(), Failure> {
         if self.pressure == Pressure::Stop {
-            let message = "the storage of the leader is behind with its work; slow down";
+            let message = "the leader's storage is overloaded; slow down";
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
         let replica = self.get(group);
         let bytes = replica.map_or(0, LocalReplica::unapplied_bytes);
         if bytes > cx.config.raft.uncommitted_bytes_max {
             let message = format!(
-                "{} MiB of writes to {group} wait for the storage of its leader; \
-                 repeat this one in a moment, and write more slowly",
+                "{} MiB of writes to {group} are waiting for the leader's storage; slow down",
                 bytes >> 20
             );
             return Err(Failure::refused(ErrorKind::Overloaded, message));

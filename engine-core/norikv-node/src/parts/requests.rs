@@ -119,7 +119,7 @@ impl NewRequest {
 impl Action {
     /// The action for a request whose log position a snapshot has covered.
     pub(crate) const COVERED_BY_SNAPSHOT: Self =
-        Self::RetryIfSafe("a snapshot took the place of the write's log position");
+        Self::RetryIfSafe("a snapshot replaced the write's log entry");
 
     /// Ends a request that was not applied.
     pub(crate) fn refuse(kind: ErrorKind, message: impl Into<String>) -> Self {
@@ -199,7 +199,7 @@ impl Requests {
         Some(match reason {
             raft::Refusal::Overloaded => Action::refuse(
                 ErrorKind::Overloaded,
-                "too many bytes wait for a majority; slow down",
+                "too many bytes are uncommitted; slow down",
             ),
             // The transfer ends soon, with a new leader or the old one. A witness never serves
             // reads.

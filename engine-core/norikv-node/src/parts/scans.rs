@@ -205,7 +205,7 @@ impl Scans {
             (Ok(Answer::Page(page)), _) => Ok(scan.add(page, 1)?),
             (Ok(_), _) => Err(Failure::refused(
                 ErrorKind::Internal,
-                "a scan was answered with something else",
+                "unexpected answer to a scan",
             )),
             (Err(failure), _) => Err(failure),
         };

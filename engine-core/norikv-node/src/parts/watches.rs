@@ -388,10 +388,7 @@ impl Watches {
                 failure.oldest = Some((group, oldest));
                 failure
             }
-            Ok(_) => Failure::refused(
-                ErrorKind::Internal,
-                "a watch was answered with something else",
-            ),
+            Ok(_) => Failure::refused(ErrorKind::Internal, "unexpected answer to a watch"),
             Err(failure) => failure,
         };
         self.end(cx, id, Err(failure))

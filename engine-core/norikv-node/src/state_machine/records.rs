@@ -248,7 +248,7 @@ pub(super) fn corrupt(key: &[u8], stored: &[u8]) -> PortError {
     PortError::new(
         PortErrorKind::Corrupt,
         format!(
-            "the {} bytes stored under key {} are no record of a known format",
+            "the {} bytes stored under key {} have an unknown record format",
             stored.len(),
             Hex(key)
         ),

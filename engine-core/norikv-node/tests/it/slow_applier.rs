@@ -55,7 +55,7 @@ fn leader_with_a_stalled_applier_refuses_writes_as_overloaded() {
         let failure = cluster.finish(request).unwrap_err();
         assert_eq!(failure.kind, ErrorKind::Overloaded, "{failure}");
         assert_eq!(failure.applied, Applied::No);
-        let advice = "repeat this one in a moment, and write more slowly";
+        let advice = "are waiting for the leader's storage; slow down";
         assert!(failure.message.ends_with(advice), "{failure}");
     }
     cluster.resume_applier();

@@ -73,7 +73,7 @@ fn what_makes_no_sense_is_refused_by_name() {
             "founders is [2, 2]",
         ),
         ("\"north\"", "\"\"", "zone is"),
-        ("\"admin\"", "\"write\"", "needs an admin token"),
+        ("\"admin\"", "\"write\"", "needs a non-expiring admin token"),
         ("\"0000001f\"", "\"1f\"", "not a token id"),
         ("groups = 8", "groups = 0", "groups is 0"),
         ("groups = 8", "groups = 12", "groups is 12"),

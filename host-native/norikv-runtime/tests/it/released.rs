@@ -54,7 +54,12 @@ async fn released_calls_reach_the_node() {
     for invalid in [aged(get), aged(put)] {
         let failure = node.call(invalid, TIMEOUT).await.expect_err("invalid");
         assert_eq!(failure.kind, ErrorKind::Invalid);
-        assert!(failure.message.starts_with("an age belongs"), "{failure}");
+        assert!(
+            failure
+                .message
+                .starts_with("an idempotency key age requires"),
+            "{failure}"
+        );
     }
 
     let groups = node.status().await.expect("it runs").groups;

@@ -211,7 +211,7 @@ fn new_cluster_serves_only_clients_with_an_authorised_token() {
     let operator = list.lines().find(|line| line.contains("operator")).unwrap();
     let id = operator.split_whitespace().next().unwrap();
     let last = output_text(&cluster.run(&["token", "revoke", id]));
-    assert!(last.contains("admin token without an end"), "{last}");
+    assert!(last.contains("non-expiring admin token"), "{last}");
 }
 
 #[test]

@@ -126,12 +126,13 @@ fn node_with_mismatched_group_count_is_refused_with_the_reason() {
     fs::write(&config, right.replace("groups = 8", "groups = 16")).unwrap();
     let refused = start(&wrong, &[]);
     let output_text =
-        "node 1 was made with 8 groups, node 3 with 16; correct the norikv.toml of node 3";
+        "node 1 was created with 8 groups, node 3 with 16; correct the norikv.toml of node 3";
     wait_for_stderr(&wrong, &[output_text]);
     for node in &cluster.nodes[..2] {
         wait_for("the others to name it, too", || {
             let log = fs::read_to_string(node.folder.join("log/norikv.log")).ok()?;
-            log.contains("node 3 was made with 16 groups").then_some(())
+            log.contains("node 3 was created with 16 groups")
+                .then_some(())
         });
     }
     assert!(!wrong.ready());

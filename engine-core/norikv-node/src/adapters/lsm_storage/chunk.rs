@@ -29,13 +29,13 @@ pub(super) struct ChunkHead {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ChunkError {
     /// It is too short.
-    #[error("{0} bytes are no chunk")]
+    #[error("short chunk: {0} bytes")]
     Length(u64),
     /// Its checksum does not match.
-    #[error("checksum {got:#010x} where the chunk says {expected:#010x}")]
+    #[error("chunk checksum {got:#010x}, expected {expected:#010x}")]
     Checksum { expected: u32, got: u32 },
     /// Not a chunk at all.
-    #[error("no magic of a chunk")]
+    #[error("bad chunk magic")]
     Magic,
     /// The chunk has a newer format version.
     #[error("chunk of format {0}, this version reads format {FORMAT}")]

@@ -79,7 +79,7 @@ impl Export for LsmExport {
         if self.ended {
             return Err(PortError::new(
                 PortErrorKind::Other,
-                "the export has ended with the chunk before",
+                "the export has already ended",
             ));
         }
         let mut chunk = ChunkWriter::new();

@@ -67,7 +67,7 @@ pub(super) fn decode(group: GroupId, stored: Option<&[u8]>) -> Result<Origin, Po
         }
         Some(other) => Err(PortError::new(
             PortErrorKind::Corrupt,
-            format!("{other:02x?} does not say how the replica of {group} began"),
+            format!("the replica of {group} has an invalid origin {other:02x?}"),
         )),
     }
 }

@@ -57,7 +57,7 @@ impl LsmStaging {
         let (head, mut items) =
             chunk::read(bytes).map_err(|error| bad_snapshot(error.to_string()))?;
         if self.complete {
-            return Err(bad_snapshot("a chunk behind the last one"));
+            return Err(bad_snapshot("a chunk after the last one"));
         }
         if head.group != self.group {
             return Err(bad_snapshot(format!(
@@ -74,7 +74,7 @@ impl LsmStaging {
         let at = *self.at.get_or_insert(head.at);
         if head.at != at {
             return Err(bad_snapshot(format!(
-                "a chunk that shows {} in a snapshot of {at}",
+                "a chunk at {} in a snapshot at {at}",
                 head.at
             )));
         }
@@ -93,7 +93,7 @@ impl LsmStaging {
             }
             if !belongs {
                 return Err(bad_snapshot(format!(
-                    "chunk {number} holds a key of another group, or keys that do not ascend"
+                    "chunk {number} holds a key of another group, or unsorted keys"
                 )));
             }
             last = Some(key);
@@ -122,13 +122,13 @@ impl Staging for LsmStaging {
         }
         if self.at != Some(at) {
             return Err(bad_snapshot(format!(
-                "asked to install {at}, the chunks show another (term, index)"
+                "cannot install {at}: the chunks have another position"
             )));
         }
         let record = self.record.unwrap_or_default();
         if record.applied != at {
             return Err(bad_snapshot(format!(
-                "chunks that show {at} hold the record of {}",
+                "chunks at {at} hold a group record at {}",
                 record.applied
             )));
         }

@@ -69,24 +69,25 @@ fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
             walked: walked.clone(),
         }),
         Outcome::EditTooLarge { bytes } => {
-            let message =
-                format!("the edit needs {bytes} bytes; it may return 1 MiB, store 2 and visit 128");
+            let message = format!(
+                "the edit needs {bytes} bytes; it may return 1 MiB, store 2 MiB and visit 128 MiB"
+            );
             Err(Failure::refused(ErrorKind::TooLarge, message))
         }
         Outcome::NotANumber { actual } => {
-            let message = format!("the value of version {actual} is no decimal number");
+            let message = format!("the value at version {actual} is not a decimal number");
             let mut failure = Failure::refused(ErrorKind::NotANumber, message);
             failure.actual = Some(*actual);
             Err(failure)
         }
         Outcome::Overflow { actual } => {
-            let message = "the sum is beyond the numbers of 64 bits";
+            let message = "the sum overflows 64 bits";
             let mut failure = Failure::refused(ErrorKind::Overflow, message);
             failure.actual = Some(*actual);
             Err(failure)
         }
         Outcome::AnswerTooLarge { bytes } => {
-            let message = format!("the transaction reads {bytes} bytes, which is too much");
+            let message = format!("the transaction reads {bytes} bytes, which is over the limit");
             Err(Failure::refused(ErrorKind::TooLarge, message))
         }
         Outcome::IdempotencyMismatch => Err(Failure::refused(
