@@ -68,7 +68,7 @@ fn advice_for_damage_names_the_groups_that_cannot_be_repaired() {
         damaged_table(1, "a bad block", &repairs.map(RepairBody::from)).remedy
     };
     assert!(advice(RepairState::Pending).contains("repairs groups 2 5;"));
-    assert!(advice(RepairState::NoSource).contains("no peer delivers group 5,"));
+    assert!(advice(RepairState::NoSource).contains("no peer can supply group 5,"));
     assert!(advice(RepairState::NoRoom).contains("no room for a copy of group 5;"));
 }
 
