@@ -22,7 +22,7 @@ pub(crate) fn add<N: Copy + Default + Display + FromStr>(
                 .and_then(|text| text.parse().ok())
                 .ok_or_else(|| Error::Other("the value is not a decimal number".into()))?,
         };
-        let sum = add(count).ok_or_else(|| Error::Other("the sum overflows".into()))?;
+        let sum = add(count).ok_or_else(|| Error::Other("the sum does not fit".into()))?;
         let version = found.map(|found| found.version);
         let text = sum.to_string();
         match bucket.swap(key, version, text.as_bytes()) {

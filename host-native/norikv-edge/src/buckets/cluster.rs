@@ -183,7 +183,7 @@ impl Bucket {
     /// The cluster's counters are signed, so the sum has at most 63 bits. If the sum is below zero, it
     /// is stored and an error is returned.
     pub(super) async fn increment_unsigned(&self, key: &str, delta: u64) -> Result<u64, Error> {
-        let too_large = |_why| Error::Other("the sum overflows".into());
+        let too_large = |_why| Error::Other("the sum does not fit".into());
         let sum = self.increment(key, i64::try_from(delta).map_err(too_large)?);
         let below_zero = |_why| Error::Other("the number is below zero".into());
         u64::try_from(sum.await?).map_err(below_zero)
