@@ -336,7 +336,9 @@ fn within(what: &str, len: usize, max: u32) -> Result<(), Failure> {
 fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
     let message = match expiry {
         Expiry::AfterMs(0) => "the time to live must not be 0".into(),
-        Expiry::At(at) if at > Command::END_MAX => format!("expiry time {} ms is out of range", at.0),
+        Expiry::At(at) if at > Command::END_MAX => {
+            format!("expiry time {} ms is out of range", at.0)
+        }
         Expiry::Never | Expiry::AfterMs(_) | Expiry::At(_) => return Ok(()),
         _ => return Err(unsupported()),
     };

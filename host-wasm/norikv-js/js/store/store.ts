@@ -176,7 +176,9 @@ export class Store {
     while ((!this.#files || this.#engine.isBehind()) && (await this.#step()));
     if (this.#engine.isStalled()) await this.#catchUp();
     if (this.#engine.isStalled())
-      throw this.#isFull ? new NoriError("QUOTA", FULL) : toError(this.#jobError ?? "no job is running");
+      throw this.#isFull
+        ? new NoriError("QUOTA", FULL)
+        : toError(this.#jobError ?? "no job is running");
     await this.#files?.prepare();
     try {
       const written = this.#engine.write(client, receipt, message);
