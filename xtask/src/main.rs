@@ -180,7 +180,8 @@ fn forget_own_package() -> anyhow::Result<()> {
         let name = name.as_encoded_bytes();
         name.starts_with(b"CARGO_PKG_") || name.starts_with(b"CARGO_MANIFEST_")
     };
-    let (own, others): (Vec<_>, Vec<_>) = env::vars_os().partition(|(it, _)| describes_package(it));
+    let (own, others): (Vec<_>, Vec<_>) =
+        env::vars_os().partition(|(name, _)| describes_package(name));
     if own.is_empty() {
         return Ok(());
     }

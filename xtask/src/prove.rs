@@ -301,7 +301,8 @@ impl Run<'_> {
             Part::Core.build_programs(shell)?;
         }
         let mut binaries = part.build_tests(shell)?;
-        binaries.retain(|it| packages.is_none_or(|packages| packages.contains(&it.package)));
+        binaries
+            .retain(|binary| packages.is_none_or(|packages| packages.contains(&binary.package)));
         let scope = if self.options.quick {
             Scope::Quick
         } else if self.options.rest && part == Part::Core {

@@ -85,15 +85,19 @@ impl Suite<'_> {
         };
         let outcomes = thread::scope(|scope| {
             let beside = scope.spawn(run_engine);
-            let mut outcomes = Vec::from_iter(hosts.iter().map(|it| self.run_one(it, "0")));
+            let mut outcomes = Vec::from_iter(hosts.iter().map(|binary| self.run_one(binary, "0")));
             outcomes.extend(run_engine());
             outcomes.extend(beside.join().expect("the runner does not panic"));
             outcomes
         });
         let outcomes = outcomes.into_iter().collect::<Result<Vec<_>>>()?;
-        let failed = Vec::from_iter(outcomes.iter().filter_map(|it| it.failed.as_deref()));
+        let failed = Vec::from_iter(
+            outcomes
+                .iter()
+                .filter_map(|outcome| outcome.failed.as_deref()),
+        );
         ensure!(failed.is_empty(), "tests failed: {}", failed.join(", "));
-        Skipped::if_any(outcomes.into_iter().flat_map(|it| it.skipped))
+        Skipped::if_any(outcomes.into_iter().flat_map(|outcome| outcome.skipped))
     }
 
     fn run_one(self, binary: &TestBinary, niceness: &str) -> Result<Outcome> {
@@ -162,7 +166,7 @@ impl Suite<'_> {
             Some(TESTDATA) => Some(format!(
                 "set {TESTDATA}; see docs/internals/raft-conformance.md"
             )),
-            Some(tool) if TOOLS.iter().any(|it| it.name == tool) => self.missing.reason(tool),
+            Some(tool) if TOOLS.iter().any(|known| known.name == tool) => self.missing.reason(tool),
             None if reason.starts_with("starts processes") => None,
             None if reason.contains("`cargo xtask test`") && self.scope != Scope::Quick => None,
             None if reason.contains("`cargo xtask ") || reason.starts_with("by hand") => {
@@ -188,7 +192,9 @@ pub(crate) fn doctests(shell: &Shell, part: Part) -> Result<()> {
 fn ignored(shell: &Shell, binary: &TestBinary) -> Result<Vec<(String, String)>> {
     let path = &binary.path;
     let listed = cmd!(shell, "{path} --list --ignored").read()?;
-    let names = listed.lines().filter_map(|it| it.strip_suffix(": test"));
+    let names = listed
+        .lines()
+        .filter_map(|line| line.strip_suffix(": test"));
     let names: Vec<&str> = names.collect();
     if names.is_empty() {
         return Ok(Vec::new());

@@ -12,7 +12,7 @@ fn main() {
     if parts.is_empty() {
         parts = ["10", "100", "1000", "stalls"].map(String::from).to_vec();
     }
-    let wanted = |part: &str| parts.iter().any(|it| it == part);
+    let wanted = |part: &str| parts.iter().any(|given| given == part);
     if wanted("stalls") {
         false_verdicts();
     }

@@ -145,13 +145,17 @@ impl<M: StateMachine> Member<M> {
             )));
         }
         let id = joiner.own.id;
-        if id == self.0.config.id && self.status().is_none_or(|it| !it.voters.contains(&id)) {
+        if id == self.0.config.id
+            && self
+                .status()
+                .is_none_or(|status| !status.voters.contains(&id))
+        {
             return Err(Error::invalid(format!(
                 "{id} cannot add itself; call add_member on a member of the group"
             )));
         }
-        self.change(Operation::Add(joiner.own), deadline, |it| {
-            it.voters.contains(&id)
+        self.change(Operation::Add(joiner.own), deadline, |status| {
+            status.voters.contains(&id)
         })
         .await?;
         Ok(id)
@@ -163,7 +167,8 @@ impl<M: StateMachine> Member<M> {
     /// `Invalid` for an unknown id or the last voter. `Unavailable` with [`Applied::Yes`] while
     /// the other voters have no live majority: the group finishes the change once they have one.
     pub async fn remove_member(&self, id: NodeId) -> Result<(), Error> {
-        let is_gone = |it: &Status| !it.voters.contains(&id) && !it.learners.contains(&id);
+        let is_gone =
+            |status: &Status| !status.voters.contains(&id) && !status.learners.contains(&id);
         match self
             .change(Operation::Remove(id), self.deadline(), is_gone)
             .await
@@ -198,7 +203,7 @@ impl<M: StateMachine> Member<M> {
     pub async fn stopped(&self) -> Error {
         let mut phase = self.0.phase.clone();
         match phase
-            .wait_for(|it| matches!(it, Phase::Stopped(_)))
+            .wait_for(|now| matches!(now, Phase::Stopped(_)))
             .await
             .as_deref()
         {
@@ -241,7 +246,7 @@ impl<M: StateMachine> Member<M> {
         let command = operation.map(|operation| Proposal { id, operation }.encode());
         let size = command
             .as_ref()
-            .map_or(0, |it| it.len())
+            .map_or(0, |bytes| bytes.len())
             .max(REQUEST_BYTES_MIN);
         let room =
             Arc::clone(&self.0.room).acquire_many_owned(u32::try_from(size).unwrap_or(u32::MAX));

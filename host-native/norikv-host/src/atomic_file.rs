@@ -19,7 +19,7 @@ fn replace_with(path: &Path, text: &str, permissions: Option<Permissions>) -> io
     // Two commands may write at once.
     let beside = path.with_extension(format!("{}.new", std::process::id()));
     fs::write(&beside, text)?;
-    permissions.map_or(Ok(()), |own| fs::set_permissions(&beside, own))?;
+    permissions.map_or(Ok(()), |mode| fs::set_permissions(&beside, mode))?;
     fs::File::open(&beside)?.sync_all()?;
     fs::rename(&beside, path)
 }

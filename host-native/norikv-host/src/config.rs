@@ -302,8 +302,8 @@ pub fn files_in(data_dir: &Path) -> Result<Vec<PathBuf>> {
         Err(why) if why.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(why) => return Err(why).with_context(|| format!("reading {}", data_dir.display())),
     };
-    let own = Some(data_dir.join(FILE_NAME)).filter(|own| own.exists());
-    let mut found: Vec<(u64, PathBuf)> = own.into_iter().map(|own| (0, own)).collect();
+    let own = Some(data_dir.join(FILE_NAME)).filter(|config| config.exists());
+    let mut found: Vec<(u64, PathBuf)> = own.into_iter().map(|config| (0, config)).collect();
     for entry in entries {
         let path = entry?.path();
         let number = path

@@ -157,7 +157,11 @@ pub fn write(folder: &Path, file: &NodeFile, credentials: &Credentials) -> Resul
 /// When a host is not valid in a certificate.
 pub fn issue(authority: &Authority, node: u64, hosts: &[String]) -> Result<Credentials> {
     let everywhere = [CLUSTER_NAME, "localhost", "127.0.0.1", "::1"].map(str::to_owned);
-    let names: BTreeSet<String> = hosts.iter().map(|it| bare(it)).chain(everywhere).collect();
+    let names: BTreeSet<String> = hosts
+        .iter()
+        .map(|host| bare(host))
+        .chain(everywhere)
+        .collect();
     let names = Vec::from_iter(names);
     Ok(authority.issue(NodeId(node), &names)?)
 }
@@ -179,7 +183,11 @@ pub fn host_names(hosts: &[String]) -> Vec<String> {
         let address = format!("{host}:1").parse::<HostPort>();
         address.is_ok_and(|address| address.ip_address().is_none())
     };
-    hosts.iter().map(|it| bare(it)).filter(is_name).collect()
+    hosts
+        .iter()
+        .map(|host| bare(host))
+        .filter(is_name)
+        .collect()
 }
 
 /// Creates a file that only its owner can read.

@@ -140,7 +140,8 @@ impl Telemetry {
                 started,
                 write,
                 forwarded: write.is_some_and(|(group, _)| !self.traces.leads(group)),
-                failure: failure.map(|it| format!("{}: {}", it.kind.code(), it.message)),
+                failure: failure
+                    .map(|failure| format!("{}: {}", failure.kind.code(), failure.message)),
             };
             self.calls.emit(SystemClock.now(), finished);
         }

@@ -235,7 +235,11 @@ impl RuntimeHandle {
     pub async fn report_of(&self, peer: NodeId) -> Option<Bytes> {
         let Inner { shared, inbox, .. } = &*self.0;
         // A transport need not have statistics.
-        if self.peers().iter().any(|own| own.peer == peer && !own.up) {
+        if self
+            .peers()
+            .iter()
+            .any(|link| link.peer == peer && !link.up)
+        {
             return None;
         }
         shared.peer_reports.ask(inbox, peer).await
@@ -257,7 +261,9 @@ impl RuntimeHandle {
     /// When the credentials do not belong to this node. The old credentials then stay in use.
     pub fn renew(&self, tls: &Credentials) -> Result<(), norikv_transport_quic::Error> {
         let transport = self.0.transport.lock();
-        transport.as_ref().map_or(Ok(()), |own| own.renew(tls))
+        transport
+            .as_ref()
+            .map_or(Ok(()), |transport| transport.renew(tls))
     }
 
     /// The address on which the node listens for peers.

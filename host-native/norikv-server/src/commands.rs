@@ -193,8 +193,13 @@ fn security(target: &Target) -> Result<Security> {
     // The operator's folder has the authority's certificate, and so has the folder of a node.
     let own = [AUTHORITY, "tls"]
         .into_iter()
-        .map(|it| target.data_dir.join(it).join(Authority::CERTIFICATE_FILE))
-        .find(|own| token.is_some() && own.exists());
+        .map(|folder| {
+            target
+                .data_dir
+                .join(folder)
+                .join(Authority::CERTIFICATE_FILE)
+        })
+        .find(|path| token.is_some() && path.exists());
     let security = match target.ca.as_ref().or(own.as_ref()) {
         Some(path) => trusting(path)?,
         None => Security::default(),

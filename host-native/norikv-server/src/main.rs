@@ -65,7 +65,7 @@ fn parse_arguments() -> Cli {
         let escaped = std::env::args_os().map(|word| output::text(word.as_encoded_bytes()));
         let again = Cli::try_parse_from(escaped).err();
         again
-            .filter(|it| it.kind() == error.kind())
+            .filter(|escaped| escaped.kind() == error.kind())
             .unwrap_or(error)
             .exit()
     })

@@ -58,7 +58,7 @@ pub(crate) async fn may_stop<S: Service>(
         Ok(health) => health,
         Err(failure) => return reply::of_result(Err(failure)),
     };
-    let Some(verdict) = health.stops.into_iter().find(|own| own.node == node) else {
+    let Some(verdict) = health.stops.into_iter().find(|stop| stop.node == node) else {
         let why = format!("node {node} is not a member of this cluster");
         return reply::refused(ErrorKind::Invalid, why);
     };

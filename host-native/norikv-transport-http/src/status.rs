@@ -79,7 +79,10 @@ fn stalled() -> Response<Body> {
 }
 
 fn any_in_doubt(status: &NodeStatus) -> bool {
-    let mut replicas = status.groups.iter().filter_map(|own| own.replica.as_ref());
+    let mut replicas = status
+        .groups
+        .iter()
+        .filter_map(|group| group.replica.as_ref());
     replicas.any(|replica| replica.in_doubt)
 }
 

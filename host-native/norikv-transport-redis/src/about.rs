@@ -59,7 +59,11 @@ fn config(words: &[Bytes]) -> Result<Reply, Reply> {
     }
     let compile = |pattern: &Bytes| Pattern::new(&pattern.to_ascii_lowercase());
     let patterns: Vec<Pattern> = patterns.iter().map(compile).collect();
-    let is_asked = |name: &str| patterns.iter().any(|it| it.matches(name.as_bytes()));
+    let is_asked = |name: &str| {
+        patterns
+            .iter()
+            .any(|pattern| pattern.matches(name.as_bytes()))
+    };
     let settings = CONFIG.into_iter().filter(|(name, _)| is_asked(name));
     Ok(Reply::Map(
         settings

@@ -11,7 +11,7 @@ fn affected_by(file: &str) -> Vec<String> {
 #[test]
 fn a_library_affects_its_dependents_but_not_the_extras() {
     let affected = affected_by("engine-core/norikv-node/src/node.rs");
-    let has = |name: &str| affected.iter().any(|it| it == name);
+    let has = |name: &str| affected.iter().any(|package| package == name);
     assert!(["norikv-node", "norikv-sim", "norikv-server"].map(has) == [true; 3]);
     assert!(["nori-raft", "norikv-edge", "norikv-chaos"].map(has) == [false; 3]);
 }

@@ -36,7 +36,7 @@ impl Workspace {
     pub(super) fn knows(&self, command: &str) -> bool {
         match &words(command)[..] {
             [cargo, verb, ..] if cargo == "cargo" => VERBS.contains(&&**verb),
-            [program, _, ..] => self.programs().any(|it| it.name == *program),
+            [program, _, ..] => self.programs().any(|known| known.name == *program),
             _ => false,
         }
     }
@@ -93,7 +93,7 @@ impl Workspace {
         let (cargo, arguments) = command.split_once(" -- ").unwrap_or((command, ""));
         self.check(terminal, cargo)?;
         let own = words.iter().map(String::as_str);
-        let own: Vec<&str> = own.take_while(|it| *it != "--").collect();
+        let own: Vec<&str> = own.take_while(|word| *word != "--").collect();
         let program = self.check_names(&own)?;
         let program = program.with_context(|| format!("nothing runs `{command}`"))?;
         let folder = match value(&own, "--features") {
@@ -132,8 +132,8 @@ impl Workspace {
         }
         let mut targets = package.targets.iter();
         let target = match value(words, "--example").or_else(|| value(words, "--test")) {
-            Some(name) => targets.find(|it| it.name == name && !it.is_lib()),
-            None if words.get(1) == Some(&"run") => targets.find(|it| it.is_bin()),
+            Some(name) => targets.find(|target| target.name == name && !target.is_lib()),
+            None if words.get(1) == Some(&"run") => targets.find(|target| target.is_bin()),
             None => return Ok(None),
         };
         let target = target.with_context(|| format!("{} has no such target", package.name))?;
@@ -158,7 +158,10 @@ impl Workspace {
     }
 
     fn package(&self, name: &str) -> Result<&Package> {
-        let found = self.packages.iter().find(|it| it.name.as_str() == name);
+        let found = self
+            .packages
+            .iter()
+            .find(|package| package.name.as_str() == name);
         found.with_context(|| format!("no package {name}"))
     }
 
@@ -195,7 +198,7 @@ fn parse(terminal: &Terminal, words: &[&str]) -> Result<()> {
 
 /// Whether `word` is like `N`, `FILE` or `wal|sst`.
 fn is_placeholder(word: &str) -> bool {
-    word.contains(['|', '…']) || word.chars().all(|it| it.is_ascii_uppercase())
+    word.contains(['|', '…']) || word.chars().all(|character| character.is_ascii_uppercase())
 }
 
 /// The program and the arguments of `command`, without `time` and variables before them.
@@ -208,7 +211,7 @@ pub(super) fn words(command: &str) -> Vec<String> {
 /// The word after `flag`.
 pub(super) fn value<'a>(words: &'a [impl AsRef<str>], flag: &str) -> Option<&'a str> {
     let words = words.iter().map(AsRef::as_ref);
-    words.skip_while(|it| *it != flag).nth(1)
+    words.skip_while(|word| *word != flag).nth(1)
 }
 
 /// The subcommands of cargo that are checked.

@@ -136,7 +136,11 @@ fn a_node_that_serves_strangers_fails_its_page() {
         }
     });
     closed::check(folder.path(), Ipv4Addr::LOCALHOST).unwrap();
-    let refusal = |own| closed::check(folder.path(), own).unwrap_err().to_string();
+    let refusal = |address| {
+        closed::check(folder.path(), address)
+            .unwrap_err()
+            .to_string()
+    };
     assert!(refusal(Ipv4Addr::LOCALHOST).contains("serves without a token"));
     assert!(refusal(Ipv4Addr::new(127, 0, 0, 2)).contains("is not at $OWN"));
 }

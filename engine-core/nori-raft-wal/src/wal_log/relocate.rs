@@ -41,7 +41,10 @@ impl WalLog {
         let mut closed = self.wal.segments();
         closed.pop();
         // Segments of earlier starts are freed only together, so the first may be empty already.
-        let Some(oldest) = closed.iter().find(|it| self.live_in(it.number).0 > 0) else {
+        let Some(oldest) = closed
+            .iter()
+            .find(|segment| self.live_in(segment.number).0 > 0)
+        else {
             return Ok(Vec::new());
         };
         let (_, bytes) = self.live_in(oldest.number);
@@ -66,7 +69,7 @@ impl WalLog {
             return Ok(Vec::new());
         }
         let mut state = self.state.lock();
-        let rows = state.groups.iter().map(|(&group, own)| own.row(group));
+        let rows = state.groups.iter().map(|(&group, log)| log.row(group));
         let table = table::encode(rows, state.is_partial);
         if self.wal.shrink_with(&table).map_err(port_error)? {
             state.table_end = self.wal.end_lsn();

@@ -207,7 +207,7 @@ fn next_promotion(
     nodes: &[NodeId],
 ) -> Step {
     let own = replica.raft.configuration();
-    let is_learner = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
+    let is_learner = |node: &NodeId| own.is_some_and(|members| members.is_learner(*node));
     if !nodes.iter().all(is_learner) {
         return Step::Done;
     }

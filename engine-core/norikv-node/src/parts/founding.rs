@@ -469,7 +469,8 @@ fn mismatch(
         Some(theirs) if founded_another(cx, from, &theirs.directory) => Setting::Founding,
         Some(theirs) => too_old(theirs.version_max, version)?,
     };
-    let undecided = theirs.map(|own| own.directory.standing == FoundingRole::Undecided);
+    let undecided =
+        theirs.map(|introduction| introduction.directory.standing == FoundingRole::Undecided);
     let wrong = match (undecided, cx.is_undecided()) {
         (Some(true), false) => Some(from),
         (Some(false), true) => Some(cx.config.id),

@@ -155,7 +155,9 @@ impl MapTasks {
 
     /// Whether the map must be looked up, because the local replica has applied new entries.
     pub(crate) fn take_lookup(&mut self, replicas: &LocalReplicas) -> bool {
-        let applied = replicas.get(GroupId::MAP).map(|own| own.applied.index);
+        let applied = replicas
+            .get(GroupId::MAP)
+            .map(|replica| replica.applied.index);
         applied.is_some_and(|applied| core::mem::replace(&mut self.seen, applied) != applied)
     }
 

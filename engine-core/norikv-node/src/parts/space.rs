@@ -84,11 +84,18 @@ pub(crate) fn handle_report(
     node: NodeId,
     report: SpaceReport,
 ) {
-    let spent_bytes = match cx.volumes.by_node.get(&node).map(|it| it.spent_bytes) {
+    let spent_bytes = match cx
+        .volumes
+        .by_node
+        .get(&node)
+        .map(|volume| volume.spent_bytes)
+    {
         None | Some(0) => 0,
         Some(spent) => {
-            let led = replicas.iter().filter(|it| it.leads() && !it.asleep);
-            spent.min(led.map(|it| it.bytes_under_way(node)).sum())
+            let led = replicas
+                .iter()
+                .filter(|replica| replica.leads() && !replica.asleep);
+            spent.min(led.map(|replica| replica.bytes_under_way(node)).sum())
         }
     };
     let volume = Volume {
@@ -125,7 +132,7 @@ pub(crate) fn admit(
     });
     let fullest = short
         .clone()
-        .max_by_key(|(_, it)| (it.is_exhausted(), it.is_full()));
+        .max_by_key(|(_, volume)| (volume.is_exhausted(), volume.is_full()));
     let Some((node, volume)) = fullest else {
         return Admission::Propose;
     };
@@ -145,7 +152,7 @@ pub(crate) fn admit(
         Some(Growth::Adds) if volume.is_full() => refuse(leader.id, node, volume),
         Some(Growth::OverwritesMuch) if volume.is_exhausted() => refuse(leader.id, node, volume),
         Some(Growth::Negligible) if is_small => Admission::Propose,
-        _ if short.clone().all(|(_, it)| it.has_credit(leaders)) => Admission::Propose,
+        _ if short.clone().all(|(_, volume)| volume.has_credit(leaders)) => Admission::Propose,
         _ => Admission::Wait,
     }
 }

@@ -147,7 +147,10 @@ impl Watches {
 
     /// Removes and returns the group's oldest batch of entries, which the storage has applied.
     pub(crate) fn end_apply(&mut self, group: GroupId) -> Entries {
-        let first = self.applying.iter().position(|(own, _)| *own == group);
+        let first = self
+            .applying
+            .iter()
+            .position(|(applying, _)| *applying == group);
         let taken = first.and_then(|first| self.applying.remove(first));
         if self.applying.is_empty() {
             // The queue grows at startup, when all groups apply entries at once.
@@ -158,7 +161,7 @@ impl Watches {
 
     /// Drops the group's entries that the storage will not apply.
     pub(crate) fn abandon_applies(&mut self, group: GroupId) {
-        self.applying.retain(|(own, _)| *own != group);
+        self.applying.retain(|(applying, _)| *applying != group);
     }
 
     /// Registers a watch, which then asks about its groups that have no replica here, or fails.
@@ -419,7 +422,7 @@ impl Watch {
         let groups = (0..cx.router.groups()).map(|group| (GroupId(group), None));
         // The scan of a tag may not know the positions of other groups, which have none of its keys.
         let own = group_of_prefix(cx, &call.prefix);
-        let is_known = |group, index| index > LogIndex(0) || own.is_none_or(|own| own == group);
+        let is_known = |group, index| index > LogIndex(0) || own.is_none_or(|only| only == group);
         let known = call
             .cursor
             .iter()

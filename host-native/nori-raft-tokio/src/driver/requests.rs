@@ -79,7 +79,7 @@ impl<R> Requests<R> {
     pub(super) fn answer(&mut self, id: RequestId, outcome: Outcome<R>) {
         let mut own = self
             .pending
-            .extract_if(id.number..=id.number, |_, (it, _)| it.id == id);
+            .extract_if(id.number..=id.number, |_, (pending, _)| pending.id == id);
         if let Some((_, (request, _))) = own.next() {
             _ = request.reply.send(outcome);
         }
@@ -118,7 +118,7 @@ impl<R> Requests<R> {
     pub(super) fn fail(&mut self, error: &Error, fails: impl Fn(&Request<R>, Stage) -> bool) {
         for (_, (request, stage)) in self
             .pending
-            .extract_if(.., |_, (it, stage)| fails(it, *stage))
+            .extract_if(.., |_, (pending, stage)| fails(pending, *stage))
         {
             let applied = match stage {
                 Stage::Proposed(_) => Applied::Unknown,

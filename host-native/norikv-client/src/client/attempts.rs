@@ -92,7 +92,7 @@ impl Client {
             let is_new = |route: &Route| {
                 previous_link
                     .take()
-                    .is_none_or(|it| !Arc::ptr_eq(&it, &route.link))
+                    .is_none_or(|link| !Arc::ptr_eq(&link, &route.link))
             };
             let route = self.route(target, now).filter(is_new);
             let endpoint = (route.as_ref()).map_or(preferred, |route| &route.link.endpoint);

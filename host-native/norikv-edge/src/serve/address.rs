@@ -31,14 +31,17 @@ pub(super) fn complete<B>(
     let (host, None) = (hosts.next().map(authority).transpose()?, hosts.next()) else {
         return Err("a request must have one Host header\n");
     };
-    let in_target = request.uri().authority().map(|it| it.as_str().as_bytes());
+    let in_target = request
+        .uri()
+        .authority()
+        .map(|authority| authority.as_str().as_bytes());
     let host = match forwarded("x-forwarded-host").or(in_target) {
         Some(text) => authority(text)?,
         None => host.ok_or("a request must name its host\n")?,
     };
     let path = request.uri().path_and_query();
     let path = path
-        .filter(|it| it.path().starts_with('/'))
+        .filter(|target| target.path().starts_with('/'))
         .ok_or(BAD_TARGET)?;
     let uri = Uri::builder().scheme(scheme).authority(host.clone());
     let uri = uri.path_and_query(path.clone());

@@ -51,7 +51,9 @@ fn many_runs_of_a_command_fill_neither_a_device_nor_a_directory() {
             assert_eq!(text(&output.stdout), format!("run {n}\n"), "{output:?}");
         }
         let files = fs::read_dir(&data).unwrap();
-        let bytes: u64 = files.map(|it| it.unwrap().metadata().unwrap().len()).sum();
+        let bytes: u64 = files
+            .map(|file| file.unwrap().metadata().unwrap().len())
+            .sum();
         assert!(bytes < 128 << 20, "{bytes} bytes after {n} runs");
     }
 }

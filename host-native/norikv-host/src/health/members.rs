@@ -47,7 +47,9 @@ pub(super) async fn ask_members(
             None => addresses.extend(&member.http),
         }
     }
-    let over_http = addresses.into_iter().map(|own| ask_over_http(client, own));
+    let over_http = addresses
+        .into_iter()
+        .map(|address| ask_over_http(client, address));
     let (direct, of_peers) = join(join_all(over_http), join_all(over_peers)).await;
     let answers = direct.into_iter().chain(of_peers).chain([own]).flatten();
     let counts = |(ReportBody { view, .. }, _): &Timed| {

@@ -22,7 +22,10 @@ pub struct Moves {
 /// has no other place for them.
 pub fn outstanding(map: &MapBody, groups: &[GroupHealth]) -> BTreeMap<u64, Moves> {
     let mut moves = BTreeMap::<u64, Moves>::new();
-    let is_active = |node: &u64| map.member(*node).is_none_or(|own| own.role == "active");
+    let is_active = |node: &u64| {
+        map.member(*node)
+            .is_none_or(|member| member.role == "active")
+    };
     let plans = map.groups.iter().map(|plan| &plan.replicas);
     for (plan, health) in plans.chain([&map.map_replicas]).zip(groups) {
         let plan: BTreeSet<NodeId> = plan.iter().copied().filter(is_active).map(NodeId).collect();
@@ -55,7 +58,7 @@ pub fn progress(survey: &Survey) -> Option<String> {
         .filter(|member| survey.view_of(member.node).is_some())
         .count();
     let lacks_hosts =
-        hosts < map.replication as usize && moves.values().any(|own| !own.gives.is_empty());
+        hosts < map.replication as usize && moves.values().any(|moves| !moves.gives.is_empty());
     Some(if lacks_hosts && stall_reason(map).is_none() {
         format!(
             "{summary}\nonly {hosts} active nodes answer, and each group needs {}; start the others, or add one with `norikv cluster invite`",

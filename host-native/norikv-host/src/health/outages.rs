@@ -48,8 +48,8 @@ impl Survey {
             let groups = self
                 .groups
                 .iter()
-                .filter(|own| self.suffers(own, condition));
-            let groups = Vec::from_iter(groups.map(|own| own.group));
+                .filter(|group| self.suffers(group, condition));
+            let groups = Vec::from_iter(groups.map(|group| group.group));
             (!groups.is_empty()).then(|| Outage {
                 condition,
                 groups: name_groups(groups),

@@ -34,9 +34,11 @@ impl Overview {
             node: survey.seen.node,
             cluster: survey.seen.cluster.clone(),
             nodes: members
-                .filter_map(|own| Node::of(survey, own.node))
+                .filter_map(|member| Node::of(survey, member.node))
                 .collect(),
-            groups: groups.map(|own| Group::of(survey, own, &moves)).collect(),
+            groups: groups
+                .map(|group| Group::of(survey, group, &moves))
+                .collect(),
             outages: survey.outages(),
             findings: survey.findings(),
         }

@@ -32,10 +32,10 @@ impl Survey {
     pub fn problems(&self) -> Vec<Problem> {
         let mut few = self.groups_in(Condition::Serves);
         few.extend(self.groups_in(Condition::NoLeader));
-        few.retain(|own| self.lacks_voters(own));
-        few.sort_by_key(|own| own.group);
+        few.retain(|group| self.lacks_voters(group));
+        few.sort_by_key(|group| group.group);
         let rivals = Vec::from_iter(self.rivals.iter().map(u64::to_string));
-        let waiting = self.groups.iter().filter(|own| own.waits_for_disks());
+        let waiting = self.groups.iter().filter(|group| group.waits_for_disks());
         let problems = [
             problem(
                 &few,
@@ -92,7 +92,7 @@ impl Survey {
     /// Whether the groups can have their replicas without one of the active nodes.
     fn has_spare_node(&self) -> bool {
         self.map.as_ref().is_some_and(|map| {
-            let active = map.members.iter().filter(|own| own.role == "active");
+            let active = map.members.iter().filter(|member| member.role == "active");
             active.count() > map.replication as usize
         })
     }
@@ -117,12 +117,12 @@ impl Survey {
     fn cut_links(&self) -> Vec<Problem> {
         let (mut links, mut problems) = (self.cut_links.clone(), Vec::new());
         let count =
-            |links: &[[NodeId; 2]], node| links.iter().filter(|it| it.contains(&node)).count();
+            |links: &[[NodeId; 2]], node| links.iter().filter(|link| link.contains(&node)).count();
         while let Some(node) = links
             .iter()
             .flatten()
             .copied()
-            .max_by_key(|it| count(&links, *it))
+            .max_by_key(|node| count(&links, *node))
         {
             let own = Vec::from_iter(links.extract_if(.., |ends| ends.contains(&node)));
             problems.push(match own[..] {
@@ -171,8 +171,12 @@ impl Survey {
         let groups = self
             .groups
             .iter()
-            .filter(|own| own.members.voters.contains(&node));
-        let groups = Vec::from_iter(groups.map(|own| own.group).filter(|it| *it != GroupId::MAP));
+            .filter(|group| group.members.voters.contains(&node));
+        let groups = Vec::from_iter(
+            groups
+                .map(|group| group.group)
+                .filter(|group| *group != GroupId::MAP),
+        );
         let is_behind = self.view_of(node.0).is_some_and(|view| !view.ready);
         let lag = if is_behind {
             "; that node is not ready, and a snapshot may need more room than it has"
@@ -217,8 +221,8 @@ fn isolated(node: NodeId, links: &[[NodeId; 2]]) -> Problem {
 
 fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     let groups_in = |state: RepairState| {
-        let own = repairs.iter().filter(|own| own.state == state.word());
-        let groups = Vec::from_iter(own.map(|own| GroupId(own.group)));
+        let own = repairs.iter().filter(|repair| repair.state == state.word());
+        let groups = Vec::from_iter(own.map(|repair| GroupId(repair.group)));
         (!groups.is_empty()).then(|| name_groups(groups))
     };
     let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
@@ -244,9 +248,9 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
 fn waiting_moves(node: u64, moves: &[WaitingMoveBody], is_spare: bool) -> Option<Problem> {
     // Each move counts the free space as its own.
     let (first, others) = moves.split_first()?;
-    let others = others.iter().map(|own| own.bytes);
+    let others = others.iter().map(|waiting| waiting.bytes);
     let missing_bytes = others.fold(first.missing_bytes, u64::saturating_add);
-    let groups = BTreeSet::from_iter(moves.iter().map(|own| GroupId(own.group)));
+    let groups = BTreeSet::from_iter(moves.iter().map(|waiting| GroupId(waiting.group)));
     Some(Problem {
         check: "disk",
         place: name_nodes([node]),
@@ -267,11 +271,11 @@ fn waiting_moves(node: u64, moves: &[WaitingMoveBody], is_spare: bool) -> Option
 }
 
 fn problem(groups: &[&GroupHealth], found: &str, remedy: &str) -> Option<Problem> {
-    let missing: BTreeSet<_> = groups.iter().flat_map(|own| own.missing()).collect();
+    let missing: BTreeSet<_> = groups.iter().flat_map(|group| group.missing()).collect();
     let missing: Vec<String> = missing.iter().map(|node| node.0.to_string()).collect();
     (!groups.is_empty()).then(|| Problem {
         check: "groups",
-        place: name_groups(groups.iter().map(|own| own.group)),
+        place: name_groups(groups.iter().map(|group| group.group)),
         found: match missing.as_slice() {
             [] => found.to_owned(),
             nodes => format!("{found} (missing: node {})", nodes.join(", ")),

@@ -12,17 +12,20 @@ impl Survey {
         let needing: Vec<_> = self
             .groups
             .iter()
-            .filter(|own| !own.can_spare(NodeId(node)))
+            .filter(|group| !group.can_spare(NodeId(node)))
             .collect();
         let lasting: Vec<_> = needing
             .iter()
             .copied()
-            .filter(|own| is_too_small(self, own))
+            .filter(|group| is_too_small(self, group))
             .collect();
-        let dead = needing.iter().filter(|own| has_lost_its_data(self, own));
-        let dead = Vec::from_iter(dead.map(|own| own.group));
-        let is_last_copy = |own: &&&GroupHealth| own.has_only_damaged_peers(NodeId(node));
-        let last_copies = Vec::from_iter(needing.iter().filter(is_last_copy).map(|own| own.group));
+        let dead = needing
+            .iter()
+            .filter(|group| has_lost_its_data(self, group));
+        let dead = Vec::from_iter(dead.map(|group| group.group));
+        let is_last_copy = |group: &&&GroupHealth| group.has_only_damaged_peers(NodeId(node));
+        let last_copies =
+            Vec::from_iter(needing.iter().filter(is_last_copy).map(|group| group.group));
         let reason = if needing.is_empty() {
             format!("node {node} may stop now: every group keeps its majority")
         } else if !dead.is_empty() {
@@ -45,12 +48,12 @@ impl Survey {
         } else if lasting.is_empty() {
             format!(
                 "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing, and `norikv shard list` who lags",
-                name_groups(needing.iter().map(|own| own.group))
+                name_groups(needing.iter().map(|group| group.group))
             )
         } else {
             format!(
                 "node {node} cannot stop without an outage, however long you wait: {} would need three replicas; add nodes with `norikv cluster invite`, or raise `norikv cluster set replication`",
-                name_groups(lasting.iter().map(|own| own.group))
+                name_groups(lasting.iter().map(|group| group.group))
             )
         };
         let mut verdict = MayStopBody::default();

@@ -63,8 +63,8 @@ impl Survey {
         let first = client.at(endpoint);
         let (map, mut reports) =
             tokio::join!(map_at(&first, &seen), ask_members(client, None, &seen));
-        let mut alive = seen.members.iter().filter(|own| own.state == "alive");
-        if alive.any(|own| !reports.contains_key(&own.node)) {
+        let mut alive = seen.members.iter().filter(|member| member.state == "alive");
+        if alive.any(|member| !reports.contains_key(&member.node)) {
             let (sent_ms, start) = (unix_ms(), Instant::now());
             for report in first.health().await.unwrap_or_default().reports {
                 let clock = Clock::of(&report.view, sent_ms, start);
@@ -113,7 +113,7 @@ impl Survey {
         let mut waiting_moves = BTreeMap::<_, Vec<_>>::new();
         for (node, (report, clock)) in reports {
             if !has_member(&seen, node) {
-                let theirs = report.view.members.iter().map(|own| own.node);
+                let theirs = report.view.members.iter().map(|member| member.node);
                 rivals.extend(theirs.filter(|node| report.view.ready && !has_member(&seen, *node)));
                 continue;
             }
@@ -134,7 +134,7 @@ impl Survey {
             statuses.push(status_of(&seen));
         }
         let stalls = statuses.iter();
-        let stalls = stalls.filter_map(|own| Some((own.node.0, own.disk_stall?)));
+        let stalls = stalls.filter_map(|status| Some((status.node.0, status.disk_stall?)));
         Self {
             reports: answers,
             damage,
@@ -181,14 +181,16 @@ impl Survey {
         let views = [&self.seen].into_iter().chain(&self.views);
         let members = views.flat_map(|view| &view.members);
         members
-            .filter(|own| own.node == node)
-            .find_map(|own| own.http.as_ref())
+            .filter(|member| member.node == node)
+            .find_map(|member| member.http.as_ref())
     }
 
     /// The groups in this condition.
     pub(crate) fn groups_in(&self, condition: Condition) -> Vec<&GroupHealth> {
         let groups = self.groups.iter();
-        groups.filter(|own| own.condition() == condition).collect()
+        groups
+            .filter(|group| group.condition() == condition)
+            .collect()
     }
 
     /// Whether fewer voters answer than the group should have.
@@ -209,8 +211,8 @@ impl Survey {
     }
 
     fn count_groups(&self) -> BTreeMap<String, u64> {
-        let words = Vec::from_iter(self.groups.iter().map(|own| self.condition_word(own)));
-        let count = |word| words.iter().filter(|own| **own == word).count() as u64;
+        let words = Vec::from_iter(self.groups.iter().map(|group| self.condition_word(group)));
+        let count = |word| words.iter().filter(|condition| **condition == word).count() as u64;
         ["serves", "degraded", "no_leader", "unknown", "no_majority"]
             .map(|word| (word.to_owned(), count(word)))
             .into()
@@ -248,7 +250,7 @@ pub async fn first_answer(client: &Client) -> Result<(&str, ClusterBody), Error>
 }
 
 pub(super) fn has_member(view: &ClusterBody, node: u64) -> bool {
-    view.members.iter().any(|own| own.node == node)
+    view.members.iter().any(|member| member.node == node)
 }
 
 async fn map_at(client: &Client, seen: &ClusterBody) -> Option<MapBody> {

@@ -37,7 +37,7 @@ fn view(node: u64, alive: &[u64], replica: &str) -> ClusterBody {
 fn health(alive: &[u64], replicas: &[&str]) -> GroupHealth {
     let views = (1..)
         .zip(replicas)
-        .map(|(node, own)| status_of(&view(node, alive, own)));
+        .map(|(node, replica)| status_of(&view(node, alive, replica)));
     GroupHealth::of_all(&Vec::from_iter(views)).remove(0)
 }
 

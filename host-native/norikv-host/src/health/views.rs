@@ -17,7 +17,7 @@ pub fn status_of(view: &ClusterBody) -> NodeStatus {
     status.members = view.members.iter().map(member).collect();
     let groups = view.groups.iter();
     status.groups = groups
-        .map(|own| group(GroupId(own.group), &own.replicas, own.replica.as_ref()))
+        .map(|body| group(GroupId(body.group), &body.replicas, body.replica.as_ref()))
         .collect();
     status.map = view.map.as_ref().map(|map| {
         let own = group(GroupId::MAP, &map.replicas, map.replica.as_ref());

@@ -80,10 +80,11 @@ impl Start {
         let listener = TcpListener::bind(file.http)
             .await
             .map_err(|why| anyhow!(Listen::http(&file, path).refused(&why)))?;
-        let bind = async |field, own: Option<SocketAddr>| match own {
-            Some(own) => {
-                let bound = TcpListener::bind(own).await;
-                let refused = |why| anyhow!(Listen::own(&file, field, own, path).refused(&why));
+        let bind = async |field, listen: Option<SocketAddr>| match listen {
+            Some(listen) => {
+                let bound = TcpListener::bind(listen).await;
+                let refused =
+                    |why| anyhow!(Listen::own(&file, field, listen, path).refused(&why));
                 bound.map(Some).map_err(refused)
             }
             None => Ok(None),
@@ -190,14 +191,19 @@ pub(super) fn settings(
     node.beginning = file.begin.map(Into::into);
     let entry = NodeEntry::new(id);
     node.entry = NodeEntry {
-        peer_address: (address.as_ref()).map_or_else(String::new, |own| own.quic.to_string()),
-        client_address: (address.as_ref()).map_or_else(String::new, |own| own.http.to_string()),
+        peer_address: (address.as_ref())
+            .map_or_else(String::new, |address| address.quic.to_string()),
+        client_address: (address.as_ref())
+            .map_or_else(String::new, |address| address.http.to_string()),
         zone: file.zone.clone().unwrap_or_default(),
         weight: file.weight.unwrap_or(entry.weight),
         ..entry
     };
     node.access = file.founding_access()?;
-    node.address = address.map_or_else(|| wildcard::metadata(file), |own| own.to_string().into());
+    node.address = address.map_or_else(
+        || wildcard::metadata(file),
+        |address| address.to_string().into(),
+    );
     let mut settings = Settings::new(folder.join("store"), node);
     tuning::apply(&file.tuning, &mut settings.node, &mut settings.storage);
     tuning::check(&settings.node)?;

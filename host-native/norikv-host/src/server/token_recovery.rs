@@ -79,10 +79,11 @@ struct Recovery {
 
 async fn challenge(State(recovery): State<Arc<Recovery>>) -> Response {
     let challenge = recovery.challenges.lock().await.current(Instant::now());
-    let response = match challenge.map(|it| ChallengeBody::new(recovery.cluster.clone(), it)) {
-        Ok(body) => reply::json(StatusCode::OK, &body),
-        Err(why) => reply::refused(ErrorKind::Internal, format!("no random bytes: {why}")),
-    };
+    let response =
+        match challenge.map(|challenge| ChallengeBody::new(recovery.cluster.clone(), challenge)) {
+            Ok(body) => reply::json(StatusCode::OK, &body),
+            Err(why) => reply::refused(ErrorKind::Internal, format!("no random bytes: {why}")),
+        };
     ([(CACHE_CONTROL, "no-store")], response).into_response()
 }
 

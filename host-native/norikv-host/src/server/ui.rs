@@ -49,7 +49,7 @@ impl Api for Ui {
     }
 
     fn is_public_file(&self, path: &str) -> bool {
-        path == "/ui/" || FILES.iter().any(|(own, ..)| *own == path)
+        path == "/ui/" || FILES.iter().any(|(route, ..)| *route == path)
     }
 
     fn is_for_operators(&self, _request: &Request) -> bool {

@@ -67,7 +67,7 @@ mod tests {
             ("quic=a:7,http=a:8", "db2:7", None),
         ] {
             let address = address_of(metadata.as_bytes(), &quic.parse().unwrap());
-            assert_eq!(address.map(|own| own.http.to_string()).as_deref(), http);
+            assert_eq!(address.map(|found| found.http.to_string()).as_deref(), http);
         }
     }
 

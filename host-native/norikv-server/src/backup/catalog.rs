@@ -52,13 +52,13 @@ impl Catalog {
     /// Forgets the manifests that are gone, and reads those that are new or have changed.
     pub(crate) async fn refresh(&mut self, store: &Store) -> Result<()> {
         let listed = store.manifests().await?.into_iter();
-        let tags = BTreeMap::from_iter(listed.map(|(number, it)| (number, it.tag)));
+        let tags = BTreeMap::from_iter(listed.map(|(number, object)| (number, object.tag)));
         self.backups
             .retain(|number, _| tags.get(number) == self.tags.get(number));
         self.unusable.clear();
         self.tags = tags;
         let numbers = self.tags.keys().copied();
-        let unknown = Vec::from_iter(numbers.filter(|it| !self.backups.contains_key(it)));
+        let unknown = Vec::from_iter(numbers.filter(|number| !self.backups.contains_key(number)));
         let mut reads = stream::iter(unknown)
             .map(|number| async move { (number, store.get(&names::manifest(number)).await) })
             .buffer_unordered(REQUESTS_AT_ONCE);
@@ -76,7 +76,10 @@ impl Catalog {
         // A manifest that is no longer listed was pruned meanwhile.
         if !vanished.is_empty() {
             let listed = store.manifests().await?;
-            for number in vanished.into_iter().filter(|it| listed.contains_key(it)) {
+            for number in vanished
+                .into_iter()
+                .filter(|number| listed.contains_key(number))
+            {
                 let (store, name) = (store.name(), names::manifest(number));
                 self.add(
                     number,
@@ -90,7 +93,7 @@ impl Catalog {
     /// Finds the backups that lack a part, or have one of another size. It reads no part.
     pub(crate) async fn check_parts(&mut self, store: &Store) -> Result<()> {
         let listed = store.list(names::DATA).await?.into_iter();
-        let sizes = BTreeMap::from_iter(listed.map(|it| (it.name, it.bytes)));
+        let sizes = BTreeMap::from_iter(listed.map(|object| (object.name, object.bytes)));
         self.incomplete.clear();
         for backup in self.backups.values() {
             for part in backup.objects() {
@@ -128,7 +131,10 @@ impl Catalog {
 
     /// The ids of the clusters that have backups.
     pub(crate) fn clusters(&self) -> BTreeSet<&str> {
-        self.backups.values().map(|it| &*it.cluster).collect()
+        self.backups
+            .values()
+            .map(|backup| &*backup.cluster)
+            .collect()
     }
 
     /// The backups of `cluster`, the newest first.
@@ -136,7 +142,7 @@ impl Catalog {
         self.backups
             .values()
             .rev()
-            .filter(move |it| it.cluster == cluster)
+            .filter(move |backup| backup.cluster == cluster)
     }
 
     /// The newest backup of `cluster`.
@@ -151,7 +157,11 @@ impl Catalog {
 
     /// The number of the newest full backup of `cluster`.
     pub(super) fn newest_full(&self, cluster: &str) -> Option<u64> {
-        Some(self.series(cluster).find(|it| it.since.is_none())?.number)
+        Some(
+            self.series(cluster)
+                .find(|backup| backup.since.is_none())?
+                .number,
+        )
     }
 
     /// For each backup, the full backup that its chain starts with, or else the one that breaks it.
@@ -189,7 +199,7 @@ impl Catalog {
             bail!("{why}");
         }
         let last = self.backups.get(&number);
-        let mut chain = Vec::from_iter(std::iter::successors(last, |it| self.base(it)));
+        let mut chain = Vec::from_iter(std::iter::successors(last, |backup| self.base(backup)));
         chain.reverse();
         let Some(first) = chain.first() else {
             bail!("there is no backup {number}; `norikv backup list` shows them");
@@ -198,7 +208,7 @@ impl Catalog {
             let why = self
                 .unusable
                 .get(&since)
-                .map_or("that is missing", |it| &it.why);
+                .map_or("that is missing", |unusable| &unusable.why);
             bail!(
                 "backup {} has only the changes since backup {since}, and {why}; choose another one with --backup",
                 first.number

@@ -42,7 +42,9 @@ pub(super) fn explain(error: impl Into<anyhow::Error>, store: &str, what: &str) 
 
 fn remedy(error: &anyhow::Error, text: &str) -> &'static str {
     use io::ErrorKind::{PermissionDenied, QuotaExceeded, StorageFull};
-    let io = error.chain().find_map(|it| it.downcast_ref::<io::Error>());
+    let io = error
+        .chain()
+        .find_map(|cause| cause.downcast_ref::<io::Error>());
     match (element(text, "Code"), io.map(io::Error::kind)) {
         (Some("NoSuchBucket"), _) => "; create the bucket first",
         (Some("AuthorizationHeaderMalformed"), _) => "; check AWS_REGION and AWS_ACCESS_KEY_ID",

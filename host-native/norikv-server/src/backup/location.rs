@@ -25,7 +25,9 @@ impl<'a> Location<'a> {
             Some(("s3", rest)) => {
                 let (name, folder) = rest.split_once('/').unwrap_or((rest, ""));
                 // Ceph puts a tenant and a colon before the name.
-                let is_allowed = |it: char| it.is_ascii_alphanumeric() || ".-_:".contains(it);
+                let is_allowed = |character: char| {
+                    character.is_ascii_alphanumeric() || ".-_:".contains(character)
+                };
                 ensure!(
                     name.starts_with(char::is_alphanumeric) && name.chars().all(is_allowed),
                     "{name:?} is not a bucket name, which may have only letters, digits, dots and hyphens; write s3://BUCKET/FOLDER"
@@ -44,7 +46,10 @@ impl<'a> Location<'a> {
 fn is_mistyped_url(text: &str) -> bool {
     let text = text.trim_start().to_ascii_lowercase();
     let first = text.split('/').next().unwrap_or_default();
-    first.ends_with(':') || ["s3:", "s3;", "s3//"].iter().any(|it| text.starts_with(it))
+    first.ends_with(':')
+        || ["s3:", "s3;", "s3//"]
+            .iter()
+            .any(|scheme| text.starts_with(scheme))
 }
 
 /// S3 allows 1,024 bytes for a key, of which a part's name takes 42.

@@ -75,7 +75,10 @@ async fn add_changes(
         manifest.cluster,
         status.cluster
     );
-    let replicas = status.groups.iter().filter_map(|it| it.replica.as_ref());
+    let replicas = status
+        .groups
+        .iter()
+        .filter_map(|group| group.replica.as_ref());
     replicas.for_each(|replica| seen.term(Term(replica.term)));
     seen.version(manifest.highest.into());
     manifest.runs.extend(runs);
@@ -89,7 +92,7 @@ async fn add_changes(
 /// Returns `false` if the number is taken.
 async fn store_manifest(store: &Store, manifest: &Manifest) -> Result<bool> {
     // `prune` takes a backup that has written nothing for a day for an interrupted one.
-    if let Some(first) = manifest.objects().map(|it| &it.name).min() {
+    if let Some(first) = manifest.objects().map(|object| &object.name).min() {
         ensure!(
             store.has(first).await?,
             "{first} was removed before its backup was complete; the next backup starts over"

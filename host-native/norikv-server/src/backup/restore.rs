@@ -144,7 +144,7 @@ async fn is_above(client: &Client, prefix: &[u8], index: u64) -> Result<bool> {
     let page = client
         .scan(prefix, None, 1, Consistency::Linearizable)
         .await?;
-    Ok(page.cursor.iter().all(|(_, own)| own.0 > index))
+    Ok(page.cursor.iter().all(|(_, position)| position.0 > index))
 }
 
 async fn write(

@@ -143,7 +143,9 @@ fn decode(compressed: &[u8], keys: u64) -> Result<Vec<Change>> {
 }
 
 pub(super) fn begins_like_a_part(compressed: &[u8]) -> Result<bool> {
-    Ok(changes(compressed)?.next().is_some_and(|it| it.is_ok()))
+    Ok(changes(compressed)?
+        .next()
+        .is_some_and(|change| change.is_ok()))
 }
 
 fn changes(compressed: &[u8]) -> Result<impl Iterator<Item = Result<Change>>> {

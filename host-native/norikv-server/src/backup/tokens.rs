@@ -26,7 +26,7 @@ pub(super) async fn fetch(client: &Client) -> Result<Vec<HashedTokenBody>, Strin
     match tokio::time::timeout(TIMEOUT, client.tokens()).await {
         Ok(Ok(all)) => Ok(all
             .into_iter()
-            .filter(|it| !is_invitation(&it.token))
+            .filter(|listed| !is_invitation(&listed.token))
             .collect()),
         Ok(Err(Error::Refused(body)))
             if matches!(body.code, ErrorKind::Invalid | ErrorKind::NotFound) =>
@@ -48,7 +48,11 @@ fn is_invitation(token: &TokenBody) -> bool {
 
 /// The tokens of the last backup of `chain`; `None` if it was made without them.
 pub(super) fn of<'a>(chain: &[&'a Manifest]) -> Option<&'a [HashedTokenBody]> {
-    chain.iter().rfind(|it| !it.same_tokens)?.tokens.as_deref()
+    chain
+        .iter()
+        .rfind(|backup| !backup.same_tokens)?
+        .tokens
+        .as_deref()
 }
 
 /// Finds the `saved` tokens that the cluster lacks, and adds them if `add` is set.
@@ -70,7 +74,7 @@ pub(super) async fn restore(
     for saved in saved {
         let token = saved.token.clone();
         let body = request(saved, now_ms()).map_err(|why| anyhow!("token {}: {why}", token.id))?;
-        if body.minutes == Some(0) || present.iter().any(|it| it.id == token.id) {
+        if body.minutes == Some(0) || present.iter().any(|present| present.id == token.id) {
             continue;
         }
         if !add {

@@ -52,7 +52,7 @@ fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
         let was_made = found.iter().any(|finding| finding["check"] == check);
         assert!(was_made, "{check}: {found:?}");
     }
-    let is_own_disk = |it: &&Value| it["check"] == "disk" && it["place"] == "node 2";
+    let is_own_disk = |finding: &&Value| finding["check"] == "disk" && finding["place"] == "node 2";
     assert_eq!(found.iter().filter(is_own_disk).count(), 1, "{found:?}");
     let table = output_text(&cluster.run(&["doctor"]));
     for words in [
@@ -75,7 +75,11 @@ fn down_node_and_its_groups_are_reported_with_remedies() {
     wait_for("the remedies for a node that is down", || {
         let (found, exited_ok) = findings(&cluster);
         assert!(!exited_ok);
-        let advises = |check, words| remedies(&found, check).iter().any(|it| it.contains(words));
+        let advises = |check, words| {
+            remedies(&found, check)
+                .iter()
+                .any(|remedy| remedy.contains(words))
+        };
         let seems_alive = format!("{found:?}").contains("others see it as alive");
         assert!(!seems_alive || !advises("nodes", "remove"), "{found:?}");
         let remove = "add a node and then run `norikv cluster remove 3";

@@ -39,7 +39,7 @@ fn files(dir: &Path, word: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).unwrap();
     let paths = entries.map(|entry| entry.unwrap().path());
     let mut paths: Vec<_> = paths
-        .filter(|path| path.extension().is_some_and(|it| it == word))
+        .filter(|path| path.extension().is_some_and(|extension| extension == word))
         .collect();
     paths.sort();
     paths

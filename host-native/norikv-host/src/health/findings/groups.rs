@@ -11,7 +11,7 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
             check => Finding::problem(check, problem.place, problem.found, problem.remedy),
         })
         .collect();
-    if findings.iter().all(|it| it.check != "groups") {
+    if findings.iter().all(|finding| finding.check != "groups") {
         let found = format!("all {} have their replicas", survey.seen.groups.len());
         findings.push(Finding::healthy("groups", "groups", found));
     }

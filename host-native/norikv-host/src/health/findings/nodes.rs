@@ -39,7 +39,7 @@ fn diagnose(
 ) -> Option<(String, String)> {
     // The first node's link to it may be cut.
     let mut beliefs = survey.views.iter().flat_map(|view| &view.members);
-    let is_alive = beliefs.any(|own| own.node == member.node && own.state == "alive");
+    let is_alive = beliefs.any(|belief| belief.node == member.node && belief.state == "alive");
     let (found, remedy) = match view {
         None if is_alive && member.http.is_none() => (
             "it does not advertise a client address",
@@ -74,7 +74,7 @@ fn remedy_for_missing(survey: &Survey, node: u64) -> String {
         let others = map
             .members
             .iter()
-            .filter(|own| own.node != node && own.role == "active");
+            .filter(|member| member.node != node && member.role == "active");
         others.count() < map.replication as usize
     });
     if !survey.groups_in(Condition::NoMajority).is_empty() {

@@ -51,7 +51,7 @@ impl Group {
         let nodes_that = |list: fn(&Moves) -> &Vec<u32>| {
             let moving = moves
                 .iter()
-                .filter(|(_, own)| list(own).contains(&health.group.0));
+                .filter(|(_, of_node)| list(of_node).contains(&health.group.0));
             moving.map(|(node, _)| *node).collect()
         };
         Self {
@@ -65,8 +65,8 @@ impl Group {
                 .into_iter()
                 .map(|node| Replica::of(survey, health, node))
                 .collect(),
-            arriving: nodes_that(|own| &own.gets),
-            leaving: nodes_that(|own| &own.gives),
+            arriving: nodes_that(|moves| &moves.gets),
+            leaving: nodes_that(|moves| &moves.gives),
         }
     }
 }
@@ -86,11 +86,11 @@ impl Replica {
                 Some(_) if !health.members.is_voter(node) => "learner".to_owned(),
                 Some(own) => own.role.clone(),
             },
-            log: own.map(|own| Log {
-                term: own.term,
-                last: own.last_index,
-                commit: own.commit_index,
-                applied: own.applied_index,
+            log: own.map(|body| Log {
+                term: body.term,
+                last: body.last_index,
+                commit: body.commit_index,
+                applied: body.applied_index,
             }),
             lag: leader
                 .zip(matched)

@@ -53,7 +53,7 @@ impl Node {
 fn beliefs_about(survey: &Survey, node: u64) -> BTreeMap<String, Vec<u64>> {
     let mut beliefs = BTreeMap::<_, Vec<_>>::new();
     for view in survey.views.iter().filter(|view| view.node != node) {
-        if let Some(member) = view.members.iter().find(|own| own.node == node) {
+        if let Some(member) = view.members.iter().find(|member| member.node == node) {
             beliefs
                 .entry(member.state.clone())
                 .or_default()

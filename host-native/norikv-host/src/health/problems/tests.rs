@@ -56,7 +56,11 @@ fn timeouts_are_named_once_unless_a_cut_link_explains_them() {
 fn certificates_that_end_soon_are_named_once() {
     let ends_at = |node| unix_ms() / 1_000 + if node == 4 { 10_000_000 } else { 3_600 };
     let problems = survey(|node| json!({"certificate_ends_at": ends_at(node)})).problems();
-    let found = Vec::from_iter(problems.iter().map(|it| (&*it.place, &*it.found)));
+    let found = Vec::from_iter(
+        problems
+            .iter()
+            .map(|problem| (&*problem.place, &*problem.found)),
+    );
     let place = format!("a certificate of {}", name_nodes([1, 2, 3]));
     assert_eq!(found, [(&*place, "expires within a day")]);
 }

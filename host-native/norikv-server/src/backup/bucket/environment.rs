@@ -37,7 +37,7 @@ impl Settings {
                 let ms = norikv_api::ttl::parse(&value.to_string_lossy()).ok();
                 let time = ms
                     .map(Duration::from_millis)
-                    .filter(|it| *it <= TIMEOUT_MAX);
+                    .filter(|time| *time <= TIMEOUT_MAX);
                 timeout = time.context("AWS_TIMEOUT must be a time such as 30s, and at most 5m")?;
             } else if name.starts_with("AWS_")
                 && let Ok(key) = name.to_ascii_lowercase().parse()

@@ -71,7 +71,7 @@ impl Connector {
     /// Reads the whole response, so that a body that stalls or breaks is retried like its head.
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let uri = request.uri().clone();
-        let host = uri.authority().map_or("", |it| it.as_str());
+        let host = uri.authority().map_or("", |authority| authority.as_str());
         let response = self.client.request(request).await;
         let (head, body) = response
             .map_err(|why| self.unanswered(host, &why.into()))?
@@ -88,7 +88,11 @@ impl Connector {
                 )));
             }
         };
-        if head.status.is_success() && uri.query().is_some_and(|it| it.contains("list-type=2")) {
+        if head.status.is_success()
+            && uri
+                .query()
+                .is_some_and(|query| query.contains("list-type=2"))
+        {
             let page = without_foreign_keys(&String::from_utf8_lossy(&body)).ok_or_else(|| {
                 lasting(format!(
                     "{host} does not answer like S3; check AWS_ENDPOINT_URL"

@@ -38,7 +38,7 @@ pub(super) fn unusable(catalog: &Catalog) {
     catalog
         .unusable
         .values()
-        .for_each(|it| output::note(&it.why));
+        .for_each(|unusable| output::note(&unusable.why));
 }
 
 pub(super) fn created(manifest: &Manifest, output: Output) -> Result<()> {

@@ -15,7 +15,7 @@ pub(super) async fn run(client: &Client, args: &MayStop, output: Output) -> Resu
     let mut said = String::new();
     loop {
         let survey = Survey::take(client).await?;
-        let is_member = survey.seen.members.iter().any(|own| own.node == node);
+        let is_member = survey.seen.members.iter().any(|member| member.node == node);
         ensure!(
             is_member,
             "node {node} is not a member of this cluster; `norikv cluster status` lists them"

@@ -43,7 +43,7 @@ pub(super) fn replay(url: &str, scenario: Option<&Path>, output: Output) -> Resu
     let fragment = url
         .trim()
         .split_once('#')
-        .and_then(|(_, it)| it.split_once('?'));
+        .and_then(|(_, rest)| rest.split_once('?'));
     let Some(("cluster" | "clients", query)) = fragment else {
         bail!(
             "the address has no `#cluster?` or `#clients?`; copy it from one of these views, and put it in quotes"

@@ -28,7 +28,8 @@ pub(super) async fn prepare(args: &Join, source: &Path, folder: &Path) -> Result
     let existing = path.exists().then(|| NodeFile::load(&path)).transpose()?;
     // The invitation is a secret, so it may have been deleted since the first start.
     let is_restart = |file: &NodeFile| {
-        let is_own = |own: &Invitation| own.cluster == file.cluster && own.node == file.node;
+        let is_own =
+            |invited: &Invitation| invited.cluster == file.cluster && invited.node == file.node;
         file.has_joined() && invitation.as_ref().ok().is_none_or(is_own)
     };
     if let Some(before) = existing.filter(is_restart) {

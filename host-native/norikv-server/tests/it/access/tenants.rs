@@ -71,7 +71,7 @@ fn revocation_names_the_nodes_that_have_not_confirmed_it() {
         let map = crate::http::get(&cluster.nodes[0].http, "/admin/map")?.json();
         let mut members = map["members"].as_array()?.iter();
         members
-            .all(|own| own["client_address"].is_string())
+            .all(|member| member["client_address"].is_string())
             .then_some(())
     });
     cluster.nodes[2].kill();

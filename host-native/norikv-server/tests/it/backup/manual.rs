@@ -16,7 +16,7 @@ fn every_command_of_the_manual_works() {
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();
     // The system's files are in a folder, and there is one user.
-    let [etc, mnt] = ["etc/", "mnt/"].map(|it| old.path(it).display().to_string());
+    let [etc, mnt] = ["etc/", "mnt/"].map(|folder| old.path(folder).display().to_string());
     let page = PAGE.replace("10.0.0.", &format!("{network}."));
     let page = page.replace("/etc/", &etc).replace("/mnt/", &mnt);
     let page = page.replace("useradd", "true").replace("chown", "true");

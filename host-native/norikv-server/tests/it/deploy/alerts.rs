@@ -106,7 +106,7 @@ fn a_wrong_clock_and_a_slow_and_rotting_disk_raise_alerts() {
             let bytes = fs::read(file.path()).ok()?;
             let at = bytes
                 .windows(VALUE.len())
-                .position(|it| it == VALUE.as_bytes())?;
+                .position(|window| window == VALUE.as_bytes())?;
             Some((file.path(), at as u64))
         })
     });

@@ -116,7 +116,7 @@ pub(super) fn commands(title: &str) -> Vec<String> {
     let page = include_str!("../../../../../docs/operate/containers.md");
     let section = page
         .split("\n## ")
-        .find(|it| it.starts_with(title))
+        .find(|section| section.starts_with(title))
         .unwrap();
     let lines = section.lines().filter_map(|line| line.strip_prefix("$ "));
     lines.map(str::to_owned).collect()

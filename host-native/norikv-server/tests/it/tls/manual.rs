@@ -21,7 +21,7 @@ fn commands(heading: &str) -> Vec<String> {
         line.replace(":/var/lib/norikv", "")
     };
     lines
-        .filter_map(|it| it.strip_prefix("$ "))
+        .filter_map(|line| line.strip_prefix("$ "))
         .map(local)
         .collect()
 }
