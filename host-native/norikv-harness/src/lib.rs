@@ -10,6 +10,7 @@
 mod binary;
 pub mod cluster;
 pub mod http;
+pub mod manual;
 mod ports;
 
 use std::process::Output;

@@ -28,17 +28,14 @@ fn run_console_example(title: &str, changes: &[(&str, &str)]) {
         shell.env("XDG_CACHE_HOME", folder.path().join("cache"));
         shell
     };
-    let (_, section) = EDGE.split_once(&format!("\n## {title}\n")).unwrap();
-    let (_, console) = section.split_once("```console\n$ ").unwrap();
-    let (console, _) = console.split_once("\n```").unwrap();
-    let mut console = console.to_owned();
+    let mut page = EDGE.to_owned();
     for (from, to) in changes {
-        assert!(console.contains(from), "{from}");
-        console = console.replace(from, to);
+        assert!(page.contains(from), "{from}");
+        page = page.replace(from, to);
     }
     let mut running = Running(Vec::new());
-    for step in console.split("\n$ ") {
-        let (line, expected) = step.split_once('\n').unwrap_or((step, ""));
+    for step in norikv_harness::manual::block_after(&page, &format!("\n## {title}\n")) {
+        let (line, expected) = (step.command.as_str(), step.shown);
         if let Some(line) = line.strip_suffix(" &") {
             let mut server = shell(line).stdout(Stdio::piped()).spawn().unwrap();
             let mut printed = String::new();

@@ -7,6 +7,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use norikv_harness::manual::{Step, steps};
 use tempfile::TempDir;
 
 use crate::cluster::{Started, signal};
@@ -72,6 +73,14 @@ impl World {
             .env_remove("NORIKV_ENDPOINTS")
             .env_remove("NORIKV_DATA_DIR");
         shell
+    }
+
+    /// Runs a command of the operator, or starts the node of machine `dbN` at `network.N`.
+    pub(crate) fn follow(&mut self, step: &Step, network: &str) {
+        match step.machine.strip_prefix("db") {
+            Some(host) => self.start(&format!("{network}.{host}"), &step.command),
+            None => drop(self.operate(&step.command)),
+        }
     }
 
     /// Runs a command of the operator to its end.
@@ -164,14 +173,15 @@ fn every_command_of_the_manual_works() {
     let (founding, changes) = CLUSTER.split_once("## Another machine").unwrap();
     let page = format!("{founding}{UPGRADING}{changes}").replace("10.0.0.", &format!("{network}."));
     let mut world = World::new();
-    let (mut in_block, mut has_majority, mut commands) = (false, true, 0);
+    let (steps, mut has_majority) = (steps(&page), true);
+    assert!(steps.len() > 20, "{steps:?}");
     let mut summary = "every replica is where it belongs";
-    for line in page.lines() {
-        if line.starts_with("## A machine that is lost") {
+    for section in steps.chunk_by(|one, next| one.section == next.section) {
+        if section[0].section.starts_with("A machine that is lost") {
             world.assert_closed(&format!("{network}.4"), "node-4");
             world.running.remove(&format!("{network}.2")).unwrap();
         }
-        if line.starts_with("## When a majority is lost") {
+        if section[0].section.starts_with("When a majority is lost") {
             for host in [3, 4] {
                 world.running.remove(&format!("{network}.{host}")).unwrap();
             }
@@ -179,24 +189,16 @@ fn every_command_of_the_manual_works() {
             has_majority = false;
             summary = "no replica has to move, but some are missing";
         }
-        if line.starts_with("```") {
-            if in_block && has_majority && world.exports.contains("NORIKV_DATA_DIR") {
-                world.wait_until_settled(summary);
+        for block in section.chunk_by(|one, next| one.block == next.block) {
+            for step in block {
+                has_majority |= step.command.ends_with("--yes");
+                world.follow(step, network);
             }
-            in_block = line == "```console";
-        } else if in_block {
-            commands += 1;
-            has_majority |= line.ends_with("--yes");
-            match line.split_once("$ ").unwrap() {
-                ("", command) => drop(world.operate(command)),
-                (machine, command) => {
-                    let host = machine.strip_prefix("db").unwrap();
-                    world.start(&format!("{network}.{host}"), command);
-                }
+            if has_majority && world.exports.contains("NORIKV_DATA_DIR") {
+                world.wait_until_settled(summary);
             }
         }
     }
-    assert!(commands > 20, "{commands}");
     // The recovery outlasts a restart of the only survivor.
     let survivor = format!("{network}.1");
     world.start(&survivor, "norikv start --config node-1/norikv.toml");
@@ -229,12 +231,12 @@ fn every_command_of_the_deployment_guide_works() {
     let mut world = World::new();
     let unit = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/deploy/norikv.service");
     fs::copy(unit, world.machine("operator").join("norikv.service")).unwrap();
-    let blocks = page.split("```console\n").skip(1);
-    let lines = blocks.flat_map(|block| block.lines().take_while(|line| *line != "```"));
-    let mut commands = 0;
-    for line in lines {
-        commands += 1;
-        let (machine, command) = line.split_once("$ ").unwrap();
+    let steps = steps(&page);
+    assert!(steps.len() >= 30, "{steps:?}");
+    for Step {
+        machine, command, ..
+    } in &steps
+    {
         let Some(number) = machine.strip_prefix("db") else {
             if command == "norikv doctor" {
                 world.wait_until_healthy();
@@ -258,6 +260,5 @@ fn every_command_of_the_deployment_guide_works() {
             assert!(done.status.success(), "{command}: {}", output_text(&done));
         }
     }
-    assert!(commands >= 30, "{commands}");
     assert_eq!(world.operate("norikv get cart:1"), "apple");
 }

@@ -28,24 +28,17 @@ fn every_command_of_the_manual_works() {
         "mkdir -p {etc}systemd/system && cp '{}'/norikv-* .",
         units::FOLDER
     ));
-    let blocks = page.split("```console\n").skip(1);
-    let lines = blocks.flat_map(|block| block.lines().take_while(|line| *line != "```"));
-    let mut commands = 0;
-    for line in lines {
-        commands += 1;
-        match line.split_once("$ ").unwrap() {
-            ("", "sudo systemctl enable --now norikv-backup norikv-prune.timer") => {
+    let steps = norikv_harness::manual::steps(&page);
+    assert!(steps.len() >= 18, "{steps:?}");
+    for step in &steps {
+        match step.command.as_str() {
+            "sudo systemctl enable --now norikv-backup norikv-prune.timer" => {
                 run_units(&old, &etc, &mnt);
             }
-            ("", command) if command.contains("systemctl") => panic!("no stand-in for {command}"),
-            ("", command) => drop(world.operate(command)),
-            (machine, command) => {
-                let host = machine.strip_prefix("db").unwrap();
-                world.start(&format!("{network}.{host}"), command);
-            }
+            command if command.contains("systemctl") => panic!("no stand-in for {command}"),
+            _ => world.follow(step, network),
         }
     }
-    assert!(commands >= 18, "{commands}");
     assert_eq!(
         world.operate("norikv get cart:1 --token-file backup.token"),
         "apple"

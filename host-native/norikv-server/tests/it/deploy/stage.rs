@@ -114,12 +114,10 @@ fn instruction(name: &str) -> String {
 /// The commands in a section of the page.
 pub(super) fn commands(title: &str) -> Vec<String> {
     let page = include_str!("../../../../../docs/operate/containers.md");
-    let section = page
-        .split("\n## ")
-        .find(|section| section.starts_with(title))
-        .unwrap();
-    let lines = section.lines().filter_map(|line| line.strip_prefix("$ "));
-    lines.map(str::to_owned).collect()
+    let mut steps = norikv_harness::manual::steps(page);
+    steps.retain(|step| step.section.starts_with(title));
+    assert!(!steps.is_empty(), "{title}");
+    steps.into_iter().map(|step| step.command).collect()
 }
 
 /// The documents of a YAML file.

@@ -14,16 +14,12 @@ const NODES: [u8; 3] = [1, 2, 3];
 
 /// The commands after `heading`, up to the end of the block. Machine N is the folder `N`.
 fn commands(heading: &str) -> Vec<String> {
-    let (_, rest) = PAGE.split_once(heading).unwrap();
-    let lines = rest.lines().take_while(|line| *line != "```");
-    let local = |line: &str| {
+    let steps = norikv_harness::manual::block_after(PAGE, heading).into_iter();
+    let local = |line: String| {
         let line = line.replace("scp ", "cp ").replace("root@10.0.0.", "");
         line.replace(":/var/lib/norikv", "")
     };
-    lines
-        .filter_map(|line| line.strip_prefix("$ "))
-        .map(local)
-        .collect()
+    steps.map(|step| local(step.command)).collect()
 }
 
 /// Writes until `stop`. No write may fail.
