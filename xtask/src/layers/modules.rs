@@ -314,6 +314,17 @@ fn no_part_of_the_node_uses_a_higher_one() {
 }
 
 #[test]
+fn the_architecture_draws_every_part_of_the_node() {
+    let page = include_str!("../../../ARCHITECTURE.md");
+    let (_, picture) = page.split_once("norikv-    node").expect("the picture");
+    let (picture, _) = picture.split_once("```").expect("its end");
+    let drawn = Vec::from_iter(picture.split_whitespace());
+    let mut missing = PARTS.to_vec();
+    missing.retain(|part| !drawn.contains(part));
+    assert_eq!(missing, ["mutants"]);
+}
+
+#[test]
 fn a_part_that_reaches_upwards_is_found() {
     let mut sources = read_sources("norikv-node");
     for (code, expected) in [
