@@ -31,7 +31,7 @@ groups:
         expr: max_over_time(norikv_halted[15m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} stopped for a failure of its disk"
+          summary: "{{ $labels.instance }} stopped after a disk failure"
           description: "Its standard error names the cause. If the disk is full, make room. If it is broken, start the node on an empty one."
 
       - alert: NorikvDiskFull
@@ -71,7 +71,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Replace it in the node's folder tls. If the alert stays, the node's log says why it refused the new one."
 
       - alert: NorikvClockWrong

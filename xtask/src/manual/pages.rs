@@ -52,6 +52,7 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/operate/cluster.md", "$ ", SERVER_TESTS),
     ("docs/operate/containers.md", "$ ", CONTAINER_TESTS),
     ("docs/operate/deploy.md", "$ ", SERVER_TESTS),
+    ("docs/operate/upgrading.md", "$ ", SERVER_TESTS),
     ("docs/embed/edge.md", "serve visits.wasm --data", EDGE_TESTS),
     ("docs/embed/edge.md", "run command.wasm --data", EDGE_TESTS),
     ("docs/embed/javascript.md", "", NPM_TESTS),

@@ -91,10 +91,10 @@ fn the_variables_of_kubernetes_change_nothing() {
 fn a_bad_variable_is_refused_by_name() {
     let nodes = Nodes::init(1);
     for (name, value, why) in [
-        ("NORIKV_TUNING_HEARTBEAT", "1", "names no setting"),
+        ("NORIKV_TUNING_HEARTBEAT", "1", "does not match any setting"),
         ("NORIKV_TUNING_HEARTBEAT_MS", "soon", "tuning.heartbeat_ms"),
         ("NORIKV_TUNING_HEARTBEAT_MS", "5000", "election_timeout_ms"),
-        ("NORIKV_HTTP", "db1", "no IP address"),
+        ("NORIKV_HTTP", "db1", "not an IP address"),
         ("NORIKV_GROUPS", "3", "groups is 3"),
         ("NORIKV_PEERS", "[{", "peers"),
     ] {
