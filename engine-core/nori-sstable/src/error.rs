@@ -66,7 +66,7 @@ pub enum Damage {
     #[error("the device cannot read the block (input/output error)")]
     Unreadable,
     /// The block's own checksum does not match its bytes.
-    #[error("checksum {got:#010x} where the block says {expected:#010x}")]
+    #[error("checksum {got:#010x}, but the block stores {expected:#010x}")]
     Checksum {
         /// As stored in the block.
         expected: u32,
@@ -83,7 +83,7 @@ pub enum Damage {
         got: u32,
     },
     /// The footer does not end in the magic of a table.
-    #[error("no magic of a table")]
+    #[error("bad table magic")]
     Magic,
     /// The footer does not belong to the table that the manifest describes.
     #[error("the footer describes another table")]

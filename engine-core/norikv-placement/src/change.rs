@@ -85,7 +85,7 @@ pub enum Refusal {
     NoReplicaLeft(GroupId),
     /// Fewer active nodes than the replication factor would be left.
     #[error(
-        "{node} cannot go: {left} other active nodes cannot hold {wanted} replicas of each group; \
+        "{node} is still needed: {left} other active nodes cannot hold {wanted} replicas of each group; \
          add or restore a node first, or lower the number of replicas"
     )]
     TooFewNodes {
@@ -97,7 +97,7 @@ pub enum Refusal {
         wanted: u32,
     },
     /// The node to be added already holds a replica of the group.
-    #[error("{node} holds a replica of {group} already; name a node that does not")]
+    #[error("{node} already holds a replica of {group}; name a node that does not")]
     Held {
         /// The group.
         group: GroupId,

@@ -230,7 +230,7 @@ impl Node {
             .start_draining(&self.cx, &replica, is_installing, reads);
         self.wake_watches(self.watches.ids(), group);
         let waiting = self.requests.table().of_group_here(group);
-        self.retry_if_safe(waiting, "the replica that had it was removed");
+        self.retry_if_safe(waiting, "the replica handling it was removed");
         self.cx.emit_event(Event::ReplicaRemoved { group });
         self.lifecycle.erase_if_drained(&mut self.cx, group);
     }

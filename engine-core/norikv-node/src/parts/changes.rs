@@ -102,7 +102,7 @@ impl Changes {
             }
             Work::Change { add, remove } => match next_step(cx, liveness, replica, add, remove) {
                 Step::Propose(_) if map.get().is_some() => {
-                    Step::Wait(String::from("the group's leader is about to begin"))
+                    Step::Wait(String::from("the leader has not started it yet"))
                 }
                 step => step,
             },
@@ -177,7 +177,7 @@ pub(crate) fn check(
         _ => Vec::new(),
     };
     match named.iter().find(|node| !map.nodes().contains(node)) {
-        Some(unknown) => refuse(format!("{unknown} is no node of this cluster")),
+        Some(unknown) => refuse(format!("{unknown} is not a member of this cluster")),
         None => Ok(()),
     }
 }
@@ -235,7 +235,7 @@ pub(crate) fn handle_refusal(
         ),
         raft::Refusal::TransferTimedOut => (
             ErrorKind::TimedOut,
-            "the node did not take over in time; the leader leads on".into(),
+            "the node did not take over in time; the leader is unchanged".into(),
         ),
         raft::Refusal::NotLeader => return Some(Action::RetryLater),
         raft::Refusal::Transferring => {
@@ -277,8 +277,8 @@ pub(crate) fn next_step(
         let has_configuration = matched >= replica.bookkeeping().configuration_index;
         if !has_configuration || lag > LAG_MAX || state != Some(PeerState::Replicate) {
             let how = match state {
-                Some(PeerState::Snapshot) => "gets a snapshot",
-                _ => "catches up",
+                Some(PeerState::Snapshot) => "is receiving a snapshot",
+                _ => "is catching up",
             };
             let last = status.last.index;
             return Step::Wait(format!(

@@ -428,7 +428,7 @@ impl Founding {
             awaited => {
                 let awaited = Ids(awaited);
                 format!(
-                    "{own} has no data yet and waits to hear from nodes {awaited} whether the cluster exists"
+                    "{own} has no data yet and is waiting to hear from nodes {awaited} whether the cluster exists"
                 )
             }
         };

@@ -325,11 +325,11 @@ pub(crate) fn no_map(cx: &Context, founding: &Founding) -> Failure {
                 cx.config.id
             )
         }
-        [] => String::from("the cluster's map is being made; ask again in a moment"),
+        [] => String::from("the cluster map is being created; try again shortly"),
         nodes => {
             let nodes = Ids(nodes);
             format!(
-                "the cluster has no map: it is made once nodes {nodes} run this release, too; start or upgrade them"
+                "the cluster has no map until nodes {nodes} run this release; start or upgrade them"
             )
         }
     };

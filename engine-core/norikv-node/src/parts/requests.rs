@@ -221,10 +221,9 @@ impl Requests {
             .get(id)
             .map(|pending| (pending.stage, pending.client))
         {
-            Some((Stage::Parked, Client::Peer { .. })) => Some(Action::refuse(
-                ErrorKind::NoLeader,
-                "no leader is known here",
-            )),
+            Some((Stage::Parked, Client::Peer { .. })) => {
+                Some(Action::refuse(ErrorKind::NoLeader, "no leader is known"))
+            }
             Some((Stage::Backoff | Stage::Parked, _)) => Some(Action::Dispatch),
             Some((Stage::Changing, _)) => Some(Action::Change),
             _ => None,

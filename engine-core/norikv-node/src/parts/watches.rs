@@ -345,7 +345,7 @@ impl Watches {
         if watch.has_all_positions() {
             return self.answer(cx, id, WatchPage::default());
         }
-        let message = "not every group has said where it is";
+        let message = "some groups did not report a position";
         self.end(cx, id, Err(Failure::refused(ErrorKind::TimedOut, message)))
     }
 
@@ -386,7 +386,7 @@ impl Watches {
                 return self.answer(cx, id, page);
             }
             Ok(Answer::Compacted { group, oldest }) => {
-                let message = format!("what happened in {group} is known from {oldest} on");
+                let message = format!("the history of {group} starts at {oldest}");
                 let mut failure = Failure::refused(ErrorKind::Compacted, message);
                 failure.oldest = Some((group, oldest));
                 failure

@@ -266,7 +266,7 @@ fn removed_node_is_drained_and_leaves_the_map() {
         });
         let refused = change(&mut cluster, other, MapChange::Drain(other)).unwrap_err();
         assert_eq!(refused.kind, ErrorKind::Invalid);
-        assert!(refused.message.contains("cannot go"), "{refused}");
+        assert!(refused.message.contains("is still needed"), "{refused}");
     }
 }
 

@@ -299,7 +299,7 @@ fn a_refusal_says_what_is_wrong_and_what_to_do() {
         map.change(&MapChange::Drain(NodeId(1)))
             .unwrap_err()
             .to_string(),
-        "node 1 cannot go: 2 other active nodes cannot hold 3 replicas of each group; \
+        "node 1 is still needed: 2 other active nodes cannot hold 3 replicas of each group; \
          add or restore a node first, or lower the number of replicas"
     );
 }

@@ -137,7 +137,7 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
     });
     let kept = cluster.run(&["cluster", "remove", "3"]);
     assert!(
-        output_text(&kept).contains("cannot go"),
+        output_text(&kept).contains("is still needed"),
         "{}",
         output_text(&kept)
     );

@@ -67,7 +67,7 @@ impl LsmStaging {
         }
         if u64::from(head.number) != number as u64 {
             return Err(bad_snapshot(format!(
-                "chunk {} where {number} belongs",
+                "got chunk {}, expected {number}",
                 head.number
             )));
         }

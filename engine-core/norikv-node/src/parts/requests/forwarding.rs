@@ -93,7 +93,7 @@ impl Requests {
             return Some(Action::refuse(ErrorKind::NoLeader, message));
         }
         if pending.hops == 0 {
-            let message = "passed on too often; the leader moves";
+            let message = "too many hops; the leader is changing";
             let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
             return Some(Action::Finish(Err(failure)));
         }
@@ -148,7 +148,7 @@ impl Requests {
             if let Item::Request(request) = item
                 && self.is_new(from, &request)
             {
-                let message = "this node stopped for a failure of its disk";
+                let message = "this node stopped after a disk failure";
                 let failure = Failure::refused(ErrorKind::NotLeader, message);
                 cx.refuse_request(from, &request, None, failure);
             }

@@ -97,7 +97,7 @@ fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
         Outcome::IdempotencyExpired => Err(Failure::new(
             ErrorKind::IdempotencyExpired,
             Applied::Unknown,
-            "the group has forgotten idempotency keys that are younger than this one",
+            "the idempotency key is older than those that the group remembers",
         )),
         Outcome::Malformed => Err(Failure::refused(
             ErrorKind::Internal,

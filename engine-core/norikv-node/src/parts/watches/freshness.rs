@@ -78,7 +78,7 @@ impl Freshness {
         let own = cx.config.id;
         let why = match replicas.stuck_at(group) {
             Some(_) => "has a damaged copy",
-            None => "hears no leader",
+            None => "cannot reach the leader",
         };
         let message = format!(
             "{own} {why} of {group} and may miss its writes; continue the watch at another node"
