@@ -26,12 +26,12 @@ pub(crate) struct Trace {
 }
 
 impl Trace {
-    pub(crate) fn new(config: &SimConfig) -> Self {
+    pub(crate) fn new(config: &SimConfig, recorder: Option<Recorder>) -> Self {
         Self {
             fingerprint: Fingerprint::new(config.seed),
             body: Vec::new(),
             events: 0,
-            recorder: config.recorded.then(|| Recorder::new(config)),
+            recorder,
             to_the_end: false,
         }
     }

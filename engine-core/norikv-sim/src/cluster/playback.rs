@@ -29,7 +29,7 @@ pub use self::address::Query;
 pub(crate) use self::camera::Camera;
 pub use self::history::{KeyHistory, KeyOperation, Visit};
 pub use self::scene::{ClientCall, Flight, Focus, Machine, Scene};
-use crate::cluster::{EventView, Happened, SimConfig, Simulation};
+use crate::cluster::{EventView, Happened, Simulation};
 
 /// A run that only moves forward. To go back, a host opens it again or restores its own memory.
 #[derive(Debug)]
@@ -67,11 +67,7 @@ impl Moment {
 }
 
 impl Playback {
-    fn new(config: SimConfig, ending: Option<Ending>) -> Self {
-        let mut world = Simulation::new(SimConfig {
-            watched: true,
-            ..config
-        });
+    fn new(mut world: Simulation, ending: Option<Ending>) -> Self {
         world.events.is_playback = true;
         Self {
             world,

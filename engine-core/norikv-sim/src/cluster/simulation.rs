@@ -26,6 +26,7 @@ use crate::cluster::playback::Camera;
 use crate::cluster::view::EventLog;
 use crate::cluster::workload::Tags;
 use crate::cluster::{Action, SimConfig, Violation};
+use crate::recording::Recorder;
 use crate::trace::{Encode, Trace};
 
 /// A deterministic simulation of a cluster.
@@ -147,6 +148,12 @@ impl Simulation {
     /// When the configuration is impossible: no nodes, or more replicas than nodes.
     #[must_use]
     pub fn new(config: SimConfig) -> Self {
+        let recorder = config.recorded.then(|| Recorder::new(&config));
+        Self::with_recorder(config, recorder)
+    }
+
+    /// A recorder writes TOML. A program that only calls this without one links none of that.
+    pub(crate) fn with_recorder(config: SimConfig, recorder: Option<Recorder>) -> Self {
         let mut prng = Prng::new(config.seed);
         let ids: Vec<NodeId> = (1..=u64::from(config.nodes)).map(NodeId).collect();
         let router = match PlacementRouter::new(&ids, config.groups, config.replication) {
@@ -170,7 +177,7 @@ impl Simulation {
             convergence: Convergence::default(),
             claims: Claims::default(),
             is_split: false,
-            trace: Trace::new(&config),
+            trace: Trace::new(&config, recorder),
             clients: ClientSide::new(&config, prng.fork()),
             nemesis: Nemesis::new(prng.fork()),
             operator: Operator::new(&config),

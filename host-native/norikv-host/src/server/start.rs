@@ -83,8 +83,7 @@ impl Start {
         let bind = async |field, listen: Option<SocketAddr>| match listen {
             Some(listen) => {
                 let bound = TcpListener::bind(listen).await;
-                let refused =
-                    |why| anyhow!(Listen::own(&file, field, listen, path).refused(&why));
+                let refused = |why| anyhow!(Listen::own(&file, field, listen, path).refused(&why));
                 bound.map(Some).map_err(refused)
             }
             None => Ok(None),

@@ -24,7 +24,7 @@ impl Playback {
     pub fn open(query: &Query<'_>) -> Result<Self, String> {
         let seed = number(query, "seed", 0..=u64::MAX)?;
         let nodes = number(query, "nodes", 1..=NODES_MAX)?;
-        let config = match (text(query, "toml"), text(query, "run")) {
+        let mut config = match (text(query, "toml"), text(query, "run")) {
             (Some(toml), _) => scenario(toml, seed)?,
             (None, Some("swarm")) => {
                 let standard = SimConfig::standard(seed.unwrap_or(SEED));
@@ -37,8 +37,9 @@ impl Playback {
         };
         let end = Moment::at_ms(config.plan_end_ms()).at;
         let has_checks = text(query, "checks") != Some("off");
+        config.watched = true;
         let mut playback = Self::new(
-            config,
+            Simulation::new(config),
             has_checks.then_some((end, Simulation::run_to_the_end)),
         );
         playback.set_acts(text(query, "acts").unwrap_or_default())?;
@@ -53,16 +54,16 @@ impl Playback {
         let seed = number(query, "seed", 0..=u64::MAX)?.unwrap_or(SEED);
         let nodes = number(query, "nodes", 1..=NODES_MAX)?.unwrap_or(5);
         let mut config = SimConfig::demo(seed, nodes);
-        config.clients.judged = true;
+        (config.clients.judged, config.watched) = (true, true);
         let mut playback = match text(query, "run") {
-            Some("groups") => Self::new(config, None),
+            Some("groups") => Self::new(Simulation::with_recorder(config, None), None),
             None => {
                 config.groups = 1;
                 config.clients.count = 2;
                 config.clients.keys = 1;
                 config.clients.think_max_ms = 100;
                 config.clients.value_bytes_max = 64;
-                let mut playback = Self::new(config, None);
+                let mut playback = Self::new(Simulation::with_recorder(config, None), None);
                 playback.world.clients.draw = put_or_get;
                 playback
             }
