@@ -3,7 +3,9 @@
 //! **Invariant: the nodes share nothing but the processors and the disk.** Each has its own folder,
 //! sockets, certificate and threads, and talks to the others only over QUIC.
 
+use std::future::poll_fn;
 use std::path::{Path, PathBuf};
+use std::pin::pin;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -11,19 +13,23 @@ use futures::future::try_join_all;
 use norikv_client::{Client, Config};
 use norikv_placement::Placement;
 use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
 
-use crate::config::{FILE_NAME, NodeFile, Tuning};
+use crate::config::{FILE_NAME, NodeFile, Tuning, check_groups};
 use crate::folders;
 use crate::server::{Server, Start};
 
 /// A cluster on free ports of 127.0.0.1, with its data in a temporary folder. It requires no TLS and
 /// no token of its clients.
 ///
+/// It has its own threads, so it serves while the caller's runtime blocks, and after that has ended.
+///
 /// Dropping it stops the nodes at once, and removes the folder.
 #[derive(Debug)]
 pub struct LocalCluster {
     /// Declared first, so that the nodes stop before their folder is removed.
     nodes: Vec<Member>,
+    background: Background,
     folder: TempDir,
 }
 
@@ -47,6 +53,10 @@ struct Member {
     /// `None` while it is stopped.
     server: Option<Server>,
 }
+
+/// The runtime of the nodes' sockets and background tasks.
+#[derive(Debug)]
+struct Background(Option<Runtime>);
 
 impl Options {
     /// `nodes` nodes with the defaults of `norikv dev`, in the system's folder for temporary files.
@@ -77,6 +87,9 @@ impl LocalCluster {
     /// Nothing is left running.
     pub async fn start_with(options: Options) -> Result<Self> {
         ensure!(options.nodes > 0, "a cluster needs at least one node");
+        let groups = options.groups;
+        check_groups(groups)
+            .with_context(|| format!("groups is {groups}; use a power of two up to 1,024"))?;
         let folder = tempfile::tempdir_in(&options.parent)
             .with_context(|| format!("making a folder in {}", options.parent.display()))?;
         folders::make_local(folder.path(), options.nodes, options.groups, None)?;
@@ -85,15 +98,21 @@ impl LocalCluster {
             let path = folders::of_node(folder.path(), node).join(FILE_NAME);
             let mut file = NodeFile::load(&path)?;
             file.tuning = options.tuning.clone();
+            file.check()?;
             let start = Start::new(file, path);
             nodes.push(Member {
                 start,
                 server: None,
             });
         }
-        let mut cluster = Self { nodes, folder };
+        let background = Background::new()?;
+        let mut cluster = Self {
+            nodes,
+            background,
+            folder,
+        };
         for member in &mut cluster.nodes {
-            member.server = Some(member.start.clone().run().await?);
+            member.server = Some(cluster.background.start(member.start.clone()).await?);
         }
         try_join_all(cluster.servers().map(wait_until_ready)).await?;
         Ok(cluster)
@@ -144,7 +163,9 @@ impl LocalCluster {
     pub async fn start_node(&mut self, node: u64) -> Result<&Server> {
         let member = self.member(node)?;
         ensure!(member.server.is_none(), "node {node} runs already");
-        Ok(member.server.insert(member.start.clone().run().await?))
+        let start = member.start.clone();
+        let server = self.background.start(start).await?;
+        Ok(self.member(node)?.server.insert(server))
     }
 
     /// Stops all nodes, and removes their data.
@@ -152,7 +173,11 @@ impl LocalCluster {
     /// # Errors
     /// When a node has failed, or does not stop cleanly.
     pub async fn stop(self) -> Result<()> {
-        let Self { nodes, folder } = self;
+        let Self {
+            nodes,
+            background: _until_the_end,
+            folder,
+        } = self;
         let servers = nodes.into_iter().filter_map(|member| member.server);
         // No node is left to take over the leaderships.
         try_join_all(servers.map(Server::close)).await?;
@@ -166,6 +191,39 @@ impl LocalCluster {
             .iter_mut()
             .find(|member| member.start.file.node == node);
         found.with_context(|| format!("there is no node {node}; the nodes are 1 to {count}"))
+    }
+}
+
+impl Background {
+    fn new() -> Result<Self> {
+        let mut builder = Builder::new_multi_thread();
+        let runtime = builder
+            .worker_threads(1)
+            .thread_name("norikv-local")
+            .enable_all()
+            .build();
+        Ok(Self(Some(
+            runtime.context("starting a thread for the nodes")?,
+        )))
+    }
+
+    /// Starts a node whose sockets and tasks belong to this runtime.
+    async fn start(&self, start: Start) -> Result<Server> {
+        let mut started = pin!(start.run());
+        poll_fn(|cx| {
+            let _entered = self.0.as_ref().map(Runtime::enter);
+            started.as_mut().poll(cx)
+        })
+        .await
+    }
+}
+
+impl Drop for Background {
+    fn drop(&mut self) {
+        // Dropping a runtime normally blocks, which is not allowed in async code.
+        if let Some(runtime) = self.0.take() {
+            runtime.shutdown_background();
+        }
     }
 }
 

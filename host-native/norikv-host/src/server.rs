@@ -36,7 +36,8 @@ use crate::config::NodeFile;
 /// A node that serves its clients and its peers.
 ///
 /// Its background tasks run on the tokio runtime that started it. Dropping it stops the node without
-/// handing over its leaderships; no acknowledged write is lost.
+/// handing over its leaderships; no acknowledged write is lost. Its ports may then be free only a moment
+/// later.
 pub struct Server {
     service: Arc<Node>,
     /// Tells the listeners and the telemetry to end.
@@ -78,7 +79,8 @@ impl Server {
         self.runtime.handle()
     }
 
-    /// Waits until `/readyz` answers 200. That takes a majority of each of the node's groups.
+    /// Waits until `/readyz` answers 200. That takes a majority of each of the node's groups, and has
+    /// no time limit.
     ///
     /// # Errors
     /// When the node fails first.

@@ -17,8 +17,8 @@ use super::Sizes;
 pub(super) struct Nodes {
     cluster: LocalCluster,
     groups: u32,
-    /// Runs the nodes' background tasks.
-    background: Runtime,
+    /// Waits for the calls of `cluster`.
+    runtime: Runtime,
 }
 
 impl Nodes {
@@ -34,12 +34,11 @@ impl Nodes {
         let mut options = Options::new(count);
         options.parent = folder.to_owned();
         configure(&mut options);
-        let mut builder = Builder::new_multi_thread();
-        let background = builder.worker_threads(1).enable_all().build()?;
+        let runtime = Builder::new_current_thread().enable_all().build()?;
         Ok(Self {
             groups: options.groups,
-            cluster: background.block_on(LocalCluster::start_with(options))?,
-            background,
+            cluster: runtime.block_on(LocalCluster::start_with(options))?,
+            runtime,
         })
     }
 
@@ -76,7 +75,7 @@ impl Nodes {
             .last()?
             .handle()
             .execute(Call::ChangeMap(change), CHANGE_TIMEOUT);
-        let changed = self.background.block_on(call);
+        let changed = self.runtime.block_on(call);
         changed.map_err(|failure| anyhow!("the map was not changed: {}", failure.message))?;
         Ok(())
     }
@@ -97,7 +96,7 @@ impl Nodes {
 
     /// Shuts the nodes down, and removes their data.
     pub(super) fn stop(self) -> Result<()> {
-        self.background.block_on(self.cluster.stop())
+        self.runtime.block_on(self.cluster.stop())
     }
 
     fn last(&self) -> Result<&Server> {
@@ -105,7 +104,7 @@ impl Nodes {
     }
 
     fn status_of(&self, node: &Server) -> Result<NodeStatus> {
-        let status = self.background.block_on(node.handle().node_status());
+        let status = self.runtime.block_on(node.handle().node_status());
         status.context("a node did not report its status")
     }
 }

@@ -58,6 +58,21 @@ async fn a_dropped_cluster_leaves_no_folder_and_no_port() {
     tokio::time::timeout(timeout, freed).await.unwrap();
 }
 
+#[test]
+fn a_cluster_outlives_the_runtime_that_started_it() {
+    let runtime = || {
+        tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .unwrap()
+    };
+    let cluster = runtime().block_on(small(1));
+    runtime().block_on(async {
+        cluster.client().put(b"k", "v", Expect::Any).await.unwrap();
+        cluster.stop().await.unwrap();
+    });
+}
+
 #[tokio::test]
 async fn bad_options_and_unknown_nodes_are_refused() {
     let refusal =
