@@ -13,7 +13,7 @@ pub enum Error {
     Refused(Box<ErrorBody>),
     /// No node could be reached before the timeout. Nothing was applied.
     #[error(
-        "no node answered at {endpoints} within {}; last: {last}; is the cluster running? (`norikv dev` starts one) A node without a majority answers only `norikv cluster status`",
+        "no node answered at {endpoints} within {}; last: {last}; check that the nodes run, that their certificate is trusted, and that a majority is up (`norikv cluster status`)",
         format_seconds(*seconds)
     )]
     Unreachable {

@@ -20,7 +20,7 @@ pub enum Error {
     },
     /// The directory holds the data of another node or cluster, or was created with other settings.
     #[error(
-        "{path} belongs to another node or cluster: its {what} is {stored}, the configuration says {configured}",
+        "{path} does not match the configuration: its {what} is {stored}, the configuration says {configured}; correct the setting or flag, or use the right directory",
         path = path.display()
     )]
     Foreign {

@@ -59,7 +59,7 @@ impl Survey {
             ),
             problem(
                 &self.groups_in(Condition::NoMajority),
-                "there is no majority, so nothing can be read or written",
+                "there is no majority, so only `stale_ok` reads work",
                 "start the nodes that are away; if they or their disks are lost, see `norikv cluster recover --help`",
             ),
             (!rivals.is_empty()).then(|| Problem {

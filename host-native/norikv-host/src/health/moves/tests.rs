@@ -77,7 +77,7 @@ fn outstanding_moves_are_reported_per_node() {
     );
     map.awaited = vec![3, 4];
     let message = summary(&map, &moves, seconds_left(&moves, &views));
-    assert!(message.contains("nodes 3 and 4 are gone"), "{message}");
+    assert!(message.contains("nodes 3 and 4 are down"), "{message}");
     map.paused = true;
     assert!(summary(&map, &BTreeMap::new(), None).contains("norikv cluster resume"));
 }

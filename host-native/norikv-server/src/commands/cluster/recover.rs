@@ -60,6 +60,8 @@ fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
         Some(first) => format!(
             "{why}, so nothing is lost; `norikv cluster remove {first}` moves a node's replicas to the others"
         ),
-        None => format!("{why}, which the cluster has already given up; nothing is left to do"),
+        None => {
+            format!("{why}, which the cluster does not list as a member; nothing is left to do")
+        }
     }
 }
