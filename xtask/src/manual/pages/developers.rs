@@ -222,7 +222,7 @@ pub(super) const RECIPES: Page = Page {
             "cat config.tsv",
             &[
                 Eventually,
-                Then("norikv del config/log-level && eventually test ! -s config.tsv"),
+                Then("norikv expire config/log-level 1s && eventually test ! -s config.tsv"),
             ],
         ),
         (
