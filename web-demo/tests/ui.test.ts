@@ -94,7 +94,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
   await t.test("only an admin's token opens the page, and it is stored nowhere", async () => {
     const shop = await create("shop", "--scope", "write", "--prefix", "cart:");
     await enter(page, "norikv_…");
-    await shows(page, "[role=alert]", "That is no token");
+    await shows(page, "[role=alert]", "That is not a token");
     await enter(page, "norikv_short");
     await shows(page, "[role=alert]", "a token has 59 characters");
     await enter(page, shop);
