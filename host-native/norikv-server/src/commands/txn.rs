@@ -61,6 +61,8 @@ pub(super) async fn txn(
             let mut txn =
                 norikv_client::Txn::new(steps(&args.then)?).or_else(steps(&args.otherwise)?);
             txn.compares = all(&args.compares, |text| syntax::comparison(text, keys))?;
+            let texts = args.then.iter().chain(&args.otherwise);
+            (texts.filter_map(|text| syntax::misplaced_ttl(text))).for_each(output::note);
             txn
         }
     };

@@ -58,6 +58,15 @@ pub(super) fn step(text: &str, keys: KeySyntax) -> Result<TxnStep> {
     })
 }
 
+/// A note for a put that ends with a TTL, as the command `put` takes it. Here it is part of the value.
+pub(super) fn misplaced_ttl(text: &str) -> Option<String> {
+    let (put, time) = text.strip_prefix("put ")?.rsplit_once(" --ttl ")?;
+    let (key, _) = put.split_once(' ').filter(|_| expiry(time).is_ok())?;
+    Some(format!(
+        "the value of {key} ends with the text `--ttl {time}`; for a TTL, write `put KEY --ttl {time} VALUE`"
+    ))
+}
+
 fn number(text: &str) -> Result<i64> {
     text.parse()
         .map_err(|_bad| anyhow!("{text:?} is not a whole number of 64 bits, such as 10 or -10"))

@@ -47,3 +47,14 @@ fn malformed_step_or_comparison_is_refused() {
         assert!(comparison(text, KeySyntax::Literal).is_err(), "{text}");
     }
 }
+
+#[test]
+fn ttl_after_the_value_stays_text_and_gets_a_note() {
+    let put = TxnStep::put("k", "x --ttl 30s", StepExpiry::Never);
+    assert_eq!(step("put k x --ttl 30s", KeySyntax::Literal).unwrap(), put);
+    let note = misplaced_ttl("put k x --ttl 30s").unwrap();
+    assert!(note.ends_with("`put KEY --ttl 30s VALUE`"), "{note}");
+    for text in ["put k --ttl 30s x", "put k use --ttl here", "put k x"] {
+        assert_eq!(misplaced_ttl(text), None, "{text}");
+    }
+}
