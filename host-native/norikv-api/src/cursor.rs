@@ -25,6 +25,13 @@ pub fn format(positions: &[(GroupId, LogIndex)]) -> String {
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
+/// The position of `group` among `positions`, which are sorted by group.
+#[must_use]
+pub fn index_of(positions: &[(GroupId, LogIndex)], group: GroupId) -> Option<LogIndex> {
+    let nth = positions.binary_search_by_key(&group, |(group, _)| *group);
+    nth.ok().map(|nth| positions[nth].1)
+}
+
 /// Parses a cursor into log positions. An empty string yields no positions.
 ///
 /// # Errors

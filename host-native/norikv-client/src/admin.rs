@@ -10,7 +10,7 @@ use norikv_api::{
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::client::{Call, foreign};
+use crate::client::{Call, foreign, timeout_ms_within};
 use crate::routes::Target;
 use crate::{Client, Error};
 
@@ -103,16 +103,15 @@ impl Client {
         path: &str,
         body: Option<&impl Serialize>,
     ) -> Result<A, Error> {
-        // The node must report its progress before this client's own timeout.
         let config = self.config();
-        let timeout_ms = config.attempt_timeout.min(config.timeout).as_millis() * 9 / 10;
+        let timeout_ms = timeout_ms_within(config.attempt_timeout.min(config.timeout));
         let body = match body.map(serde_json::to_vec).transpose() {
             Ok(body) => body.unwrap_or_default().into(),
             Err(why) => unreachable!("numbers are always JSON: {why}"),
         };
         let call = Call {
             method,
-            path_and_query: format!("{path}?timeout_ms={}", timeout_ms.clamp(1, 60_000)),
+            path_and_query: format!("{path}?timeout_ms={timeout_ms}"),
             idempotency_key: None,
             headers: Vec::new(),
             body,

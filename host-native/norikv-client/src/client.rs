@@ -37,6 +37,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
 use self::attempts::Rpc;
+pub(crate) use self::attempts::timeout_ms_within;
 pub use self::execute::Transacted;
 use self::idempotency::IdempotencyKey;
 use self::keyed::{Get, Put};

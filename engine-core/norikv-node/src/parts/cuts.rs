@@ -251,10 +251,7 @@ impl Cuts {
         } else {
             // Plain pairs go on meanwhile, since the cluster may become quiet.
             let soon = cx.now + RETRY_MIN;
-            let later = cx.now
-                + (took * 10)
-                    .clamp(RETRY_MIN, ROUND_TIMEOUT)
-                    .max(RETRY_MIN * 5);
+            let later = cx.now + (took * 10).clamp(RETRY_MIN * 5, ROUND_TIMEOUT);
             self.next_pair = Some(next_pause.clamp(soon, later));
         }
     }

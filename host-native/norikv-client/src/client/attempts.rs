@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use norikv_api::{ErrorBody, next_step};
 use norikv_types::{Applied, ErrorKind, Remedy};
 
+use super::ranges::TIMEOUT_MS_MAX;
 use super::{Call, Client, error_body, foreign};
 use crate::Error;
 use crate::exchange::{Answer, Failed, Timeouts};
@@ -267,13 +268,16 @@ impl Rpc for Call {
     }
 }
 
-/// The timeout with which a node answers before the client ends an attempt after `silence`. `None` if
-/// the node's default does.
+/// The timeout with which a node answers, and says why it failed, before the client ends an attempt
+/// after `silence`.
+pub(crate) fn timeout_ms_within(silence: Duration) -> u128 {
+    (silence.as_millis() * 9 / 10).clamp(1, TIMEOUT_MS_MAX)
+}
+
+/// [`timeout_ms_within`], unless the node's default is short enough.
 fn node_timeout_ms(silence: Duration) -> Option<u32> {
-    let timeout_ms = u32::try_from(silence.as_millis() * 9 / 10).ok()?;
-    (1..NODE_TIMEOUT_MS)
-        .contains(&timeout_ms)
-        .then_some(timeout_ms)
+    let timeout_ms = u32::try_from(timeout_ms_within(silence)).ok()?;
+    (timeout_ms < NODE_TIMEOUT_MS).then_some(timeout_ms)
 }
 
 /// Only requests for keys get it, since they can wait for a lock.

@@ -20,8 +20,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex};
 use tokio::time::{Instant, timeout_at};
 
 use super::attempts::Rpc;
-use super::ranges::TIMEOUT_MS_MAX;
-use super::{Call, Client, Watch, foreign};
+use super::{Call, Client, Watch, foreign, timeout_ms_within};
 use crate::Error;
 use crate::exchange::Answer;
 use crate::routes::Target;
@@ -59,8 +58,7 @@ impl Client {
             _ => PAUSE_TIMEOUT,
         };
         let timeout = timeout.min(self.config().timeout);
-        // The node must say why it has no cut before the client gives up the attempt.
-        let timeout_ms = (timeout.as_millis() * 9 / 10).clamp(1, TIMEOUT_MS_MAX);
+        let timeout_ms = timeout_ms_within(timeout);
         let call = Call::get(format!("/cut?{query}&timeout_ms={timeout_ms}"));
         self.call(&CutRequest { call, timeout }).await
     }
@@ -141,7 +139,7 @@ impl<'a> Replica<'a> {
             let watched = timeout_at(deadline, self.watch.next_until(&target)).await;
             let watched = watched.map_err(|_elapsed| stalled())??;
             for event in watched.events {
-                if event.version.index <= index_of(&target, event.group) {
+                if Some(event.version.index) <= cursor::index_of(&target, event.group) {
                     newest.insert(event.group, event.version.index);
                     self.apply(event);
                 }
@@ -176,7 +174,8 @@ impl<'a> Replica<'a> {
     /// The number of log entries between the replica and `target`.
     fn lag(&self, target: &[(GroupId, LogIndex)]) -> u64 {
         let of_group = |(group, index): &(GroupId, LogIndex)| {
-            index.0.saturating_sub(index_of(&self.position, *group).0)
+            let reached = cursor::index_of(&self.position, *group).unwrap_or_default();
+            index.0.saturating_sub(reached.0)
         };
         target.iter().map(of_group).fold(0, u64::saturating_add)
     }
@@ -216,12 +215,6 @@ impl Rpc for CutRequest {
 fn is_alive(item: &Item, cut: &[GroupPosition]) -> bool {
     let now = || cut[group_of(shard_of(&item.key), cut.len())].time;
     item.expires_at.is_none_or(|at| at > now())
-}
-
-/// 0 for a group that `positions` does not name.
-fn index_of(positions: &[(GroupId, LogIndex)], group: GroupId) -> LogIndex {
-    let nth = positions.binary_search_by_key(&group, |(group, _)| *group);
-    nth.map_or(LogIndex(0), |nth| positions[nth].1)
 }
 
 /// The token may read the prefix, so the caller made no mistake, and a later call may succeed.

@@ -141,11 +141,6 @@ impl Watch {
         }
     }
 
-    fn skipped_at(&self, group: GroupId) -> Option<LogIndex> {
-        let nth = (self.skipped).binary_search_by_key(&group, |(group, _)| *group);
-        nth.ok().map(|nth| self.skipped[nth].1)
-    }
-
     /// `cursor` with each skipped group `ahead` entries after its position.
     fn with_skipped(&self, cursor: String, ahead: u64) -> String {
         if self.skipped.is_empty() {
@@ -155,7 +150,7 @@ impl Watch {
             return cursor;
         };
         for (group, index) in &mut positions {
-            if let Some(at) = self.skipped_at(*group) {
+            if let Some(at) = cursor::index_of(&self.skipped, *group) {
                 *index = LogIndex(at.0.saturating_add(ahead));
             }
         }
@@ -229,7 +224,8 @@ impl Watch {
                 WatchLine::Error(body) => return Err(ReadError::of("a node", body)),
             };
             let event = event.map_err(|why| ReadError::Fatal(foreign("a node", why)))?;
-            if !self.scanned.includes(&event) && self.skipped_at(event.group).is_none() {
+            let is_skipped = cursor::index_of(&self.skipped, event.group).is_some();
+            if !is_skipped && !self.scanned.includes(&event) {
                 self.pending.push((event, expired));
             }
         }

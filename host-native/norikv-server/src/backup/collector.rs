@@ -11,11 +11,12 @@
 //! | after the answer | to this backup or the next, by its position |
 
 use anyhow::{Result, bail, ensure};
+use norikv_api::cursor::index_of;
 use norikv_client::{Change as EventChange, WatchEvent, Watched};
 use norikv_types::{GroupId, LogIndex};
 
 use super::buffer::{Buffer, size};
-use super::positions::{Positions, covers, index_of, positions, raise};
+use super::positions::{Positions, covers, positions, raise};
 use super::seen::Seen;
 use super::sink::Sink;
 use crate::records::Change;

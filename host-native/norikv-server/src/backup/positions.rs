@@ -1,7 +1,7 @@
 //! One log position for each group.
 
 use anyhow::{Result, anyhow, bail, ensure};
-use norikv_api::cursor;
+use norikv_api::cursor::{self, index_of};
 use norikv_client::{Client, Consistency, Error};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
@@ -20,11 +20,6 @@ pub(super) async fn read_position(client: &Client) -> Result<Positions> {
 
 pub(super) fn positions(cursor: &str) -> Result<Positions> {
     cursor::parse(cursor).map_err(|why| anyhow!(why))
-}
-
-pub(super) fn index_of(positions: &[(GroupId, LogIndex)], group: GroupId) -> Option<LogIndex> {
-    let nth = positions.binary_search_by_key(&group, |(group, _)| *group);
-    nth.ok().map(|nth| positions[nth].1)
 }
 
 /// Whether `at` has reached `target` in each of its groups.
