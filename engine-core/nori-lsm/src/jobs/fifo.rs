@@ -8,7 +8,8 @@
 //! When level 0 has more than `fresh_runs_min` runs, the two neighbours that are smallest together
 //! are merged. They are no larger than the average pair, so no run grows beyond twice the store's
 //! size divided by `fresh_runs_min`. The more runs are allowed, the less often a byte is rewritten.
-//! Neighbours that share no keys are never rewritten.
+//! Neighbours that share no keys are rewritten only if their tables are tiny, which bounds the number
+//! of files.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -116,7 +117,9 @@ pub(crate) fn due(
     let is_disjoint = merged
         .windows(2)
         .all(|pair| pair[0].meta().ends_before(&pair[1].meta().smallest));
-    let action = if is_disjoint {
+    let full_bytes = options.table_bytes.min(options.memtable_bytes);
+    let is_tiny = bytes(&merged) < merged.len() as u64 * TINY_BYTES_MAX.min(full_bytes / 8);
+    let action = if is_disjoint && !is_tiny {
         Action::Move
     } else {
         Action::Rewrite
@@ -151,6 +154,8 @@ pub(crate) fn stamp(live: &mut LiveSet, options: &Options, now: WallMs) {
     }
 }
 
+/// Rewriting so many bytes for each flush costs about as much as the flush's syncs.
+const TINY_BYTES_MAX: u64 = 64 << 10;
 const CHECK_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The longest wait between checks. It is bounded because the wall clock may be adjusted.
 const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(600);

@@ -140,6 +140,24 @@ fn ascending_keys_are_dropped_in_order_and_never_rewritten() {
 }
 
 #[test]
+fn many_small_flushes_of_ascending_keys_leave_few_tables() {
+    let options = Options {
+        memtable_bytes: 4 << 20,
+        table_bytes: 4 << 20,
+        ..options(fifo(1 << 30))
+    };
+    let lsm = open(&mem(), options, 1).unwrap();
+    for key in 0..500_u64 {
+        lsm.put(&key.to_be_bytes(), &[7; 20]).unwrap();
+        lsm.flush().unwrap();
+        work(&lsm).unwrap();
+    }
+    let stats = lsm.stats();
+    assert!(stats.levels[0].tables <= 4, "{stats:?}");
+    assert_eq!(dump(&lsm, &lsm.snapshot()).unwrap().len(), 500);
+}
+
+#[test]
 fn write_amplification_is_bounded() {
     for (runs, limit) in [(4, 9), (8, 5), (16, 3)] {
         let options = Options {
