@@ -21,6 +21,7 @@ mod mutants;
 mod open;
 mod replace;
 mod size;
+mod trailer;
 pub(crate) mod transaction;
 pub(crate) mod transfer;
 mod update;

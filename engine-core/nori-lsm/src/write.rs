@@ -15,6 +15,7 @@ pub(crate) mod read_set;
 pub(crate) mod replay;
 pub(crate) mod reservation;
 pub(crate) mod rotation;
+mod trailer;
 mod unproven;
 
 use alloc::collections::VecDeque;

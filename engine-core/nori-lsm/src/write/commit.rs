@@ -20,6 +20,7 @@ use crate::read::view::OWN_SEQNO_MIN;
 use crate::write::Writer;
 use crate::write::conflict::Watch;
 use crate::write::read_set::ReadSet;
+use crate::write::trailer::Trailer;
 
 /// Numbers batches.
 #[derive(Debug)]
@@ -34,6 +35,7 @@ pub(crate) struct Staging {
     pub(crate) announced: Vec<Arc<ReadSet>>,
     /// Reads of batches that are being checked.
     pub(crate) watches: Vec<Weak<Watch>>,
+    pub(super) trailer: Option<Trailer>,
 }
 
 /// A batch on its way from the log to the memtable.
@@ -47,9 +49,14 @@ pub(crate) struct Staged {
 impl Writer {
     /// Writes `batch`; returns the seqno of its last write.
     pub(crate) fn write(&self, batch: Batch) -> Result<SeqNo, Error> {
+        self.write_noting(batch, &|_| ())
+    }
+
+    /// See [`Lsm::write_noting`](crate::Lsm::write_noting).
+    pub(crate) fn write_noting(&self, batch: Batch, note: &dyn Fn(SeqNo)) -> Result<SeqNo, Error> {
         self.reservations
             .wait(None, |keys| keys.would_be_written_by(&batch));
-        self.write_checked(batch, None)
+        self.commit(batch, None, note)
     }
 
     /// As [`write`](Self::write), but fails with `Stalled` instead of waiting for a reservation.
@@ -66,8 +73,17 @@ impl Writer {
     /// Writes `batch` regardless of reservations. Fails with `Conflict` if `watch` was hit.
     pub(crate) fn write_checked(
         &self,
+        batch: Batch,
+        watch: Option<&Watch>,
+    ) -> Result<SeqNo, Error> {
+        self.commit(batch, watch, &|_| ())
+    }
+
+    fn commit(
+        &self,
         mut batch: Batch,
         watch: Option<&Watch>,
+        note: &dyn Fn(SeqNo),
     ) -> Result<SeqNo, Error> {
         self.context.check_writable()?;
         batch.bind(self.context.id);
@@ -90,7 +106,12 @@ impl Writer {
                 let (first, last) = staging.numbers(&batch);
                 let sealed = batch.seal(first);
                 staging.admit(&sealed, last, watch.is_some());
-                self.add(&sealed, Lsn(0));
+                note(last);
+                let filling = self.filling.lock();
+                if self.add(&filling, &sealed, Lsn(0)) {
+                    self.add_trailer(&mut staging, &filling);
+                    self.rotate(&filling);
+                }
                 last
             }
         };
@@ -160,7 +181,9 @@ impl Writer {
         while let Some(next) = staged.front().filter(|next| next.end <= committed) {
             let (sealed, end) = (next.sealed.clone(), next.end);
             drop(staged);
-            self.add_as(&filling, &sealed, end);
+            if self.add(&filling, &sealed, end) {
+                self.rotate(&filling);
+            }
             // Remove it only now, since a conflict check searches the staged batches first, then
             // the memtable.
             staged = self.staged.lock();
@@ -168,18 +191,12 @@ impl Writer {
         }
     }
 
-    fn add(&self, sealed: &[u8], end: Lsn) {
-        let filling = self.filling.lock();
-        self.add_as(&filling, sealed, end);
-    }
-
-    fn add_as(&self, filling: &MutexGuard<'_, ()>, sealed: &[u8], end: Lsn) {
+    /// Makes a batch visible. Returns whether the memtable is full now.
+    pub(super) fn add(&self, _filling: &MutexGuard<'_, ()>, sealed: &[u8], end: Lsn) -> bool {
         let view = self.current.view();
         let last = view.active.add(sealed, end);
         self.current.publish(last);
-        if view.active.is_full(self.context.options.memtable_bytes) {
-            self.rotate(filling);
-        }
+        view.active.is_full(self.context.options.memtable_bytes)
     }
 
     /// Reserves a seqno for a change that is neither logged nor in a memtable, once all writes
@@ -199,6 +216,8 @@ impl Writer {
             staging.commit_failed = false;
         }
         let filling = self.filling.lock();
+        // `then` may rotate, and the memtable must have nothing above the reserved seqno.
+        self.add_trailer(&mut staging, &filling);
         assert_eq!(
             self.current.visible(),
             staging.last,
@@ -220,6 +239,7 @@ impl Staging {
             last_checked: SeqNo(0),
             announced: Vec::new(),
             watches: Vec::new(),
+            trailer: None,
         }
     }
 
@@ -227,14 +247,14 @@ impl Staging {
     ///
     /// # Panics
     /// After 2⁵⁵ writes.
-    fn numbers(&self, batch: &Batch) -> (SeqNo, SeqNo) {
+    pub(super) fn numbers(&self, batch: &Batch) -> (SeqNo, SeqNo) {
         let last = SeqNo(self.last.0 + u64::from(batch.len()));
         assert!(last < OWN_SEQNO_MIN, "seqnos are used up");
         (SeqNo(self.last.0 + 1), last)
     }
 
     /// Takes the seqnos up to `last` for a batch, and compares the batch with the watches.
-    fn admit(&mut self, sealed: &[u8], last: SeqNo, was_checked: bool) {
+    pub(super) fn admit(&mut self, sealed: &[u8], last: SeqNo, was_checked: bool) {
         self.last = last;
         if was_checked {
             self.last_checked = last;

@@ -23,9 +23,14 @@ pub(crate) struct Place {
 impl Writer {
     /// Rotates the active memtable unless it is empty; returns its id.
     pub(crate) fn rotate_unless_empty(&self) -> u64 {
+        // With a log there is no trailer, and this lock may be held during a sync.
+        let mut staging = self.wal.is_none().then(|| self.staging.lock());
         let filling = self.filling.lock();
         let active = Arc::clone(&self.current.view().active);
         if !active.is_empty() {
+            if let Some(staging) = &mut staging {
+                self.add_trailer(staging, &filling);
+            }
             self.rotate(&filling);
         }
         active.id

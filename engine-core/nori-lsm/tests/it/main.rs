@@ -38,6 +38,7 @@ mod snapshots;
 mod space;
 mod support;
 mod threads;
+mod trailer;
 mod values;
 mod verify;
 mod versions;
