@@ -67,6 +67,15 @@ impl Replica {
         self.activate().check_rollback(term, acknowledged)
     }
 
+    /// See [`Raft::learn_commit`].
+    pub fn learn_commit(&mut self, term: Term, commit_index: LogIndex) -> bool {
+        match &mut self.state {
+            State::Active(raft) => raft.learn_commit(term, commit_index),
+            // Its whole log is committed.
+            State::Dormant(_) => false,
+        }
+    }
+
     /// See [`Raft::can_skip`].
     #[must_use]
     pub fn can_skip(&self) -> bool {

@@ -62,6 +62,20 @@ impl Raft {
         self.acknowledge(round, has_entries);
     }
 
+    /// Takes the commit index of the leader of `term`, which the host has learnt outside of Raft's
+    /// messages. A follower otherwise learns it with the next append or heartbeat. Returns whether
+    /// this has committed anything; then there are outputs.
+    pub fn learn_commit(&mut self, term: Term, commit_index: LogIndex) -> bool {
+        let follows = term == self.term && matches!(self.role, RoleState::Follower);
+        let committed = self.follower.committable_index(commit_index);
+        let advances = follows && committed > self.commit_index && !self.is_damaged();
+        if advances {
+            self.commit(committed);
+            self.dirty = true;
+        }
+        advances
+    }
+
     /// Keeps matching entries, drops conflicting ones, and appends new ones (Raft §5.3, figure 2).
     fn store_entries(&mut self, arrived: Entries, end: LogIndex) {
         let start = self.log.start().index;
