@@ -32,17 +32,17 @@ mod walk;
 
 pub(crate) use apply::{Executed, StateMachine};
 pub(crate) use changes::Changes;
-pub(crate) use index::{is_indexed, needs_index, write_index_entry};
+pub(crate) use index::{has_mark, needs_index, write_index_entry};
 #[cfg(feature = "mutants")]
 pub(crate) use keys::slot_ranges;
 #[cfg(any(test, feature = "mutants"))]
 pub(crate) use keys::timer_range;
 pub(crate) use keys::{
-    configuration_key, data_range, group_key, index_mark_key, index_prefix, index_range,
-    indexed_group, metadata_range, shard_in, split_data_key,
+    INDEX_PREFIX, configuration_key, data_range, group_key, index_entry_range, index_mark_key,
+    index_range, metadata_range, old_index_ranges, only, shard_in, split_data_key,
 };
 pub(crate) use lock_table::{Claim, Covered, LockTable};
-pub(crate) use lookup::{get, group_record};
+pub(crate) use lookup::{get, stored_record};
 pub(crate) use owned::detach;
 pub(crate) use reads::reads_only_cached;
 pub(crate) use records::{
@@ -51,7 +51,7 @@ pub(crate) use records::{
 pub(crate) use scan::{ScanQuery, scan, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};
 pub(crate) use timers::due_timers;
-pub(crate) use view::{Cursor, StateView};
+pub(crate) use view::{Cursor, GroupState, StateView};
 pub(crate) use walk::count;
 
 /// Longest key of a command, bytes. A longer one is refused on every replica; a node's own limit

@@ -507,6 +507,10 @@ mutants! {
     CutReadsOnce: "norikv-node", Cluster, "takes one round of positions for a cut";
     /// Both rounds may fall between a commit and another group's part.
     CutIgnoresLocks: "norikv-node", Cluster, "takes a cut while keys are locked";
+    /// The log is then replayed over the state that it has already changed.
+    SealedWithoutRecords: "norikv-node", Cluster, "flushes a memtable without the records of its groups";
+    /// The receiver then applies entries again that the snapshot already has.
+    ExportsOlderRecord: "norikv-node", Cluster, "exports a group with the record of its last flush";
 }
 
 #[cfg(all(test, feature = "mutants"))]

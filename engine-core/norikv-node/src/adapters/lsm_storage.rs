@@ -1,8 +1,8 @@
 //! Implements [`Storage`] with `nori-lsm`. The LSM has no write-ahead log of its own, because the
 //! Raft log serves that purpose.
 //!
-//! **Invariant: an entry's changes and the applied (term, index) are written in one batch**, so
-//! they are in one memtable and reach the disk in one flush. A crash always leaves the state after
+//! **Invariant: an entry's changes and the applied (term, index) are in one memtable**, so they
+//! reach the disk in one flush. A crash always leaves the state after
 //! some entry, and the log is replayed from there.
 
 mod apply;
@@ -11,6 +11,7 @@ mod damage;
 mod errors;
 mod expiry_filter;
 mod export;
+mod group_states;
 mod histories;
 mod history;
 mod indexer;
@@ -39,16 +40,17 @@ use nori_lsm::{
     PressureLevel, SeqNo, Stats,
 };
 use nori_raft::{Configuration, Entry};
-use norikv_placement::Placement;
+use norikv_placement::{Placement, SHARD_COUNT};
 use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
 use crate::command::Decided;
 use crate::ports::{Damage, Query, Storage};
 use crate::state_machine::{
-    ANSWER_BYTES_MAX, GroupRecord, KEY_BYTES_MAX, LockTable, Sessions, StateView as _,
+    ANSWER_BYTES_MAX, GroupRecord, GroupState, KEY_BYTES_MAX, LockTable, Sessions, StateView as _,
     VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration, encode_group, group_key,
-    group_record, index_range, metadata_range, needs_index, reads_only_cached,
+    index_mark_key, index_range, metadata_range, needs_index, only, reads_only_cached,
+    stored_record,
 };
 use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
@@ -56,8 +58,9 @@ use self::apply::Spare;
 use self::errors::{from_io, from_lsm};
 use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
+use self::group_states::GroupStates;
 use self::histories::Histories;
-use self::indexer::GroupIndex;
+use self::indexer::{GroupIndex, Sweep};
 use self::lsm_view::LsmView;
 use self::positions::Positions;
 use self::staging::LsmStaging;
@@ -80,6 +83,9 @@ struct Inner {
     placement: Placement,
     expiry_filter: Arc<ExpiryFilter>,
     replicas: BTreeMap<GroupId, GroupMemory>,
+    states: Arc<GroupStates>,
+    /// Held during each step of the index. Locked before the state of a group's index.
+    sweep: Mutex<Option<Sweep>>,
     histories: Histories,
     spare: Mutex<Spare>,
     /// The background work under way.
@@ -148,7 +154,7 @@ impl LsmStorage {
         let all = placement.groups().chain([GroupId::MAP]);
         let replicas = all
             .map(|group| {
-                let record = group_record(&view, group)?;
+                let record = stored_record(&view, group)?;
                 expiry_filter.flushed(group, record.stamp);
                 // After an error, the first apply or read of the group meets it again.
                 let locks = LockTable::load(&view, group, record.applied.index);
@@ -167,6 +173,14 @@ impl LsmStorage {
             .iter()
             .map(|(group, replica)| (*group, replica.positions.lock().last().applied.index));
         let histories = Histories::new(applied, history_bytes);
+        let states = Arc::new(GroupStates::new(replicas.iter().map(|(group, replica)| {
+            let (record, is_indexed) =
+                (replica.positions.lock().last(), replica.index.is_complete());
+            (*group, GroupState { record, is_indexed })
+        })));
+        let trailing = Arc::clone(&states);
+        lsm.set_trailer(move || trailing.trailer());
+        indexer::drop_old_indexes(&lsm);
         Ok(Self {
             inner: Arc::new(Inner {
                 lsm,
@@ -178,6 +192,8 @@ impl LsmStorage {
                 placement,
                 expiry_filter,
                 replicas,
+                states,
+                sweep: Mutex::new(None),
                 histories,
                 spare: Mutex::default(),
                 job: Mutex::new(None),
@@ -223,6 +239,11 @@ impl Inner {
         [metadata_range(group), data_range(&self.shards(group))]
     }
 
+    /// The store as it is now, with the states of `groups`, which ascend.
+    fn view<'a>(&'a self, groups: &'a [GroupId]) -> LsmView<'a> {
+        LsmView::of_groups(&self.lsm, &self.states, groups)
+    }
+
     fn replica(&self, group: GroupId) -> &GroupMemory {
         match self.replicas.get(&group) {
             Some(replica) => replica,
@@ -230,7 +251,7 @@ impl Inner {
         }
     }
 
-    /// Replaces `ranges` and the indexes of `groups` with `entries`, durably. The groups then have
+    /// Replaces `ranges` and the index's marks of `groups` with `entries`, durably. The groups then have
     /// `record`. Returns the seqno of the replacement.
     fn replace(
         &self,
@@ -244,7 +265,10 @@ impl Inner {
         let indexed = groups
             .iter()
             .filter(|group| needs_index(&self.shards(**group)));
-        let ranges = Vec::from_iter(ranges.into_iter().chain(indexed.copied().map(index_range)));
+        let marks = indexed.map(|group| only(&index_mark_key(*group)));
+        let ranges = Vec::from_iter(ranges.into_iter().chain(marks));
+        self.lsm.rotate();
+        replicas().for_each(|(group, _)| self.states.begin_replacement(group));
         // Until the tables are read again, each read takes the locks from its own view.
         replicas().for_each(|(_, replica)| *replica.locks.lock() = LockTable::default());
         let replaced = loop {
@@ -254,12 +278,17 @@ impl Inner {
                 replaced => break replaced,
             }
         };
-        for ((_, replica), before) in replicas().zip(before) {
-            replica.index.resume(before, replaced.is_ok());
+        let stored = replaced.is_ok().then_some(record);
+        for ((group, replica), before) in replicas().zip(before) {
+            let was_empty = replica.positions.lock().last() == GroupRecord::default();
+            self.states.end_replacement(group, stored);
+            if let Some(record) = stored {
+                replica.positions.lock().installed(record);
+            }
+            self.resume_index(group, before, stored.map(|_| was_empty));
         }
         let seqno = replaced?;
         for (group, replica) in replicas() {
-            replica.positions.lock().installed(record);
             replica.sessions.lock().forget();
             self.reload_locks(group);
             self.histories
@@ -270,7 +299,7 @@ impl Inner {
 }
 
 /// The key and the value under which `group` stores `record`.
-fn stored_record(group: GroupId, record: GroupRecord) -> (Bytes, Bytes) {
+fn record_item(group: GroupId, record: GroupRecord) -> (Bytes, Bytes) {
     (
         Bytes::copy_from_slice(&group_key(group)),
         encode_group(record),
@@ -359,9 +388,13 @@ impl Storage for LsmStorage {
     }
 
     fn group_bytes(&self, group: GroupId) -> u64 {
-        let ranges = self.inner.ranges(group).into_iter();
         let size = |range| self.inner.lsm.approximate_size(range).unwrap_or(0);
-        ranges.chain([index_range(group)]).map(size).sum()
+        let [metadata, data] = self.inner.ranges(group).map(size);
+        // Its entries lie among those of all groups.
+        let all_data = size(data_range(&(ShardId(0)..ShardId(SHARD_COUNT))));
+        let index = u128::from(size(index_range())) * u128::from(data)
+            / u128::from(all_data.max(data).max(1));
+        metadata + data + u64::try_from(index).unwrap_or(0)
     }
 
     fn flush(&self) {
@@ -398,16 +431,16 @@ impl Storage for LsmStorage {
     }
 
     fn build_indexes(&self) -> Result<Maintenance, PortError> {
-        let Some(group) = self.inner.unindexed().next() else {
+        if self.inner.unindexed().next().is_none() {
             return Ok(Maintenance::Idle);
-        };
+        }
         // A write could wait for the background work that the caller has yet to do.
         // A repair would drop the index again.
         let is_damaged = || !self.inner.lsm.damaged_tables().is_empty();
         if self.wants_maintenance() || is_damaged() {
             return Ok(Maintenance::Idle);
         }
-        match self.inner.build_index(group) {
+        match self.inner.step_index() {
             Err(error) if !is_damaged() => Err(error),
             _ => Ok(Maintenance::More),
         }
@@ -470,7 +503,7 @@ impl Storage for LsmStorage {
             stamp: beginning.time,
         };
         let ranges = groups.iter().copied().map(metadata_range);
-        let mut records = groups.iter().map(|group| stored_record(*group, record));
+        let mut records = groups.iter().map(|group| record_item(*group, record));
         self.inner
             .replace(groups, ranges, &mut || Ok(records.next()), record)
             .map_err(from_lsm)?;
@@ -485,9 +518,7 @@ impl Storage for LsmStorage {
             applied: at,
             stamp: self.replicated_time(group)?,
         };
-        let (key, value) = stored_record(group, record);
-        let only_key = key.clone()..[&key[..], &[0]].concat().into();
-        let mut entry = Some((key, value));
+        let (only_key, mut entry) = (only(&group_key(group)), Some(record_item(group, record)));
         // This flushes the group's earlier writes first.
         self.inner
             .replace(&[group], [only_key], &mut || Ok(entry.take()), record)
@@ -496,8 +527,11 @@ impl Storage for LsmStorage {
     }
 
     fn export(&self, group: GroupId) -> Result<Box<dyn Export>, PortError> {
-        let view = LsmView::new(&self.inner.lsm);
-        let record = group_record(&view, group)?;
+        let groups = [group];
+        let view = self.inner.view(&groups);
+        let record = view.group(group)?.record;
+        #[cfg(feature = "mutants")]
+        let record = mutants::older_record(&view, group).unwrap_or(record);
         let ranges = self.inner.ranges(group);
         Ok(Box::new(LsmExport::new(&view, group, record, ranges)))
     }

@@ -19,16 +19,15 @@ use crate::command::{Command, Decided, Operation, Outcome, Writes};
 
 use super::changes::Changes;
 use super::lock_table::LockTable;
-use super::records::{GroupRecord, Session, encode_configuration, write_group};
+use super::records::{GroupRecord, Session, encode_configuration};
 use super::sessions::Sessions;
 use super::view::StateView;
 use super::{IDEMPOTENCY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX, keys};
 
 /// Executes entries of a group over a view that does not change meanwhile.
 ///
-/// **Invariant: `changes` holds every change of the executed entries.** [`finish`](Self::finish)
-/// adds the group's record. Writing all of it in one batch gives the same state as executing each
-/// entry on its own.
+/// **Invariant: `changes` and `record` hold every change of the executed entries.** Storing both at
+/// once gives the same state as executing each entry on its own.
 #[derive(Debug)]
 pub(crate) struct StateMachine<'a, V> {
     pub(super) view: &'a V,
@@ -150,12 +149,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         self.changes.bytes()
     }
 
-    /// Everything that changed, the group's record included.
-    pub(crate) fn finish(mut self) -> Executed {
-        let record = self.record;
-        (self.changes).put_with(&[&keys::group_key(self.group)], |out| {
-            write_group(record, out);
-        });
+    pub(crate) fn finish(self) -> Executed {
         Executed {
             changes: self.changes,
             record: self.record,

@@ -1,7 +1,8 @@
 //! The keys under which a group's state is stored.
 //!
 //! **Invariant: a group's records are two contiguous ranges that hold nothing else**, so that a
-//! whole group can be exported, and replaced by one edit. Its [index](super::index) is a third.
+//! whole group can be exported, and replaced by one edit. The node's [index](super::index) lies after
+//! those of all groups.
 //!
 //! | key | record |
 //! |---|---|
@@ -16,8 +17,11 @@
 //! | `01 ‖ group u32 ‖ 08 ‖ index u64` | the lock that the entry at this index took |
 //! | `01 ‖ group u32 ‖ 09 ‖ index u64` | the decision of the attempt whose lock had this index |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
-//! | `03 ‖ group u32 ‖ 00` | the index's mark: the entry up to which the index is complete |
-//! | `03 ‖ group u32 ‖ 01 ‖ key` | a client's key in the index |
+//! | `03 00 00 00 00 00 00 ‖ group u32` | the group's mark: the entry up to which the index has its keys |
+//! | `03 00 00 00 00 00 01 ‖ key` | a client's key in the index |
+//!
+//! b7826298 has an index for each group, under `03 ‖ group u32`. Today's lies inside that of group 0.
+//! So after a rollback that release deletes all of it, and also when it discards a damaged table of it.
 //!
 //! Integers are big-endian, so that the order of bytes is the order of numbers.
 
@@ -32,7 +36,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The group's record.
 pub(crate) const fn group_key(group: GroupId) -> [u8; KIND_PREFIX_BYTES] {
-    kind_prefix(METADATA, group, GROUP)
+    kind_prefix(group, GROUP)
 }
 
 /// The record of the named write in `slot` of a tenant's ring, or of the shared one.
@@ -153,28 +157,36 @@ pub(crate) fn shard_in(stored: &[u8]) -> Option<ShardId> {
     split_data_key(stored).map(|(shard, _)| shard)
 }
 
-/// The mark of the group's index.
-pub(crate) const fn index_mark_key(group: GroupId) -> [u8; KIND_PREFIX_BYTES] {
-    kind_prefix(INDEX, group, INDEX_MARK)
+/// The mark of `group` in the index.
+pub(crate) const fn index_mark_key(group: GroupId) -> [u8; 11] {
+    let [a, b, c, d] = group.0.to_be_bytes();
+    [INDEX, 0, 0, 0, 0, 0, INDEX_MARK, a, b, c, d]
 }
 
-/// The bytes before a client's key in the group's index.
-pub(crate) const fn index_prefix(group: GroupId) -> [u8; KIND_PREFIX_BYTES] {
-    kind_prefix(INDEX, group, INDEX_ENTRY)
+/// The bytes before a client's key in the index.
+pub(crate) const INDEX_PREFIX: &[u8] = &[INDEX, 0, 0, 0, 0, 0, INDEX_ENTRY];
+
+/// Every entry of the index.
+pub(crate) const fn index_entry_range() -> Range<Bytes> {
+    Bytes::from_static(INDEX_PREFIX)..Bytes::from_static(&[INDEX, 0, 0, 0, 0, 0, INDEX_ENTRY + 1])
 }
 
-/// The group of a stored key that begins with an [`index_prefix`]; `None` for other keys.
-pub(crate) const fn indexed_group(stored: &[u8]) -> Option<GroupId> {
-    match stored {
-        [INDEX, a, b, c, d, INDEX_ENTRY, ..] => Some(GroupId(u32::from_be_bytes([*a, *b, *c, *d]))),
-        _ => None,
-    }
+/// The index with its marks, and the indexes of b7826298.
+pub(crate) const fn index_range() -> Range<Bytes> {
+    Bytes::from_static(&[INDEX])..Bytes::from_static(&[INDEX + 1])
 }
 
-/// The group's index, with its mark.
-pub(crate) fn index_range(group: GroupId) -> Range<Bytes> {
-    let bound = |kind| Bytes::copy_from_slice(&kind_prefix(INDEX, group, kind));
-    bound(INDEX_MARK)..bound(INDEX_ENTRY + 1)
+/// The indexes of b7826298 with their marks.
+pub(crate) const fn old_index_ranges() -> [Range<Bytes>; 2] {
+    [
+        Bytes::from_static(&[INDEX])..Bytes::from_static(&[INDEX, 0, 0, 0, 0, 0, INDEX_MARK]),
+        Bytes::from_static(&[INDEX, 0, 0, 0, 0, 1])..Bytes::from_static(&[INDEX + 1]),
+    ]
+}
+
+/// The range that has only `key`.
+pub(crate) fn only(key: &[u8]) -> Range<Bytes> {
+    Bytes::copy_from_slice(key)..[key, &[0]].concat().into()
 }
 
 /// Every metadata record of `group`.
@@ -204,14 +216,14 @@ pub(crate) fn successor(prefix: &[u8]) -> Option<Vec<u8>> {
 fn metadata(group: GroupId, kind: u8, rest: &[&[u8]]) -> Bytes {
     let rest_bytes: usize = rest.iter().map(|part| part.len()).sum();
     let mut bytes = Vec::with_capacity(KIND_PREFIX_BYTES + rest_bytes);
-    bytes.extend_from_slice(&kind_prefix(METADATA, group, kind));
+    bytes.extend_from_slice(&kind_prefix(group, kind));
     bytes.extend(rest.iter().copied().flatten());
     bytes.into()
 }
 
-const fn kind_prefix(area: u8, group: GroupId, kind: u8) -> [u8; KIND_PREFIX_BYTES] {
+const fn kind_prefix(group: GroupId, kind: u8) -> [u8; KIND_PREFIX_BYTES] {
     let [a, b, c, d] = group.0.to_be_bytes();
-    [area, a, b, c, d, kind]
+    [METADATA, a, b, c, d, kind]
 }
 
 const METADATA: u8 = 1;

@@ -10,11 +10,11 @@ use super::records::{GroupRecord, decode_group, decode_value};
 use super::view::StateView;
 use crate::PortError;
 
-/// The record of `group`; zero if it has applied nothing.
+/// The record that is stored for `group`; zero if there is none.
 ///
 /// # Errors
 /// Any error of the view; `Corrupt` if the stored bytes are not a valid group record.
-pub(crate) fn group_record<V: StateView>(
+pub(crate) fn stored_record<V: StateView>(
     view: &V,
     group: GroupId,
 ) -> Result<GroupRecord, PortError> {
@@ -35,7 +35,7 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
         return Ok(Answer::Absent);
     };
     let mut stored = decode_value(&stored_key, stored)?;
-    if stored.expires_at.is_some() && stored.is_expired(group_record(view, group)?.stamp) {
+    if stored.expires_at.is_some() && stored.is_expired(view.group(group)?.record.stamp) {
         return Ok(Answer::Absent);
     }
     detach(&mut stored.value);

@@ -160,13 +160,8 @@ pub(crate) fn expiry_of(stored: &[u8]) -> Option<WallMs> {
 /// The group's record.
 pub(crate) fn encode_group(record: GroupRecord) -> Bytes {
     let mut bytes = BytesMut::new();
-    write_group(record, &mut bytes);
+    write_head(GROUP, &record, &mut bytes);
     bytes.freeze()
-}
-
-/// Appends the group's record.
-pub(crate) fn write_group(record: GroupRecord, out: &mut BytesMut) {
-    write_head(GROUP, &record, out);
 }
 
 /// The group's record that is stored under `key`.

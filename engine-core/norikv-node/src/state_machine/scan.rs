@@ -1,4 +1,5 @@
-//! Pages of keys: a merge of sorted sources, which are the groups' indexes or else their shards.
+//! Pages of keys: a merge of sorted sources, which are the index, and the shards of the groups that
+//! it lacks.
 //!
 //! **Invariant: a page's keys, values and cursor come from one view.**
 
@@ -9,7 +10,7 @@ use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_placement::{shard_for, shard_of_prefix};
+use norikv_placement::{shard_of, shard_of_prefix};
 use norikv_protocol::{Item, Listing, Page};
 use norikv_types::{GroupId, ShardId, WallMs};
 
@@ -17,13 +18,12 @@ use norikv_types::{GroupId, ShardId, WallMs};
 use super::mutants;
 use crate::PortError;
 
-use super::index::{is_indexed, needs_index, value_length};
-use super::keys::{data_key, data_prefix, index_prefix, shard_in};
+use super::index::{IndexedGroups, needs_index, value_length};
+use super::keys::{INDEX_PREFIX, data_key, data_prefix, shard_in};
 use super::lock_table::Covered;
-use super::lookup::group_record;
-use super::records::{GroupRecord, corrupt, decode_value};
+use super::records::{corrupt, decode_value};
 use super::span::Span;
-use super::view::{Cursor, StateView};
+use super::view::{Cursor, GroupState, StateView};
 
 /// The keys that a page may have, and its size.
 #[derive(Debug, Clone)]
@@ -40,33 +40,51 @@ pub(crate) struct ScanQuery<'a> {
     pub(crate) bytes_max: u32,
 }
 
-/// The page that `query` asks for among the keys of `groups`, each of which comes with its shards.
+/// The page that `query` asks for among the keys of `groups`, which ascend and come with their shards.
 ///
-/// Costs a seek for each group with an index, and a lookup for each value in the page. Without an
-/// index it costs a seek for each shard, or for each run of empty shards. A folder costs a seek in
-/// each source that has keys in it.
+/// Costs one seek in the index, and a lookup for each value in the page. A group that the index lacks
+/// costs a seek for each shard, or for each run of empty shards. So do all groups if the index has
+/// mostly keys of others. A folder costs a seek in each source that has keys in it.
 ///
 /// # Errors
 /// Any error of the view; `Corrupt` if the stored bytes are not a valid value.
 pub(crate) fn scan<V: StateView>(
     view: &V,
-    groups: impl IntoIterator<Item = (GroupId, Range<ShardId>)>,
+    groups: impl IntoIterator<Item = (GroupId, Range<ShardId>), IntoIter: Clone>,
     query: &ScanQuery<'_>,
 ) -> Result<Page, PortError> {
-    let mut merge = Merge {
-        view,
-        query,
-        span: query.span(query.after),
-        sources: Vec::new(),
-        heads: BinaryHeap::new(),
-    };
-    let mut page = Page::default();
-    for (group, shards) in groups {
-        let record = read_position(view, group, &mut page)?;
-        merge.open_group(group, shards, record)?;
+    let (groups, mut uses_index) = (groups.into_iter(), true);
+    loop {
+        let mut merge = Merge {
+            view,
+            query,
+            span: query.span(query.after),
+            indexed: IndexedGroups::default(),
+            sources: Vec::new(),
+            heads: BinaryHeap::new(),
+        };
+        let mut page = Page::default();
+        page.cursor.reserve(groups.size_hint().0);
+        let tagged = shard_of_prefix(query.prefix);
+        for (group, mut shards) in groups.clone() {
+            let GroupState { record, is_indexed } = read_position(view, group, &mut page)?;
+            if let Some(only) = tagged.filter(|_| needs_index(&shards)) {
+                shards = shards.start.max(only)..shards.end.min(ShardId(only.0 + 1));
+            } else if is_indexed && uses_index {
+                merge.indexed.add(shards, record.stamp);
+                continue;
+            }
+            merge.open_shards(shards, record.stamp)?;
+        }
+        if !merge.indexed.is_empty() {
+            merge.open(Place::Index)?;
+        }
+        merge.fill(&mut page)?;
+        if !merge.indexed.has_given_up() {
+            return Ok(page);
+        }
+        uses_index = false;
     }
-    merge.fill(&mut page)?;
-    Ok(page)
 }
 
 /// Like [`scan`] for one group, but returns the items shard by shard. `query.after` applies only to
@@ -83,15 +101,15 @@ pub(crate) fn scan_shards<V: StateView>(
     query: &ScanQuery<'_>,
 ) -> Result<Page, PortError> {
     let mut page = Page::default();
-    let now = read_position(view, group, &mut page)?.stamp;
+    let now = read_position(view, group, &mut page)?.record.stamp;
     let (mut bytes, mut next, mut after) = (0, shards.start.0, query.after);
     while next < shards.end.0 {
-        let place = Place::Shard(ShardId(next));
+        let place = Place::Shard(ShardId(next), now);
         next += 1;
-        let Some(mut source) = Source::open(view, place, now, &query.span(after.take())) else {
+        let Some(mut source) = Source::open(view, place, &query.span(after.take())) else {
             continue;
         };
-        while let Some((item, size)) = source.next(query)? {
+        while let Some((item, size)) = source.next(query, &mut IndexedGroups::default())? {
             if !query.make_room(&mut page, &mut bytes, size) {
                 return Ok(page);
             }
@@ -105,18 +123,18 @@ pub(crate) fn scan_shards<V: StateView>(
     Ok(page)
 }
 
-/// Reads the record of `group`, and adds its applied index to the page's cursor.
+/// Reads the state of `group`, and adds its applied index to the page's cursor.
 fn read_position<V: StateView>(
     view: &V,
     group: GroupId,
     page: &mut Page,
-) -> Result<GroupRecord, PortError> {
-    let record = group_record(view, group)?;
-    let applied = record.applied.index;
+) -> Result<GroupState, PortError> {
+    let state = view.group(group)?;
+    let applied = state.record.applied.index;
     #[cfg(feature = "mutants")]
     let applied = mutants::cursor_ahead(applied).unwrap_or(applied);
     page.cursor.push((group, applied));
-    Ok(record)
+    Ok(state)
 }
 
 impl ScanQuery<'_> {
@@ -152,25 +170,16 @@ struct Merge<'a, V: StateView> {
     view: &'a V,
     query: &'a ScanQuery<'a>,
     span: Span,
+    indexed: IndexedGroups,
     sources: Vec<Source<V::Cursor>>,
     heads: BinaryHeap<Head>,
 }
 
 impl<V: StateView> Merge<'_, V> {
-    fn open_group(
-        &mut self,
-        group: GroupId,
-        mut shards: Range<ShardId>,
-        record: GroupRecord,
-    ) -> Result<(), PortError> {
-        if let Some(only) = shard_of_prefix(self.query.prefix).filter(|_| needs_index(&shards)) {
-            shards = shards.start.max(only)..shards.end.min(ShardId(only.0 + 1));
-        } else if needs_index(&shards) && is_indexed(self.view, group, record)? {
-            return self.open(Place::Index(group), record.stamp).map(drop);
-        }
+    fn open_shards(&mut self, shards: Range<ShardId>, now: WallMs) -> Result<(), PortError> {
         let mut next = shards.start.0;
         while next < shards.end.0 {
-            let empty = self.open(Place::Shard(ShardId(next)), record.stamp)?;
+            let empty = self.open(Place::Shard(ShardId(next), now))?;
             next += 1;
             if let Some(empty) = empty.filter(|_| !self.query.listing.reverse) {
                 next = empty
@@ -182,11 +191,11 @@ impl<V: StateView> Merge<'_, V> {
     }
 
     /// Adds a source to the merge. Returns it instead if it has no item.
-    fn open(&mut self, place: Place, now: WallMs) -> Result<Option<Source<V::Cursor>>, PortError> {
-        let Some(mut source) = Source::open(self.view, place, now, &self.span) else {
+    fn open(&mut self, place: Place) -> Result<Option<Source<V::Cursor>>, PortError> {
+        let Some(mut source) = Source::open(self.view, place, &self.span) else {
             return Ok(None);
         };
-        let Some((item, size)) = source.next(self.query)? else {
+        let Some((item, size)) = source.next(self.query, &mut self.indexed)? else {
             return Ok(Some(source));
         };
         self.heads.push(Head {
@@ -199,7 +208,7 @@ impl<V: StateView> Merge<'_, V> {
         Ok(None)
     }
 
-    fn fill(mut self, page: &mut Page) -> Result<(), PortError> {
+    fn fill(&mut self, page: &mut Page) -> Result<(), PortError> {
         let (query, mut bytes) = (self.query, 0);
         while let Some(head) = self.heads.pop() {
             let source = &mut self.sources[head.source];
@@ -211,19 +220,17 @@ impl<V: StateView> Merge<'_, V> {
                     break;
                 }
                 page.items.push(match source.place {
-                    Place::Index(group) if query.listing.has_values() => {
-                        with_value(self.view, group, head.item)?
-                    }
+                    Place::Index if query.listing.has_values() => with_value(self.view, head.item)?,
                     _ => head.item,
                 });
             }
             if let Some(rest) = rest {
-                match Source::open(self.view, source.place, source.now, &rest) {
+                match Source::open(self.view, source.place, &rest) {
                     Some(after_folder) => *source = after_folder,
                     None => break,
                 }
             }
-            if let Some((item, size)) = source.next(query)? {
+            if let Some((item, size)) = source.next(query, &mut self.indexed)? {
                 self.heads.push(Head { item, size, ..head });
             }
         }
@@ -231,9 +238,9 @@ impl<V: StateView> Merge<'_, V> {
     }
 }
 
-/// Completes an item from the index of `group`.
-fn with_value<V: StateView>(view: &V, group: GroupId, item: Item) -> Result<Item, PortError> {
-    let key = data_key(shard_for(group, &item.key), &item.key);
+/// Completes an item from the index.
+fn with_value<V: StateView>(view: &V, item: Item) -> Result<Item, PortError> {
+    let key = data_key(shard_of(&item.key), &item.key);
     let record = view.get(&key)?.unwrap_or_default();
     let stored = decode_value(&key, record)?;
     if stored.version != item.version {
@@ -246,8 +253,9 @@ fn with_value<V: StateView>(view: &V, group: GroupId, item: Item) -> Result<Item
 /// Where clients' keys are stored in byte order.
 #[derive(Clone, Copy)]
 enum Place {
-    Shard(ShardId),
-    Index(GroupId),
+    /// With the replicated time of its group.
+    Shard(ShardId, WallMs),
+    Index,
 }
 
 /// The keys of a span in one place.
@@ -255,38 +263,47 @@ struct Source<C> {
     place: Place,
     /// The length of the place's prefix in stored keys.
     prefix_len: usize,
-    /// The replicated time of its group.
-    now: WallMs,
     cursor: C,
 }
 
 impl<C: Cursor> Source<C> {
     /// `None` if no key can match.
-    fn open<V>(view: &V, place: Place, now: WallMs, span: &Span) -> Option<Self>
+    fn open<V>(view: &V, place: Place, span: &Span) -> Option<Self>
     where
         V: StateView<Cursor = C>,
     {
         let prefix: &[u8] = match place {
-            Place::Shard(shard) => &data_prefix(shard),
-            Place::Index(group) => &index_prefix(group),
+            Place::Shard(shard, _) => &data_prefix(shard),
+            Place::Index => INDEX_PREFIX,
         };
         let (from, to) = span.after_prefix(prefix)?;
         Some(Self {
             place,
             prefix_len: prefix.len(),
-            now,
             cursor: view.range(from, to),
         })
     }
 
-    /// The next item that has not expired, and its size in a page. An item from an index still
-    /// lacks its value.
-    fn next(&mut self, query: &ScanQuery<'_>) -> Result<Option<(Item, u64)>, PortError> {
+    /// The next item that has not expired, and its size in a page. An item from the index is of
+    /// one of the `indexed` groups, and still lacks its value.
+    fn next(
+        &mut self,
+        query: &ScanQuery<'_>,
+        indexed: &mut IndexedGroups,
+    ) -> Result<Option<(Item, u64)>, PortError> {
         let listing = query.listing;
         let advance = if listing.reverse { C::prev } else { C::next };
         while let Some((stored_key, stored)) = advance(&mut self.cursor)? {
+            let now = match self.place {
+                Place::Shard(_, now) => now,
+                Place::Index => match indexed.time_of(&stored_key[self.prefix_len..]) {
+                    Some(now) => now,
+                    None if indexed.has_given_up() => break,
+                    None => continue,
+                },
+            };
             let stored = decode_value(&stored_key, stored)?;
-            if stored.is_expired(self.now) {
+            if stored.is_expired(now) {
                 continue;
             }
             let mut item = Item {
@@ -302,8 +319,8 @@ impl<C: Cursor> Source<C> {
                     item.key = Bytes::copy_from_slice(name.unwrap_or(&item.key));
                     0
                 }
-                Place::Index(_) => value_length(&stored_key, &stored.value)?,
-                Place::Shard(_) => {
+                Place::Index => value_length(&stored_key, &stored.value)?,
+                Place::Shard(..) => {
                     item.value = stored.value;
                     item.value.len() as u64
                 }

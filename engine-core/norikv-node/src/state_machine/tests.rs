@@ -42,6 +42,11 @@ impl StateView for MapView {
             next_key: self.0.range(to..).next().map(|(key, _)| key.clone()),
         }
     }
+
+    fn group(&self, group: GroupId) -> Result<GroupState, PortError> {
+        let (record, is_indexed) = (stored_record(self, group)?, false);
+        Ok(GroupState { record, is_indexed })
+    }
 }
 
 impl Cursor for MapCursor {
@@ -69,7 +74,7 @@ impl MapView {
     }
 
     fn applied(&self) -> Version {
-        group_record(self, GROUP).unwrap().applied
+        stored_record(self, GROUP).unwrap().applied
     }
 
     /// Applies entries as after a restart: the sessions are read from the store.
@@ -79,14 +84,19 @@ impl MapView {
 
     fn apply_with(&mut self, entries: &[Entry], sessions: &mut Sessions) -> Vec<Decided> {
         let before = self.clone();
-        let record = group_record(&before, GROUP).unwrap();
+        let record = stored_record(&before, GROUP).unwrap();
         let locks = nori_env::sync::Mutex::default();
         let mut machine = StateMachine::new(&before, GROUP, shards(), record, sessions, &locks);
         let decided = entries
             .iter()
             .map(|entry| machine.execute(entry).unwrap())
             .collect();
-        self.write(&machine.finish().changes);
+        let executed = machine.finish();
+        self.write(&executed.changes);
+        (self.0).insert(
+            group_key(GROUP).to_vec().into(),
+            encode_group(executed.record),
+        );
         decided
     }
 }
@@ -179,8 +189,7 @@ fn write_changes_one_record_or_two_with_an_idempotency_key() {
         let locks = nori_env::sync::Mutex::default();
         let mut machine = StateMachine::new(&view, GROUP, shards(), record, &mut sessions, &locks);
         machine.execute(&log([command])[0]).unwrap();
-        // The group's record is written once a batch.
-        machine.finish().changes.iter().count() - 1
+        machine.finish().changes.iter().count()
     };
     assert_eq!(changed(put(&keys[0], b"v")), 1);
     let operation = put_if(&keys[0], b"v", Expect::Any);
@@ -551,7 +560,7 @@ fn a_damaged_record_is_an_error_and_never_an_absent_key() {
             probe(Some("name")).is_err_and(is_corrupt),
             probe(None).is_err_and(is_corrupt),
             get_of(&damaged, key).is_err_and(is_corrupt),
-            group_record(&damaged, GROUP).is_err_and(is_corrupt),
+            stored_record(&damaged, GROUP).is_err_and(is_corrupt),
         ];
         assert!(found.contains(&true), "{record:?}");
     }
@@ -565,7 +574,7 @@ fn an_earlier_stamp_does_not_set_the_time_of_a_group_back() {
     let time = || {
         let mut view = MapView::default();
         view.apply(&entries);
-        group_record(&view, GROUP).unwrap().stamp
+        stored_record(&view, GROUP).unwrap().stamp
     };
     assert_eq!(time(), WallMs(10_000));
     let _planted = Mutant::StampGoesBack.plant();

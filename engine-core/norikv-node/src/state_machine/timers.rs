@@ -14,7 +14,6 @@ use norikv_types::{GroupId, LogIndex, WallMs};
 
 use super::apply::StateMachine;
 use super::keys::{queue_key, queued, removal_key, timer_key};
-use super::lookup::group_record;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::records::{Timer, corrupt, decode_removal, decode_timer, encode_removal, encode_timer};
@@ -130,7 +129,7 @@ pub(crate) fn due_timers<V: StateView>(
         first
     };
     // No timer is ever set before this key. Fired ones leave tombstones, which the next read skips.
-    let mut resume = queue_key(group, group_record(view, group)?.stamp.min(until), &[]);
+    let mut resume = queue_key(group, view.group(group)?.record.stamp.min(until), &[]);
     let mut cursor = view.range(start, end);
     let (mut keys, mut bytes) = (Vec::new(), 0);
     let next = loop {

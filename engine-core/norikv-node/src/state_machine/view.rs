@@ -1,7 +1,9 @@
 //! The state machine's read interface to a store.
 
 use bytes::Bytes;
+use norikv_types::GroupId;
 
+use super::records::GroupRecord;
 use crate::PortError;
 
 /// An ordered map from stored keys to stored values, at one point in time.
@@ -14,6 +16,17 @@ pub(crate) trait StateView {
 
     /// The keys at or above `from` and below `to`, ascending. Does nothing before its first step.
     fn range(&self, from: Bytes, to: Bytes) -> Self::Cursor;
+
+    /// The state of `group`. Its stored record may be older.
+    fn group(&self, group: GroupId) -> Result<GroupState, PortError>;
+}
+
+/// What describes a group in a view.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct GroupState {
+    pub(crate) record: GroupRecord,
+    /// Whether the [index](super::index) has exactly the group's keys.
+    pub(crate) is_indexed: bool,
 }
 
 /// A cursor over a range of a [`StateView`].

@@ -13,7 +13,6 @@ use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 use super::apply::StateMachine;
 use super::changes::Changes;
 use super::keys::user_key;
-use super::lookup::group_record;
 use super::records::{StoredValue, decode_value};
 use super::span::Span;
 use super::view::StateView;
@@ -30,7 +29,7 @@ pub(crate) fn count<V: StateView>(
     end: ShardId,
     walk: &Walk,
 ) -> Result<Answer, PortError> {
-    let now = group_record(view, group)?.stamp;
+    let now = view.group(group)?.record.stamp;
     let (mut keys, mut expires_at) = (0, None);
     let next = step(view, &Changes::default(), now, end, walk, |_, stored| {
         keys += 1;

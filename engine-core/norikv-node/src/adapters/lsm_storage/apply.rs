@@ -1,4 +1,4 @@
-//! Executes entries, and writes their changes, the index and the group's record in one batch.
+//! Executes entries, and writes their changes and those of the index in one batch.
 
 use alloc::vec::Vec;
 
@@ -15,7 +15,7 @@ use super::mutants;
 use super::{BATCH_BYTES, Inner};
 use crate::PortError;
 use crate::command::Decided;
-use crate::state_machine::{Changes, Executed, StateMachine, group_key, index_mark_key};
+use crate::state_machine::{Changes, Executed, GroupState, StateMachine, encode_group, group_key};
 
 /// The memory of the last apply, for the next one. With many groups, most applies have one entry.
 #[derive(Debug, Default)]
@@ -78,17 +78,18 @@ impl Inner {
                 Some(value) => batch.put(key, value),
                 None => batch.delete(key),
             };
-            if *index != IndexState::Unneeded {
-                index_writer.follow(&mut batch, group, (key, value));
+            if matches!(*index, IndexState::Building(_) | IndexState::Complete) {
+                index_writer.follow(&mut batch, (key, value));
             }
         }
-        if *index == IndexState::Complete
-            && let Some(Some(record)) = changes.of(&group_key(group))
-        {
-            batch.put(&index_mark_key(group), record);
+        if batch.is_empty() {
+            // An empty memtable is never flushed, so its trailer would not store the record.
+            batch.put(&group_key(group), &encode_group(record));
         }
+        let is_indexed = *index == IndexState::Complete;
+        let note = |seqno| (self.states).note(group, seqno, GroupState { record, is_indexed });
         // A write steps compactions if they are behind.
-        let written = self.lsm.write(batch);
+        let written = self.lsm.write_noting(batch, note);
         let seqno = written.map_err(|error| from_read(&self.lsm, error))?;
         replica.locks.lock().purge();
         replica.positions.lock().applied(seqno, record);

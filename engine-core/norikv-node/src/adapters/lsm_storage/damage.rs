@@ -5,7 +5,7 @@
 //! | keys | are replaced by |
 //! |---|---|
 //! | the records of a group | a snapshot, which the node fetches |
-//! | an index | a deletion; it is built again afterwards |
+//! | the index | a deletion; it is built again afterwards |
 //! | origins | their copies in memory |
 //!
 //! The key `00` lists the damaged files, so that a restart need not wait for the scrub to find them
@@ -83,12 +83,12 @@ impl Inner {
             && self.ranges(group).iter().any(|it| overlaps(table, it))
     }
 
-    /// Replaces the indexes and origins in `table`, durably. Returns false if that has to wait.
+    /// Replaces the index and the origins in `table`, durably. Returns false if that has to wait.
     fn rewrite_own_records(&self, table: &DamagedTable) -> Result<bool, Error> {
+        if overlaps(table, &index_range()) && !self.drop_index(&mut self.sweep.lock())? {
+            return Ok(false);
+        }
         for (&group, replica) in &self.replicas {
-            if overlaps(table, &index_range(group)) && !self.drop_index(group)? {
-                return Ok(false);
-            }
             if overlaps(table, &origin::origin_range(group)) {
                 let known = replica.origin.lock();
                 let Some(own) = known.or_else(|| origin::read(&self.lsm, group).ok()) else {

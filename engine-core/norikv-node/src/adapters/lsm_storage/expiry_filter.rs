@@ -11,17 +11,17 @@ use core::ops::{Range, RangeInclusive};
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
 use nori_lsm::{CompactionFilter, FilterDecision};
-use norikv_placement::Placement;
+use norikv_placement::{Placement, shard_of};
 use norikv_types::{GroupId, WallMs};
 
-use crate::state_machine::{data_range, expiry_of, index_range, indexed_group, shard_in};
+use crate::state_machine::{INDEX_PREFIX, data_range, expiry_of, index_entry_range, shard_in};
 
 /// The replicated time of each group's flushed state.
 #[derive(Debug)]
 pub(super) struct ExpiryFilter {
     placement: Placement,
     stamps: BTreeMap<GroupId, AtomicU64>,
-    /// The groups with the ranges of their clients' keys and of their indexes, ascending.
+    /// The groups with the ranges of their clients' keys, and then each with that of the index.
     ranges: Vec<(GroupId, Range<Bytes>)>,
 }
 
@@ -32,7 +32,7 @@ impl ExpiryFilter {
         let stamps = groups().map(|group| (group, AtomicU64::new(0))).collect();
         let ranges = groups()
             .map(|group| (group, data_range(&placement.shards(group))))
-            .chain(placement.groups().map(|group| (group, index_range(group))))
+            .chain(placement.groups().map(|group| (group, index_entry_range())))
             .collect();
         Self {
             placement,
@@ -86,10 +86,10 @@ impl ExpiryFilter {
             })
     }
 
-    /// The group of a client's key, in a record or in an index.
+    /// The group of a client's key, in a record or in the index.
     fn group_of(&self, key: &[u8]) -> Option<GroupId> {
-        let of_record = shard_in(key).map(|shard| self.placement.group_of(shard));
-        of_record.or_else(|| indexed_group(key))
+        let shard = shard_in(key).or_else(|| key.strip_prefix(INDEX_PREFIX).map(shard_of))?;
+        Some(self.placement.group_of(shard))
     }
 
     fn of(&self, group: GroupId) -> Option<&AtomicU64> {
@@ -99,7 +99,7 @@ impl ExpiryFilter {
 
 impl CompactionFilter for ExpiryFilter {
     fn expires_at(&self, key: &[u8], value: &[u8]) -> Option<WallMs> {
-        expiry_of(value).filter(|_| self.group_of(key).is_some())
+        expiry_of(value).filter(|_| shard_in(key).is_some() || key.starts_with(INDEX_PREFIX))
     }
 
     fn expired_until(&self, first: &[u8], last: &[u8]) -> WallMs {

@@ -7,11 +7,12 @@ use norikv_types::{GroupId, Version};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::state_machine::{Cursor, GroupRecord, StateView, expiry_of};
+use crate::state_machine::{Cursor, GroupRecord, StateView, expiry_of, group_key, only};
 use crate::{Chunk, Export, PortError, PortErrorKind};
 
 use super::chunk::{ChunkHead, ChunkWriter, item_bytes};
 use super::lsm_view::{LsmCursor, LsmView};
+use super::record_item;
 
 /// Reads a group's records from one snapshot of the LSM, which it holds open.
 ///
@@ -23,7 +24,7 @@ pub(super) struct LsmExport {
     record: GroupRecord,
     metadata: LsmCursor,
     data: LsmCursor,
-    /// The item that did not fit into the previous chunk.
+    /// The group's record at first, then the item that did not fit into the previous chunk.
     waiting: Option<(Bytes, Bytes)>,
     /// The number of the next chunk.
     number: u32,
@@ -43,9 +44,10 @@ impl LsmExport {
         Self {
             group,
             record,
-            metadata: view.range(metadata.start, metadata.end),
+            // The stored record may be older than the view.
+            metadata: view.range(only(&group_key(group)).end, metadata.end),
             data: view.range(data.start, data.end),
-            waiting: None,
+            waiting: (record != GroupRecord::default()).then(|| record_item(group, record)),
             number: 0,
             ended: false,
         }

@@ -1,12 +1,14 @@
-//! Keeps the groups' indexes up to date, and builds those that are missing.
+//! Keeps the index up to date, and adds the groups that it lacks.
 //!
 //! Every apply writes the index entries of its keys, in the batch that has their records. A group
-//! whose records came another way, from a snapshot or from a release without indexes, is indexed in
-//! the background: the old index is dropped, and the records are copied in steps. The mark is
-//! written last, so a build that a crash interrupts starts again.
+//! whose records came another way, from a snapshot or from an older release, is indexed in the
+//! background. A [sweep](sweep) deletes its old entries, and then its records are copied in steps. The
+//! mark is written last, so work that a crash interrupts starts again.
 //!
 //! **Invariant: a step writes what the group holds at that moment.** Applies and steps hold
 //! the group's [`IndexState`] while they write, and a replacement suspends the steps.
+
+mod sweep;
 
 use core::ops::Range;
 
@@ -14,34 +16,37 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_env::sync::{AtomicBool, Mutex, Ordering};
-use nori_lsm::WriteBatch;
-use norikv_types::{GroupId, LogIndex, ShardId};
+use nori_lsm::{Lsm, WriteBatch};
+use norikv_types::{GroupId, ShardId};
 
+pub(super) use self::sweep::Sweep;
 use super::Inner;
 use super::errors::from_read;
 use super::lsm_view::LsmView;
 use crate::state_machine::{
-    Cursor as _, GroupRecord, StateView as _, data_range, encode_group, group_record,
-    index_mark_key, index_prefix, index_range, is_indexed, needs_index, split_data_key,
+    Cursor as _, GroupRecord, GroupState, INDEX_PREFIX, StateView as _, data_range, encode_group,
+    has_mark, index_entry_range, index_mark_key, needs_index, old_index_ranges, split_data_key,
     write_index_entry,
 };
 use crate::{PortError, PortErrorKind};
 
-/// What memory holds of a group's index.
+/// What memory holds of a group's part of the index.
 #[derive(Debug)]
 pub(super) struct GroupIndex {
     pub(super) state: Mutex<IndexState>,
-    /// Whether the state is `Stale` or `Building`. Reading it does not wait for an apply.
+    /// Whether the state needs a sweep or a build. Reading it does not wait for an apply.
     needs_steps: AtomicBool,
 }
 
-/// How far a group's index is.
+/// How far a group's part of the index is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum IndexState {
     /// The group has a single shard.
     Unneeded,
-    /// The index may have any content.
+    /// The group may have any entries.
     Stale,
+    /// The sweep under way deletes them.
+    Sweeping,
     /// Every entry is right, and the records before this stored key have one.
     Building(Bytes),
     Complete,
@@ -49,7 +54,7 @@ pub(super) enum IndexState {
     Suspended,
 }
 
-/// Adds the changes of a group's index to a batch.
+/// Adds changes of the index to a batch.
 #[derive(Debug, Default)]
 pub(super) struct IndexWriter {
     key: Vec<u8>,
@@ -66,21 +71,16 @@ struct Step {
 }
 
 impl GroupIndex {
-    /// The index in `view`, where the group has `record`.
+    /// The state in `view`, where the group has `record`.
     pub(super) fn open(
         view: &LsmView<'_>,
         (group, shards): (GroupId, &Range<ShardId>),
         record: GroupRecord,
     ) -> Result<Self, PortError> {
-        let is_new = || {
-            let range = index_range(group);
-            let is_empty = view.range(range.start, range.end).next()?.is_none();
-            Ok::<_, PortError>(is_empty)
-        };
         let is_complete = || {
             Ok::<_, PortError>(
-                is_indexed(view, group, record)?
-                    || record.applied.index == LogIndex(0) && is_new()?,
+                has_mark(view, group, record)?
+                    || record == GroupRecord::default() && is_empty(view, index_entry_range())?,
             )
         };
         let state = match needs_index(shards).then(is_complete) {
@@ -95,24 +95,20 @@ impl GroupIndex {
         })
     }
 
-    /// Stops the steps before a replacement. Returns the state for [`resume`](Self::resume).
+    pub(super) fn is_complete(&self) -> bool {
+        *self.state.lock() == IndexState::Complete
+    }
+
+    /// Stops the steps before a replacement. Returns the state for [`Inner::resume_index`].
     pub(super) fn suspend(&self) -> IndexState {
         self.set(&mut self.state.lock(), IndexState::Suspended)
     }
 
-    /// Goes on after a replacement, which has dropped the index unless it failed.
-    pub(super) fn resume(&self, before: IndexState, is_replaced: bool) {
-        let is_dropped = is_replaced && before != IndexState::Unneeded;
-        let state = if is_dropped {
-            IndexState::Stale
-        } else {
-            before
-        };
-        self.set(&mut self.state.lock(), state);
-    }
-
     fn set(&self, state: &mut IndexState, new: IndexState) -> IndexState {
-        let needs_steps = matches!(new, IndexState::Stale | IndexState::Building(_));
+        let needs_steps = matches!(
+            new,
+            IndexState::Stale | IndexState::Sweeping | IndexState::Building(_)
+        );
         self.needs_steps.store(needs_steps, Ordering::Relaxed);
         core::mem::replace(state, new)
     }
@@ -123,14 +119,13 @@ impl IndexWriter {
     pub(super) fn follow(
         &mut self,
         batch: &mut WriteBatch,
-        group: GroupId,
         (stored_key, record): (&[u8], Option<&[u8]>),
     ) {
         let Some((_, key)) = split_data_key(stored_key) else {
             return;
         };
         self.key.clear();
-        self.key.extend_from_slice(&index_prefix(group));
+        self.key.extend_from_slice(INDEX_PREFIX);
         self.key.extend_from_slice(key);
         if let Some(record) = record {
             self.entry.clear();
@@ -142,8 +137,27 @@ impl IndexWriter {
     }
 }
 
+/// Deletes the indexes of b7826298. It trusts an index whose mark fits, so one batch deletes both.
+/// After an error the next start tries again.
+pub(super) fn drop_old_indexes(lsm: &Lsm) {
+    let view = LsmView::new(lsm);
+    // Range tombstones slow every read.
+    let has_keys = |range| is_empty(&view, range) == Ok(false);
+    if old_index_ranges().into_iter().any(has_keys) {
+        let mut batch = WriteBatch::new();
+        for range in old_index_ranges() {
+            batch.delete_range(&range.start, &range.end);
+        }
+        let _ = lsm.write(batch);
+    }
+}
+
+fn is_empty(view: &LsmView<'_>, range: Range<Bytes>) -> Result<bool, PortError> {
+    Ok(view.range(range.start, range.end).next()?.is_none())
+}
+
 impl Inner {
-    /// The groups whose index is missing.
+    /// The groups that the index lacks.
     pub(super) fn unindexed(&self) -> impl Iterator<Item = GroupId> {
         let replicas = self.replicas.iter();
         let missing =
@@ -151,68 +165,70 @@ impl Inner {
         missing.map(|(group, _)| *group)
     }
 
-    /// Takes one step in building the index of `group`, unless it is complete.
-    pub(super) fn build_index(&self, group: GroupId) -> Result<(), PortError> {
-        let replica = self.replica(group);
-        let mut state = replica.index.state.lock();
-        let from = match &*state {
-            IndexState::Unneeded | IndexState::Complete | IndexState::Suspended => return Ok(()),
-            IndexState::Building(from) => from.clone(),
-            IndexState::Stale => {
-                let range = index_range(group);
-                // Range tombstones slow every read, and most stale indexes are empty.
-                let mut entries =
-                    LsmView::new(&self.lsm).range(range.start.clone(), range.end.clone());
-                if entries.next()?.is_some() {
-                    (self.lsm.clear(range)).map_err(|error| from_read(&self.lsm, error))?;
-                }
-                *state = IndexState::Building(data_range(&self.shards(group)).start);
-                return Ok(());
-            }
+    /// Goes on after a replacement. `was_empty` is about the replaced group; `None` after a failure.
+    pub(super) fn resume_index(&self, group: GroupId, before: IndexState, was_empty: Option<bool>) {
+        let state = match (before, was_empty) {
+            // The sweep may have ended meanwhile.
+            (IndexState::Sweeping, _) => IndexState::Stale,
+            (before @ IndexState::Unneeded, _) | (before, None) => before,
+            (IndexState::Complete | IndexState::Building(_), Some(true)) => self.first_step(group),
+            _ => IndexState::Stale,
         };
+        let index = &self.replica(group).index;
+        index.set(&mut index.state.lock(), state);
+    }
+
+    /// Takes one step of a build, or else of the sweep.
+    pub(super) fn step_index(&self) -> Result<(), PortError> {
+        let mut sweep = self.sweep.lock();
+        let building = |group| match &*self.replica(group).index.state.lock() {
+            IndexState::Building(from) => Some((group, from.clone())),
+            _ => None,
+        };
+        match self.unindexed().find_map(building) {
+            Some((group, from)) => self.step_build(group, &from),
+            None => self.step_sweep(&mut sweep),
+        }
+    }
+
+    fn first_step(&self, group: GroupId) -> IndexState {
+        IndexState::Building(data_range(&self.shards(group)).start)
+    }
+
+    fn step_build(&self, group: GroupId, from: &Bytes) -> Result<(), PortError> {
+        let replica = self.replica(group);
         // Applies must not wait while records are read from the disk.
-        drop(state);
-        let mut step = self.read_step(group, &from)?;
+        let mut step = self.read_step(group, from)?;
         let mut state = replica.index.state.lock();
         if *state != IndexState::Building(from.clone()) {
             return Ok(());
         }
         if step.record != replica.positions.lock().last() {
             // The first reading has brought the blocks into the cache.
-            step = self.read_step(group, &from)?;
+            step = self.read_step(group, from)?;
         }
-        if step.next.is_none() {
-            (step.batch).put(&index_mark_key(group), &encode_group(step.record));
+        let (record, is_indexed) = (step.record, step.next.is_none());
+        if is_indexed {
+            (step.batch).put(&index_mark_key(group), &encode_group(record));
         }
-        (self.lsm.write(step.batch)).map_err(|error| from_read(&self.lsm, error))?;
+        let note = |seqno| (self.states).note(group, seqno, GroupState { record, is_indexed });
+        (self.lsm.write_noting(step.batch, note)).map_err(|error| from_read(&self.lsm, error))?;
         let next = step.next.map_or(IndexState::Complete, IndexState::Building);
         replica.index.set(&mut state, next);
         Ok(())
     }
 
-    /// Deletes the index of `group`, so that it is built again. Returns false during a replacement.
-    pub(super) fn drop_index(&self, group: GroupId) -> Result<bool, nori_lsm::Error> {
-        let index = &self.replica(group).index;
-        let mut state = index.state.lock();
-        match *state {
-            IndexState::Suspended => return Ok(false),
-            IndexState::Unneeded => return Ok(true),
-            _ => self.lsm.clear(index_range(group))?,
-        };
-        index.set(&mut state, IndexState::Stale);
-        Ok(true)
-    }
-
     fn read_step(&self, group: GroupId, from: &Bytes) -> Result<Step, PortError> {
-        let view = LsmView::new(&self.lsm);
-        let record = group_record(&view, group)?;
+        let groups = [group];
+        let view = self.view(&groups);
+        let record = view.group(group)?.record;
         let mut records = view.range(from.clone(), data_range(&self.shards(group)).end);
         let (mut batch, mut writer, mut bytes) = (WriteBatch::new(), IndexWriter::default(), 0);
         let next = loop {
             match records.next()? {
                 Some((key, value)) if bytes < STEP_BYTES && batch.len() < STEP_KEYS => {
                     bytes += value.len();
-                    writer.follow(&mut batch, group, (&key, Some(&value)));
+                    writer.follow(&mut batch, (&key, Some(&value)));
                 }
                 left_out => break left_out.map(|(key, _)| key),
             }

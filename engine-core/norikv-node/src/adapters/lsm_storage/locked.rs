@@ -13,7 +13,7 @@ use super::Inner;
 use super::lsm_view::LsmView;
 use crate::PortError;
 use crate::internal::{Internal, Position};
-use crate::state_machine::{self, Claim, Covered, LockTable, group_record};
+use crate::state_machine::{self, Claim, Covered, LockTable, StateView as _};
 
 impl Inner {
     /// Answers by `read` from one view of `groups`, which are ascending.
@@ -31,7 +31,8 @@ impl Inner {
     pub(super) fn get_in_memory(&self, group: GroupId, key: &[u8]) -> Option<Answer> {
         let table = self.replica(group).locks.lock();
         let claims = table.is_loaded().then(|| table.claims(Covered::Key(key)))?;
-        let view = LsmView::cached(&self.lsm);
+        let groups = [group];
+        let view = self.view(&groups).cached();
         drop(table);
         let mut holders = Vec::new();
         add_holders(&view, group, claims, false, &mut holders).ok()?;
@@ -42,8 +43,9 @@ impl Inner {
     /// See [`Query::Position`](crate::ports::Query::Position).
     pub(super) fn position(&self, group: GroupId, prefix: &[u8]) -> Result<Answer, PortError> {
         let covered = Covered::Range(prefix, None);
-        let (view, holders, last_lock) = self.view_with_locks(&[group], covered, true)?;
-        let record = group_record(&view, group)?;
+        let groups = [group];
+        let (view, holders, last_lock) = self.view_with_locks(&groups, covered, true)?;
+        let record = view.group(group)?.record;
         let position = Internal::Position(Position {
             index: record.applied.index,
             time: record.stamp,
@@ -62,16 +64,16 @@ impl Inner {
     }
 
     /// A view, the locks that block a read of it, and [`LockTable::last_lock`] of the last group.
-    fn view_with_locks(
-        &self,
-        groups: &[GroupId],
+    fn view_with_locks<'a>(
+        &'a self,
+        groups: &'a [GroupId],
         covered: Covered<'_>,
         is_exclusive: bool,
-    ) -> Result<(LsmView<'_>, Vec<Holder>, LogIndex), PortError> {
+    ) -> Result<(LsmView<'a>, Vec<Holder>, LogIndex), PortError> {
         // The first group stands apart, so that a get allocates nothing.
         let mut tables = groups.iter().map(|group| self.replica(*group).locks.lock());
         let (first, others) = (tables.next(), Vec::from_iter(tables));
-        let view = LsmView::new(&self.lsm);
+        let view = self.view(groups);
         let claims_in = |table: &LockTable| (table.claims(covered), table.last_lock());
         let tables = first.into_iter().chain(others);
         let mut known = tables.map(|table| table.is_loaded().then(|| claims_in(&table)));
@@ -82,7 +84,7 @@ impl Inner {
             (claims, last_lock) = if let Some(known) = known {
                 known
             } else {
-                let applied = group_record(&view, group)?.applied.index;
+                let applied = view.group(group)?.record.applied.index;
                 claims_in(&LockTable::load(&view, group, applied)?)
             };
             add_holders(&view, group, claims, is_exclusive, &mut holders)?;
@@ -99,7 +101,7 @@ fn add_holders(
     holders: &mut Vec<Holder>,
 ) -> Result<(), PortError> {
     if !claims.is_empty() {
-        let record = group_record(view, group)?;
+        let record = view.group(group)?.record;
         let holder = |claim: Claim| claim.holder(group, record, is_exclusive);
         holders.extend(claims.into_iter().filter_map(holder));
     }

@@ -1,14 +1,17 @@
 //! The LSM at one point in time, as the state machine sees it.
 
+use alloc::vec::Vec;
 use core::fmt;
 
 use bytes::Bytes;
 use nori_lsm::{Iter, Lsm, Snapshot};
+use norikv_types::GroupId;
 
-use crate::state_machine::{Cursor, StateView};
+use crate::state_machine::{Cursor, GroupState, StateView, stored_record};
 use crate::{PortError, PortErrorKind};
 
 use super::errors::from_read;
+use super::group_states::GroupStates;
 
 /// An LSM and one of its snapshots.
 #[derive(Debug)]
@@ -18,13 +21,33 @@ pub(super) struct LsmView<'a> {
     snapshot: Option<Snapshot>,
     /// Whether `get` may read the disk. If not, it fails instead.
     reads_disk: bool,
+    /// The groups whose state it knows, ascending.
+    groups: &'a [GroupId],
+    /// Their states; `None` stands for the stored record. The first stands apart, so that a get
+    /// allocates nothing.
+    states: (Option<GroupState>, Vec<Option<GroupState>>),
 }
 
 /// A cursor over a range of a snapshot.
 pub(super) struct LsmCursor(Iter, Lsm);
 
 impl<'a> LsmView<'a> {
-    /// The store as it is now.
+    /// The store as it is now, with the states of `groups`, which ascend.
+    pub(super) fn of_groups(lsm: &'a Lsm, all: &GroupStates, groups: &'a [GroupId]) -> Self {
+        let (mut first, mut others) = (None, Vec::with_capacity(groups.len().saturating_sub(1)));
+        let snapshot = all.snapshot(lsm, groups, |state| match first {
+            None => first = Some(state),
+            Some(_) => others.push(state),
+        });
+        Self {
+            snapshot: Some(snapshot),
+            groups,
+            states: (first.flatten(), others),
+            ..Self::of_writer(lsm)
+        }
+    }
+
+    /// The store as it is now, for a reader that needs no group's state.
     pub(super) fn new(lsm: &'a Lsm) -> Self {
         Self {
             snapshot: Some(lsm.snapshot()),
@@ -38,15 +61,15 @@ impl<'a> LsmView<'a> {
             lsm,
             snapshot: None,
             reads_disk: true,
+            groups: &[],
+            states: (None, Vec::new()),
         }
     }
 
-    /// A view of the current state that serves only point lookups from memory.
-    pub(super) fn cached(lsm: &'a Lsm) -> Self {
-        Self {
-            reads_disk: false,
-            ..Self::new(lsm)
-        }
+    /// Makes the view serve only point lookups from memory.
+    pub(super) const fn cached(mut self) -> Self {
+        self.reads_disk = false;
+        self
     }
 }
 
@@ -70,6 +93,19 @@ impl StateView for LsmView<'_> {
             None => self.lsm.iter(from..to, &self.lsm.snapshot()),
         };
         LsmCursor(iter, self.lsm.clone())
+    }
+
+    fn group(&self, group: GroupId) -> Result<GroupState, PortError> {
+        let state = match self.groups.binary_search(&group) {
+            Ok(0) => self.states.0,
+            Ok(nth) => self.states.1[nth - 1],
+            Err(_) => unreachable!("the view was not taken for {group}"),
+        };
+        if let Some(state) = state {
+            return Ok(state);
+        }
+        let (record, is_indexed) = (stored_record(self, group)?, false);
+        Ok(GroupState { record, is_indexed })
     }
 }
 

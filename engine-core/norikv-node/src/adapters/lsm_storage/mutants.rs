@@ -10,10 +10,10 @@ use nori_env::Clock;
 use norikv_protocol::WatchEvent;
 use norikv_types::{GroupId, LogIndex, Mutant, breaks};
 
-use super::lsm_view::LsmCursor;
+use super::lsm_view::{LsmCursor, LsmView};
 use crate::PortError;
 use crate::ports::Damage;
-use crate::state_machine::{Cursor as _, GroupRecord, slot_ranges, timer_range};
+use crate::state_machine::{Cursor as _, GroupRecord, slot_ranges, stored_record, timer_range};
 
 /// Lets a watch continue across a snapshot, although the events in between are missing.
 pub(super) fn watches_over_snapshot() -> bool {
@@ -69,4 +69,14 @@ pub(super) fn drops_damaged_table_early() -> bool {
 pub(super) fn halt_on_damage(damage: Option<Damage>) -> Result<(), PortError> {
     let fatal = damage.filter(|_| breaks(Mutant::DamageHaltsNode));
     fatal.map_or(Ok(()), |damage| Err(damage.error))
+}
+
+/// Ends a memtable without the records of its groups.
+pub(super) fn seals_without_records() -> bool {
+    breaks(Mutant::SealedWithoutRecords)
+}
+
+/// The stored record of `group` for an export, although that may be older than `view`.
+pub(super) fn older_record(view: &LsmView<'_>, group: GroupId) -> Option<GroupRecord> {
+    breaks(Mutant::ExportsOlderRecord).then(|| stored_record(view, group).ok())?
 }

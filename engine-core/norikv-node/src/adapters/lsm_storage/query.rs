@@ -92,7 +92,7 @@ impl Inner {
                 from,
                 until,
                 limit,
-            } => state_machine::due_timers(&LsmView::new(&self.lsm), *group, from, *until, *limit),
+            } => state_machine::due_timers(&self.view(&[*group]), *group, from, *until, *limit),
             Query::Position { group, prefix } => self.position(*group, prefix),
             Query::Growth {
                 group,

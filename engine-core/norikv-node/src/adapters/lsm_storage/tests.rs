@@ -407,6 +407,49 @@ fn crash_loses_only_unflushed_writes_and_replay_restores_them() {
     );
 }
 
+#[test]
+fn lone_put_makes_two_inserts_and_a_flush_adds_two_for_each_group() {
+    let replica = Replica::new();
+    let inserts = || replica.storage.stats().visible_seqno.0;
+    for (index, key) in (1..).zip(keys(50)) {
+        replica
+            .storage
+            .apply(GROUP, &[put(index, &key, b"v")])
+            .unwrap();
+    }
+    assert_eq!(inserts(), 100);
+    replica.flush();
+    // The seven empty groups get their marks once.
+    assert_eq!(inserts(), 100 + 2 + 7);
+}
+
+#[test]
+fn every_view_has_the_position_of_its_values_while_another_thread_applies() {
+    let (replica, key) = (Replica::new(), &keys(1)[0]);
+    let storage = &replica.storage;
+    std::thread::scope(|scope| {
+        let applier = scope.spawn(|| {
+            for index in 1..=3_000 {
+                storage.apply(GROUP, &[put(index, key, b"v")]).unwrap();
+            }
+        });
+        let query = Query::Scan {
+            group: GROUP,
+            prefix: Bytes::new(),
+            after: None,
+            limit: 9,
+            bytes_max: u32::MAX,
+        };
+        while !applier.is_finished() {
+            let Ok(Answer::Page(page)) = storage.query(&query) else {
+                panic!("no page");
+            };
+            let written = page.items.first().map(|item| item.version.index);
+            assert_eq!(page.cursor, [(GROUP, written.unwrap_or_default())]);
+        }
+    });
+}
+
 mod damage;
 mod endings;
 mod in_memory;

@@ -40,7 +40,7 @@ fn metadata_keys_belong_to_no_shard() {
     for stored in [
         &group_key(GroupId(2))[..],
         &slot_key(GroupId(0), None, 9),
-        &index_prefix(GroupId(2)),
+        INDEX_PREFIX,
     ] {
         assert_eq!(shard_in(stored), None);
     }
@@ -56,8 +56,11 @@ fn the_layout_is_as_written() {
     assert!(!slot_ranges(GroupId(0x0102_0304))[0].contains(&group_key(GroupId(0x0102_0304))[..]));
     let data = data_key(ShardId(0x102), b"k");
     assert_eq!(data, [2, 1, 2, b'k'].as_slice());
-    assert_eq!(index_mark_key(GroupId(7)), [3, 0, 0, 0, 7, 0]);
-    assert_eq!(index_prefix(GroupId(7)), [3, 0, 0, 0, 7, 1]);
+    assert_eq!(
+        index_mark_key(GroupId(7)),
+        [3, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7]
+    );
+    assert_eq!(INDEX_PREFIX, [3, 0, 0, 0, 0, 0, 1]);
 }
 
 #[test]

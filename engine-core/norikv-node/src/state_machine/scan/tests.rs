@@ -225,7 +225,7 @@ fn empty_page_carries_the_applied_index() {
         bytes_max: 10,
     };
     let last_shard = || [(GROUP, ShardId(1023)..ShardId(1024))];
-    let at = group_record(&view, GROUP).unwrap().applied.index;
+    let at = view.group(GROUP).unwrap().record.applied.index;
     let mut expected = Page::default();
     expected.cursor.push((GROUP, at));
     assert_eq!(scan(&view, last_shard(), &query).as_ref(), Ok(&expected));

@@ -2,12 +2,16 @@
 
 use super::*;
 use crate::adapters::lsm_storage::indexer::IndexState;
-use crate::state_machine::{index_prefix, is_indexed};
+use crate::state_machine::{Cursor as _, INDEX_PREFIX, old_index_ranges};
 
 impl Replica {
     fn is_indexed(&self) -> bool {
-        let view = LsmView::new(&self.storage.inner.lsm);
-        is_indexed(&view, GROUP, group_record(&view, GROUP).unwrap()).unwrap()
+        let view = self.storage.inner.view(&[GROUP]);
+        view.group(GROUP).unwrap().is_indexed
+    }
+
+    fn index_entry_count(&self) -> usize {
+        self.storage.inner.lsm.prefix(INDEX_PREFIX).count()
     }
 
     /// Applies entries as a release without indexes does.
@@ -156,8 +160,82 @@ fn snapshot_and_removal_drop_the_index() {
     assert_eq!(target.scan_all(), source.scan_all());
 
     target.storage.clear(GROUP, Origin::Cleared).unwrap();
-    let entries = target.storage.inner.lsm.prefix(index_prefix(GROUP));
-    assert_eq!(entries.count(), 0);
+    while target.build_step() {}
+    assert_eq!(target.index_entry_count(), 0);
+}
+
+#[test]
+fn entries_of_a_replaced_group_are_never_seen_and_go_away_through_a_crash() {
+    let (source, other) = (Replica::new(), GroupId(5));
+    let mut log = puts(1_500, 8);
+    let deleted = (1_501..).zip(keys(1_400));
+    log.extend(deleted.map(|(index, key)| delete(index, &key)));
+    source.storage.apply(GROUP, &log).unwrap();
+    let (at, chunks) = source.export();
+    for crash_after in 0..7 {
+        let mut target = Replica::new();
+        target.storage.apply(GROUP, &log[..1_500]).unwrap();
+        target.storage.apply(other, &[put_in(other, 1)]).unwrap();
+        target.install(at, &chunks).unwrap();
+        let mut steps = 0;
+        while target.build_step() {
+            if steps == crash_after {
+                target.flush();
+                target.crash(&mut Prng::new(steps));
+            }
+            let both = target.page(&Query::ScanGroups {
+                groups: vec![GROUP, other],
+                prefix: Bytes::new(),
+                listing: Box::default(),
+                after: None,
+                limit: u32::MAX,
+                bytes_max: u32::MAX,
+            });
+            assert_eq!(both.len(), 101, "step {steps}");
+            steps += 1;
+        }
+        assert!(steps >= 5 && target.is_indexed(), "{steps} steps");
+        assert_eq!(target.index_entry_count(), 101);
+        assert_eq!(target.scan_all(), source.scan_all());
+    }
+}
+
+#[test]
+fn scan_of_one_group_does_not_walk_through_the_keys_of_others() {
+    let (mut replica, other) = (Replica::new(), GroupId(5));
+    let tag = keys_of(other, 1).remove(0);
+    let tagged = |index| {
+        [b"a{", &*tag, format!("}}{index}").as_bytes()]
+            .concat()
+            .into()
+    };
+    let log = Vec::from_iter((1..=20_000).map(|index| put(index, &tagged(index), b"")));
+    replica.storage.apply(other, &log).unwrap();
+    replica.storage.apply(GROUP, &puts(2, 8)).unwrap();
+    let read = replica.bytes_read_by_scan(2, u32::MAX);
+    let index_bytes = replica.storage.inner.lsm.approximate_size(index_range());
+    assert!(read < index_bytes.unwrap() / 8, "{read} bytes");
+}
+
+#[test]
+fn indexes_of_the_last_release_are_deleted_with_their_marks() {
+    let mut replica = Replica::new();
+    replica.storage.apply(GROUP, &puts(3, 8)).unwrap();
+    for old in [
+        &[3, 0, 0, 0, 0, 0][..],
+        &[3, 0, 0, 0, 0, 1, b'k'],
+        &[3, 0, 0, 0, 7, 0],
+    ] {
+        replica.storage.inner.lsm.put(old, b"old").unwrap();
+    }
+    replica.flush();
+    replica.reopen();
+    let view = LsmView::new(&replica.storage.inner.lsm);
+    for range in old_index_ranges() {
+        assert_eq!(view.range(range.start, range.end).next(), Ok(None));
+    }
+    assert!(replica.is_indexed());
+    assert_eq!(replica.index_entry_count(), 3);
 }
 
 #[test]
@@ -173,7 +251,7 @@ fn compaction_drops_the_entries_of_expired_values() {
     replica.storage.flushed(GROUP);
     let lsm = &replica.storage.inner.lsm;
     lsm.compact_range(b"", None).unwrap();
-    assert_eq!(lsm.prefix(index_prefix(GROUP)).count(), 1);
+    assert_eq!(replica.index_entry_count(), 1);
     replica.assert_scan_is_right();
 }
 
