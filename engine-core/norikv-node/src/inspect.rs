@@ -60,6 +60,8 @@ fn describe(item: Item) -> FrameItem {
         Item::LostEntries(_) => Notice("lost entries"),
         Item::Space(_) | Item::Size(_) => Notice("space"),
         Item::Disk(_) => Notice("disk report"),
+        Item::AskTerms(_) => Notice("ask for terms"),
+        Item::Terms(..) => Notice("terms"),
         Item::Host { .. } => Notice("report"),
     }
 }

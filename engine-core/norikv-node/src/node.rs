@@ -40,10 +40,10 @@ use crate::parts::requests::{NewRequest, Requests};
 use crate::parts::scans::Scans;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
-use crate::parts::space;
+use crate::parts::term_rounds::TermRounds;
 use crate::parts::transactions::{Parts, Transactions};
 use crate::parts::watches::Watches;
-use crate::parts::{clocks, idle_log};
+use crate::parts::{clocks, idle_log, space};
 use crate::{Error, Event, Membership, PortError, Router};
 
 /// One server.
@@ -69,6 +69,7 @@ pub struct Node {
     cx: Context,
     replicas: LocalReplicas,
     requests: Requests,
+    term_rounds: TermRounds,
     scans: Scans,
     transactions: Transactions,
     cuts: Cuts,
@@ -129,6 +130,7 @@ impl Node {
         let mut node = Self {
             replicas,
             requests: Requests::default(),
+            term_rounds: TermRounds::default(),
             scans: Scans::default(),
             transactions: Transactions::default(),
             cuts: Cuts::default(),
@@ -323,6 +325,7 @@ impl Node {
             self.replicas.poll_timeout(),
             self.liveness.poll_timeout(&self.cx.config.raft),
             self.requests.poll_timeout(),
+            self.term_rounds.poll_timeout(),
             self.transactions.poll_timeout(),
             self.cuts.poll_timeout(),
             self.sweeps.poll_timeout(),
@@ -375,7 +378,7 @@ impl Node {
                     self.advance(id, action);
                 } else if let Some(group) = self.replicas.pop_dirty() {
                     self.drain_raft(group);
-                } else {
+                } else if !self.advance_term_round() {
                     break;
                 }
             }
@@ -385,6 +388,11 @@ impl Node {
         self.cx.finish_frames(|to| !self.founding.refuses(to));
         let calls = i64::try_from(self.requests.table().len()).unwrap_or(i64::MAX);
         self.cx.metrics.calls.set(calls);
+    }
+
+    fn advance_term_round(&mut self) -> bool {
+        let peers = (&self.founding, &self.liveness);
+        (self.term_rounds).advance(&mut self.cx, &mut self.replicas, peers, &mut self.requests)
     }
 
     fn coordinate<T>(&mut self, step: impl FnOnce(&mut Transactions, &mut Parts<'_>) -> T) -> T {

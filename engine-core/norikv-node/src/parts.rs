@@ -27,6 +27,7 @@
 //! | `space` | exchanges free space with the peers, and admits writes by it |
 //! | `locks` | what a leader knows of its group's locks and decisions |
 //! | `requests` | routing, forwarding, deadlines and answers of pending requests |
+//! | `term_rounds` | confirms the leaders of all local replicas with one frame to each peer |
 //! | `scans` | reads the groups node by node, and merges their pages into one |
 //! | `transactions` | coordinates transactions across groups, and ends those whose coordinator is gone |
 //! | `cuts` | finds positions at which the cluster was at one moment |
@@ -78,6 +79,7 @@ pub(crate) mod scans;
 pub(crate) mod scrub;
 pub(crate) mod snapshots;
 pub(crate) mod space;
+pub(crate) mod term_rounds;
 pub(crate) mod time;
 pub(crate) mod transactions;
 pub(crate) mod transit;

@@ -123,6 +123,10 @@ pub(crate) enum Item {
     Host { bytes: Bytes },
     /// From a leader, before an invitation or an offer.
     Size(GroupSize),
+    /// Asks for the terms of the receiver's replicas.
+    AskTerms(TermRound),
+    /// The answer to `AskTerms`, ascending by group.
+    Terms(TermRound, Vec<ReplicaTerm>),
 }
 
 impl Item {
@@ -132,8 +136,27 @@ impl Item {
     pub(crate) const HOST: u16 = 22;
     /// The number of [`Item::Size`].
     pub(crate) const SIZE: u16 = 23;
+    /// The number of [`Item::Terms`].
+    pub(crate) const TERMS: u16 = 25;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 24;
+    pub(crate) const COUNT: u16 = 26;
+}
+
+/// Names a round in which a node asks for its peers' terms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TermRound {
+    /// The asking node's boot number.
+    pub(crate) boot: u64,
+    pub(crate) number: u64,
+}
+
+/// A replica leads in `term`, or follows its leader.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ReplicaTerm {
+    pub(crate) group: GroupId,
+    pub(crate) term: Term,
+    /// From a leader that has committed an entry of its term: its commit index, and the voters.
+    pub(crate) lead: Option<(LogIndex, Vec<NodeId>)>,
 }
 
 /// The space that a replica takes.
@@ -275,6 +298,10 @@ pub(crate) enum Work {
     /// Wait until the local replica may serve a read of this consistency. The answer is `Absent`.
     #[serde(skip_deserializing)]
     Confirm(Consistency),
+    /// Wait until these local replicas, ascending, may serve a linearizable read. The answer is
+    /// `Absent`.
+    #[serde(skip_deserializing)]
+    ConfirmGroups(Vec<GroupId>),
     /// Read one page of several local replicas that are confirmed.
     #[serde(skip_deserializing)]
     ReadGroups(Box<GroupsScan>),
@@ -359,7 +386,7 @@ impl Work {
     pub(crate) const fn is_local(&self) -> bool {
         matches!(
             self,
-            Self::Timers { .. } | Self::Confirm(_) | Self::ReadGroups(_)
+            Self::Timers { .. } | Self::Confirm(_) | Self::ConfirmGroups(_) | Self::ReadGroups(_)
         )
     }
 
@@ -383,6 +410,7 @@ impl Work {
             Self::Watch { .. }
             | Self::WatchWithExpiries { .. }
             | Self::Timers { .. }
+            | Self::ConfirmGroups(_)
             | Self::ReadGroups(_) => Some(Consistency::StaleOk),
         }
     }

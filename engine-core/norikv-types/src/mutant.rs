@@ -507,6 +507,8 @@ mutants! {
     CutReadsOnce: "norikv-node", Cluster, "takes one round of positions for a cut";
     /// Both rounds may fall between a commit and another group's part.
     CutIgnoresLocks: "norikv-node", Cluster, "takes a cut while keys are locked";
+    /// A node that is cut off, or only behind, then lists old values.
+    ScanWithoutRound: "norikv-node", Cluster, "scans the local replicas without confirming their leaders";
     /// The log is then replayed over the state that it has already changed.
     SealedWithoutRecords: "norikv-node", Cluster, "flushes a memtable without the records of its groups";
     /// The receiver then applies entries again that the snapshot already has.

@@ -38,7 +38,7 @@ const MODULES: [(&str, &[&str]); 2] = [
 ];
 
 /// The parts of `norikv-node`, from the bottom up.
-const PARTS: [&str; 32] = [
+const PARTS: [&str; 33] = [
     "mutants",
     "ids",
     "time",
@@ -61,6 +61,7 @@ const PARTS: [&str; 32] = [
     "space",
     "locks",
     "requests",
+    "term_rounds",
     "scans",
     "transactions",
     "cuts",

@@ -55,9 +55,9 @@ impl Node {
             Call::ChangeMap(change) => self.change_map(request, change, deadline)?,
             Call::Watch(it) => self.start_watch(Watch::of_host(&self.cx, request, deadline, it)),
             Call::Scan(call) => {
+                let routes = (&self.replicas, &self.term_rounds, &self.founding, &self.map);
                 let parts =
-                    self.scans
-                        .start(&self.cx, &self.replicas, version, (request, call, deadline));
+                    (self.scans).start(&self.cx, routes, version, (request, call, deadline));
                 self.start_all(parts);
             }
             call => {
@@ -105,9 +105,11 @@ impl Node {
                     .advance(cx, replicas, liveness, map, requests, id),
                 Action::Watch => return self.watch_for_peer(id),
                 Action::Scatter => {
-                    let parts = self.scans.start_for_peer(cx, replicas, requests, id);
+                    let routes = (&*replicas, &self.term_rounds, founding, map);
+                    let parts = self.scans.start_for_peer(cx, routes, requests, id);
                     return self.start_all(parts);
                 }
+                Action::JoinRound => return self.term_rounds.join(id),
                 Action::Coordinate => self.coordinate(|own, parts| own.begin(parts, id)),
                 Action::Cut => return self.cuts.begin(cx, requests, id),
                 Action::Block(lock) => requests.block(replicas, id, lock),

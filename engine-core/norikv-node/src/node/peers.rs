@@ -8,7 +8,7 @@ use super::Node;
 use crate::Event;
 use crate::io::Output;
 use crate::parts::requests::Action;
-use crate::parts::{clocks, lifecycle, space};
+use crate::parts::{clocks, lifecycle, space, term_rounds};
 use crate::wire::{Item, Reply, Request};
 
 impl Node {
@@ -99,12 +99,8 @@ impl Node {
             Item::Request(request) => self.handle_request(from, request),
             Item::Reply(reply) => self.handle_reply(from, reply),
             Item::Chunk(chunk) => self.snapshots.handle_chunk(cx, from, chunk),
-            Item::Fetch(fetch) => {
-                self.snapshots.handle_fetch(cx, replicas, from, &fetch);
-            }
-            Item::Alive { boot } => {
-                self.liveness.handle_alive(cx, replicas, from, boot);
-            }
+            Item::Fetch(fetch) => self.snapshots.handle_fetch(cx, replicas, from, &fetch),
+            Item::Alive { boot } => self.liveness.handle_alive(cx, replicas, from, boot),
             Item::NoReplica { group, boot } => self
                 .lifecycle
                 .handle_no_replica(cx, replicas, from, group, boot),
@@ -118,22 +114,16 @@ impl Node {
                     self.remove_replica(group);
                 }
             }
-            Item::Offer(offer) => {
-                self.snapshots.handle_offer(cx, replicas, from, offer);
-            }
+            Item::Offer(offer) => self.snapshots.handle_offer(cx, replicas, from, offer),
             Item::NoExport(refusal) => self.snapshots.handle_no_export(cx, from, refusal),
-            Item::Progress(progress) => {
-                self.snapshots.handle_progress(cx, replicas, from, progress);
-            }
+            Item::Progress(it) => self.snapshots.handle_progress(cx, replicas, from, it),
             Item::MemberQuery { group } => {
                 lifecycle::answer_member_query(cx, replicas, from, group);
             }
             Item::Introduction { bytes, asks } => self
                 .founding
                 .handle_reintroduction(cx, version, from, &bytes, asks),
-            Item::MapRevision { revision } => {
-                self.map.handle_revision(cx, from, revision);
-            }
+            Item::MapRevision { revision } => self.map.handle_revision(cx, from, revision),
             Item::Map { bytes } => self.handle_map(from, &bytes),
             Item::Clock { wall } => cx.clocks.note_report(cx.now, from, wall),
             Item::Sent { at } => clocks::handle_sent(cx, from, at),
@@ -142,6 +132,8 @@ impl Node {
             Item::Disk(report) => self.liveness.handle_disk_report(cx.now, from, report),
             Item::Size(size) if cx.has_group(size.group) => cx.volumes.note_announced(size),
             Item::Size(_) => {}
+            Item::AskTerms(id) => term_rounds::answer(cx, replicas, from, id),
+            Item::Terms(id, terms) => self.term_rounds.handle_answer(from, id, terms),
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }

@@ -271,12 +271,8 @@ impl Node {
 
     /// Handles a proposal or a read that Raft refused.
     fn handle_refusal(&mut self, id: PendingId, reason: raft::Refusal) {
-        let pending = self.requests.table().get(id);
-        let action = if pending.is_some_and(|pending| pending.work.is_admin()) {
-            changes::handle_refusal(&self.cx, &mut self.requests, id, reason)
-        } else {
-            self.requests.handle_refusal(&mut self.replicas, id, reason)
-        };
+        let (cx, replicas) = (&self.cx, &mut self.replicas);
+        let action = changes::handle_refusal(cx, replicas, &mut self.requests, id, reason);
         self.advance(id, action);
     }
 }

@@ -228,13 +228,17 @@ fn next_promotion(
     next_step(cx, liveness, replica, nodes, &[])
 }
 
-/// Raft refused a change. Another change may have made the same step, or the step has to wait.
+/// Raft refused a request. If it is a change, another may have made the same step, or it has to wait.
 pub(crate) fn handle_refusal(
     cx: &Context,
+    replicas: &mut LocalReplicas,
     requests: &mut Requests,
     id: PendingId,
     reason: raft::Refusal,
 ) -> Option<Action> {
+    if !requests.table().get(id)?.work.is_admin() {
+        return requests.handle_refusal(replicas, id, reason);
+    }
     let (kind, message) = match reason {
         raft::Refusal::BadChange(fault) => (
             ErrorKind::Invalid,

@@ -191,3 +191,8 @@ pub(crate) fn misread_rounds(mut first: Position, second: Position) -> (Position
         },
     )
 }
+
+/// Lets a scan read the local replicas without a round of terms.
+pub(crate) fn scans_without_round() -> bool {
+    breaks(Mutant::ScanWithoutRound)
+}

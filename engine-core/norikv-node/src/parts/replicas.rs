@@ -209,6 +209,16 @@ impl LocalReplicas {
         }
     }
 
+    /// See [`raft::Raft::learn_commit`].
+    pub(crate) fn learn_commit(&mut self, group: GroupId, term: Term, index: LogIndex) -> bool {
+        let replica = self.get_mut(group);
+        let advances = replica.is_some_and(|replica| replica.raft.learn_commit(term, index));
+        if advances {
+            insert_sorted(&mut self.dirty, group);
+        }
+        advances
+    }
+
     /// A group's Raft, for a change. It is drained afterwards.
     pub(crate) fn raft_mut(&mut self, group: GroupId) -> Option<&mut raft::Replica> {
         let replica = self.by_group.get_mut(&group)?;

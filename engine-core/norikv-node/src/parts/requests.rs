@@ -124,6 +124,8 @@ pub(crate) enum Action {
     Watch,
     /// Start it as a scan of its groups.
     Scatter,
+    /// Make it wait for the next round of terms.
+    JoinRound,
     /// Start it as a transaction across groups, or as a question about one.
     Coordinate,
     /// Start it as a cut.

@@ -5,33 +5,36 @@
 //!
 //! | served by | the scan |
 //! |---|---|
-//! | this node | confirms each group as for any read, then reads them all from one view |
+//! | a local replica | confirms them all in a [round of terms](super::term_rounds), then reads them from one view |
+//! | this node as their leader | confirms each group as for any read, then reads them from one view |
 //! | another node | sends it one request, which becomes a scan of these groups there |
 //! | an unknown node | asks for a page of each group, like any request |
 //!
-//! If the first way fails for a group, the scan takes the last one, which is always right.
+//! If the round fails, the scan sorts these groups by their leaders. If the view fails, it takes the
+//! last way, which is always right.
 //!
 //! **Invariant: each group's keys, values and position come from one view**, which has all that was
 //! applied when the group was confirmed. So all changes that the page does not show come after its
 //! cursor.
 
 mod merge;
+mod scatter;
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use norikv_protocol::{Answer, Consistency, Failure, Page, Scan};
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
-use self::merge::{lower, merge, share, size};
+use self::merge::{lower, merge, size};
+pub(crate) use self::scatter::Routes;
 use super::context::Context;
 use super::context::metrics::CallKind;
 use super::ids::{PendingId, ScanId};
 use super::limits::{PARTS_PER_PAGE, group_of_prefix, share_bytes};
 use super::replicas::LocalReplicas;
-use super::requests::{Client, NewRequest, PendingRequest, Requests};
+use super::requests::{NewRequest, PendingRequest, Requests};
 use crate::RequestId;
 use crate::wire::{GroupsScan, Work};
 
@@ -78,6 +81,8 @@ enum ScanClient {
         started: Mono,
         /// The cursor of the previous page.
         cursor: Vec<(GroupId, LogIndex)>,
+        /// Whether every member serves requests for several groups.
+        is_batched: bool,
     },
     /// A request for several groups, usually another node's.
     Peer(PendingId),
@@ -88,7 +93,7 @@ impl Scans {
     pub(crate) fn start(
         &mut self,
         cx: &Context,
-        replicas: &LocalReplicas,
+        routes: Routes<'_>,
         version: u16,
         (request, call, deadline): (RequestId, Scan, Mono),
     ) -> Vec<NewRequest> {
@@ -109,17 +114,18 @@ impl Scans {
             request,
             started: cx.now,
             cursor: call.cursor,
+            is_batched,
         };
         let bytes_max = u64::from(cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
         let scan = self.insert(client, query, deadline, bytes_max);
-        scan.scatter(cx, replicas, |_| is_batched)
+        scan.scatter(cx, routes)
     }
 
     /// Registers the scan that a request for several groups asks for. Returns its requests.
     pub(crate) fn start_for_peer(
         &mut self,
         cx: &Context,
-        replicas: &LocalReplicas,
+        routes: Routes<'_>,
         requests: &Requests,
         id: PendingId,
     ) -> Vec<NewRequest> {
@@ -136,8 +142,7 @@ impl Scans {
         let bytes_max = share_bytes(limits.scan_bytes_max, count, cx.router.groups());
         let (client, query) = (ScanClient::Peer(id), GroupsScan::clone(query));
         let scan = self.insert(client, query, pending.deadline, bytes_max.into());
-        // Groups that have moved are asked one by one, so no request goes round in circles.
-        scan.scatter(cx, replicas, |node| node == cx.config.id)
+        scan.scatter(cx, routes)
     }
 
     /// Takes the result of one of a scan's requests.
@@ -150,30 +155,43 @@ impl Scans {
         result: Result<Answer, Failure>,
     ) -> Option<ScanEffect> {
         match &request.work {
-            Work::Confirm(_) => self.handle_confirmed(cx, replicas, (id, request.group), result),
+            Work::Confirm(_) => self.handle_confirmed(cx, replicas, (id, &[request.group]), result),
+            Work::ConfirmGroups(groups) if result.as_ref().is_err_and(is_elsewhere) => {
+                let scan = self.by_id.get_mut(&id)?;
+                let requests = scan.ask_leaders(cx, replicas, groups, false);
+                Some(ScanEffect::Start(requests))
+            }
+            Work::ConfirmGroups(groups) => {
+                self.handle_confirmed(cx, replicas, (id, groups), result)
+            }
             work => self.gather(cx, replicas, (id, work), result),
         }
     }
 
-    /// Notes that a local group is confirmed, or is not served here after all. Reads the local
+    /// Notes that local `groups` are confirmed, or are not served here after all. Reads the local
     /// groups after the last one.
     fn handle_confirmed(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        (id, group): (ScanId, GroupId),
+        (id, groups): (ScanId, &[GroupId]),
         result: Result<Answer, Failure>,
     ) -> Option<ScanEffect> {
-        let scan = self.by_id.get_mut(&id)?;
-        let mut requests = Vec::new();
-        match (result, replicas.get(group)) {
-            (Ok(_), Some(replica)) => scan.confirmed.push((group, replica.applied.index)),
-            (Err(failure), _) if failure.kind != ErrorKind::NotLeader => {
+        let is_confirmed = match result {
+            Err(failure) if !is_elsewhere(&failure) => {
                 return self.end(cx, replicas, id, Err(failure));
             }
-            _ => requests.push(scan.ask_one(group)),
+            result => result.is_ok(),
+        };
+        let scan = self.by_id.get_mut(&id)?;
+        let mut requests = Vec::new();
+        for &group in groups {
+            match replicas.get(group).filter(|_| is_confirmed) {
+                Some(replica) => scan.confirmed.push((group, replica.applied.index)),
+                None => requests.push(scan.ask_one(group)),
+            }
         }
-        scan.unconfirmed -= 1;
+        scan.unconfirmed -= groups.len();
         if scan.unconfirmed == 0 && !scan.confirmed.is_empty() {
             scan.confirmed.sort_unstable();
             let groups = scan.confirmed.iter().map(|(group, _)| *group).collect();
@@ -248,6 +266,7 @@ impl Scans {
                 request,
                 started,
                 cursor,
+                ..
             } => {
                 if let Ok(page) = &mut result {
                     if let [read] = page.cursor[..] {
@@ -263,95 +282,6 @@ impl Scans {
 }
 
 impl ScatterGather {
-    /// The first requests. The groups of a node are read together if `batches` holds for it.
-    fn scatter(
-        &mut self,
-        cx: &Context,
-        replicas: &LocalReplicas,
-        batches: impl Fn(NodeId) -> bool,
-    ) -> Vec<NewRequest> {
-        let consistency = self.query.consistency;
-        let needs_leader = !matches!(consistency, Consistency::StaleOk | Consistency::Follower);
-        let mut by_node = BTreeMap::<_, Vec<GroupId>>::new();
-        for &group in &self.query.groups {
-            let node = if replicas.contains(group) && !needs_leader {
-                Some(cx.config.id)
-            } else {
-                replicas.leader_of(group)
-            };
-            let node = node.filter(|node| batches(*node));
-            by_node.entry(node).or_default().push(group);
-        }
-        let mut requests = Vec::new();
-        for (node, groups) in by_node {
-            if node.is_none() || groups.len() == 1 {
-                requests.extend(groups.into_iter().map(|group| self.ask_one(group)));
-            } else if node == Some(cx.config.id) {
-                self.unconfirmed = groups.len();
-                let (work, client) = (Work::Confirm(consistency), Client::Scan(self.id));
-                let confirm = |group| NewRequest::new(group, work.clone(), client, self.deadline);
-                requests.extend(groups.into_iter().map(confirm));
-            } else {
-                requests.push(self.ask_several(groups, Work::ScanGroups));
-            }
-        }
-        requests
-    }
-
-    fn ask_one(&self, group: GroupId) -> NewRequest {
-        let GroupsScan {
-            prefix,
-            listing,
-            after,
-            limit,
-            consistency,
-            ..
-        } = self.part(vec![group]);
-        let work = if listing.is_plain() {
-            Work::Scan {
-                prefix,
-                after,
-                limit,
-                consistency,
-            }
-        } else {
-            Work::List {
-                prefix,
-                listing: Box::new(listing),
-                after,
-                limit,
-                consistency,
-            }
-        };
-        NewRequest::new(group, work, Client::Scan(self.id), self.deadline)
-    }
-
-    fn ask_several(&self, groups: Vec<GroupId>, work: fn(Box<GroupsScan>) -> Work) -> NewRequest {
-        // The reply names the leader of the request's group, so the groups take turns.
-        let nth = usize::try_from(self.id.0 % groups.len() as u64).unwrap_or(0);
-        let group = groups[nth];
-        let work = work(Box::new(self.part(groups)));
-        NewRequest::new(group, work, Client::Scan(self.id), self.deadline)
-    }
-
-    /// The query for the share of `groups`.
-    fn part(&self, groups: Vec<GroupId>) -> GroupsScan {
-        let query = &self.query;
-        let mut limit = share(query.limit, groups.len(), query.groups.len());
-        if query.listing.delimiter.is_some() {
-            // Every group may have keys in every folder.
-            limit = limit.max(query.limit.min(FOLDERS_PER_GROUP));
-        }
-        GroupsScan {
-            groups,
-            prefix: query.prefix.clone(),
-            listing: query.listing.clone(),
-            after: query.after.clone(),
-            limit,
-            consistency: query.consistency,
-        }
-    }
-
     /// Whether the local groups must be read one by one, after this `result` of reading them
     /// together.
     fn must_read_again(
@@ -415,7 +345,9 @@ fn cursor_of_all_groups(
     cx.data_groups().map(position).collect()
 }
 
-/// Bounds the seeks of one page of a tree.
-const FOLDERS_PER_GROUP: u32 = 100;
+fn is_elsewhere(failure: &Failure) -> bool {
+    failure.kind == ErrorKind::NotLeader
+}
+
 /// The first cluster version in which every member serves [`Work::ScanGroups`].
 const BATCHED_VERSION_MIN: u16 = 3;

@@ -153,5 +153,7 @@ fn announced_items_have_their_documented_numbers() {
     };
     let size = crate::parts::volumes::Volumes::default().size_of(GroupId(1), true);
     assert_eq!(number(&Item::Size(size)), Item::SIZE);
+    let round = TermRound { boot: 1, number: 2 };
+    assert_eq!(number(&Item::Terms(round, Vec::new())), Item::TERMS);
     assert!(decodes(Item::COUNT - 1) && !decodes(Item::COUNT));
 }

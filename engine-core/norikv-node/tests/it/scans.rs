@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
+use norikv_node::inspect::{self, FrameItem};
 use norikv_node::io::Input;
+use norikv_placement::shard_of;
 use norikv_protocol::{Answer, Call, Consistency, Expiry, Failure, Page, Put, Scan, Watch};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId, WallMs};
 
@@ -53,13 +55,13 @@ fn lookups(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-fn each_node_reads_its_groups_with_one_lookup() {
+fn node_with_all_replicas_reads_them_with_one_lookup() {
     let mut cluster = cluster(3, 1);
-    for (consistency, expected) in [
-        (Consistency::Linearizable, 3),
-        (Consistency::Lease, 3),
-        (Consistency::Follower, 1),
-        (Consistency::StaleOk, 1),
+    for consistency in [
+        Consistency::Linearizable,
+        Consistency::Lease,
+        Consistency::Follower,
+        Consistency::StaleOk,
     ] {
         let before = lookups(&cluster);
         let call = Call::Scan(Scan::new("k/".into(), 10, consistency));
@@ -72,7 +74,74 @@ fn each_node_reads_its_groups_with_one_lookup() {
                 .map(|(group, _)| *group)
                 .eq((0..64).map(GroupId))
         );
-        assert_eq!(lookups(&cluster) - before, expected, "{consistency:?}");
+        assert_eq!(lookups(&cluster) - before, 1, "{consistency:?}");
+    }
+}
+
+#[test]
+fn scan_wakes_no_group() {
+    let mut cluster = cluster(3, 1);
+    cluster.run_for(Duration::from_secs(5));
+    cluster.recorded = Some(NodeId(2));
+    let page = page(cluster.call(NodeId(2), Call::Scan(scan("k/", 100))));
+    assert_eq!(keys_in(&page), keys());
+    let items = cluster.records.iter().flat_map(|(_, input)| match input {
+        Input::Frame { bytes, .. } => inspect::frame(bytes),
+        _ => Vec::new(),
+    });
+    let items = Vec::from_iter(items);
+    let asks = (items.iter()).filter(|item| **item == FrameItem::Notice("ask for terms"));
+    assert_eq!(asks.count(), 2);
+    assert!(!items.iter().any(|item| matches!(item, FrameItem::Raft(..))));
+}
+
+#[test]
+fn follower_lists_a_write_before_a_heartbeat_announces_its_commit() {
+    let mut cluster = cluster(3, 6);
+    // The first sweeps of timers are lookups too.
+    cluster.run_for(Duration::from_secs(5));
+    for key in keys() {
+        cluster.put(NodeId(1), &key, "new");
+        let (before, began) = (lookups(&cluster), cluster.now);
+        let page = page(cluster.call(NodeId(2), Call::Scan(scan("k/", 100))));
+        assert!((page.items.iter()).any(|item| item.key == key && item.value == "new"));
+        assert_eq!(lookups(&cluster) - before, 1);
+        assert!(cluster.now.since(began) < Duration::from_millis(20));
+    }
+}
+
+#[test]
+fn replica_that_lags_sends_the_scan_to_the_leaders() {
+    let mut cluster = cluster(3, 7);
+    let elsewhere = |key: &String| {
+        let group = GroupId(u32::from(shard_of(key.as_bytes()).0 / 16));
+        cluster.leader(group) != Some(NodeId(2))
+    };
+    let key = keys().into_iter().find(elsewhere).unwrap();
+    cluster.stalled = Some(NodeId(2));
+    cluster.put(NodeId(1), &key, "new");
+    for limit_ms in [60, 20] {
+        let began = cluster.now;
+        let page = page(cluster.call(NodeId(2), Call::Scan(scan("k/", 100))));
+        assert!((page.items.iter()).any(|item| item.key == key && item.value == "new"));
+        assert!(cluster.now.since(began) < Duration::from_millis(limit_ms));
+    }
+}
+
+#[test]
+fn node_that_lacks_replicas_asks_only_as_many_nodes_as_cover_them() {
+    let mut cluster = cluster(5, 8);
+    // The leaders settle, and then each scan corrects a hint.
+    cluster.run_for(Duration::from_secs(5));
+    for _ in 0..64 {
+        page(cluster.call(NodeId(1), Call::Scan(scan("k/", 100))));
+    }
+    for _ in 0..10 {
+        let before = lookups(&cluster);
+        let page = page(cluster.call(NodeId(1), Call::Scan(scan("k/", 100))));
+        assert_eq!(keys_in(&page), keys());
+        // Two of the other four nodes have a replica of each group.
+        assert!(lookups(&cluster) - before <= 3);
     }
 }
 

@@ -200,7 +200,7 @@ pub(crate) enum Stage {
     AwaitsApply(LogIndex),
     /// Being looked up in the storage, or waiting as a watch.
     Reading,
-    /// A scan of several groups waits for their pages.
+    /// A scan of several groups waits for their pages, or for a round of terms.
     Gathering,
     /// Waits for a tick, which advances the replicated time.
     AwaitsTick,

@@ -100,6 +100,10 @@ impl Requests {
                 self.table.set_stage(id, Stage::Gathering);
                 return Some(Action::Scatter);
             }
+            Work::ConfirmGroups(_) => {
+                self.table.set_stage(id, Stage::Gathering);
+                return Some(Action::JoinRound);
+            }
             Work::Confirm(_) => return Some(Action::Finish(Ok(Answer::Absent))),
             Work::ReadGroups(scan) => Query::ScanGroups {
                 groups: scan.groups.clone(),

@@ -208,6 +208,7 @@ impl Requests {
             | Work::WatchWithExpiries { .. }
             | Work::Timers { .. }
             | Work::ScanGroups(_)
+            | Work::ConfirmGroups(_)
             | Work::ReadGroups(_) => {
                 return Some(Action::Read);
             }
