@@ -44,6 +44,7 @@ impl Node {
         if self.liveness.connect(peer) {
             self.resume_all_parked();
         }
+        self.cx.transit.connect(peer, self.founding.boot_of(peer));
         clocks::peer_up(&mut self.cx, peer, self.founding.is_extended(peer));
         space::peer_up(&mut self.cx, peer);
         self.map.peer_up(&mut self.cx, &self.founding, peer);

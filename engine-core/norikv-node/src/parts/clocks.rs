@@ -37,7 +37,6 @@ pub(crate) fn handle_wall(cx: &mut Context, wall: WallMs) {
 /// Sends the clock to a new peer. It precedes every vote on the lane, so no node is elected before it
 /// has heard another clock.
 pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, reads_clocks: bool) {
-    cx.transit.forget(peer);
     if cx.config.version_max == 1 || !reads_clocks {
         return cx.clocks.disconnect(peer);
     }

@@ -115,6 +115,14 @@ impl Founding {
         matches!(self.peers.get(&peer), Some(Peer::Known(theirs)) if item < theirs.items)
     }
 
+    /// The boot number in a peer's introduction, if it has one.
+    pub(crate) fn boot_of(&self, peer: NodeId) -> Option<u64> {
+        match self.peers.get(&peer)? {
+            Peer::Known(theirs) if theirs.boot != 0 => Some(theirs.boot),
+            _ => None,
+        }
+    }
+
     /// Whether a node without a map has evidence that the cluster has none yet. An empty directory
     /// is no evidence, and neither is a founder's missing copy of the map.
     pub(crate) fn precedes_map(&self, directory: &Directory) -> bool {

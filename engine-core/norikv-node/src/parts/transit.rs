@@ -11,7 +11,11 @@ use norikv_types::{Mono, NodeId};
 
 /// The links from this node's peers.
 #[derive(Debug, Default)]
-pub(crate) struct Transit(BTreeMap<NodeId, Link>);
+pub(crate) struct Transit {
+    links: BTreeMap<NodeId, Link>,
+    /// The process at the other end of each peer's last connection.
+    boots: BTreeMap<NodeId, Option<u64>>,
+}
 
 #[derive(Debug)]
 struct Link {
@@ -31,7 +35,7 @@ impl Transit {
             arrived: now,
             delay_ms: 0,
         };
-        let link = self.0.entry(peer).or_insert_with(fastest);
+        let link = self.links.entry(peer).or_insert_with(fastest);
         let between =
             |from: Mono, to: Mono| i128::from(to.as_nanos()) - i128::from(from.as_nanos());
         let elapsed = between(link.sent, sent);
@@ -45,12 +49,32 @@ impl Transit {
 
     /// The delay of the peer's newest frame, in milliseconds.
     pub(crate) fn delay_ms(&self, peer: NodeId) -> u64 {
-        self.0.get(&peer).map_or(0, |link| link.delay_ms)
+        self.links.get(&peer).map_or(0, |link| link.delay_ms)
     }
 
-    /// A new connection may lead to a new process, with another clock.
-    pub(crate) fn forget(&mut self, peer: NodeId) {
-        self.0.remove(&peer);
+    /// Notes a new connection to the process `boot`. Another process has another clock. The same one
+    /// keeps its link, since the first frames of the connection may be delayed too.
+    pub(crate) fn connect(&mut self, peer: NodeId, boot: Option<u64>) {
+        if self.boots.insert(peer, boot) != Some(boot) || boot.is_none() {
+            self.links.remove(&peer);
+        }
+    }
+}
+
+#[test]
+fn a_stall_counts_across_a_new_connection_to_the_same_process() {
+    let (peer, at) = (NodeId(2), |ms: u64| Mono::from_nanos(ms * 1_000_000));
+    for (boots, expected) in [
+        ([Some(7), Some(7)], 2_500),
+        ([Some(7), Some(8)], 0),
+        ([None, None], 0),
+    ] {
+        let mut transit = Transit::default();
+        transit.connect(peer, boots[0]);
+        transit.note(peer, at(100), at(5_000), 0);
+        transit.connect(peer, boots[1]);
+        transit.note(peer, at(200), at(7_600), 0);
+        assert_eq!(transit.delay_ms(peer), expected, "{boots:?}");
     }
 }
 

@@ -32,6 +32,8 @@ pub(crate) struct Introduction {
     pub(crate) is_extended: bool,
     /// The node reads the items with a lower number; 0 if it does not say.
     pub(crate) items: u16,
+    /// The boot number of its process; 0 if it does not say.
+    pub(crate) boot: u64,
 }
 
 /// The fields that every introduction has.
@@ -71,6 +73,7 @@ impl Introduction {
             } else {
                 0
             },
+            boot: config.boot,
         }
     }
 
@@ -84,6 +87,7 @@ impl Introduction {
             version_max,
             is_extended,
             items,
+            boot,
         } = self.clone();
         let founding = Founding {
             nodes,
@@ -105,7 +109,7 @@ impl Introduction {
                     founders,
                 },
             );
-            append(&mut bytes, &(beginning, is_extended, items));
+            append(&mut bytes, &(beginning, is_extended, items, boot));
         }
         bytes.into()
     }
@@ -130,7 +134,8 @@ impl Introduction {
         };
         let (beginning, rest) = take_appended(rest)?;
         let (is_extended, rest) = take_appended(rest)?;
-        let (items, _later_fields) = take_appended(rest)?;
+        let (items, rest) = take_appended(rest)?;
+        let (boot, _later_fields) = take_appended(rest)?;
         (format == FORMAT).then_some(Self {
             nodes: founding.nodes,
             groups: founding.groups,
@@ -145,6 +150,7 @@ impl Introduction {
             version_max: map.version_max,
             is_extended,
             items,
+            boot,
         })
     }
 }

@@ -19,10 +19,11 @@ fn cluster_invariants_hold_for_a_few_seeds() {
 }
 
 /// Seed 785 found a healed majority with a damaged disk, 838 a vote that the checks missed, 1509 a
-/// frame that outlived its connection, and 233 a leader that had heard no other clock.
+/// frame that outlived its connection, 233 a leader that had heard no other clock, and 535 a delay that
+/// a new connection hid.
 #[test]
 fn regression_seeds_pass() {
-    for (report, _) in [785, 838, 1509, 233]
+    for (report, _) in [785, 838, 1509, 233, 535]
         .into_iter()
         .flat_map(|seed| run_all(seed..=seed))
     {

@@ -16,6 +16,7 @@ fn introduction() -> Introduction {
         founders: founders(),
         map_founders: founders(),
     };
+    config.boot = 9;
     Introduction::of(&config)
 }
 
@@ -36,7 +37,7 @@ const BEGINNING: Beginning = Beginning {
 
 #[test]
 fn an_introduction_is_written_as_the_documented_bytes() {
-    let golden = [&FOUNDING[..], &MAP, &[0x00, 0x01, 0x1a]].concat();
+    let golden = [&FOUNDING[..], &MAP, &[0x00, 0x01, 0x1a, 0x09]].concat();
     assert_eq!(crate::tests::example_of_peer_frames(0), golden);
     assert_eq!(introduction().encode()[..], golden);
     assert_eq!(Introduction::decode(&golden), Some(introduction()));
@@ -46,7 +47,7 @@ fn an_introduction_is_written_as_the_documented_bytes() {
 fn introduction_without_a_map_omits_the_map_fields() {
     let mut older = introduction();
     older.version_max = 1;
-    (older.is_extended, older.items) = (false, 0);
+    (older.is_extended, older.items, older.boot) = (false, 0, 0);
     older.directory.map_founders.clear();
     assert_eq!(older.encode()[..], FOUNDING);
     assert_eq!(Introduction::decode(&FOUNDING), Some(older));
@@ -56,7 +57,7 @@ fn introduction_without_a_map_omits_the_map_fields() {
 fn beginning_of_a_restored_cluster_follows_the_map_fields() {
     let mut restored = introduction();
     restored.beginning = Some(BEGINNING);
-    let end = [0x01, 0x07, 0xac, 0x02, 0xe8, 0x07, 0x01, 0x1a];
+    let end = [0x01, 0x07, 0xac, 0x02, 0xe8, 0x07, 0x01, 0x1a, 0x09];
     let golden = [&FOUNDING[..], &MAP, &end].concat();
     assert_eq!(restored.encode()[..], golden);
     assert_eq!(Introduction::decode(&golden), Some(restored));
@@ -65,7 +66,7 @@ fn beginning_of_a_restored_cluster_follows_the_map_fields() {
 #[test]
 fn released_introductions_announce_only_what_they_read() {
     let mut released = introduction();
-    released.items = 0;
+    (released.items, released.boot) = (0, 0);
     let bytes = [&FOUNDING[..], &MAP, &[0x00, 0x01]].concat();
     assert_eq!(Introduction::decode(&bytes).as_ref(), Some(&released));
     released.is_extended = false;
