@@ -41,11 +41,12 @@ impl Node {
         {
             return self.liveness.disconnect(cx.now, peer);
         }
+        // Before parked writes go on, so that they carry their time.
+        (cx.transit).connect(peer, self.founding.boot_of(peer), cx.now);
+        clocks::peer_up(cx, peer, self.founding.is_extended(peer));
         if self.liveness.connect(peer) {
             self.resume_all_parked();
         }
-        self.cx.transit.connect(peer, self.founding.boot_of(peer));
-        clocks::peer_up(&mut self.cx, peer, self.founding.is_extended(peer));
         space::peer_up(&mut self.cx, peer);
         self.map.peer_up(&mut self.cx, &self.founding, peer);
         self.snapshots.peer_up(&mut self.cx, peer);

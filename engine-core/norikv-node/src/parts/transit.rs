@@ -4,6 +4,9 @@
 //! recent frame shows the difference between the two clocks. **Invariant: what a frame takes beyond
 //! that counts towards the age of its write.** A stalled link can hold a write until its group has
 //! forgotten an earlier attempt.
+//!
+//! The first frame of a process has no faster one before it. It counts as sent when the connection
+//! came up.
 
 use alloc::collections::BTreeMap;
 
@@ -13,8 +16,8 @@ use norikv_types::{Mono, NodeId};
 #[derive(Debug, Default)]
 pub(crate) struct Transit {
     links: BTreeMap<NodeId, Link>,
-    /// The process at the other end of each peer's last connection.
-    boots: BTreeMap<NodeId, Option<u64>>,
+    /// The process at the other end of each peer's last connection, and when that came up.
+    connections: BTreeMap<NodeId, (Option<u64>, Mono)>,
 }
 
 #[derive(Debug)]
@@ -23,6 +26,9 @@ struct Link {
     sent: Mono,
     /// When it arrived, by this node's clock.
     arrived: Mono,
+    /// The latest time, by the peer's clock, at which the first frame can have arrived. Frames from
+    /// before it may have waited with the first.
+    first_arrived: Mono,
     /// How much longer the newest frame took.
     delay_ms: u64,
 }
@@ -30,9 +36,11 @@ struct Link {
 impl Transit {
     /// Notes a frame that left `peer` when its clock showed `sent`.
     pub(crate) fn note(&mut self, peer: NodeId, sent: Mono, now: Mono, drift_ppm: u32) {
+        let connected = self.connections.get(&peer).map_or(now, |(_, at)| *at);
         let fastest = || Link {
             sent,
             arrived: now,
+            first_arrived: sent + now.since(connected),
             delay_ms: 0,
         };
         let link = self.links.entry(peer).or_insert_with(fastest);
@@ -40,7 +48,8 @@ impl Transit {
             |from: Mono, to: Mono| i128::from(to.as_nanos()) - i128::from(from.as_nanos());
         let elapsed = between(link.sent, sent);
         let delay = between(link.arrived, now) - elapsed;
-        link.delay_ms = u64::try_from(delay / 1_000_000).unwrap_or(0);
+        let unmeasured = between(sent, link.first_arrived).max(0);
+        link.delay_ms = u64::try_from((delay.max(0) + unmeasured) / 1_000_000).unwrap_or(0);
         // A delay that drift explains must not add up.
         if delay <= elapsed.max(0) * i128::from(drift_ppm) / 1_000_000 {
             (link.sent, link.arrived) = (sent, now);
@@ -54,8 +63,9 @@ impl Transit {
 
     /// Notes a new connection to the process `boot`. Another process has another clock. The same one
     /// keeps its link, since the first frames of the connection may be delayed too.
-    pub(crate) fn connect(&mut self, peer: NodeId, boot: Option<u64>) {
-        if self.boots.insert(peer, boot) != Some(boot) || boot.is_none() {
+    pub(crate) fn connect(&mut self, peer: NodeId, boot: Option<u64>, now: Mono) {
+        let before = self.connections.insert(peer, (boot, now));
+        if boot.is_none() || before.is_none_or(|(before, _)| before != boot) {
             self.links.remove(&peer);
         }
     }
@@ -70,11 +80,22 @@ fn a_stall_counts_across_a_new_connection_to_the_same_process() {
         ([None, None], 0),
     ] {
         let mut transit = Transit::default();
-        transit.connect(peer, boots[0]);
+        transit.connect(peer, boots[0], at(5_000));
         transit.note(peer, at(100), at(5_000), 0);
-        transit.connect(peer, boots[1]);
+        transit.connect(peer, boots[1], at(7_600));
         transit.note(peer, at(200), at(7_600), 0);
         assert_eq!(transit.delay_ms(peer), expected, "{boots:?}");
+    }
+}
+
+#[test]
+fn a_stall_of_the_first_frames_counts_from_the_connection_on() {
+    let (peer, at) = (NodeId(2), |ms: u64| Mono::from_nanos(ms * 1_000_000));
+    let mut transit = Transit::default();
+    transit.connect(peer, Some(7), at(5_000));
+    for (sent_ms, now_ms, expected) in [(100, 5_600, 600), (300, 5_600, 400), (900, 5_800, 0)] {
+        transit.note(peer, at(sent_ms), at(now_ms), 0);
+        assert_eq!(transit.delay_ms(peer), expected, "sent at {sent_ms}");
     }
 }
 
