@@ -22,7 +22,8 @@ impl Simulation {
             self.stop_random_operations();
             self.run_for_ms(self.config.quiesce_after_ms + 1_000);
         }
-        let began = self.now;
+        // A node that has lost its disk may wait for a vote that the link holds up.
+        let (began, unready) = (self.now, self.unready_nodes());
         self.cut(one_end, other_end);
         if self.below(2) == 0 {
             self.cut(other_end, one_end);
@@ -32,8 +33,8 @@ impl Simulation {
         }
         self.must_serve_again(&self.members(), began);
         self.must_tell_the_truth(began);
-        if let Some(view) = self.views().iter().find(|view| !view.ready) {
-            self.mishandled(format!("{} serves every key, but is not ready", view.node));
+        if let Some(node) = self.unready_nodes().iter().find(|it| !unready.contains(it)) {
+            self.mishandled(format!("{node} serves every key, but is not ready"));
         }
         let third = self.pick_other(&[host, other]);
         let node = self.hosts[third].id;
@@ -47,6 +48,11 @@ impl Simulation {
             self.start(third);
         }
         self.heal();
+    }
+
+    fn unready_nodes(&self) -> Vec<NodeId> {
+        let unready = self.views().into_iter().filter(|view| !view.ready);
+        unready.map(|view| view.node).collect()
     }
 
     pub(super) fn narrow_lanes(&mut self, host: usize) {
