@@ -167,6 +167,10 @@ impl Replay {
             let replayed_group = self.groups.entry(row.group).or_default();
             replayed_group.hard_state = row.hard_state;
             replayed_group.release(row.start);
+            // An append or a rewrite brings the entry that replaces a suspect one; a table does not.
+            if replayed_group.is_suspect_replaced(row.last) {
+                replayed_group.entries.cut(row.last.index);
+            }
             replayed_group.validate_suspects(row.last);
             replayed_group.entries.cut(row.last.index.next());
             replayed_group.last = row.last.index;
@@ -290,6 +294,13 @@ impl ReplayedGroup {
         self.suspect = (from <= up_to).then_some(IndexRange { from, up_to });
     }
 
+    /// Whether a suspect entry has the index of `at` and another term.
+    fn is_suspect_replaced(&self, at: Version) -> bool {
+        let is_suspect = (self.suspect).is_some_and(|it| (it.from..=it.up_to).contains(&at.index));
+        let term = self.entries.get(at.index).map(|entry| entry.term);
+        is_suspect && at.term != Term(0) && term.is_some_and(|term| term != at.term)
+    }
+
     /// Validates suspect entries by log matching, given that the log holds `at` after the damage.
     fn validate_suspects(&mut self, at: Version) {
         let Some(IndexRange { from, up_to }) = self.suspect else {
@@ -358,4 +369,28 @@ impl ReplayedGroup {
         );
         Err(PortError::new(PortErrorKind::Corrupt, detail))
     }
+}
+
+#[test]
+fn entry_that_a_damaged_record_replaced_is_damaged_although_a_table_ends_there() {
+    let (group, mut replay) = (GroupId(3), Replay::default());
+    for index in (1..=3).map(LogIndex) {
+        let (term, payload) = (Term(3), nori_raft::Payload::Noop);
+        let entry = nori_raft::Entry {
+            term,
+            index,
+            payload,
+        };
+        replay.apply(Lsn(index.0), WalRecord::Append { group, entry });
+    }
+    replay.replayed_group(group).mark_suspect();
+    let mut row = replay.replayed_group(group).row(group);
+    row.last.term = Term(4);
+    replay.state(&table::decode(&table::encode([row].into_iter(), false)).expect("a table"));
+    replay.replayed_group(group).drop_suspects();
+    let (from, up_to) = (LogIndex(1), LogIndex(3));
+    assert_eq!(
+        replay.replayed_group(group).damaged(),
+        [IndexRange { from, up_to }]
+    );
 }
