@@ -42,10 +42,10 @@ pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, reads_clocks: bool) {
     }
     cx.clocks.listeners.insert(peer);
     if let Some(wall) = cx.clocks.own(cx.now) {
-        for item in &report(cx.now, wall) {
-            cx.frames.push(peer, Lane::Control, item);
-        }
+        cx.frames.push(peer, Lane::Control, &Item::Clock { wall });
     }
+    // The peer takes the wait for the first of these for a delay.
+    (cx.frames).push(peer, Lane::Control, &Item::Sent { at: cx.now });
 }
 
 /// Whether `message` is a vote that came although the report before it was lost. It must be dropped,
