@@ -7,7 +7,7 @@ use nori_sstable::SeqNo;
 use crate::{Error, Lsm, WriteBatch};
 
 impl Lsm {
-    /// Ends each memtable with the batch that `trailer` returns, whatever rotates it. A caller with
+    /// Writes the batch that `trailer` returns before every rotation of a memtable. A caller with
     /// [`Log::External`](crate::Log::External) can so store its position in its own log once for
     /// each flush, instead of in each batch. After a crash, the last trailer describes exactly the
     /// writes that survive.
