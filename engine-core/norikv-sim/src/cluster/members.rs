@@ -80,8 +80,10 @@ impl Simulation {
             self.nemesis.held_back += 1;
             return false;
         }
+        // The planner replaces only one missing node by itself, and waits for the operator if there are two.
+        let is_second = self.hosts.iter().any(|other| other.gone);
         self.scrap(host);
-        if removed {
+        if removed || is_second {
             self.nemesis_after(CALL_TIMEOUT_MS, NemesisEvent::Remove { host });
         }
         true

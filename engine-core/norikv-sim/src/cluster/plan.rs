@@ -173,7 +173,8 @@ pub enum Action {
     Drain { node: u32, for_ms: u64 },
     /// The operator invites a new node, which gets the next id.
     Join,
-    /// A node is lost permanently. With `removed`, the operator removes it from the cluster map.
+    /// A node is lost permanently. With `removed`, or if it is not the first, the operator removes it
+    /// from the cluster map.
     Gone {
         node: u32,
         #[serde(default)]
