@@ -1,6 +1,7 @@
 //! Changes to the cluster map, and the reasons for refusing them.
 
 use alloc::collections::BTreeSet;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use norikv_types::{GroupId, NodeId, WallMs};
@@ -153,6 +154,14 @@ pub enum Refusal {
         "this token belongs to an invitation of {0}, which has none; use `norikv cluster invite`"
     )]
     NotInvited(NodeId),
+    /// No active member is in the zone that should lead.
+    #[error("no active node is in zone {zone:?}; name one of the zones {zones:?}, or a node")]
+    NoZone {
+        /// The zone that was named.
+        zone: String,
+        /// The zones of the active members.
+        zones: Vec<String>,
+    },
 }
 
 impl ClusterMap {

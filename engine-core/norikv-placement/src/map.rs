@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, NodeId, WallMs};
 use serde::{Deserialize, Serialize};
 
-use crate::{Access, Error, Placement};
+use crate::{Access, Error, Leaders, Placement};
 
 /// The members of a cluster, and where its replicas belong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,6 +152,12 @@ impl ClusterMap {
     /// map in postcard. The last field is omitted if it has its default value.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
+        self.encode_with(&Leaders::Spread)
+    }
+
+    /// Like [`encode`](Self::encode), with the preference that the map's group stores after the map.
+    #[must_use]
+    pub fn encode_with(&self, leaders: &Leaders) -> Vec<u8> {
         debug_assert!(self.is_consistent(), "{self:?}");
         let Self {
             revision,
@@ -172,7 +178,9 @@ impl ClusterMap {
             members,
             groups,
         );
-        let bytes = if *access == Access::default() {
+        let bytes = if *leaders != Leaders::Spread {
+            postcard::to_extend(&(first, access, leaders), alloc::vec![FORMAT])
+        } else if *access == Access::default() {
             postcard::to_extend(&first, alloc::vec![FORMAT])
         } else {
             postcard::to_extend(&(first, access), alloc::vec![FORMAT])
@@ -195,6 +203,24 @@ impl ClusterMap {
     /// [`Error::MapFormat`] if this release does not know the format. [`Error::DamagedMap`] if the
     /// bytes are not a valid map.
     pub fn try_decode(bytes: &[u8]) -> Result<Self, Error> {
+        Self::take_from(bytes).map(|(map, _later)| map)
+    }
+
+    /// Decodes what [`encode_with`](Self::encode_with) wrote.
+    ///
+    /// # Errors
+    /// Those of [`try_decode`](Self::try_decode).
+    pub fn try_decode_with(bytes: &[u8]) -> Result<(Self, Leaders), Error> {
+        let (map, later) = Self::take_from(bytes)?;
+        let leaders = match later {
+            [] => Leaders::Spread,
+            later => postcard::from_bytes(later).map_err(|_why| Error::DamagedMap)?,
+        };
+        Ok((map, leaders))
+    }
+
+    /// The map at the start of `bytes`, and the bytes after it.
+    fn take_from(bytes: &[u8]) -> Result<(Self, &[u8]), Error> {
         let (&format, body) = bytes.split_first().ok_or(Error::DamagedMap)?;
         if format != FORMAT {
             return Err(Error::MapFormat {
@@ -204,9 +230,9 @@ impl ClusterMap {
         }
         let damaged = |_why| Error::DamagedMap;
         let (first, later) = postcard::take_from_bytes::<FirstFields>(body).map_err(damaged)?;
-        let access = match later {
-            [] => Access::default(),
-            later => postcard::from_bytes(later).map_err(damaged)?,
+        let (access, later) = match later {
+            [] => (Access::default(), later),
+            later => postcard::take_from_bytes(later).map_err(damaged)?,
         };
         let (revision, version, replication, paused, next_node, members, groups) = first;
         let map = Self {
@@ -220,7 +246,7 @@ impl ClusterMap {
             access,
         };
         let consistent = map.is_consistent();
-        consistent.then_some(map).ok_or(Error::DamagedMap)
+        consistent.then_some((map, later)).ok_or(Error::DamagedMap)
     }
 
     /// Checks that member numbers are ascending and below `next_node`, and that the replicas of

@@ -7,8 +7,9 @@
 //! 3. Loads are proportional to weights.
 //! 4. Replicas stay where they are, especially leaders.
 //!
-//! Leaders are then chosen among the replicas with the same priorities. Only the goals about
-//! staying depend on the current plan, so planning a second time changes nothing.
+//! Leaders are then chosen among the replicas with the same priorities, and a preference for
+//! [`Leaders`] ranks after the first. Only the goals about staying depend on the current plan, so
+//! planning a second time changes nothing.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -16,7 +17,7 @@ use alloc::vec::Vec;
 use norikv_types::NodeId;
 
 use crate::assign::{Cost, FOLLOWER, Host, Item, MOVE, PIN, WEIGHT_MAX, assign};
-use crate::{ClusterMap, GroupPlan, NodeRole};
+use crate::{ClusterMap, GroupPlan, Leaders, NodeRole};
 
 impl ClusterMap {
     /// Returns the map with a new placement, given that the members in `away` are down. The
@@ -27,8 +28,14 @@ impl ClusterMap {
     /// nothing changes.
     #[must_use]
     pub fn replan(&self, away: &BTreeSet<NodeId>) -> Self {
+        self.replan_with(away, &Leaders::Spread)
+    }
+
+    /// Like [`replan`](Self::replan), and has the preferred members lead the groups that they hold.
+    #[must_use]
+    pub fn replan_with(&self, away: &BTreeSet<NodeId>, leaders: &Leaders) -> Self {
         let mut next = self.clone();
-        let mut planner = Planner::new(self, away);
+        let mut planner = Planner::new(self, away, leaders);
         if self.paused || planner.nodes.is_empty() {
             return next;
         }
@@ -51,12 +58,14 @@ struct Planner {
     nodes: Vec<NodeId>,
     /// The zone and the weight of each of them.
     hosts: Vec<Host>,
+    /// Whether each of them is preferred as a leader.
+    is_preferred: Vec<bool>,
     replication: usize,
 }
 
 impl Planner {
-    fn new(map: &ClusterMap, away: &BTreeSet<NodeId>) -> Self {
-        let (mut nodes, mut hosts) = (Vec::new(), Vec::new());
+    fn new(map: &ClusterMap, away: &BTreeSet<NodeId>, leaders: &Leaders) -> Self {
+        let (mut nodes, mut hosts, mut is_preferred) = (Vec::new(), Vec::new(), Vec::new());
         let weights = map.members.iter().map(|member| member.weight);
         let unit = weights.max().unwrap_or(0).div_ceil(WEIGHT_MAX).max(1);
         for (place, member) in map.members.iter().enumerate() {
@@ -68,6 +77,7 @@ impl Planner {
             let first = members.position(|other| other.zone == member.zone);
             let first = first.filter(|_| !member.zone.is_empty());
             nodes.push(member.node);
+            is_preferred.push(leaders.prefers(member));
             hosts.push(Host {
                 zone: first.unwrap_or(place),
                 weight: member.weight.div_ceil(unit),
@@ -76,6 +86,7 @@ impl Planner {
         Self {
             nodes,
             hosts,
+            is_preferred,
             replication: usize::try_from(map.replication).unwrap_or(usize::MAX),
         }
     }
@@ -97,15 +108,17 @@ impl Planner {
         let replicas: Vec<Item> = plans.iter().map(replicas).collect();
         let replicas = assign(&replicas, &self.hosts);
 
-        let leader = |(plan, held): (&GroupPlan, &Vec<usize>)| Item {
-            places: 1,
-            prices: (self.nodes.iter().enumerate())
-                .map(|(host, node)| {
-                    let leads = plan.replicas.first() == Some(node);
-                    let price = if leads { 0 } else { price_of_move(plan) };
-                    held.contains(&host).then_some(price)
-                })
-                .collect(),
+        let leader = |(plan, held): (&GroupPlan, &Vec<usize>)| {
+            let candidates = self.candidates(plan, held);
+            let price = |(host, node)| {
+                let leads = plan.replicas.first() == Some(node);
+                let price = if leads { 0 } else { price_of_move(plan) };
+                candidates.contains(&host).then_some(price)
+            };
+            Item {
+                places: 1,
+                prices: self.nodes.iter().enumerate().map(price).collect(),
+            }
         };
         let leaders: Vec<Item> = plans.iter().zip(&replicas).map(leader).collect();
         let leaders = assign(&leaders, &self.hosts);
@@ -117,6 +130,17 @@ impl Planner {
             next.sort_unstable_by_key(|node| (Some(*node) != leader, *node));
             plan.replicas = next;
         }
+    }
+
+    /// Which of the hosts that hold a group may lead it.
+    fn candidates(&self, plan: &GroupPlan, held: &[usize]) -> Vec<usize> {
+        let is_pinned = |host: usize| plan.pinned && plan.replicas.first() == self.nodes.get(host);
+        let is_wanted = |host: &usize| is_pinned(*host) || self.is_preferred[*host];
+        let mut candidates = held.to_vec();
+        if held.iter().any(is_wanted) {
+            candidates.retain(is_wanted);
+        }
+        candidates
     }
 
     /// How many replicas a group should have. A pinned group keeps the number that the operator

@@ -84,6 +84,33 @@ fn fields_of_a_later_release_are_skipped() {
 }
 
 #[test]
+fn a_preference_for_leaders_follows_the_map_and_older_readers_skip_it() {
+    let open = ClusterMap {
+        access: Access::default(),
+        ..sample()
+    };
+    let cases: [(Leaders, &[u8]); 3] = [
+        (Leaders::Spread, &[]),
+        (Leaders::Zone("a".into()), &[1, 1, b'a']),
+        (Leaders::Node(NodeId(2)), &[2, 2]),
+    ];
+    for (leaders, field) in cases {
+        assert_eq!(
+            sample().encode_with(&leaders),
+            [&documented(), field].concat()
+        );
+        for map in [sample(), open.clone()] {
+            let bytes = map.encode_with(&leaders);
+            assert_eq!(ClusterMap::try_decode(&bytes).as_ref(), Ok(&map));
+            assert_eq!(
+                ClusterMap::try_decode_with(&bytes),
+                Ok((map, leaders.clone()))
+            );
+        }
+    }
+}
+
+#[test]
 fn unknown_format_is_refused_with_its_version() {
     let mut bytes = sample().encode();
     bytes[0] = 2;

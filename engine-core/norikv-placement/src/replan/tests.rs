@@ -93,3 +93,42 @@ fn plan_matches_the_documented_example() {
     let expected = [[1, 2, 4], [4, 1, 3], [3, 1, 2], [2, 3, 4], [1, 3, 4]];
     assert_eq!(planned(&map), expected);
 }
+
+/// How many groups each member leads, without the map's group.
+fn led(map: &ClusterMap) -> Vec<usize> {
+    let (_, plans) = map.groups.split_last().unwrap();
+    let led = |node| plans.iter().filter(|plan| plan.replicas[0] == node).count();
+    map.members.iter().map(|member| led(member.node)).collect()
+}
+
+#[test]
+fn a_preferred_zone_shares_all_groups_until_it_is_away() {
+    let none_away = BTreeSet::new();
+    let mut map = founded(6, 64);
+    for (member, zone) in map.members.iter_mut().zip(["a", "b", "c", "a", "b", "c"]) {
+        member.zone = zone.into();
+    }
+    let (spread, zone) = (map.replan(&none_away), Leaders::Zone("b".into()));
+    let gathered = spread.replan_with(&none_away, &zone);
+    assert_eq!(led(&gathered), [0, 32, 0, 0, 32, 0]);
+    assert_eq!(moves(&spread, &gathered), 0);
+    assert_eq!(gathered.replan_with(&none_away, &zone), gathered);
+
+    let zone_away = BTreeSet::from([NodeId(2), NodeId(5)]);
+    let without = gathered.replan_with(&zone_away, &zone);
+    assert_eq!(led(&without), [16, 0, 16, 16, 0, 16]);
+    let spread_again = led(&gathered.replan(&none_away));
+    assert!(spread_again.iter().all(|led| (10..=11).contains(led)));
+}
+
+#[test]
+fn a_preferred_node_leads_what_it_holds_except_a_pinned_group() {
+    let (none_away, node) = (BTreeSet::new(), Leaders::Node(NodeId(2)));
+    let mut map = founded(3, 8);
+    map.groups[0].pinned = true;
+    assert_eq!(led(&map.replan_with(&none_away, &node)), [1, 7, 0]);
+
+    let map = founded(6, 64).replan_with(&none_away, &node);
+    assert_eq!(led(&map)[1], loads(&map)[1]);
+    assert_eq!(loads(&map), [32; 6]);
+}
