@@ -5,7 +5,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_placement::ClusterMap;
+use norikv_placement::{ClusterMap, Leaders};
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::{Change, EditResult, Executed, GroupPosition, Page, StepAnswer, Walked, WatchEvent};
@@ -113,6 +113,8 @@ pub enum Answer {
     /// The result of a step of a transaction or of a cut, in the node's own encoding. No client gets
     /// it.
     Internal(Bytes),
+    /// Where the leaders should be.
+    Leaders(Leaders),
 }
 
 /// A lock that a read has met.

@@ -3,7 +3,7 @@
 //! **Invariant: every [`Call`] gets exactly one [`Answer`](crate::Answer) or one
 //! [`Failure`](crate::Failure).**
 
-use norikv_placement::{MapChange, Scope};
+use norikv_placement::{Leaders, MapChange, Scope};
 
 use crate::{
     Admin, Count, Cut, Delete, DeleteRange, Edit, EditPlan, Execute, Get, Idempotency, Increment,
@@ -46,6 +46,10 @@ pub enum Call {
     Execute(Execute),
     /// Finds a position in each group.
     Cut(Cut),
+    /// Returns where the leaders should be, as a replica of the map knows it.
+    Leaders,
+    /// Changes where the leaders should be. Answered by the new preference; leaders move afterwards.
+    SetLeaders(Leaders),
 }
 
 impl Call {
@@ -74,7 +78,9 @@ impl Call {
             | Self::Watch(_)
             | Self::Admin(_)
             | Self::Map
-            | Self::ChangeMap(_) => None,
+            | Self::ChangeMap(_)
+            | Self::Leaders
+            | Self::SetLeaders(_) => None,
         }
     }
 
@@ -97,7 +103,9 @@ impl Call {
             | Self::Watch(_)
             | Self::Admin(_)
             | Self::Map
-            | Self::ChangeMap(_) => None,
+            | Self::ChangeMap(_)
+            | Self::Leaders
+            | Self::SetLeaders(_) => None,
         }
     }
 
@@ -122,7 +130,11 @@ impl Call {
             | Self::Execute(_)
             | Self::Increment(_)
             | Self::Transact(_) => Scope::Write,
-            Self::Admin(_) | Self::Map | Self::ChangeMap(_) => Scope::Admin,
+            Self::Admin(_)
+            | Self::Map
+            | Self::ChangeMap(_)
+            | Self::Leaders
+            | Self::SetLeaders(_) => Scope::Admin,
         }
     }
 
@@ -145,7 +157,11 @@ impl Call {
             Self::Edit(call) => edit = Some(&call.plan),
             Self::Execute(call) => txn = Some(&call.txn),
             Self::Cut(cut) => own = Some(cut.prefix()),
-            Self::Admin(_) | Self::Map | Self::ChangeMap(_) => {}
+            Self::Admin(_)
+            | Self::Map
+            | Self::ChangeMap(_)
+            | Self::Leaders
+            | Self::SetLeaders(_) => {}
         }
         let others = transaction.into_iter().flat_map(Transaction::keys);
         let others = others.chain(edit.into_iter().flat_map(EditPlan::keys));
@@ -160,6 +176,7 @@ impl Call {
         let feature = match self {
             Self::Execute(_) => return Some(("a transaction with these steps or comparisons", 4)),
             Self::Cut(_) => return Some(("a snapshot of the cluster", 4)),
+            Self::SetLeaders(_) => return Some(("a preference for leaders", 4)),
             Self::Edit(_) => "changing a value or its expiry in place",
             Self::DeleteRange(_) => "deleting a prefix or a range",
             Self::Count(_) => "counting keys",

@@ -12,7 +12,7 @@ use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::requests::{Action, Client, NewRequest, read_failure};
 use crate::parts::scans::ScanEffect;
 use crate::parts::watches::Watch;
-use crate::parts::{calls, limits};
+use crate::parts::{calls, limits, map_tasks};
 use crate::{PortError, ReadToken, RequestId};
 
 impl Node {
@@ -52,7 +52,11 @@ impl Node {
                 let map = self.map.answer(&self.cx, &self.founding)?;
                 self.cx.reply_to_host(request, kind, self.cx.now, Ok(map));
             }
-            Call::ChangeMap(change) => self.change_map(request, change, deadline)?,
+            call @ (Call::ChangeMap(_) | Call::Leaders | Call::SetLeaders(_)) => {
+                let peers = (&self.founding, &self.liveness);
+                let (goal, requester) = map_tasks::of_client(&self.cx, peers, request, call)?;
+                self.start_map_task(goal, requester, deadline);
+            }
             Call::Watch(it) => self.start_watch(Watch::of_host(&self.cx, request, deadline, it)),
             Call::Scan(call) => {
                 let routes = (&self.replicas, &self.term_rounds, &self.founding, &self.map);

@@ -1,15 +1,14 @@
 //! Drives the work on the cluster's map.
 
-use norikv_placement::{ClusterMap, MapChange};
+use norikv_placement::ClusterMap;
 use norikv_protocol::{Answer, Failure};
 use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
+use crate::Event;
 use crate::parts::ids::MapTaskId;
-use crate::parts::map::no_map;
 use crate::parts::map_tasks::{MAP_TIMEOUT, MapGoal, Requester, TaskStep};
-use crate::parts::{planner, readiness, recovery};
-use crate::{Event, RequestId};
+use crate::parts::{planner, readiness};
 
 impl Node {
     /// Does the regular work on the map.
@@ -51,21 +50,6 @@ impl Node {
         self.place_all();
     }
 
-    /// Starts a client's change of the map.
-    pub(super) fn change_map(
-        &mut self,
-        request: RequestId,
-        change: MapChange,
-        deadline: Mono,
-    ) -> Result<(), Failure> {
-        if !self.cx.config.directory.has_map() {
-            return Err(no_map(&self.cx, &self.founding));
-        }
-        recovery::check_map_change(&self.cx, &self.liveness, &change)?;
-        self.start_map_task(MapGoal::Change(change), Requester::Host(request), deadline);
-        Ok(())
-    }
-
     pub(super) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
         let request = self
             .map_tasks
@@ -82,7 +66,8 @@ impl Node {
             match step {
                 TaskStep::Request(request) => return self.start(request),
                 TaskStep::End(result) => return self.end_map_task(id, result),
-                TaskStep::Apply(stored, expect) => {
+                TaskStep::Apply(stored, leaders, expect) => {
+                    self.planner.prefer(leaders);
                     self.learn_map(stored.clone());
                     let plan =
                         |map: &ClusterMap| self.planner.planned(&self.cx, &self.founding, map);

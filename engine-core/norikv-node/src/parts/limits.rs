@@ -67,7 +67,12 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
         Call::ScanShards(scan) => check_shard(scan.shard)?,
-        Call::Admin(_) | Call::Map | Call::ChangeMap(_) | Call::Cut(_) => {}
+        Call::Admin(_)
+        | Call::Map
+        | Call::ChangeMap(_)
+        | Call::Cut(_)
+        | Call::Leaders
+        | Call::SetLeaders(_) => {}
         Call::Scan(Scan {
             cursor, listing, ..
         }) => {

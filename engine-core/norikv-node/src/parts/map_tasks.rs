@@ -9,15 +9,17 @@ use alloc::string::{String, ToString};
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_placement::{ClusterMap, MapChange};
-use norikv_protocol::{Answer, Consistency, Expect, Failure};
+use norikv_placement::{ClusterMap, Leaders, MapChange};
+use norikv_protocol::{Answer, Call, Consistency, Expect, Failure};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::context::Context;
 use super::context::metrics::CallKind;
 use super::founding::Founding;
 use super::ids::MapTaskId;
+use super::liveness::Liveness;
 use super::map::{MapCopy, no_map};
+use super::recovery;
 use super::replicas::LocalReplicas;
 use super::requests::{Client, NewRequest};
 use crate::RequestId;
@@ -39,9 +41,9 @@ pub(crate) struct MapTasks {
 pub(crate) enum TaskStep {
     /// Start this request to the map's group.
     Request(NewRequest),
-    /// Learn this stored map, then apply the task's goal to it. A write of the result has this
-    /// condition.
-    Apply(ClusterMap, Expect),
+    /// Learn this stored map and its preference, then apply the task's goal to it. A write of the
+    /// result has this condition.
+    Apply(ClusterMap, Leaders, Expect),
     /// End the task.
     End(Result<ClusterMap, Failure>),
 }
@@ -57,6 +59,8 @@ pub(crate) struct MapTask {
     attempts: u32,
     /// The map that is being stored.
     proposed: Option<Box<ClusterMap>>,
+    /// The preference that is stored with the map. Every write of the map carries it on.
+    leaders: Leaders,
 }
 
 /// What a task is to do.
@@ -66,6 +70,8 @@ pub(crate) enum MapGoal {
     Lookup,
     /// Make this change.
     Change(MapChange),
+    /// Store this preference with the map.
+    Prefer(Leaders),
     /// Make the planner's changes, as the leader of the map's group.
     Plan,
     /// Store the first map.
@@ -80,6 +86,29 @@ pub(crate) enum Requester {
     Host(RequestId),
     /// The host's caller. It is answered once the group matches the changed map.
     Admin(RequestId, GroupId, Work),
+    /// The host's caller, which gets the preference for leaders in place of the map.
+    Leaders(RequestId),
+}
+
+/// The task for a client's call that changes the map, or concerns the preference for leaders.
+pub(crate) fn of_client(
+    cx: &Context,
+    (founding, liveness): (&Founding, &Liveness),
+    request: RequestId,
+    call: Call,
+) -> Result<(MapGoal, Requester), Failure> {
+    if !cx.config.directory.has_map() {
+        return Err(no_map(cx, founding));
+    }
+    Ok(match call {
+        Call::ChangeMap(change) => {
+            recovery::check_map_change(cx, liveness, &change)?;
+            (MapGoal::Change(change), Requester::Host(request))
+        }
+        Call::SetLeaders(leaders) => (MapGoal::Prefer(leaders), Requester::Leaders(request)),
+        Call::Leaders => (MapGoal::Lookup, Requester::Leaders(request)),
+        call => unreachable!("{call:?} is no task of the map"),
+    })
 }
 
 impl MapGoal {
@@ -114,15 +143,17 @@ impl MapTask {
         cx: &mut Context,
         result: Result<ClusterMap, Failure>,
     ) -> Option<NewRequest> {
-        let request = match self.requester {
+        let (request, result) = match self.requester {
             Requester::Internal => return None,
             Requester::Admin(request, group, work) if result.is_ok() => {
                 let client = Client::Host(request, CallKind::Admin);
                 return Some(NewRequest::new(group, work, client, self.deadline));
             }
-            Requester::Host(request) | Requester::Admin(request, ..) => request,
+            Requester::Host(request) | Requester::Admin(request, ..) => {
+                (request, result.map(|map| Answer::Map(Box::new(map))))
+            }
+            Requester::Leaders(request) => (request, result.map(|_| Answer::Leaders(self.leaders))),
         };
-        let result = result.map(|map| Answer::Map(Box::new(map)));
         cx.reply_to_host(request, CallKind::Admin, self.started, result);
         None
     }
@@ -145,6 +176,7 @@ impl MapTasks {
             deadline,
             attempts: 0,
             proposed: None,
+            leaders: Leaders::Spread,
         };
         self.next += 1;
         let id = MapTaskId(self.next);
@@ -175,10 +207,15 @@ impl MapTasks {
             |message: String| TaskStep::End(Err(Failure::refused(ErrorKind::Internal, message)));
         Some(match (result, task.proposed.take()) {
             (Ok(Answer::Written { .. }), Some(proposed)) => TaskStep::End(Ok(*proposed)),
-            (Ok(Answer::Value { value, version, .. }), _) => match ClusterMap::try_decode(&value) {
-                Ok(stored) => TaskStep::Apply(stored, Expect::Version(version)),
-                Err(error) => fail(error.to_string()),
-            },
+            (Ok(Answer::Value { value, version, .. }), _) => {
+                match ClusterMap::try_decode_with(&value) {
+                    Ok((stored, leaders)) => {
+                        task.leaders.clone_from(&leaders);
+                        TaskStep::Apply(stored, leaders, Expect::Version(version))
+                    }
+                    Err(error) => fail(error.to_string()),
+                }
+            }
             (Ok(Answer::Absent), _) => match (&task.goal, map.get()) {
                 (MapGoal::Found(first), _) => {
                     let first = first.clone();
@@ -187,7 +224,7 @@ impl MapTasks {
                 // The map's group lost every replica and is empty now. This node's copy becomes the
                 // map.
                 (MapGoal::Change(MapChange::GiveUp(_)), Some(copy)) => {
-                    TaskStep::Apply(copy.clone(), Expect::Absent)
+                    TaskStep::Apply(copy.clone(), task.leaders.clone(), Expect::Absent)
                 }
                 _ => TaskStep::End(Err(no_map(cx, founding))),
             },
@@ -211,13 +248,18 @@ impl MapTasks {
         plan: impl FnOnce(&ClusterMap) -> ClusterMap,
     ) -> Option<TaskStep> {
         let task = self.by_id.get_mut(&id)?;
+        let mut must_write = expect == Expect::Absent;
         let next = match &task.goal {
             MapGoal::Lookup | MapGoal::Found(_) => Ok(stored.clone()),
             MapGoal::Change(change) => stored.change(change),
+            MapGoal::Prefer(leaders) => {
+                must_write |= core::mem::replace(&mut task.leaders, leaders.clone()) != *leaders;
+                leaders.check(stored).map(|()| stored.clone())
+            }
             MapGoal::Plan => Ok(plan(stored)),
         };
         Some(match next {
-            Ok(next) if next == *stored && expect != Expect::Absent => TaskStep::End(Ok(next)),
+            Ok(next) if next == *stored && !must_write => TaskStep::End(Ok(next)),
             Ok(next) => TaskStep::Request(propose_map(cx, id, task, Box::new(next), expect)),
             Err(refusal) => TaskStep::End(Err(Failure::refused(
                 ErrorKind::Invalid,
@@ -264,7 +306,7 @@ fn propose_map(
     task.attempts += 1;
     let operation = Operation::Put {
         key: Bytes::from_static(MAP_KEY),
-        value: next.encode().into(),
+        value: next.encode_with(&task.leaders).into(),
         expect,
         ttl_ms: None,
     };

@@ -9,7 +9,7 @@ mod survey;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use norikv_placement::{ClusterMap, NodeRole};
+use norikv_placement::{ClusterMap, Leaders, NodeRole};
 use norikv_protocol::MemberState;
 use norikv_types::{GroupId, Mono, NodeId};
 
@@ -32,6 +32,8 @@ pub(crate) struct Planner {
     silent: BTreeSet<NodeId>,
     /// Members that held no replica in the last survey.
     empty: BTreeSet<NodeId>,
+    /// The preference that was stored with the map when this node last read it.
+    leaders: Leaders,
     survey: Survey,
     cache: PlanCache,
     /// A survey has shown that only groups whose plan has this node list it as a member.
@@ -39,7 +41,8 @@ pub(crate) struct Planner {
 }
 
 /// Remembers that the current map needs no moves. Planning a thousand groups takes tens of
-/// milliseconds, and its result depends only on the map and on the members that are away.
+/// milliseconds, and its result depends only on the map, the preference for leaders, and the members
+/// that are away.
 #[derive(Debug, Default)]
 pub(crate) struct PlanCache {
     /// The members that were away when the map was found to be as planned.
@@ -62,6 +65,13 @@ impl Planner {
     pub(crate) fn map_changed(&mut self) {
         self.cache = PlanCache::default();
         self.is_only_where_planned = false;
+    }
+
+    /// Plans with this preference from now on.
+    pub(crate) fn prefer(&mut self, leaders: Leaders) {
+        if self.leaders != leaders {
+            (self.leaders, self.cache) = (leaders, PlanCache::default());
+        }
     }
 
     /// Whether a survey has shown that only groups whose plan has this node list it as a member.
@@ -123,7 +133,7 @@ impl Planner {
     ) -> ClusterMap {
         let mut next = self.pruned(cx, founding, map);
         if self.awaited(&next).is_empty() {
-            let placed = next.replan(&self.away(cx, &next));
+            let placed = next.replan_with(&self.away(cx, &next), &self.leaders);
             let plans = next.groups.iter_mut().zip(placed.groups);
             for (plan, placed) in plans {
                 // With too few nodes left a replica stays where it is, even on a node that is gone:

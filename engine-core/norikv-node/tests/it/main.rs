@@ -27,6 +27,7 @@ mod groups;
 mod held_memory;
 mod history;
 mod idle;
+mod leaders;
 mod learners;
 mod links;
 mod long_log;

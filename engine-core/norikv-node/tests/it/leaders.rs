@@ -1,0 +1,105 @@
+//! A preference for leaders: they gather where an operator wants them, while that is healthy.
+
+use std::time::Duration;
+
+use norikv_placement::{Leaders, MapChange};
+use norikv_protocol::{Answer, Call, Failure};
+use norikv_types::{ErrorKind, GroupId, NodeId};
+
+use crate::cluster::Cluster;
+use crate::map::{self, SOON};
+use crate::transactions::{self, FIRST};
+
+const PREFERRED: NodeId = NodeId(3);
+
+fn cluster(seed: u64) -> Cluster {
+    let mut cluster = transactions::cluster(3, seed, |_| {});
+    map::until_known(&mut cluster);
+    cluster
+}
+
+fn set(cluster: &mut Cluster, leaders: Leaders) -> Result<Answer, Failure> {
+    cluster.call(FIRST, Call::SetLeaders(leaders))
+}
+
+fn groups_led_by(cluster: &Cluster, node: NodeId) -> usize {
+    let groups = (0..8).map(GroupId);
+    groups
+        .filter(|group| cluster.leader(*group) == Some(node))
+        .count()
+}
+
+fn until_gathered(cluster: &mut Cluster) {
+    let leads_all = |cluster: &Cluster| groups_led_by(cluster, PREFERRED) == 8;
+    cluster.run_until(SOON, "all groups at the preferred node", leads_all);
+}
+
+#[test]
+fn leaders_gather_leave_a_dead_node_return_and_spread_again() {
+    for seed in 0..3 {
+        let mut cluster = cluster(seed);
+        let preference = Ok(Answer::Leaders(Leaders::Node(PREFERRED)));
+        assert_eq!(set(&mut cluster, Leaders::Node(PREFERRED)), preference);
+        until_gathered(&mut cluster);
+
+        cluster.kill(PREFERRED);
+        cluster.run_until(SOON, "other leaders", |cluster| {
+            groups_led_by(cluster, FIRST) + groups_led_by(cluster, NodeId(2)) == 8
+        });
+        cluster.put(FIRST, "hello", "world");
+        cluster.start(PREFERRED);
+        until_gathered(&mut cluster);
+        assert_eq!(cluster.call(PREFERRED, Call::Leaders), preference);
+
+        set(&mut cluster, Leaders::Spread).unwrap();
+        cluster.run_until(SOON, "spread leaders", |cluster| {
+            (1..=3).all(|node| groups_led_by(cluster, NodeId(node)) >= 2)
+        });
+    }
+}
+
+#[test]
+fn the_preference_outlives_other_changes_of_the_map_and_a_restart_of_all_nodes() {
+    let mut cluster = cluster(1);
+    set(&mut cluster, Leaders::Node(PREFERRED)).unwrap();
+    until_gathered(&mut cluster);
+    for is_paused in [true, false] {
+        map::change(&mut cluster, NodeId(2), MapChange::Pause(is_paused)).unwrap();
+    }
+    let revision = map::map(&cluster, NodeId(2)).revision;
+    (1..=3).for_each(|node| cluster.kill(NodeId(node)));
+    (1..=3).for_each(|node| cluster.start(NodeId(node)));
+    cluster.run_for(Duration::from_secs(10));
+    until_gathered(&mut cluster);
+    let after = map::map(&cluster, NodeId(2)).revision;
+    assert_eq!(after, revision, "a new planner never plans without it");
+}
+
+#[test]
+fn a_preference_that_no_member_can_follow_is_refused() {
+    let mut cluster = cluster(1);
+    for (leaders, why) in [
+        (Leaders::Node(NodeId(9)), "node 9 is not a member"),
+        (
+            Leaders::Zone("moon".into()),
+            "no active node is in zone \"moon\"",
+        ),
+        (
+            Leaders::Zone(String::new()),
+            "no active node is in zone \"\"",
+        ),
+    ] {
+        let refused = set(&mut cluster, leaders).unwrap_err();
+        assert_eq!(refused.kind, ErrorKind::Invalid);
+        assert!(refused.message.contains(why), "{refused}");
+    }
+    let unchanged = cluster.call(FIRST, Call::Leaders);
+    assert_eq!(unchanged, Ok(Answer::Leaders(Leaders::Spread)));
+}
+
+#[test]
+fn a_preference_waits_for_cluster_version_4() {
+    let mut cluster = map::cluster(3, 1);
+    let refused = set(&mut cluster, Leaders::Node(PREFERRED)).unwrap_err();
+    assert!(refused.needs_upgrade, "{refused}");
+}
