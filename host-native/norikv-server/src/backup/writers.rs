@@ -94,7 +94,9 @@ impl Writers {
 
     /// Writes a record, either immediately or as part of a later batch.
     async fn write(&mut self, record: Record) -> Result<()> {
-        self.counts.written += 1;
+        // The new cluster's clock decides whether the value has expired, so it is sent in any case.
+        let is_gone = matches!(self.conflict, Conflict::Refuse { .. }) && record.has_expired();
+        self.counts.written += u64::from(!is_gone);
         // Each key is in the transaction twice: it is compared and written.
         let bytes = 2 * record.key.len() + record.value.len();
         // Transactions do not support an absolute expiry.

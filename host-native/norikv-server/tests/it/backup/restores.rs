@@ -41,6 +41,26 @@ fn tokens_come_back_on_request() {
 }
 
 #[test]
+fn a_value_that_has_expired_since_the_backup_is_not_counted() {
+    let old = Closed::start(&[]);
+    old.ok("put stays v");
+    // A slow machine may lose the race against the expiry, and tries again with more time.
+    let mut ttls = (1..8).map(|nth| 1 << nth);
+    let has_both = ttls.any(|seconds| {
+        old.ok(&format!("put ends v --ttl {seconds}s"));
+        old.json("backup create b --full")[0]["keys"] == 2
+    });
+    assert!(has_both);
+    let new = Closed::start(&["--after-backup", old.path("b").to_str().unwrap()]);
+    crate::wait_for("the expiry", || {
+        (old.ok("scan --count").trim() == "1").then_some(())
+    });
+    symlink(old.path("b"), new.path("b")).unwrap();
+    assert_eq!(new.json("backup restore b")[0]["written"], 1);
+    assert_eq!(new.ok("scan --count").trim(), "1");
+}
+
+#[test]
 fn a_prefix_comes_back_and_overwrites_only_on_request() {
     let cluster = Closed::start(&[]);
     cluster.ok("token create shop --scope write --prefix k --out shop.token");
