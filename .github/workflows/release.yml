@@ -16,8 +16,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # Each alone, so that neither gets the other's features.
-      - run: cargo build --release --locked -p norikv-server
       - run: cargo build --release --locked -p norikv-edge
+      - run: cp "$(host-native/norikv-bench/optimize.sh)" target/release/norikv
       - run: tar -czf "norikv-$GITHUB_REF_NAME-linux-$(uname -m).tar.gz" LICENSE -C target/release norikv norikv-edge
       - uses: actions/upload-artifact@v4
         with:

@@ -13,7 +13,7 @@ profdata=$(rustc --print target-libdir)/../bin/llvm-profdata
 norikv=${CARGO_TARGET_DIR:-$PWD/target}/$host/production/norikv
 
 # With `--target`, the flags do not reach build scripts and macros.
-build() { RUSTFLAGS="${RUSTFLAGS:-} $1" cargo build --profile production --target "$host" --bin norikv; }
+build() { RUSTFLAGS="${RUSTFLAGS:-} $1" cargo build --locked --profile production --target "$host" -p norikv-server; }
 
 # Sends requests for the URL patterns of curl over 64 connections.
 requests() { curl --no-progress-meter --fail --noproxy '*' --parallel --parallel-immediate --parallel-max 64 "$@" >/dev/null; }
