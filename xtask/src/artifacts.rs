@@ -51,30 +51,27 @@ impl Part {
         }
     }
 
-    /// Builds the part's binaries and examples, and links them into [`programs`].
+    /// Builds the part's binaries and examples, and links them into [`programs`]. It builds the tests
+    /// too: without them cargo would build the macros in another way, and so everything a second time.
     pub(crate) fn build_programs(self, shell: &Shell) -> Result<()> {
-        self.build(shell, &[]).map(drop)
-    }
-
-    /// Like [`build_programs`](Self::build_programs), and builds the tests too.
-    pub(crate) fn build_tests(self, shell: &Shell) -> Result<Vec<TestBinary>> {
-        self.build(shell, &["--tests"])
+        self.build_tests(shell).map(drop)
     }
 
     /// Builds the tests at the lowest priority and without output, so that other tests can run
     /// meanwhile. [`build_tests`](Self::build_tests) reports the errors.
     pub(crate) fn prebuild(self, shell: &Shell) -> Result<()> {
         let selection = self.selection();
-        let build = cmd!(shell, "nice -n 19 cargo {BUILD...} --tests {selection...}");
+        let build = cmd!(shell, "nice -n 19 cargo {BUILD...} {selection...}");
         Ok(build.quiet().ignore_stderr().ignore_status().run()?)
     }
 
-    fn build(self, shell: &Shell, targets: &[&str]) -> Result<Vec<TestBinary>> {
+    /// Like [`build_programs`](Self::build_programs), and returns the binaries of the tests.
+    pub(crate) fn build_tests(self, shell: &Shell) -> Result<Vec<TestBinary>> {
         let workspace = workspace(shell)?;
         let selection = self.selection();
         let messages = cmd!(
             shell,
-            "cargo {BUILD...} {targets...} {selection...} --message-format json-render-diagnostics"
+            "cargo {BUILD...} {selection...} --message-format json-render-diagnostics"
         );
         let messages = messages.read()?;
         let mut tests = Vec::new();
@@ -132,8 +129,8 @@ pub(crate) fn norikv(shell: &Shell) -> Result<PathBuf> {
 
 /// The name of [`programs`] in the target directory.
 pub(crate) const PROGRAMS: &str = "tested";
-/// The examples enable the features of the dev-dependencies, as the tests do.
-const BUILD: [&str; 4] = ["build", "--profile=test", "--bins", "--examples"];
+/// What `cargo test` builds.
+const BUILD: [&str; 5] = ["build", "--profile=test", "--bins", "--examples", "--tests"];
 
 #[test]
 fn the_default_build_has_no_mutants() {
