@@ -23,6 +23,7 @@ mod health;
 mod host_port;
 pub mod idempotency;
 pub mod items;
+mod leaders;
 mod map;
 pub mod path;
 mod range;
@@ -52,6 +53,7 @@ pub use get_many::{GetManyBody, ValuesBody};
 pub use hashed_token::HashedTokenBody;
 pub use health::{HealthBody, MayStopBody};
 pub use host_port::{HostPort, HostPortError};
+pub use leaders::LeadersBody;
 pub use map::{GroupPlanBody, InviteBody, MapBody, MapChangeBody, MapMemberBody, MapStatusBody};
 pub use range::{KeyCountBody, KeyRange, RangeDeletedBody};
 pub use status::{

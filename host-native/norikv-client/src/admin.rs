@@ -4,8 +4,8 @@ mod token_recovery;
 
 use hyper::Method;
 use norikv_api::{
-    ChangeReplicasBody, CompactionBody, HealthBody, MapBody, MapChangeBody, RecoverBody,
-    ReplicasBody, TransferBody,
+    ChangeReplicasBody, CompactionBody, HealthBody, LeadersBody, MapBody, MapChangeBody,
+    RecoverBody, ReplicasBody, TransferBody,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -38,6 +38,23 @@ impl Client {
     /// expires automatically.
     pub async fn change_map(&self, change: MapChangeBody) -> Result<MapBody, Error> {
         self.admin(Method::POST, "/admin/map", Some(&change)).await
+    }
+
+    /// Where the groups' leaders should be.
+    ///
+    /// # Errors
+    /// See [`Error`]; `not_found` at a node that runs b7826298 or an older release.
+    pub async fn leaders(&self) -> Result<LeadersBody, Error> {
+        self.admin(Method::GET, "/admin/leaders", None::<&()>).await
+    }
+
+    /// Changes where the groups' leaders should be. They move afterwards.
+    ///
+    /// # Errors
+    /// See [`Error`]; `invalid` if no active member can follow the preference.
+    pub async fn set_leaders(&self, leaders: &LeadersBody) -> Result<LeadersBody, Error> {
+        self.admin(Method::POST, "/admin/leaders", Some(leaders))
+            .await
     }
 
     /// Adds the nodes in `add` as voters of `group` and removes the replicas on the nodes in

@@ -95,7 +95,7 @@ impl Caller {
         let (id, name, scope) = (token.id, &token.name, call.scope());
         let forbidden = |why| Err(Failure::refused(ErrorKind::Forbidden, why));
         let narrow = token.narrow_scope();
-        if narrow.is_some() && matches!(call, Call::Map) {
+        if narrow.is_some() && matches!(call, Call::Map | Call::Leaders) {
             return Ok(());
         }
         if token.scope < scope || narrow.is_some() {

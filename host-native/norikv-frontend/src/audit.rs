@@ -55,6 +55,7 @@ impl Change {
     ) -> Option<Box<Self>> {
         let what = match call {
             Call::ChangeMap(change) => describe_change(change),
+            Call::SetLeaders(leaders) => format!("set leaders {leaders}"),
             Call::Admin(admin) => describe_admin(admin),
             _ => return None,
         };

@@ -8,7 +8,8 @@ use axum::extract::{Path, Request};
 use axum::http::{Response, StatusCode};
 use http_body_util::{BodyExt, Limited};
 use norikv_api::{
-    ChangeReplicasBody, CompactionBody, MapBody, MapChangeBody, RecoverBody, TransferBody,
+    ChangeReplicasBody, CompactionBody, LeadersBody, MapBody, MapChangeBody, RecoverBody,
+    TransferBody,
 };
 use norikv_frontend::{Guarded, Service};
 use norikv_protocol::{Admin, Answer, Call};
@@ -84,6 +85,27 @@ pub(crate) async fn change_map<S: Service>(
     }
 }
 
+/// `GET /admin/leaders`.
+pub(crate) async fn leaders<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
+    match Query::parse(request.uri().query(), &["timeout_ms"]) {
+        Ok(query) => answer_leaders(&service, Call::Leaders, query.timeout()).await,
+        Err(why) => reply::refused(ErrorKind::Invalid, why),
+    }
+}
+
+/// `POST /admin/leaders`.
+pub(crate) async fn set_leaders<S: Service>(
+    service: Guarded<S>,
+    request: Request,
+) -> Response<Body> {
+    match body::<LeadersBody>(request).await {
+        Ok((body, timeout)) => {
+            answer_leaders(&service, Call::SetLeaders(body.into()), timeout).await
+        }
+        Err(why) => reply::refused(ErrorKind::Invalid, why),
+    }
+}
+
 /// `POST /admin/compaction` starts a compaction of this node, and `GET` shows its progress.
 pub(crate) async fn compaction<S: Service>(
     service: Guarded<S>,
@@ -115,6 +137,13 @@ async fn answer_map<S: Service>(service: &S, call: Call, timeout: Duration) -> R
             let awaited = status.map_or_else(Vec::new, |status| status.awaited);
             reply::json(StatusCode::OK, &MapBody::of(&map, &awaited))
         }
+        other => reply::of_result(other),
+    }
+}
+
+async fn answer_leaders<S: Service>(service: &S, call: Call, timeout: Duration) -> Response<Body> {
+    match service.call(call, timeout).await {
+        Ok(Answer::Leaders(leaders)) => reply::json(StatusCode::OK, &LeadersBody::from(leaders)),
         other => reply::of_result(other),
     }
 }

@@ -48,6 +48,10 @@ impl Api for Http {
                 get(admin::map::<S>).post(admin::change_map::<S>),
             )
             .route(
+                "/admin/leaders",
+                get(admin::leaders::<S>).post(admin::set_leaders::<S>),
+            )
+            .route(
                 "/admin/compaction",
                 get(admin::compaction::<S>).post(admin::compaction::<S>),
             )

@@ -92,6 +92,8 @@ async fn every_route_requires_its_scope() {
         ("POST", "/batch", batch, Some(1)),
         ("GET", "/admin/map", "", Some(2)),
         ("POST", "/admin/map", change, Some(2)),
+        ("GET", "/admin/leaders", "", Some(2)),
+        ("POST", "/admin/leaders", leader, Some(2)),
         ("POST", "/admin/groups/1/leader", leader, Some(2)),
     ] {
         for shown in [None, Some(0), Some(1), Some(2)] {

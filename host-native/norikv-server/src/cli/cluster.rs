@@ -104,6 +104,21 @@ pub(crate) enum Setting {
         /// The rule.
         mode: AccessArg,
     },
+    /// Keep the groups' leaders in a zone or on a node, while it is healthy.
+    Leaders(LeadersArgs),
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub(crate) struct LeadersArgs {
+    /// The zone whose nodes share the groups.
+    pub(crate) zone: Option<String>,
+    /// The node that leads every group that it holds.
+    #[arg(long, value_parser = number(1..=u64::MAX))]
+    pub(crate) node: Option<u64>,
+    /// Let every node lead its share, as in a new cluster.
+    #[arg(long)]
+    spread: bool,
 }
 
 /// The options of `start --join` besides the invitation.

@@ -4,6 +4,7 @@
 
 mod change;
 pub(super) mod invite;
+mod leaders;
 mod may_stop;
 mod recover;
 
@@ -58,6 +59,7 @@ pub(super) async fn run(
         Cluster::Invite(args) => return invite::run(client, &args, &target.data_dir).await,
         Cluster::Recover(args) => return recover::run(client, &args, output).await,
         Cluster::MayStop(args) => return may_stop::run(client, &args, output).await,
+        Cluster::Set(Setting::Leaders(args)) => return leaders::set(client, args, output).await,
         Cluster::Drain(member) => MapChangeBody::Drain(member.node),
         Cluster::Restore(member) => MapChangeBody::Restore(member.node),
         Cluster::Remove(member) => MapChangeBody::Remove(member.node),
@@ -126,6 +128,9 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
             let maps = survey.views.iter().filter_map(|view| view.map.as_ref());
             if let Some(version) = maps.map(|map| map.version).max() {
                 output::line(version_line(version))?;
+            }
+            if let Some(line) = leaders::status_line(client, map.as_ref()).await {
+                output::line(line)?;
             }
             if let Some(progress) = moves::progress(&survey) {
                 output::line(progress)?;

@@ -158,6 +158,61 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
     founding::wait_for_stderr(&left, &["node 4 was removed from the cluster"]);
 }
 
+#[test]
+fn leaders_gather_in_the_zone_or_on_the_node_that_is_named() {
+    let cluster = Cluster::start();
+    let machines = tempfile::tempdir().unwrap();
+    let invitation = machines.path().join("invitation");
+    wait_for("a map", || {
+        let invited = cluster.run(&["cluster", "invite", "--out", invitation.to_str().unwrap()]);
+        invited.status.success().then_some(())
+    });
+    let fourth = address(114);
+    let _joined = join(&machines.path().join("fourth"), &invitation, &fourth);
+    wait_for("6 replicas on the new node", || {
+        (settled(&cluster, &fourth)? == 6).then_some(())
+    });
+
+    let set = |args: &[&str]| cluster.run(&[&["cluster", "set", "leaders"], args].concat());
+    for (args, why) in [
+        (
+            &["north"][..],
+            r#"name one of the zones ["south"], or a node"#,
+        ),
+        (&["--node", "9"], "node 9 is not a member"),
+        (&["south", "--spread"], "cannot be used with"),
+        (&[], "required"),
+    ] {
+        let refused = set(args);
+        assert!(
+            !refused.status.success() && output_text(&refused).contains(why),
+            "{refused:?}"
+        );
+    }
+    for (args, (row, led), line) in [
+        (
+            &["south"][..],
+            (3, 6),
+            Some(r#"leaders should be in zone "south""#),
+        ),
+        (
+            &["--node", "1"],
+            (0, 6),
+            Some("leaders should be on node 1"),
+        ),
+        (&["--spread"], (0, 2), None),
+    ] {
+        let done = set(args);
+        assert!(done.status.success(), "{done:?}");
+        wait_for("the leaders to move", || {
+            let rows = status(&cluster);
+            (rows.get(row)?["groups_led"].as_array()?.len() == led).then_some(())
+        });
+        let shown = output_text(&cluster.run(&["cluster", "status"]));
+        assert_eq!(shown.lines().find(|it| it.starts_with("leaders")), line);
+    }
+}
+
 fn wait_until_removed(node: &Node) {
     let removed = "node 4 was removed from the cluster";
     wait_for("a node that knows that it was removed", || {
