@@ -156,6 +156,7 @@ fn comparison_measures_both_builds_in_every_round_and_leaves_nothing_behind() {
     let mut command = Command::new(HARNESS);
     command.arg("compare").args([binary(), binary()]);
     command.args("--json --rounds 2 --seconds 0.05 --clients 16 --groups 2 --keys 1000".split(' '));
+    command.args("--groups-after 4 --at leader".split(' '));
     let (succeeded, json, errors) = run(command.arg("--dir").arg(scratch.join("data")));
     assert!(succeeded, "{errors}");
     assert_nothing_is_left(&scratch);
@@ -165,6 +166,7 @@ fn comparison_measures_both_builds_in_every_round_and_leaves_nothing_behind() {
     let workloads: Vec<_> = rows.iter().map(|row| &row["workload"]).collect();
     let expected = [
         "cluster get",
+        "cluster scan of 10",
         "cluster put",
         "embedded put",
         "embedded get",

@@ -37,6 +37,7 @@ use args::{Plan, Workload};
 use load::{Cell, Load};
 use report::Report;
 use syncs::SyncCounter;
+pub(crate) use systems::Asked;
 use systems::norikv::Norikv;
 use systems::{Program, Running, System};
 use transfers::Accounts;
@@ -125,7 +126,7 @@ async fn load_turn(
     report: &mut Report,
 ) -> Result<()> {
     let folder = Scratch::make(Some(scratch))?;
-    let mut running = system.start(folder.path(), plan.groups).await?;
+    let mut running = system.start(folder.path(), plan.groups, plan.at).await?;
     if let Running::Norikv(_, cluster) = &mut running
         && report.groups_led.is_empty()
     {

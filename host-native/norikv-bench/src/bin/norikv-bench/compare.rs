@@ -16,7 +16,7 @@ use norikv_bench::{Machine, Scratch, short};
 use serde::Serialize;
 
 use self::estimate::Estimate;
-use crate::cluster::{self, lockstep};
+use crate::cluster::{self, Asked, lockstep};
 
 /// The options of `compare`.
 #[derive(Debug, Args)]
@@ -40,6 +40,12 @@ pub(crate) struct CompareArgs {
     /// Raft groups of each cluster [default: as `norikv init` chooses].
     #[arg(long)]
     groups: Option<u32>,
+    /// Raft groups of the cluster that is compared, if they differ from --groups.
+    #[arg(long, value_name = "GROUPS")]
+    groups_after: Option<u32>,
+    /// The nodes at which the clients ask.
+    #[arg(long, default_value = "any")]
+    at: Asked,
     /// Keys in each embedded store.
     #[arg(long, default_value_t = 300_000, value_parser = value_parser!(u64).range(1_000..))]
     keys: u64,
@@ -54,7 +60,7 @@ pub(crate) struct CompareArgs {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Subject {
-    /// Puts and linearizable gets over HTTP, on three nodes.
+    /// Puts, linearizable gets and scans over HTTP, on three nodes.
     Cluster,
     /// Random puts, gets, scans and overwrites of the storage engine.
     Embedded,
@@ -96,6 +102,10 @@ impl CompareArgs {
     }
 
     async fn rounds(&self, builds: [&Path; 2], scratch: &Path) -> Result<Vec<Row>> {
+        let builds = [
+            (builds[0], self.groups),
+            (builds[1], self.groups_after.or(self.groups)),
+        ];
         let mut measured: Vec<(&str, Vec<[f64; 2]>)> = Vec::new();
         for round in 0..self.rounds {
             cluster::progress("round", &format!("{} of {}", round + 1, self.rounds));
@@ -115,14 +125,14 @@ impl CompareArgs {
         Ok(measured.into_iter().map(row).collect())
     }
 
-    async fn round(&self, builds: [&Path; 2], scratch: &Path) -> Result<Vec<Pair>> {
+    async fn round(&self, builds: [(&Path, Option<u32>); 2], scratch: &Path) -> Result<Vec<Pair>> {
         let mut pairs = Vec::new();
         if self.only != Some(Subject::Embedded) {
             let time = Duration::from_secs_f64(self.seconds);
-            pairs
-                .extend(lockstep::measure(builds, scratch, self.groups, self.clients, time).await?);
+            pairs.extend(lockstep::measure(builds, scratch, self.at, self.clients, time).await?);
         }
         if self.only != Some(Subject::Cluster) {
+            let builds = builds.map(|(path, _groups)| path);
             pairs.extend(embedded::measure(builds, scratch, self.keys, self.seconds).await?);
         }
         Ok(pairs)

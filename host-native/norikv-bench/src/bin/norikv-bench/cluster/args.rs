@@ -9,7 +9,7 @@ use clap::{Args, ValueEnum, value_parser};
 use norikv_bench::Times;
 use serde::Serialize;
 
-use super::systems::{Kind, Program, System};
+use super::systems::{Asked, Kind, Program, System};
 
 /// The options of `cluster`.
 #[derive(Debug, Args)]
@@ -45,6 +45,9 @@ pub(crate) struct ClusterArgs {
     /// Number of NoriKV Raft groups, except in `idle` [default: as `norikv init` chooses].
     #[arg(long)]
     groups: Option<u32>,
+    /// The nodes of NoriKV and etcd at which the clients ask.
+    #[arg(long, default_value = "any")]
+    at: Asked,
     /// Do not count syncs, which saves a sixth of the time.
     #[arg(long)]
     no_syncs: bool,
@@ -111,6 +114,7 @@ pub(super) struct Plan {
     pub(super) keys: u64,
     pub(super) kills: u32,
     pub(super) groups: Option<u32>,
+    pub(super) at: Asked,
     pub(super) counts_syncs: bool,
     /// Notes on skipped measurements, with the reasons.
     pub(super) notes: Vec<String>,
@@ -192,6 +196,7 @@ impl ClusterArgs {
             keys: self.keys.unwrap_or(keys),
             kills: self.kills.unwrap_or(kills),
             groups: self.groups,
+            at: self.at,
             notes: Vec::new(),
         };
         let harness = env::current_exe().context("looking for this program")?;

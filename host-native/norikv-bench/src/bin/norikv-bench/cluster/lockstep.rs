@@ -4,6 +4,7 @@
 //! to itself, the faster cluster would get more calls and batch them differently.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
@@ -13,8 +14,9 @@ use tokio::time::timeout;
 
 use super::args::Workload;
 use super::load::{RESPONSE_TIMEOUT, get, put};
+use super::scans::SortedKeys;
 use super::systems::norikv::Norikv;
-use super::systems::{Kind, Running};
+use super::systems::{Asked, Kind, Running};
 use super::usage::{Sample, total};
 use super::wire::Connection;
 use crate::compare::Pair;
@@ -25,20 +27,22 @@ struct Client {
     /// The next key that it puts, and the distance to the one after.
     next_key: (u64, u64),
     stored_keys: Choice,
+    sorted_keys: Arc<SortedKeys>,
 }
 
-/// Starts a cluster of each build, and measures gets and then puts for `time` each.
+/// Starts a cluster of each build with its number of groups, and measures each workload for `time`.
 pub(crate) async fn measure(
-    builds: [&Path; 2],
+    builds: [(&Path, Option<u32>); 2],
     scratch: &Path,
-    groups: Option<u32>,
+    at: Asked,
     clients: u16,
     time: Duration,
-) -> Result<[Pair; 2]> {
+) -> Result<Vec<Pair>> {
     let folders = [Scratch::make(Some(scratch))?, Scratch::make(Some(scratch))?];
     let mut clusters = Vec::new();
-    for (build, folder) in builds.into_iter().zip(&folders) {
-        let cluster = Norikv::start(build, folder.path(), groups, false).await?;
+    for ((build, groups), folder) in builds.into_iter().zip(&folders) {
+        let mut cluster = Norikv::start(build, folder.path(), groups, false).await?;
+        cluster.ask_at(at).await?;
         clusters.push(Running::Norikv(Kind::Http, Box::new(cluster)));
     }
     let processes = [0, 1].map(|nth| clusters[nth].processes().ids());
@@ -55,30 +59,36 @@ async fn load(
     processes: &[Vec<u32>; 2],
     count: u16,
     time: Duration,
-) -> Result<[Pair; 2]> {
+) -> Result<Vec<Pair>> {
     let first = clusters[0].connect(count.into()).await?;
     let both = first
         .into_iter()
         .zip(clusters[1].connect(count.into()).await?);
+    let sorted_keys = Arc::new(SortedKeys::new(STORED_KEYS));
     let mut clients: Vec<Client> = (0..)
         .zip(both)
         .map(|(nth, (first, second))| Client {
             connections: [first, second],
             next_key: (nth, count.into()),
             stored_keys: Choice::uniform(STORED_KEYS, nth),
+            sorted_keys: Arc::clone(&sorted_keys),
         })
         .collect();
+    // The scans expect exactly these keys, so a client that has none of them puts nothing.
+    let mut idle = clients.split_off(clients.len().min(STORED_KEYS.try_into()?));
     run(&mut clients, Workload::Put, |client| {
         client.next_key.0 >= STORED_KEYS
     })
     .await?;
-    let mut pairs = [("cluster get", [0.0; 2]), ("cluster put", [0.0; 2])];
-    for (workload, (_, cpu_us)) in [Workload::Get, Workload::Put].into_iter().zip(&mut pairs) {
+    clients.append(&mut idle);
+    let mut pairs = Vec::new();
+    for (name, workload) in WORKLOADS {
         run(&mut clients, workload, after(time / 5)).await?;
         let before = sample(processes).await?;
         let calls = run(&mut clients, workload, after(time)).await?;
         let now = sample(processes).await?;
-        *cpu_us = [0, 1].map(|nth| total(&now[nth].since(&before[nth], calls as f64)).cpu_us);
+        let cpu_us = [0, 1].map(|nth| total(&now[nth].since(&before[nth], calls as f64)).cpu_us);
+        pairs.push((name, cpu_us));
     }
     Ok(pairs)
 }
@@ -120,6 +130,9 @@ impl Client {
         let outcomes = if workload == Workload::Get {
             let key = self.stored_keys.draw();
             tokio::try_join!(get(first, key), get(second, key))?
+        } else if workload == Workload::Scan {
+            let (keys, key) = (&self.sorted_keys, self.stored_keys.draw());
+            tokio::try_join!(keys.scan_after(first, key), keys.scan_after(second, key))?
         } else {
             let (key, step) = self.next_key;
             self.next_key.0 += step;
@@ -139,5 +152,11 @@ async fn sample([first, second]: &[Vec<u32>; 2]) -> Result<[Sample; 2]> {
     Ok([Sample::take(first).await?, Sample::take(second).await?])
 }
 
-/// The keys that are stored first, and that the gets read.
+/// The puts come last, since they add keys.
+const WORKLOADS: [(&str, Workload); 3] = [
+    ("cluster get", Workload::Get),
+    ("cluster scan of 10", Workload::Scan),
+    ("cluster put", Workload::Put),
+];
+/// The keys that are stored first, and that the gets and the scans read.
 const STORED_KEYS: u64 = 2_000;

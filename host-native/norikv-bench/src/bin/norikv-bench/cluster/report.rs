@@ -13,7 +13,7 @@ use super::args::{Plan, Workload};
 use super::idle::Idle;
 use super::load::Cell;
 use super::ratios::{Ratio, ratios};
-use super::systems::Kind;
+use super::systems::{Asked, Kind};
 
 /// The settings and the figures of a run.
 #[derive(Debug, Serialize)]
@@ -26,6 +26,7 @@ pub(super) struct Report {
     pub(super) clients: Vec<u16>,
     /// Keys that the gets read.
     pub(super) keys: u64,
+    pub(super) at: Asked,
     /// Groups that each node of the first NoriKV cluster led.
     pub(super) groups_led: Vec<u32>,
     /// The versions that etcd and Redis report.
@@ -87,6 +88,7 @@ impl Report {
             rounds: plan.rounds,
             clients: plan.clients.clone(),
             keys: plan.keys,
+            at: plan.at,
             groups_led: Vec::new(),
             peers: peers.collect(),
             systems: plan.systems.iter().map(|system| system.name()).collect(),

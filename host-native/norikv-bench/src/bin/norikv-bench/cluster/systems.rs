@@ -26,15 +26,15 @@ use norikv::Norikv;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Kind {
-    /// NoriKV over HTTP/1.1: one connection per client, spread over the nodes.
+    /// NoriKV over HTTP/1.1: one connection per client.
     Http,
-    /// NoriKV over gRPC: one bidirectional stream to each node.
+    /// NoriKV over gRPC: one bidirectional stream to each node that is asked.
     Grpc,
     /// NoriKV through one `norikv_client::Client`.
     Client,
     /// Like http, but with TLS and a token.
     Tls,
-    /// etcd over gRPC: one connection to its leader.
+    /// etcd over gRPC: one connection to each member that is asked.
     Etcd,
     /// Like etcd, but with one connection per client; runs only if named.
     EtcdUnshared,
@@ -45,6 +45,16 @@ pub(super) enum Kind {
     Limit,
     /// Like limit, but with all clients on one connection.
     LimitShared,
+}
+
+/// The nodes at which the clients ask. Redis and the limit are always asked at their leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Asked {
+    /// The clients are spread over all three nodes.
+    Any,
+    /// All clients ask the leader. One node of NoriKV then leads every group.
+    Leader,
 }
 
 /// A named program: a build of NoriKV, or a system that it is compared with.
@@ -64,8 +74,8 @@ pub(super) struct System {
 /// A running cluster.
 pub(super) enum Running {
     Norikv(Kind, Box<Norikv>),
-    /// Another system, whose clients all connect to one node.
-    Peer(Kind, Processes, SocketAddr),
+    /// Another system, and the nodes that are asked, with the leader first.
+    Peer(Kind, Processes, Vec<SocketAddr>),
 }
 
 impl Kind {
@@ -113,18 +123,28 @@ impl System {
 
     /// Starts three processes in the empty `folder` and waits until they serve. NoriKV gets `groups`
     /// groups, or its default.
-    pub(super) async fn start(&self, folder: &Path, groups: Option<u32>) -> Result<Running> {
+    pub(super) async fn start(
+        &self,
+        folder: &Path,
+        groups: Option<u32>,
+        at: Asked,
+    ) -> Result<Running> {
         let (kind, path) = (self.kind, &self.program.path);
-        let (processes, endpoint) = match kind {
+        let alone = |(processes, leader)| (processes, vec![leader]);
+        let (processes, mut asked) = match kind {
             Kind::Etcd | Kind::EtcdUnshared => etcd::start(path, folder).await?,
-            Kind::Redis => redis::start(path, folder).await?,
-            Kind::Limit | Kind::LimitShared => limit::start(path, folder).await?,
+            Kind::Redis => alone(redis::start(path, folder).await?),
+            Kind::Limit | Kind::LimitShared => alone(limit::start(path, folder).await?),
             Kind::Http | Kind::Grpc | Kind::Client | Kind::Tls => {
-                let cluster = Norikv::start(path, folder, groups, kind == Kind::Tls).await?;
+                let mut cluster = Norikv::start(path, folder, groups, kind == Kind::Tls).await?;
+                cluster.ask_at(at).await?;
                 return Ok(Running::Norikv(kind, Box::new(cluster)));
             }
         };
-        Ok(Running::Peer(kind, processes, endpoint))
+        if at == Asked::Leader {
+            asked.truncate(1);
+        }
+        Ok(Running::Peer(kind, processes, asked))
     }
 }
 
@@ -142,8 +162,8 @@ impl Running {
         match self {
             Self::Norikv(Kind::Grpc, cluster) => {
                 let mut streams = Vec::new();
-                for node in cluster.nodes {
-                    streams.push(Stream::connect(node).await?);
+                for node in &cluster.asked {
+                    streams.push(Stream::connect(*node).await?);
                 }
                 let streams = streams.into_iter().cycle().take(count);
                 connections.extend(streams.map(Connection::Stream));
@@ -153,33 +173,36 @@ impl Running {
                 connections.resize_with(count, || Connection::Client(client.clone()));
             }
             Self::Norikv(_, cluster) => {
-                for node in cluster.nodes.into_iter().cycle().take(count) {
-                    let http = Http::connect(node, cluster.credentials.as_ref()).await?;
+                for node in cluster.asked.iter().cycle().take(count) {
+                    let http = Http::connect(*node, cluster.credentials.as_ref()).await?;
                     connections.push(Connection::Http(http));
                 }
             }
-            Self::Peer(Kind::Etcd, _, leader) => {
-                let etcd = Box::new(Etcd::connect(*leader).await?);
-                connections.resize_with(count, || Connection::Etcd(etcd.clone()));
+            Self::Peer(Kind::Etcd, _, asked) => {
+                let mut shared = Vec::new();
+                for member in asked {
+                    shared.push(Box::new(Etcd::connect(*member).await?));
+                }
+                connections.extend(shared.into_iter().cycle().take(count).map(Connection::Etcd));
             }
-            Self::Peer(Kind::EtcdUnshared, _, leader) => {
-                for _ in 0..count {
-                    let etcd = Box::new(Etcd::connect(*leader).await?);
+            Self::Peer(Kind::EtcdUnshared, _, asked) => {
+                for member in asked.iter().cycle().take(count) {
+                    let etcd = Box::new(Etcd::connect(*member).await?);
                     connections.push(Connection::Etcd(etcd));
                 }
             }
-            Self::Peer(Kind::Redis, _, primary) => {
+            Self::Peer(Kind::Redis, _, asked) => {
                 for _ in 0..count {
-                    connections.push(Connection::Redis(Redis::connect(*primary).await?));
+                    connections.push(Connection::Redis(Redis::connect(asked[0]).await?));
                 }
             }
-            Self::Peer(Kind::LimitShared, _, leader) => {
-                let shared = Shared::connect(*leader).await?;
+            Self::Peer(Kind::LimitShared, _, asked) => {
+                let shared = Shared::connect(asked[0]).await?;
                 connections.resize_with(count, || Connection::SharedLimit(shared.clone()));
             }
-            Self::Peer(_, _, leader) => {
+            Self::Peer(_, _, asked) => {
                 for _ in 0..count {
-                    connections.push(Connection::Limit(Dedicated::connect(*leader).await?));
+                    connections.push(Connection::Limit(Dedicated::connect(asked[0]).await?));
                 }
             }
         }

@@ -9,6 +9,7 @@ use super::idle::{self, Idle};
 use super::load::Cell;
 use super::ratios::ratios;
 use super::report::{Build, Report, Row};
+use super::systems::Asked;
 use super::usage::{ByThread, total};
 
 /// Formats all non-empty tables. `with_threads` adds a breakdown by thread.
@@ -32,6 +33,11 @@ pub(super) fn markdown(report: &Report, with_threads: bool) -> String {
         add(format!("{operation}: p50 / p99 ms"), latency);
         let title = format!("{operation}: processor µs of all nodes (of the load generator)");
         add(title, processor_time);
+        if report.at == Asked::Any {
+            let title =
+                format!("{operation}: µs of one node's own thread (the rate that fills it)");
+            add(title, node_thread);
+        }
         add(
             format!("{operation}: context switches (voluntary)"),
             switches,
@@ -69,9 +75,13 @@ fn head(report: &Report) -> String {
         versions[0].push_str(&format!(" with {groups} groups"));
     }
     versions.extend_from_slice(&report.peers);
+    let asked = match report.at {
+        Asked::Any => "any node",
+        Asked::Leader => "their leader",
+    };
     let mut text = format!(
         "{}. {machine}, {}, load {:.1} before the run.\n\
-         Three processes a system and the load generator share the machine. \
+         Three processes a system and the load generator share the machine. NoriKV and etcd are asked at {asked}.\n\
          Keys of {KEY_BYTES} B, values of {VALUE_BYTES} B. Reads are linearizable, among {} keys.\n\
          Rounds: {}, of which the tables show medians. Each figure takes {} s after {} s of warm-up.\n",
         versions.join(", "),
@@ -102,6 +112,16 @@ fn processor_time(row: &Row) -> Option<String> {
     let nodes = median(row, |cell| cell.used().cpu_us)?;
     let generator = median(row, |cell| cell.generator_cpu_us)?;
     Some(format!("{nodes} ({generator})"))
+}
+
+/// The nodes share the load equally, so each has a third of the time of these threads.
+fn node_thread(row: &Row) -> Option<String> {
+    let threads = row
+        .rounds
+        .iter()
+        .filter_map(|cell| cell.by_thread.get(NODE_THREAD));
+    let us = Spread::of(threads.map(|used| used.cpu_us / 3.0))?.median;
+    Some(format!("{} ({})", short(us), short(1e6 / us)))
 }
 
 fn switches(row: &Row) -> Option<String> {
@@ -262,3 +282,6 @@ fn table(
     let rule = "--:|".repeat(columns.len());
     format!("| {title} | {} |\n|---|{rule}\n{body}", columns.join(" | "))
 }
+
+/// The thread that runs a node's Rafts.
+const NODE_THREAD: &str = "norikv-node";

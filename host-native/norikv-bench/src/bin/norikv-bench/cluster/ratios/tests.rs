@@ -3,6 +3,7 @@ use std::path::Path;
 use norikv_bench::{Latencies, Machine};
 
 use super::ratios;
+use crate::cluster::Asked;
 use crate::cluster::args::Workload;
 use crate::cluster::load::Cell;
 use crate::cluster::report::Report;
@@ -19,6 +20,7 @@ fn report(rows: &[(&str, u16, &[u64])]) -> Report {
         rounds: 3,
         clients: vec![1, 256],
         keys: 1,
+        at: Asked::Any,
         groups_led: Vec::new(),
         peers: Vec::new(),
         systems: rows.iter().map(|row| row.0.to_owned()).collect(),

@@ -9,8 +9,8 @@ use anyhow::{Context, Result};
 use crate::cluster::processes::{Processes, comma_separated, free_addresses};
 use crate::cluster::wire::etcd::Etcd;
 
-/// Starts the members and returns the leader's address.
-pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, SocketAddr)> {
+/// Starts the members and returns their addresses, with the leader's first.
+pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, Vec<SocketAddr>)> {
     let clients = free_addresses()?;
     let mut peers = free_addresses()?;
     while peers.iter().any(|peer| clients.contains(peer)) {
@@ -34,7 +34,9 @@ pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, S
         processes.start(command, folder)?;
     }
     let leader = processes.until(|| leader(clients)).await?;
-    Ok((processes, leader))
+    let mut members = clients.to_vec();
+    members.sort_by_key(|member| *member != leader);
+    Ok((processes, members))
 }
 
 /// Returns the leader. Fails unless every member responds.

@@ -6,8 +6,10 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use norikv_api::LeadersBody;
 use norikv_client::{BearerToken, Client, Config, Security};
 
+use super::Asked;
 use crate::cluster::processes::{Processes, comma_separated, free_addresses};
 use crate::cluster::wire::http::Credentials;
 
@@ -15,6 +17,8 @@ use crate::cluster::wire::http::Credentials;
 pub(crate) struct Norikv {
     pub(crate) processes: Processes,
     pub(crate) nodes: [SocketAddr; 3],
+    /// The nodes at which the clients ask.
+    pub(crate) asked: Vec<SocketAddr>,
     /// `None` if the cluster requires no authentication.
     pub(crate) credentials: Option<Credentials>,
     security: Security,
@@ -34,6 +38,7 @@ impl Norikv {
         let mut cluster = Self {
             processes: Processes::default(),
             nodes,
+            asked: nodes.to_vec(),
             credentials: None,
             security: Security::default(),
         };
@@ -57,6 +62,28 @@ impl Norikv {
         }
         cluster.groups_led().await?;
         Ok(cluster)
+    }
+
+    /// For [`Asked::Leader`], has the first node lead every group, and the clients ask only there.
+    pub(crate) async fn ask_at(&mut self, at: Asked) -> Result<()> {
+        if at == Asked::Any {
+            return Ok(());
+        }
+        let client = self.client();
+        let gather = || async {
+            // Repeated, since a new cluster serves before it has a map.
+            client.set_leaders(&LeadersBody::Node(1)).await?;
+            let [_, second, third] = agreed_leaders(&client).await?;
+            ensure!(
+                second.is_empty() && third.is_empty(),
+                "other nodes still lead"
+            );
+            Ok(())
+        };
+        let gathered = self.processes.until(gather).await;
+        gathered.context("--at leader needs a build that has `norikv cluster set leaders`")?;
+        self.asked.truncate(1);
+        Ok(())
     }
 
     /// Waits until all nodes are ready and agree on the leaders. Returns the groups that each leads.
