@@ -36,6 +36,7 @@ REFUSALS = [
     (400, r"^token \S+ already exists"),
     (400, r"^node \d+ (is not a member|is invited|is draining or leaving|is still needed)"),
     (400, r"^node \d+ (holds no replica|holds no data|already holds a replica|is the last known leader|answered a moment ago)"),
+    (400, r"^no active node is in zone "),
     (400, r"^group \d+ would have no replica left"),
     (400, r"^the node does not vote in this group"),
     (503, r"^node \d+ cannot take over group \d+"),
