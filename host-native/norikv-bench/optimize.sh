@@ -31,7 +31,8 @@ load() {
     if (($# > 0)); then "$@" >&2; fi
 }
 
-build "-Cprofile-generate=$folder/profiles"
+# The flag names no folder, so the next run finds the dependencies built.
+build -Cprofile-generate
 export REDIS_PORT=${REDIS_PORT:-16379} NORIKV_DATA_DIR=$folder/data
 LLVM_PROFILE_FILE=$folder/profiles/%p.profraw \
     "$norikv" dev --groups 64 --redis "$REDIS_PORT" --output json >"$folder/out" &
