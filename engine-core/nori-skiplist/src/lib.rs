@@ -11,6 +11,7 @@ extern crate alloc;
 extern crate std;
 
 mod arena;
+mod hints;
 mod iter;
 mod list;
 mod sync;

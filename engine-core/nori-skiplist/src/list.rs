@@ -7,11 +7,12 @@
 //! to. The hint decides most steps without reading the node.
 #![expect(unsafe_code, reason = "positions outlive the borrow of the list")]
 
-use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::fmt;
 
 use spin::Mutex;
 
+use crate::hints::{Hints, shared_start};
 use crate::iter::Iter;
 use crate::sync::{AtomicU32, AtomicU64, Ordering};
 use crate::tower::{Memory, Node, NodePtr, Rung, Target};
@@ -23,8 +24,7 @@ use crate::writer::{Writer, WriterState};
 /// caller and cause a panic.
 pub struct SkipList {
     pub(crate) seed: u64,
-    /// The key prefix that is stripped before a hint is computed.
-    prefix: Box<[u8]>,
+    hints: Hints,
     /// Distinguishes the positions of this list from positions of other lists.
     id: u64,
     /// The sentinel before the first node. It has [`HEIGHT_MAX`] levels and no entry.
@@ -68,13 +68,35 @@ impl SkipList {
     /// the prefix affects neither the order nor any result.
     #[must_use]
     pub fn with_prefix(seed: u64, prefix: &[u8]) -> Self {
+        Self::with_hints(seed, Hints::after(prefix))
+    }
+
+    /// An empty list that is optimised for keys like those of this one: for their common prefix,
+    /// and for a longer one that a quarter of them share. Any key may be inserted. Costs O(log n).
+    #[must_use]
+    pub fn successor(&self, seed: u64) -> Self {
+        Self::with_hints(seed, Hints::like(self.common_prefix(), &self.sample()))
+    }
+
+    /// The keys of the level that has 64 to 128 of them on average, or all keys of a shorter list.
+    fn sample(&self) -> Vec<&[u8]> {
+        let level = (self.len() / 64).checked_ilog2().unwrap_or(0) as usize;
+        let mut rung = self.top();
+        while rung.level() > level {
+            rung = rung.down();
+        }
+        let rungs = core::iter::successors(rung.right(), |rung| rung.right());
+        rungs.map(|rung| rung.node().key()).collect()
+    }
+
+    fn with_hints(seed: u64, hints: Hints) -> Self {
         let mut memory = Memory::default();
         // SAFETY: the list keeps the memory, and every use of the head borrows the list.
         let head = unsafe { memory.node(b"", 0, b"", HEIGHT_MAX) };
         let head = head.into_head().as_node_ptr();
         Self {
             seed,
-            prefix: prefix.into(),
+            hints,
             id: NEXT_LIST_ID.fetch_add(1, Ordering::Relaxed),
             head,
             len: AtomicU32::new(0),
@@ -188,12 +210,7 @@ impl SkipList {
         let (Some(first), Some(last)) = (self.first(), self.last()) else {
             return b"";
         };
-        let (first, last) = (self.node(first).key(), self.node(last).key());
-        let common = first
-            .iter()
-            .zip(last)
-            .take_while(|(one, other)| one == other);
-        &first[..common.count()]
+        shared_start(self.node(first).key(), self.node(last).key())
     }
 
     /// Entries, counting each version.
@@ -236,7 +253,7 @@ impl SkipList {
     }
 
     pub(crate) fn target<'k>(&self, key: &'k [u8], tag: u64) -> Target<'k> {
-        Target::new(key, tag, &self.prefix)
+        Target::new(key, tag, &self.hints)
     }
 
     pub(crate) fn top(&self) -> Rung<'_> {

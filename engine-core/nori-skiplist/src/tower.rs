@@ -20,6 +20,7 @@ use core::marker::PhantomData;
 use core::ptr::{self, NonNull};
 
 use crate::arena::Arena;
+use crate::hints::Hints;
 use crate::sync::{AtomicPtr, AtomicUsize, Ordering, Written};
 
 /// The header of a node. The node's links follow it in the same allocation.
@@ -375,36 +376,13 @@ impl<'a> Rung<'a> {
 }
 
 impl<'k> Target<'k> {
-    pub(crate) fn new(key: &'k [u8], tag: u64, prefix: &[u8]) -> Self {
-        let hint = hint_of(key, prefix);
+    pub(crate) fn new(key: &'k [u8], tag: u64, hints: &Hints) -> Self {
+        let hint = hints.of(key);
         Self { hint, key, tag }
     }
 
     pub(crate) const fn hint(&self) -> usize {
         self.hint
-    }
-}
-
-/// Maps a key to a number that preserves key order. Different keys may have the same hint. For a
-/// key that begins with `prefix`, the hint is the first machine word after the prefix.
-fn hint_of(key: &[u8], prefix: &[u8]) -> usize {
-    match key.strip_prefix(prefix) {
-        Some(rest) => first_word(rest),
-        None if key < prefix => 0,
-        None => usize::MAX,
-    }
-}
-
-/// The first word of `bytes` as a big-endian number; missing bytes count as zero.
-#[expect(clippy::disallowed_methods, reason = "as wide as a word, in no format")]
-fn first_word(bytes: &[u8]) -> usize {
-    match bytes.first_chunk() {
-        Some(first) => usize::from_be_bytes(*first),
-        None => {
-            let mut first = [0; size_of::<usize>()];
-            first[..bytes.len()].copy_from_slice(bytes);
-            usize::from_be_bytes(first)
-        }
     }
 }
 

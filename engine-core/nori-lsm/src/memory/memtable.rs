@@ -43,21 +43,22 @@ struct Puts {
 impl Memtable {
     /// The first memtable of a store.
     pub(crate) fn new(id: u64, seed: u64) -> Self {
-        Self::with_prefix(id, seed, b"")
+        Self::with_list(id, SkipList::new(seed.wrapping_add(id)))
     }
 
-    /// The next memtable. Its list is fastest with keys that have the common prefix of this one.
+    /// The next memtable. Its list is fastest with keys like those of this one.
     pub(crate) fn successor(&self, seed: u64) -> Self {
+        let id = self.id + 1;
         Self {
             lists_puts: self.lists_puts.load(Ordering::Relaxed).into(),
-            ..Self::with_prefix(self.id + 1, seed, self.list.common_prefix())
+            ..Self::with_list(id, self.list.successor(seed.wrapping_add(id)))
         }
     }
 
-    fn with_prefix(id: u64, seed: u64, prefix: &[u8]) -> Self {
+    fn with_list(id: u64, list: SkipList) -> Self {
         Self {
             id,
-            list: SkipList::with_prefix(seed.wrapping_add(id), prefix),
+            list,
             ranges: RangeSet::default(),
             first: AtomicU64::new(u64::MAX),
             last: AtomicU64::new(0),

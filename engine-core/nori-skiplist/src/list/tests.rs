@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::vec::Vec;
@@ -117,12 +117,42 @@ fn common_prefix_is_shared_by_all_keys() {
     assert_eq!(list.common_prefix(), b"user:");
 }
 
+#[test]
+fn successor_tells_the_keys_of_a_long_family_apart_by_their_hints() {
+    let keys = |nth: u32| {
+        let id = nth.wrapping_mul(2_654_435_761).to_be_bytes();
+        [&b"app/a"[..], b"app/index/by-name/", b"app/z"].map(|start| [start, &id].concat())
+    };
+    let count = if cfg!(miri) { 20 } else { 2_000 };
+    let all = Vec::from_iter((0..count).flat_map(keys));
+    let list = SkipList::new(1);
+    for key in &all {
+        list.insert(key, 1, b"");
+    }
+    let next = list.successor(2);
+    let hints = BTreeSet::from_iter(all.iter().map(|key| next.target(key, 1).hint()));
+    assert_eq!(hints.len(), all.len());
+}
+
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: if cfg!(miri) { 2 } else { 256 },
         failure_persistence: None,
         ..ProptestConfig::default()
     })]
+
+    #[test]
+    fn hints_ascend_with_the_keys(
+        prefix in prop::collection::vec(0_u8..3, 0..2),
+        family in prop::collection::vec(0_u8..3, 4..12),
+        keys in prop::collection::vec((0_usize..14, prop::collection::vec(any::<u8>(), 0..10)), 0..INSERTS_MAX),
+    ) {
+        let start = [&*prefix, &family].concat();
+        let hints = Hints::like(&prefix, &[&start, &start]);
+        let key = |(len, end): &(usize, Vec<u8>)| [&start[..start.len().min(*len)], end].concat();
+        let keys = BTreeSet::from_iter(keys.iter().map(key));
+        prop_assert!(keys.iter().map(|key| hints.of(key)).is_sorted());
+    }
 
     #[test]
     fn the_list_agrees_with_a_btree_map(
