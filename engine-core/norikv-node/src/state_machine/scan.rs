@@ -68,11 +68,13 @@ pub(crate) fn scan<V: StateView>(
         let tagged = shard_of_prefix(query.prefix);
         for (group, mut shards) in groups.clone() {
             let GroupState { record, is_indexed } = read_position(view, group, &mut page)?;
-            if let Some(only) = tagged.filter(|_| needs_index(&shards)) {
-                shards = shards.start.max(only)..shards.end.min(ShardId(only.0 + 1));
-            } else if is_indexed && uses_index {
+            // A single shard has its values at hand, and only the index is without them.
+            if is_indexed && uses_index && (tagged.is_none() || !query.listing.has_values()) {
                 merge.indexed.add(shards, record.stamp);
                 continue;
+            }
+            if let Some(only) = tagged.filter(|_| needs_index(&shards)) {
+                shards = shards.start.max(only)..shards.end.min(ShardId(only.0 + 1));
             }
             merge.open_shards(shards, record.stamp)?;
         }

@@ -1,5 +1,7 @@
 //! The index lists what the shards hold, however the records came to be there.
 
+use norikv_protocol::Listing;
+
 use super::*;
 use crate::adapters::lsm_storage::indexer::IndexState;
 use crate::state_machine::{Cursor as _, INDEX_PREFIX, old_index_ranges};
@@ -265,5 +267,34 @@ fn scan_reads_only_the_values_of_its_page() {
     for (limit, bytes_max) in [(2, u32::MAX), (100, 9_000)] {
         let read = indexed.bytes_read_by_scan(limit, bytes_max);
         assert!(read < 3 * value_bytes, "{read} bytes");
+    }
+}
+
+#[test]
+fn listing_of_keys_reads_no_values_also_under_a_tag() {
+    let tag = String::from_utf8(keys(1)[0].to_vec()).unwrap();
+    let mut prng = Prng::new(1);
+    let log = Vec::from_iter((1..=100).map(|index| {
+        let value = Vec::from_iter((0..4_000).map(|_| prng.next_u64().to_le_bytes()[0]));
+        put(index, &format!("{{{tag}}}{index}").into(), &value)
+    }));
+    let mut replica = Replica::new();
+    replica.storage.apply(GROUP, &log).unwrap();
+    for prefix in [String::new(), format!("{{{tag}}}")] {
+        replica.flush();
+        replica.reopen();
+        let mut listing = Listing::default();
+        listing.keys_only = true;
+        let before = replica.disk.counters().read_bytes;
+        let items = replica.page(&Query::List {
+            group: GROUP,
+            prefix: prefix.into(),
+            listing: listing.into(),
+            after: None,
+            limit: u32::MAX,
+            bytes_max: u32::MAX,
+        });
+        let read = replica.disk.counters().read_bytes - before;
+        assert!(items.len() == 100 && read < 20_000, "{read} bytes");
     }
 }
