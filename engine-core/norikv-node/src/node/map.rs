@@ -67,7 +67,7 @@ impl Node {
                 TaskStep::Request(request) => return self.start(request),
                 TaskStep::End(result) => return self.end_map_task(id, result),
                 TaskStep::Apply(stored, leaders, expect) => {
-                    self.planner.prefer(leaders);
+                    self.planner.prefer(leaders, stored.revision, expect);
                     self.learn_map(stored.clone());
                     let plan =
                         |map: &ClusterMap| self.planner.planned(&self.cx, &self.founding, map);

@@ -10,7 +10,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use norikv_placement::{ClusterMap, Leaders, NodeRole};
-use norikv_protocol::MemberState;
+use norikv_protocol::{Expect, MemberState};
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::survey::Survey;
@@ -34,6 +34,8 @@ pub(crate) struct Planner {
     empty: BTreeSet<NodeId>,
     /// The preference that was stored with the map when this node last read it.
     leaders: Leaders,
+    /// The revision of that map, and its log index. A change of the preference keeps the revision.
+    leaders_read_at: (u64, u64),
     survey: Survey,
     cache: PlanCache,
     /// A survey has shown that only groups whose plan has this node list it as a member.
@@ -67,8 +69,17 @@ impl Planner {
         self.is_only_where_planned = false;
     }
 
-    /// Plans with this preference from now on.
-    pub(crate) fn prefer(&mut self, leaders: Leaders) {
+    /// Plans with the preference of the map that has this `revision` and this version in its group,
+    /// unless a newer one was read before.
+    pub(crate) fn prefer(&mut self, leaders: Leaders, revision: u64, stored: Expect) {
+        let index = match stored {
+            Expect::Version(version) => version.index.0,
+            _ => 0,
+        };
+        if (revision, index) < self.leaders_read_at {
+            return;
+        }
+        self.leaders_read_at = (revision, index);
         if self.leaders != leaders {
             (self.leaders, self.cache) = (leaders, PlanCache::default());
         }
