@@ -412,12 +412,11 @@ impl ClusterMap {
     }
 
     /// Checks that `node` is active and may therefore hold replicas.
-    fn host(&mut self, node: NodeId) -> Result<(), Refusal> {
-        match self.joined(node)?.role {
+    pub(crate) fn host(&self, node: NodeId) -> Result<(), Refusal> {
+        match self.member(node).ok_or(Refusal::NoMember(node))?.role {
             NodeRole::Active => Ok(()),
-            NodeRole::Invited { .. } | NodeRole::Draining | NodeRole::Leaving => {
-                Err(Refusal::HoldsNothing(node))
-            }
+            NodeRole::Invited { .. } => Err(Refusal::NotJoined(node)),
+            NodeRole::Draining | NodeRole::Leaving => Err(Refusal::HoldsNothing(node)),
         }
     }
 

@@ -51,11 +51,7 @@ impl Leaders {
                     zones: zones.into_iter().collect(),
                 })
             }
-            Self::Node(node) => Err(match map.member(*node).map(|member| member.role) {
-                None => Refusal::NoMember(*node),
-                Some(NodeRole::Invited { .. }) => Refusal::NotJoined(*node),
-                Some(_) => Refusal::HoldsNothing(*node),
-            }),
+            Self::Node(node) => map.host(*node),
         }
     }
 }
