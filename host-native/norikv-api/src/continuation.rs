@@ -13,6 +13,9 @@
 //! | `up_to` | the number of groups, then an index for each |
 //! | key | up to the checksum; empty at the start of the shard |
 //! | checksum | 8 bytes of a SHA-256 of the range and the fields above |
+//!
+//! A count in the order of keys has format 2: the byte 2, the last key that it counted, and the
+//! checksum. Nodes understand it from cluster version 4 on.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -36,6 +39,8 @@ pub struct Continuation {
     pub up_to: Vec<LogIndex>,
     /// The time of an unanswered attempt that may have run steps beyond `position`.
     pub retried_since: Option<WallMs>,
+    /// The last key of a count in the order of keys. The other fields are then unused.
+    pub counted: Option<Bytes>,
 }
 
 impl Continuation {
@@ -44,11 +49,20 @@ impl Continuation {
     pub fn parse(text: &str, range: &KeyRange) -> Option<Self> {
         let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
         let (fields, sum) = bytes.split_last_chunk()?;
-        let mut rest = fields.strip_prefix(&[FORMAT])?;
+        if *sum != checksum(range, fields) {
+            return None;
+        }
+        if let [FORMAT_OF_KEYS, key @ ..] = fields {
+            return Some(Self {
+                counted: Some(Bytes::copy_from_slice(key)),
+                ..Self::default()
+            });
+        }
+        let mut rest = fields.strip_prefix(&[FORMAT_OF_SHARDS])?;
         let shard = u16::try_from(take(&mut rest)?).ok()?;
         let retried_since = Some(take(&mut rest)?).filter(|ms| *ms > 0).map(WallMs);
         let groups = take(&mut rest)?;
-        if *sum != checksum(range, fields) || shard >= SHARD_COUNT || groups > SHARD_COUNT.into() {
+        if shard >= SHARD_COUNT || groups > SHARD_COUNT.into() {
             return None;
         }
         let up_to = (0..groups).map(|_| take(&mut rest).map(LogIndex));
@@ -58,13 +72,23 @@ impl Continuation {
             position: Position::new(ShardId(shard), after),
             up_to,
             retried_since,
+            counted: None,
         })
     }
 
     /// Encodes it for a walk through `range`.
     #[must_use]
     pub fn format(&self, range: &KeyRange) -> String {
-        let mut bytes = vec![FORMAT];
+        let mut bytes = match &self.counted {
+            Some(key) => [&[FORMAT_OF_KEYS], &**key].concat(),
+            None => self.fields_of_shards(),
+        };
+        bytes.extend(checksum(range, &bytes));
+        URL_SAFE_NO_PAD.encode(bytes)
+    }
+
+    fn fields_of_shards(&self) -> Vec<u8> {
+        let mut bytes = vec![FORMAT_OF_SHARDS];
         varint::put(&mut bytes, self.position.shard.0.into());
         varint::put(&mut bytes, self.retried_since.map_or(0, |since| since.0));
         varint::put(&mut bytes, self.up_to.len() as u64);
@@ -72,8 +96,7 @@ impl Continuation {
             varint::put(&mut bytes, index.0);
         }
         bytes.extend_from_slice(self.after());
-        bytes.extend(checksum(range, &bytes));
-        URL_SAFE_NO_PAD.encode(bytes)
+        bytes
     }
 
     /// The idempotency key of the next step. It depends only on the deletion's `key` and the
@@ -106,4 +129,5 @@ fn hash<const N: usize>(parts: &[&[u8]]) -> [u8; N] {
     std::array::from_fn(|nth| digest.as_ref()[nth])
 }
 
-const FORMAT: u8 = 1;
+const FORMAT_OF_SHARDS: u8 = 1;
+const FORMAT_OF_KEYS: u8 = 2;

@@ -5,12 +5,14 @@
 //!
 //! **Invariant: a request has one step in flight**, so other clients wait for one step at most.
 
+mod count;
 mod deletion;
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use norikv_api::{Continuation, KeyRange};
-use norikv_protocol::{Answer, Call, Consistency, Count, Failure, Page, Scan, Walk};
+use norikv_protocol::{Answer, Call, Consistency, Failure, Page, Scan, Walk};
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
@@ -58,42 +60,6 @@ impl RangeWalk {
         self
     }
 
-    /// Counts keys. Each step is consistent by itself.
-    ///
-    /// # Errors
-    /// The node's [`Failure`], or `invalid` if the continuation belongs to another walk.
-    pub async fn count<S: Service>(
-        self,
-        node: &Guarded<S>,
-        consistency: Consistency,
-    ) -> Result<Progress, Failure> {
-        let mut at = match self.resume(|at| at.up_to.is_empty())? {
-            Some(at) => at,
-            None => match self.probe(node, consistency).await? {
-                page if page.more => Continuation::default(),
-                page => return Ok(Progress::new(page.items.len() as u64)),
-            },
-        };
-        let mut progress = Progress::new(0);
-        for _ in 0..STEPS_MAX {
-            let call = Call::Count(Count::new(self.step(&at), consistency));
-            let Answer::RangeCounted { walked, .. } = node.call(call, self.remaining()).await?
-            else {
-                return Err(unexpected_answer());
-            };
-            progress.keys += walked.keys;
-            let Some(next) = walked.next else {
-                return Ok(progress);
-            };
-            at.position = next;
-            if progress.keys >= COUNTED_KEYS_MAX || self.is_late() {
-                break;
-            }
-        }
-        progress.continuation = Some(at.format(&self.range));
-        Ok(progress)
-    }
-
     /// Parses the request's continuation, which must be of the kind that `fits` accepts.
     fn resume(&self, fits: fn(&Continuation) -> bool) -> Result<Option<Continuation>, Failure> {
         let Some(text) = &self.continuation else {
@@ -113,7 +79,19 @@ impl RangeWalk {
         node: &Guarded<S>,
         consistency: Consistency,
     ) -> Result<Page, Failure> {
-        let mut scan = Scan::new(self.range.prefix.clone(), PROBED_KEYS_MAX, consistency);
+        self.list(node, consistency, None, PROBED_KEYS_MAX).await
+    }
+
+    /// Lists up to `limit` keys of the range that are above `after`.
+    async fn list<S: Service>(
+        &self,
+        node: &Guarded<S>,
+        consistency: Consistency,
+        after: Option<Bytes>,
+        limit: u32,
+    ) -> Result<Page, Failure> {
+        let mut scan = Scan::new(self.range.prefix.clone(), limit, consistency);
+        scan.after = after;
         scan.listing.bounds = self.range.bounds.clone();
         scan.listing.keys_only = true;
         match node.call(Call::Scan(scan), self.remaining()).await {
@@ -156,7 +134,5 @@ impl Progress {
 
 /// Twice the steps that a small range takes in 1,024 groups.
 const STEPS_MAX: u32 = 2_048;
-/// A request starts no step after it has counted this many keys.
-const COUNTED_KEYS_MAX: u64 = 1 << 18;
 const PROBED_KEYS_MAX: u32 = 1_000;
 const CLUSTER_VERSION_MIN: u16 = 3;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use norikv_api::KeyRange;
 use norikv_frontend::{Caller, Deletion, Guarded, Progress, RangeWalk};
 use norikv_protocol::{Failure, Idempotency};
-use norikv_types::{Applied, ErrorKind};
+use norikv_types::{Applied, ErrorKind, WallMs};
 
-use self::model::Model;
+use self::model::{Model, State};
 
 /// The next request of a deletion.
 #[derive(Clone)]
@@ -106,6 +106,41 @@ async fn dry_run_counts_and_removes_nothing() {
     }
 }
 
+/// A dry run of 20,000 keys in 64 groups, of the newest cluster version.
+fn listed_count() -> Request {
+    let mut request = Request::new("a", 20_000).hurried();
+    request.deletion.dry_run = true;
+    let mut state = request.model.state();
+    (state.scanned_groups, state.cluster_version) = (Some(64), 4);
+    drop(state);
+    request
+}
+
+#[tokio::test]
+async fn count_lists_keys_and_reads_no_shard() {
+    let mut request = listed_count();
+    assert_eq!(request.finish().await, [9_192, 8_192, 2_616]);
+    assert_eq!(request.model.state().counted_steps, 0);
+}
+
+#[tokio::test]
+async fn count_steps_through_shards_for_older_nodes_without_an_index_and_among_expiries() {
+    let changes: [fn(&mut State); 3] = [
+        |state| state.cluster_version = 3,
+        |state| state.scanned_groups = None,
+        |state| state.expires_at = Some(WallMs(1)),
+    ];
+    for change in changes {
+        let mut request = listed_count();
+        change(&mut request.model.state());
+        let first = request.send().await.unwrap().keys;
+        // The upgrade ends while the count is under way.
+        request.model.state().cluster_version = 4;
+        assert_eq!(first + request.finish().await.iter().sum::<u64>(), 20_000);
+        assert_eq!(request.model.state().counted_steps, 1_024);
+    }
+}
+
 #[tokio::test]
 async fn keys_written_since_the_start_survive_even_a_late_duplicate() {
     let mut request = Request::new("a", 100).prepared().await;
@@ -167,6 +202,7 @@ async fn foreign_or_truncated_continuation_is_refused() {
     let mut wrong = vec![
         ("b", Some(text.clone())),
         ("a", of_dry_run.send().await.unwrap().continuation),
+        ("a", listed_count().send().await.unwrap().continuation),
     ];
     wrong.extend((1..text.len()).map(|len| ("a", Some(text[..len].to_owned()))));
     for (prefix, continuation) in wrong {

@@ -1,6 +1,6 @@
 //! A cluster in memory that serves the calls of walks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use bytes::Bytes;
 use norikv_frontend::Service;
 use norikv_placement::{SHARD_COUNT, shard_of};
 use norikv_protocol::{
-    Answer, Call, DeleteRange, Failure, Item, KnownAccess, NodeStatus, Page, Position, Scan, Walk,
-    Walked,
+    Answer, Call, DeleteRange, Failure, GroupStatus, Item, KnownAccess, MapStatus, NodeStatus,
+    Page, Position, Scan, Walk, Walked,
 };
-use norikv_types::{ErrorKind, GroupId, LogIndex, ShardId};
+use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, ShardId, WallMs};
 
 use crate::VERSION;
 
@@ -27,6 +27,13 @@ pub(crate) struct State {
     pub(crate) failing_step: Option<usize>,
     /// Whether steps with an age are refused as forgotten.
     pub(crate) has_forgotten: bool,
+    /// The calls that counted a step of shards.
+    pub(crate) counted_steps: usize,
+    /// The number of groups that a scan reports, if not one for each shard.
+    pub(crate) scanned_groups: Option<u16>,
+    pub(crate) cluster_version: u16,
+    /// The expiry of every key.
+    pub(crate) expires_at: Option<WallMs>,
     index: u64,
     sessions: BTreeMap<Bytes, Walked>,
 }
@@ -55,17 +62,19 @@ impl Model {
 
 impl State {
     fn scan(&self, scan: &Scan) -> Page {
-        let keys = self.keys.keys().take(scan.limit as usize);
-        let items = keys.map(|(_, key)| Item {
+        let all = self.keys.keys().map(|(_, key)| key);
+        let keys = BTreeSet::from_iter(all.filter(|key| Some(*key) > scan.after.as_ref()));
+        let items = keys.iter().take(scan.limit as usize).map(|&key| Item {
             key: key.clone(),
             value: Bytes::new(),
             version: VERSION,
-            expires_at: None,
+            expires_at: self.expires_at,
         });
-        let cursor = (0..SHARD_COUNT).map(|group| (GroupId(group.into()), LogIndex(self.index)));
+        let groups = 0..self.scanned_groups.unwrap_or(SHARD_COUNT);
+        let cursor = groups.map(|group| (GroupId(group.into()), LogIndex(self.index)));
         Page {
             items: items.collect(),
-            more: self.keys.len() > scan.limit as usize,
+            more: keys.len() > scan.limit as usize,
             cursor: cursor.collect(),
         }
     }
@@ -114,6 +123,7 @@ impl Service for Model {
         Ok(match call {
             Call::Scan(scan) => Answer::Page(state.scan(&scan)),
             Call::Count(count) => {
+                state.counted_steps += 1;
                 let (keys, next) = state.visit(&count.walk);
                 Answer::RangeCounted {
                     walked: Walked::new(keys.len() as u64, next),
@@ -129,7 +139,10 @@ impl Service for Model {
     }
 
     async fn status(&self) -> Option<NodeStatus> {
-        None
+        let (mut status, version) = (NodeStatus::new(NodeId(1), 7), self.state().cluster_version);
+        let group = GroupStatus::new(GroupId::MAP, Vec::new(), None);
+        status.map = Some(MapStatus::new(1, version, group));
+        Some(status)
     }
 
     fn access(&self) -> Arc<KnownAccess> {

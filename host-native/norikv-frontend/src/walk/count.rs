@@ -1,0 +1,104 @@
+//! Counts the keys of a range.
+//!
+//! A count lists the keys from the nodes' indexes, which hold no values. Where that is not possible
+//! or costs more, it steps through the shards. It never changes its order on the way.
+
+use norikv_api::Continuation;
+use norikv_placement::SHARD_COUNT;
+use norikv_protocol::{Answer, Call, Consistency, Count, Failure, Item, Page};
+
+use super::{Progress, RangeWalk, STEPS_MAX};
+use crate::service::unexpected_answer;
+use crate::{Guarded, Service};
+
+impl RangeWalk {
+    /// Counts keys. Each step is consistent within each group.
+    ///
+    /// # Errors
+    /// The node's [`Failure`], or `invalid` if the continuation belongs to another walk.
+    pub async fn count<S: Service>(
+        self,
+        node: &Guarded<S>,
+        consistency: Consistency,
+    ) -> Result<Progress, Failure> {
+        let mut progress = Progress::new(0);
+        let mut at = match self.resume(|at| at.up_to.is_empty())? {
+            Some(at) => at,
+            None => match self.probe(node, consistency).await? {
+                page if page.more && !can_list(node, &page).await => Continuation::default(),
+                page => match after_page(page, &mut progress)? {
+                    Some(at) => at,
+                    None => return Ok(progress),
+                },
+            },
+        };
+        for _ in 0..STEPS_MAX {
+            match self
+                .count_step(node, consistency, at, &mut progress)
+                .await?
+            {
+                Some(next) => at = next,
+                None => return Ok(progress),
+            }
+            if progress.keys >= COUNTED_KEYS_MAX || self.is_late() {
+                break;
+            }
+        }
+        progress.continuation = Some(at.format(&self.range));
+        Ok(progress)
+    }
+
+    /// Adds the keys of the step `at` to `progress`, and returns the next step.
+    async fn count_step<S: Service>(
+        &self,
+        node: &Guarded<S>,
+        consistency: Consistency,
+        mut at: Continuation,
+        progress: &mut Progress,
+    ) -> Result<Option<Continuation>, Failure> {
+        if at.counted.is_some() {
+            let page = self.list(node, consistency, at.counted, Count::KEYS_MAX);
+            return after_page(page.await?, progress);
+        }
+        let call = Call::Count(Count::new(self.step(&at), consistency));
+        let Answer::RangeCounted { walked, .. } = node.call(call, self.remaining()).await? else {
+            return Err(unexpected_answer());
+        };
+        progress.keys += walked.keys;
+        Ok(walked.next.map(|next| {
+            at.position = next;
+            at
+        }))
+    }
+}
+
+/// Whether a count that has this `first` page goes on in the order of keys.
+async fn can_list<S: Service>(node: &Guarded<S>, first: &Page) -> bool {
+    let has_index = first.cursor.len() < SHARD_COUNT.into();
+    // A page with a key that has just expired is read again from each group, at many times the cost.
+    let soon = node.cluster_time().0.saturating_add(EXPIRY_MARGIN_MS);
+    let expires_soon = |item: &Item| item.expires_at.is_some_and(|at| at.0 < soon);
+    if !has_index || first.items.iter().any(expires_soon) {
+        return false;
+    }
+    let map = node.status().await.and_then(|status| status.map);
+    map.is_some_and(|map| map.version >= LISTED_VERSION_MIN)
+}
+
+/// Adds the keys of `page` to `progress`, and returns the step after them.
+fn after_page(mut page: Page, progress: &mut Progress) -> Result<Option<Continuation>, Failure> {
+    progress.keys += page.items.len() as u64;
+    if !page.more {
+        return Ok(None);
+    }
+    let mut at = Continuation::default();
+    at.counted = Some(page.items.pop().ok_or_else(unexpected_answer)?.key);
+    Ok(Some(at))
+}
+
+/// A request starts no step after it has counted this many keys.
+const COUNTED_KEYS_MAX: u64 = 1 << 18;
+/// If none of a thousand keys expires within this time, few pages meet an expiry.
+const EXPIRY_MARGIN_MS: u64 = 10_000;
+/// The first cluster version in which every node takes the continuation of such a count.
+const LISTED_VERSION_MIN: u16 = 4;
