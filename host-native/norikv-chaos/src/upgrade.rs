@@ -8,6 +8,7 @@ mod older_client;
 mod plan;
 mod report;
 mod rollback;
+mod scans;
 mod transactions;
 
 use std::path::{Path, PathBuf};

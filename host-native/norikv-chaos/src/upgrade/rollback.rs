@@ -8,11 +8,11 @@ use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::plan::UpgradePlan;
-use super::{UpgradeOptions, restart};
+use super::{UpgradeOptions, restart, scans};
 use crate::cluster::{Cluster, Wiring};
 use crate::judgement::{Judgement, Outcome};
 use crate::load::{Load, LoadOptions, Progress};
-use crate::violation::Findings;
+use crate::violation::{Findings, Violation};
 use crate::worker::Failures;
 
 /// An upgrade that was rolled back under load.
@@ -31,7 +31,8 @@ pub struct RollbackReport {
 }
 
 /// Runs the upgrades of the seed's plan but the last, which would raise the cluster version. Then
-/// undoes them. The older release makes the final checks.
+/// undoes them. The older release makes the final checks. Before the load begins, these nodes are
+/// upgraded and rolled back twice, and scans are compared with gets.
 ///
 /// # Errors
 /// As [`rolling_upgrade`](super::rolling_upgrade).
@@ -45,6 +46,9 @@ pub async fn rollback(
     let findings = Arc::new(Findings::new());
     let cluster = Arc::new(Cluster::start(&options.settings, Wiring::Direct).await?);
     cluster.ready().await?;
+    if let Err(why) = scans::check(&cluster, &steps, options).await {
+        findings.add(Violation::from_error(&why));
+    }
     let load_options = LoadOptions {
         seed: options.seed,
         clients: options.clients,
