@@ -1,5 +1,7 @@
 //! The index lists what the shards hold, however the records came to be there.
 
+use alloc::string::String;
+
 use norikv_protocol::Listing;
 
 use super::*;
