@@ -155,13 +155,20 @@ pub enum Refusal {
     )]
     NotInvited(NodeId),
     /// No active member is in the zone that should lead.
-    #[error("no active node is in zone {zone:?}; name one of the zones {zones:?}, or a node")]
+    #[error("no active node is in zone {zone:?}; {}", remedy_for_zone(zones))]
     NoZone {
         /// The zone that was named.
         zone: String,
         /// The zones of the active members.
         zones: Vec<String>,
     },
+}
+
+fn remedy_for_zone(zones: &[String]) -> String {
+    match zones {
+        [] => "no node has a zone, so set `zone` in their configuration, or name a node".into(),
+        _ => alloc::format!("name one of the zones {zones:?}, or a node"),
+    }
 }
 
 impl ClusterMap {

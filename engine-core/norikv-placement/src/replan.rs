@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 use norikv_types::NodeId;
 
 use crate::assign::{Cost, FOLLOWER, Host, Item, MOVE, PIN, WEIGHT_MAX, assign};
-use crate::{ClusterMap, GroupPlan, Leaders, NodeRole};
+use crate::{ClusterMap, GroupPlan, Leaders, NodeEntry, NodeRole};
 
 impl ClusterMap {
     /// Returns the map with a new placement, given that the members in `away` are down. The
@@ -28,14 +28,23 @@ impl ClusterMap {
     /// nothing changes.
     #[must_use]
     pub fn replan(&self, away: &BTreeSet<NodeId>) -> Self {
-        self.replan_with(away, &Leaders::Spread)
+        self.replan_with(away, &Leaders::Spread, &BTreeSet::new())
     }
 
     /// Like [`replan`](Self::replan), and has the preferred members lead the groups that they hold.
+    /// One that is `unfit` leads only the groups that have no other preferred member.
     #[must_use]
-    pub fn replan_with(&self, away: &BTreeSet<NodeId>, leaders: &Leaders) -> Self {
+    pub fn replan_with(
+        &self,
+        away: &BTreeSet<NodeId>,
+        leaders: &Leaders,
+        unfit: &BTreeSet<NodeId>,
+    ) -> Self {
         let mut next = self.clone();
-        let mut planner = Planner::new(self, away, leaders);
+        let mut planner = Planner::new(self, away, |member| {
+            let is_preferred = leaders.prefers(member);
+            u8::from(is_preferred) + u8::from(is_preferred && !unfit.contains(&member.node))
+        });
         if self.paused || planner.nodes.is_empty() {
             return next;
         }
@@ -58,14 +67,14 @@ struct Planner {
     nodes: Vec<NodeId>,
     /// The zone and the weight of each of them.
     hosts: Vec<Host>,
-    /// Whether each of them is preferred as a leader.
-    is_preferred: Vec<bool>,
+    /// The rank of each of them as a leader. A group is led by a replica of its highest rank.
+    ranks: Vec<u8>,
     replication: usize,
 }
 
 impl Planner {
-    fn new(map: &ClusterMap, away: &BTreeSet<NodeId>, leaders: &Leaders) -> Self {
-        let (mut nodes, mut hosts, mut is_preferred) = (Vec::new(), Vec::new(), Vec::new());
+    fn new(map: &ClusterMap, away: &BTreeSet<NodeId>, rank: impl Fn(&NodeEntry) -> u8) -> Self {
+        let (mut nodes, mut hosts, mut ranks) = (Vec::new(), Vec::new(), Vec::new());
         let weights = map.members.iter().map(|member| member.weight);
         let unit = weights.max().unwrap_or(0).div_ceil(WEIGHT_MAX).max(1);
         for (place, member) in map.members.iter().enumerate() {
@@ -77,7 +86,7 @@ impl Planner {
             let first = members.position(|other| other.zone == member.zone);
             let first = first.filter(|_| !member.zone.is_empty());
             nodes.push(member.node);
-            is_preferred.push(leaders.prefers(member));
+            ranks.push(rank(member));
             hosts.push(Host {
                 zone: first.unwrap_or(place),
                 weight: member.weight.div_ceil(unit),
@@ -86,7 +95,7 @@ impl Planner {
         Self {
             nodes,
             hosts,
-            is_preferred,
+            ranks,
             replication: usize::try_from(map.replication).unwrap_or(usize::MAX),
         }
     }
@@ -135,12 +144,9 @@ impl Planner {
     /// Which of the hosts that hold a group may lead it.
     fn candidates(&self, plan: &GroupPlan, held: &[usize]) -> Vec<usize> {
         let is_pinned = |host: usize| plan.pinned && plan.replicas.first() == self.nodes.get(host);
-        let is_wanted = |host: &usize| is_pinned(*host) || self.is_preferred[*host];
-        let mut candidates = held.to_vec();
-        if held.iter().any(is_wanted) {
-            candidates.retain(is_wanted);
-        }
-        candidates
+        let best = held.iter().map(|host| self.ranks[*host]).max();
+        let is_wanted = |host: &usize| is_pinned(*host) || Some(self.ranks[*host]) == best;
+        held.iter().copied().filter(is_wanted).collect()
     }
 
     /// How many replicas a group should have. A pinned group keeps the number that the operator

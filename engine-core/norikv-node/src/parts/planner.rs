@@ -36,6 +36,8 @@ pub(crate) struct Planner {
     leaders: Leaders,
     /// The revision of that map, and its log index. A change of the preference keeps the revision.
     leaders_read_at: (u64, u64),
+    /// Members that are down or stalled, while there is a preference. Others of their zone lead.
+    unfit: BTreeSet<NodeId>,
     survey: Survey,
     cache: PlanCache,
     /// A survey has shown that only groups whose plan has this node list it as a member.
@@ -44,7 +46,7 @@ pub(crate) struct Planner {
 
 /// Remembers that the current map needs no moves. Planning a thousand groups takes tens of
 /// milliseconds, and its result depends only on the map, the preference for leaders, and the members
-/// that are away.
+/// that are away or unfit to lead.
 #[derive(Debug, Default)]
 pub(crate) struct PlanCache {
     /// The members that were away when the map was found to be as planned.
@@ -82,6 +84,7 @@ impl Planner {
         self.leaders_read_at = (revision, index);
         if self.leaders != leaders {
             (self.leaders, self.cache) = (leaders, PlanCache::default());
+            self.unfit.clear();
         }
     }
 
@@ -90,7 +93,7 @@ impl Planner {
         self.is_only_where_planned
     }
 
-    /// Updates the set of members that SWIM considers gone.
+    /// Updates the members that are gone, silent or unfit to lead.
     pub(crate) fn note_gone(&mut self, cx: &Context, liveness: &Liveness, map: &MapCopy) {
         let present = liveness.nodes_in(&[MemberState::Alive, MemberState::Suspect]);
         let (own, now) = (cx.config.id, cx.now);
@@ -104,6 +107,14 @@ impl Planner {
             .filter(|node| liveness.is_down(*node) || liveness.is_silent(*node))
             .collect();
         self.silent.remove(&own);
+        let is_unfit = |node: &NodeId| {
+            let is_down = self.gone.contains_key(node) || self.silent.contains(node);
+            self.leaders != Leaders::Spread && (is_down || liveness.yields_leadership(now, *node))
+        };
+        let unfit = map.nodes().iter().copied().filter(is_unfit).collect();
+        if self.unfit != unfit {
+            (self.unfit, self.cache) = (unfit, PlanCache::default());
+        }
     }
 
     /// Whether [`planned`](Self::planned) would leave this node's map as it is.
@@ -144,7 +155,7 @@ impl Planner {
     ) -> ClusterMap {
         let mut next = self.pruned(cx, founding, map);
         if self.awaited(&next).is_empty() {
-            let placed = next.replan_with(&self.away(cx, &next), &self.leaders);
+            let placed = next.replan_with(&self.away(cx, &next), &self.leaders, &self.unfit);
             let plans = next.groups.iter_mut().zip(placed.groups);
             for (plan, placed) in plans {
                 // With too few nodes left a replica stays where it is, even on a node that is gone:

@@ -59,6 +59,23 @@ fn leaders_gather_leave_a_dead_node_return_and_spread_again() {
 }
 
 #[test]
+fn groups_stay_in_the_preferred_zone_while_one_of_its_nodes_is_down() {
+    for seed in 0..3 {
+        let mut cluster = transactions::cluster(3, seed, |config| {
+            config.entry.zone = if config.id == FIRST { "b" } else { "a" }.into();
+        });
+        map::until_known(&mut cluster);
+        set(&mut cluster, Leaders::Zone("a".into())).unwrap();
+        let is_shared = |it: &Cluster| (2..=3).all(|node| groups_led_by(it, NodeId(node)) == 4);
+        cluster.run_until(SOON, "a share for each node of the zone", is_shared);
+        cluster.kill(NodeId(2));
+        until_gathered(&mut cluster);
+        cluster.start(NodeId(2));
+        cluster.run_until(SOON, "the shares again", is_shared);
+    }
+}
+
+#[test]
 fn the_preference_outlives_other_changes_of_the_map_and_a_restart_of_all_nodes() {
     let mut cluster = cluster(1);
     set(&mut cluster, Leaders::Node(PREFERRED)).unwrap();
@@ -82,7 +99,7 @@ fn a_preference_that_no_member_can_follow_is_refused() {
         (Leaders::Node(NodeId(9)), "node 9 is not a member"),
         (
             Leaders::Zone("moon".into()),
-            "no active node is in zone \"moon\"",
+            "no active node is in zone \"moon\"; no node has a zone",
         ),
         (
             Leaders::Zone(String::new()),

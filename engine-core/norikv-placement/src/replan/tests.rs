@@ -109,13 +109,18 @@ fn a_preferred_zone_shares_all_groups_until_it_is_away() {
         member.zone = zone.into();
     }
     let (spread, zone) = (map.replan(&none_away), Leaders::Zone("b".into()));
-    let gathered = spread.replan_with(&none_away, &zone);
+    let gathered = spread.replan_with(&none_away, &zone, &none_away);
     assert_eq!(led(&gathered), [0, 32, 0, 0, 32, 0]);
     assert_eq!(moves(&spread, &gathered), 0);
-    assert_eq!(gathered.replan_with(&none_away, &zone), gathered);
+    assert_eq!(
+        gathered.replan_with(&none_away, &zone, &none_away),
+        gathered
+    );
 
     let zone_away = BTreeSet::from([NodeId(2), NodeId(5)]);
-    let without = gathered.replan_with(&zone_away, &zone);
+    let degraded = gathered.replan_with(&none_away, &zone, &[NodeId(2)].into());
+    assert_eq!(led(&degraded), [0, 32, 0, 0, 32, 0], "no group has both");
+    let without = gathered.replan_with(&zone_away, &zone, &none_away);
     assert_eq!(led(&without), [16, 0, 16, 16, 0, 16]);
     let spread_again = led(&gathered.replan(&none_away));
     assert!(spread_again.iter().all(|led| (10..=11).contains(led)));
@@ -126,9 +131,12 @@ fn a_preferred_node_leads_what_it_holds_except_a_pinned_group() {
     let (none_away, node) = (BTreeSet::new(), Leaders::Node(NodeId(2)));
     let mut map = founded(3, 8);
     map.groups[0].pinned = true;
-    assert_eq!(led(&map.replan_with(&none_away, &node)), [1, 7, 0]);
+    assert_eq!(
+        led(&map.replan_with(&none_away, &node, &none_away)),
+        [1, 7, 0]
+    );
 
-    let map = founded(6, 64).replan_with(&none_away, &node);
+    let map = founded(6, 64).replan_with(&none_away, &node, &none_away);
     assert_eq!(led(&map)[1], loads(&map)[1]);
     assert_eq!(loads(&map), [32; 6]);
 }
