@@ -102,7 +102,13 @@ pub(crate) async fn set_leaders<S: Service>(
         Ok((body, timeout)) => {
             answer_leaders(&service, Call::SetLeaders(body.into()), timeout).await
         }
-        Err(why) => reply::refused(ErrorKind::Invalid, why),
+        Err(why) => {
+            let forms = r#"{"zone":"a"}, {"node":2} or {"spread":{}}"#;
+            reply::refused(
+                ErrorKind::Invalid,
+                format!("{why}; the body is one of {forms}"),
+            )
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 
 mod change;
 pub(super) mod invite;
-mod leaders;
+pub(super) mod leaders;
 mod may_stop;
 mod recover;
 
@@ -129,7 +129,7 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
             if let Some(version) = maps.map(|map| map.version).max() {
                 output::line(version_line(version))?;
             }
-            if let Some(line) = leaders::status_line(client, map.as_ref()).await {
+            if let Some(line) = leaders::status_line(client, &survey).await {
                 output::line(line)?;
             }
             if let Some(progress) = moves::progress(&survey) {

@@ -63,6 +63,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
                 let is_known = findings.iter().any(is_ending);
                 let of_nodes = survey.findings().into_iter();
                 findings.extend(of_nodes.filter(|it| !(is_known && is_ending(it))));
+                findings.extend(super::cluster::leaders::finding(&client, &survey).await);
                 outages = survey.outages();
                 cluster = Some(survey.seen.cluster);
             }

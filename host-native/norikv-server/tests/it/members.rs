@@ -211,6 +211,21 @@ fn leaders_gather_in_the_zone_or_on_the_node_that_is_named() {
         let shown = output_text(&cluster.run(&["cluster", "status"]));
         assert_eq!(shown.lines().find(|it| it.starts_with("leaders")), line);
     }
+
+    assert!(set(&["--node", "4"]).status.success());
+    let shows = |command: &[&str], words| {
+        wait_for(words, || {
+            let shown = output_text(&cluster.run(command));
+            shown.contains(words).then_some(())
+        });
+    };
+    signal(cluster.nodes[0].pid, "STOP");
+    shows(&["cluster", "status"], "leaders should be on node 4\n");
+    signal(cluster.nodes[0].pid, "CONT");
+    assert!(cluster.run(&["cluster", "remove", "4"]).status.success());
+    for command in [&["cluster", "status"][..], &["doctor"]] {
+        shows(command, "on node 4, but the cluster has no such node");
+    }
 }
 
 fn wait_until_removed(node: &Node) {

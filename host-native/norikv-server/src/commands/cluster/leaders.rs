@@ -1,4 +1,4 @@
-//! `cluster set leaders`, and the preference in `cluster status`.
+//! `cluster set leaders`, and the preference in `cluster status` and `doctor`.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -10,6 +10,7 @@ use norikv_placement::Leaders;
 
 use crate::cli::LeadersArgs;
 use crate::health::moves::stall_reason;
+use crate::health::{Finding, Survey};
 use crate::output::{self, Output};
 
 /// Stores the preference, and says what follows from it.
@@ -34,18 +35,52 @@ pub(super) async fn set(client: &Client, args: LeadersArgs, output: Output) -> R
     Ok(ExitCode::SUCCESS)
 }
 
-/// The line for `cluster status`; `None` if the leaders are spread, or no replica of the map answers.
-pub(super) async fn status_line(client: &Client, map: Option<&MapBody>) -> Option<String> {
-    map.filter(|map| map.version >= VERSION_MIN)?;
+/// The line for `cluster status`; `None` if the leaders are spread.
+pub(super) async fn status_line(client: &Client, survey: &Survey) -> Option<String> {
+    let map = (survey.map.as_ref()).filter(|map| map.version >= VERSION_MIN)?;
+    match read(client, survey).await {
+        None => {
+            Some("the preference for leaders is unknown: the map's group did not answer".into())
+        }
+        Some(LeadersBody::Spread {}) => None,
+        Some(leaders) if has_member(map, &leaders) => Some(describe(leaders)),
+        Some(leaders) => Some(format!("{}, {NO_MEMBER}; {REMEDY}", describe(leaders))),
+    }
+}
+
+/// The problem for `doctor`, if the preference names no member.
+pub(in crate::commands) async fn finding(client: &Client, survey: &Survey) -> Option<Finding> {
+    let map = (survey.map.as_ref()).filter(|map| map.version >= VERSION_MIN)?;
+    let leaders = read(client, survey).await?;
+    (!has_member(map, &leaders)).then(|| {
+        let found = format!("{}, {NO_MEMBER}", describe(leaders));
+        Finding::problem("leaders", "the cluster", found, REMEDY)
+    })
+}
+
+/// Asks the node that answered the survey first, since an earlier endpoint may hang.
+async fn read(client: &Client, survey: &Survey) -> Option<LeadersBody> {
+    let address = survey.address_of(survey.seen.node);
+    let known = address.filter(|address| client.endpoints().contains(address));
+    let client = known.map_or_else(|| client.clone(), |address| client.at(address));
     let answer = tokio::time::timeout(STATUS_TIMEOUT, client.leaders()).await;
-    let leaders = answer.ok()?.ok()?;
-    (leaders != LeadersBody::Spread {}).then(|| describe(leaders))
+    answer.ok()?.ok()
+}
+
+fn has_member(map: &MapBody, leaders: &LeadersBody) -> bool {
+    map.members.iter().any(|member| match leaders {
+        LeadersBody::Zone(zone) => member.zone.as_ref() == Some(zone),
+        LeadersBody::Node(node) => member.node == *node,
+        _ => true,
+    })
 }
 
 fn describe(leaders: LeadersBody) -> String {
     format!("leaders should be {}", Leaders::from(leaders))
 }
 
+const NO_MEMBER: &str = "but the cluster has no such node";
+const REMEDY: &str = "name another with `norikv cluster set leaders`, or add `--spread`";
 /// The first cluster version that stores a preference.
 const VERSION_MIN: u16 = 4;
 /// `cluster status` must answer quickly during an outage too.
