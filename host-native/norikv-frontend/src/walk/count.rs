@@ -6,6 +6,7 @@
 use norikv_api::Continuation;
 use norikv_placement::SHARD_COUNT;
 use norikv_protocol::{Answer, Call, Consistency, Count, Failure, Item, Page};
+use norikv_types::ErrorKind;
 
 use super::{Progress, RangeWalk, STEPS_MAX};
 use crate::service::unexpected_answer;
@@ -32,13 +33,15 @@ impl RangeWalk {
                 },
             },
         };
-        for _ in 0..STEPS_MAX {
-            match self
-                .count_step(node, consistency, at, &mut progress)
-                .await?
-            {
-                Some(next) => at = next,
-                None => return Ok(progress),
+        for nth in 0..STEPS_MAX {
+            match self.count_step(node, consistency, &at, &mut progress).await {
+                Ok(Some(next)) => at = next,
+                Ok(None) => return Ok(progress),
+                // This step had only the rest of the timeout. The next request gives it all.
+                Err(why) if why.kind == ErrorKind::TimedOut && (nth > 0 || progress.keys > 0) => {
+                    break;
+                }
+                Err(why) => return Err(why),
             }
             if progress.keys >= COUNTED_KEYS_MAX || self.is_late() {
                 break;
@@ -53,19 +56,20 @@ impl RangeWalk {
         &self,
         node: &Guarded<S>,
         consistency: Consistency,
-        mut at: Continuation,
+        at: &Continuation,
         progress: &mut Progress,
     ) -> Result<Option<Continuation>, Failure> {
         if at.counted.is_some() {
-            let page = self.list(node, consistency, at.counted, Count::KEYS_MAX);
+            let page = self.list(node, consistency, at.counted.clone(), Count::KEYS_MAX);
             return after_page(page.await?, progress);
         }
-        let call = Call::Count(Count::new(self.step(&at), consistency));
+        let call = Call::Count(Count::new(self.step(at), consistency));
         let Answer::RangeCounted { walked, .. } = node.call(call, self.remaining()).await? else {
             return Err(unexpected_answer());
         };
         progress.keys += walked.keys;
         Ok(walked.next.map(|next| {
+            let mut at = Continuation::default();
             at.position = next;
             at
         }))

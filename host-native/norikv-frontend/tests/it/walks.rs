@@ -124,6 +124,14 @@ async fn count_lists_keys_and_reads_no_shard() {
 }
 
 #[tokio::test]
+async fn count_whose_step_times_out_keeps_what_it_has_counted() {
+    let mut request = listed_count();
+    request.timeout = Duration::MAX;
+    request.model.state().late_scan = Some(3);
+    assert_eq!(request.finish().await, [9_192, 10_808]);
+}
+
+#[tokio::test]
 async fn count_steps_through_shards_for_older_nodes_without_an_index_and_among_expiries() {
     let changes: [fn(&mut State); 3] = [
         |state| state.cluster_version = 3,

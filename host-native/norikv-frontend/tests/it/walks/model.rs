@@ -29,6 +29,9 @@ pub(crate) struct State {
     pub(crate) has_forgotten: bool,
     /// The calls that counted a step of shards.
     pub(crate) counted_steps: usize,
+    pub(crate) scans: usize,
+    /// The number of the scan that times out.
+    pub(crate) late_scan: Option<usize>,
     /// The number of groups that a scan reports, if not one for each shard.
     pub(crate) scanned_groups: Option<u16>,
     pub(crate) cluster_version: u16,
@@ -121,7 +124,13 @@ impl Service for Model {
     async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
         let mut state = self.state();
         Ok(match call {
-            Call::Scan(scan) => Answer::Page(state.scan(&scan)),
+            Call::Scan(scan) => {
+                state.scans += 1;
+                if state.late_scan == Some(state.scans) {
+                    return Err(Failure::refused(ErrorKind::TimedOut, "no answer"));
+                }
+                Answer::Page(state.scan(&scan))
+            }
             Call::Count(count) => {
                 state.counted_steps += 1;
                 let (keys, next) = state.visit(&count.walk);
