@@ -116,7 +116,7 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
         }
         (ErrorKind::TimedOut, _) => "try again",
         (ErrorKind::NotLeader | ErrorKind::NoLeader, _) => {
-            "wait for an election (about a second) and try again; `norikv cluster status` shows which nodes are alive"
+            "ask another node, or wait for an election (about a second) and try again; `norikv cluster status` shows which nodes are alive"
         }
         (ErrorKind::Overloaded, _) => "try again at a lower rate",
         (ErrorKind::PreconditionFailed, _) => "read the key's version and decide whether to retry",
