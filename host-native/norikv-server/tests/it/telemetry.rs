@@ -232,8 +232,10 @@ fn edits_counts_and_range_deletions_have_spans_of_their_names() {
     wait_for_spans(&collector, |spans| {
         let steps = spans.iter().filter(|it| hex(&it.span.trace_id) == TRACE);
         let ids: BTreeSet<_> = steps.clone().map(|it| &it.span.span_id).collect();
+        let scans = steps.clone().filter(|it| it.span.name == "scan").count();
         assert_eq!(ids.len(), steps.count(), "each step has an id of its own");
         let has = |name: &str| spans.iter().any(|it| it.span.name == name);
-        (has("edit") && has("count") && has("delete_range")).then_some(())
+        // The count takes two scans, and the deletion begins with one.
+        (has("edit") && scans == 3 && has("delete_range")).then_some(())
     });
 }
