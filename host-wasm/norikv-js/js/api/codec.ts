@@ -8,12 +8,16 @@ export type Data = string | Uint8Array | ArrayBuffer;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
+/** As `instanceof`, but also for an object of another realm, such as a frame or Jest's sandbox. */
+export const isA = (type: string, value: unknown): value is object =>
+  Object.prototype.toString.call(value) === `[object ${type}]`;
+
 export function toBytes(data: unknown, what: string): Uint8Array {
   if (typeof data === "string") return encoder.encode(wellFormed(data, what));
   try {
     if (ArrayBuffer.isView(data))
       return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
-    if (data instanceof ArrayBuffer) return new Uint8Array(data);
+    if (isA("ArrayBuffer", data)) return new Uint8Array(data as ArrayBuffer);
   } catch (cause) {
     throw new NoriError("INVALID", `${what} is a detached buffer`, { cause });
   }

@@ -1,7 +1,7 @@
 /** The options of calls, and their checks. Callers in plain JavaScript have no compiler. */
 
 import { NoriError } from "../error.ts";
-import { type Data, toBytes } from "./codec.ts";
+import { type Data, isA, toBytes } from "./codec.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface OpenOptions {
@@ -9,6 +9,13 @@ export interface OpenOptions {
   memory?: boolean;
   /** The default of `WriteOptions.sync`. */
   sync?: boolean;
+  /**
+   * The file `norikv/engine.wasm`, if your tools do not find it: its URL (in Node, its path), its
+   * bytes, or its `WebAssembly.Module`.
+   */
+  wasm?: string | object;
+  /** In a browser, the URL of the file `norikv/worker.js`, if your tools do not find it. */
+  worker?: string | { readonly href: string };
 }
 
 export interface WriteOptions {
@@ -70,6 +77,39 @@ export function checkNames(options: unknown, known: readonly string[]) {
     if (FLAGS.includes(name) && !isFlag && !(name === "bytes" && value === "values"))
       throw invalid(`${name} must be true or false`);
   }
+}
+
+/** The options of `open`, checked and with their defaults. */
+export interface Opening {
+  readonly memory: boolean;
+  readonly sync: boolean;
+  readonly wasm: Wasm | undefined;
+  readonly worker: string | undefined;
+}
+
+/** Where the engine is, its bytes, or its compiled `WebAssembly.Module`. */
+export type Wasm = string | Uint8Array | { readonly compiled: object };
+
+export function checkOpen(options: OpenOptions = {}): Opening {
+  checkNames(options, ["memory", "sync", "wasm", "worker"]);
+  const { memory = false, sync = false, wasm, worker } = options;
+  return { memory, sync, wasm: checkWasm(wasm), worker: checkWorker(worker) };
+}
+
+function checkWasm(wasm: unknown): Wasm | undefined {
+  if (wasm === undefined) return undefined;
+  if (isA("WebAssembly.Module", wasm)) return { compiled: wasm };
+  if (ArrayBuffer.isView(wasm) || isA("ArrayBuffer", wasm)) return toBytes(wasm, "wasm");
+  return checkUrl(wasm, "wasm must be a URL, a path, bytes or a WebAssembly.Module");
+}
+
+const checkWorker = (worker: unknown) =>
+  worker === undefined ? undefined : checkUrl(worker, "worker must be a URL");
+
+function checkUrl(url: unknown, rule: string): string {
+  const text = isA("URL", url) ? (url as URL).href : url;
+  if (typeof text === "string" && text !== "") return text;
+  throw invalid(rule);
 }
 
 /** Objects from another frame have another `Object.prototype`. */
