@@ -44,4 +44,14 @@ export class Group {
   async ended(member: number): Promise<void> {
     await navigator.locks.request(`${this.name}/${member}`, { mode: "shared" }, () => undefined);
   }
+
+  /** Runs `use` once the store has no members, and admits no owner meanwhile. `signal` ends the wait. */
+  async whenUnused(signal: AbortSignal, use: () => Promise<void>): Promise<void> {
+    const { held = [] } = await navigator.locks.query();
+    // A member whose takeover has failed neither holds the owner's lock nor waits for it.
+    for (const { name } of held)
+      if (name?.startsWith(`${this.name}/`))
+        await navigator.locks.request(name, { mode: "shared", signal }, () => undefined);
+    await navigator.locks.request(this.name, { signal }, use);
+  }
 }
