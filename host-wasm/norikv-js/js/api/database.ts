@@ -2,7 +2,7 @@ import { toError } from "../error.ts";
 import type { Transport } from "../transport.ts";
 import { toText } from "./codec.ts";
 import { Keyspace } from "./keyspace.ts";
-import { checkName, checkNames, type OpenOptions } from "./options.ts";
+import { checkName, checkOpen, type Opening, type OpenOptions } from "./options.ts";
 import { Queue } from "./queue.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Change, Read } from "./tags.ts";
@@ -50,15 +50,15 @@ export class Database extends Keyspace {
 
 /** `open`, with a runtime's way to reach a store. */
 export async function openWith(
-  connect: (name: string, inMemory: boolean) => Promise<Transport>,
+  connect: (name: string, inMemory: boolean, opening: Opening) => Promise<Transport>,
   name: string,
-  options: OpenOptions = {},
+  options?: OpenOptions,
 ): Promise<Database> {
   checkName(name, "a store", 4096);
-  checkNames(options, ["memory", "sync"]);
+  const opening = checkOpen(options);
   try {
-    const transport = await connect(name, options.memory ?? false);
-    return new Database(new Queue(transport), options.sync ?? false);
+    const transport = await connect(name, opening.memory, opening);
+    return new Database(new Queue(transport), opening.sync);
   } catch (thrown) {
     throw toError(thrown);
   }
