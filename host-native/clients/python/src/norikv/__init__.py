@@ -1,0 +1,49 @@
+"""A client for NoriKV. It retries at other nodes, and applies each write once."""
+
+from ._blocking import Client, Lock, Scan, Transaction, Watch
+from ._client import AsyncClient
+from ._errors import (
+    Applied,
+    Compacted,
+    Denied,
+    Error,
+    Invalid,
+    LockHeld,
+    LockLost,
+    PreconditionFailed,
+    Unavailable,
+)
+from ._lock import AsyncLock
+from ._ranges import AsyncScan
+from ._run import AsyncTransaction
+from ._steps import Compare, Op, TxnResult
+from ._values import Entry, Version
+from ._watch import AsyncWatch, Event
+
+__all__ = [
+    "Applied",
+    "AsyncClient",
+    "AsyncLock",
+    "AsyncScan",
+    "AsyncTransaction",
+    "AsyncWatch",
+    "Client",
+    "Compacted",
+    "Compare",
+    "Denied",
+    "Entry",
+    "Error",
+    "Event",
+    "Invalid",
+    "Lock",
+    "LockHeld",
+    "LockLost",
+    "Op",
+    "PreconditionFailed",
+    "Scan",
+    "Transaction",
+    "TxnResult",
+    "Unavailable",
+    "Version",
+    "Watch",
+]

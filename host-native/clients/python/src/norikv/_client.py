@@ -1,0 +1,198 @@
+"""The calls of the client, as coroutines."""
+
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TypeVar
+
+from . import _batch, _keys, _ranges, _run
+from ._cluster import Cluster
+from ._errors import Error, invalid
+from ._lock import AsyncLock
+from ._ranges import OMITTED, AsyncScan, range_query
+from ._request import Idempotency, Query, Request
+from ._run import AsyncTransaction
+from ._runtime import Asyncio, Runtime
+from ._settings import FilePath, discover
+from ._steps import Compare, Op, TxnResult, json_of
+from ._values import Data, Duration, Entry, Version, to_bytes, to_int, to_ms, to_seconds, version_in
+from ._watch import AsyncWatch
+
+T = TypeVar("T")
+
+
+class AsyncClient:
+    """A client for asyncio. Tasks may share it. It takes the arguments of `Client`."""
+
+    _runtime: type[Runtime] = Asyncio
+
+    def __init__(
+        self,
+        endpoints: str | Iterable[str] | None = None,
+        *,
+        token: str | None = None,
+        ca: FilePath | None = None,
+        timeout: Duration = 30,
+        attempt_timeout: Duration = 1,
+        allow_plaintext_token: bool = False,
+    ) -> None:
+        settings = discover(endpoints, token, ca, allow_plaintext_token)
+        self._cluster = Cluster(
+            settings,
+            self._runtime(settings.tls),
+            to_seconds("timeout", timeout),
+            to_seconds("attempt_timeout", attempt_timeout),
+        )
+
+    @property
+    def endpoints(self) -> list[str]:
+        """The URLs of the nodes."""
+        return [str(node.url) for node in self._cluster.nodes]
+
+    def __repr__(self) -> str:
+        return f"norikv.AsyncClient({self.endpoints})"
+
+    async def __aenter__(self) -> "AsyncClient":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    async def aclose(self) -> None:
+        """Closes the connections. A lock that is still held expires."""
+        await self._cluster.close()
+
+    async def get(self, key: Data) -> bytes | None:
+        """The value of `key`, or `None`. It reflects every write that was acknowledged before."""
+        return await _keys.get(self._cluster, to_bytes("key", key))
+
+    async def get_entry(self, key: Data) -> Entry | None:
+        """Like `get`, with the value's version and expiry."""
+        return (await _keys.get_entries(self._cluster, [to_bytes("key", key)], atomic=False))[0]
+
+    async def get_many(self, keys: Iterable[Data], *, atomic: bool = False) -> list[bytes | None]:
+        """The values of up to 1,024 keys. With `atomic`, they are those of one moment."""
+        if isinstance(keys, Data) or not isinstance(keys, Iterable):
+            raise invalid("keys must be a list of keys")
+        listed = [to_bytes("key", key) for key in keys]
+        entries = await _keys.get_entries(self._cluster, listed, atomic)
+        return [None if entry is None else entry.value for entry in entries]
+
+    async def put(
+        self,
+        key: Data,
+        value: Data,
+        *,
+        ttl: Duration | None = None,
+        if_version: Version | None = None,
+        if_absent: bool = False,
+    ) -> Version:
+        """Stores `value`. Raises `PreconditionFailed` if a condition does not hold."""
+        expiry = None if ttl is None else f"{to_ms('ttl', ttl)}ms"
+        request = _write("PUT", "/kv/", key, {"ttl": expiry})
+        request.body = to_bytes("value", value)
+        request.headers = _keys.precondition(if_version, if_absent)
+        return await self._cluster.call(request, lambda reply: version_in(reply.json()))
+
+    async def delete(self, key: Data, *, if_version: Version | None = None) -> bool:
+        """Removes `key`, and returns whether it existed. May raise `PreconditionFailed`."""
+        request = _write("DELETE", "/kv/", key, {"existed": True})
+        request.headers = _keys.precondition(if_version)
+        return await self._cluster.call(request, lambda reply: bool(reply.json()["existed"]))
+
+    async def compare_and_set(self, key: Data, expected: Data | None, new: Data) -> bool:
+        """Stores `new` if `key` has the value `expected`, or is absent for `None`."""
+        compare = Compare.absent(key) if expected is None else Compare.value(key, expected)
+        return (await self.txn([compare], [Op.put(key, new)])).succeeded
+
+    async def incr(self, key: Data, by: int = 1) -> int:
+        """Adds to a signed 64-bit decimal number, and returns the sum. An absent key is 0."""
+        request = _write("POST", "/incr/", key, {"by": to_int("by", by)})
+        return await self._cluster.call(request, lambda reply: int(reply.json()["value"]))
+
+    async def expire(self, key: Data, ttl: Duration) -> bool:
+        """Sets the TTL of `key`, and returns whether the key exists."""
+        return await self._set_ttl(_write("PUT", "/ttl/", key, {"ttl": f"{to_ms('ttl', ttl)}ms"}))
+
+    async def persist(self, key: Data) -> bool:
+        """Removes the TTL of `key`, and returns whether the key exists."""
+        return await self._set_ttl(_write("DELETE", "/ttl/", key, {}))
+
+    async def batch(self, writes: Iterable[Op]) -> list[Version | Error]:
+        """Sends up to 4,096 puts and deletes, not atomically. Each gets its version or an error."""
+        return await _batch.batch(self._cluster, json_of("writes", writes, Op))
+
+    def scan(
+        self,
+        *,
+        prefix: Data | None = None,
+        start: Data | None = None,
+        end: Data | None = None,
+        reverse: bool = False,
+        limit: int | None = None,
+        keys_only: bool = False,
+        page_size: int = 1000,
+    ) -> AsyncScan:
+        """Lists the keys with `prefix`, from `start` up to but excluding `end`, in byte order.
+
+        It ends after `limit` entries. With `keys_only`, their values are empty.
+        """
+        bounds = range_query(prefix=prefix, start=start, end=end)
+        query: Query = {**bounds, "reverse": bool(reverse), "keys_only": bool(keys_only)}
+        limit = None if limit is None else to_int("limit", limit, 0)
+        return AsyncScan(self._cluster, query, limit, to_int("page_size", page_size, 1))
+
+    async def count(
+        self, *, prefix: Data | None = None, start: Data | None = None, end: Data | None = None
+    ) -> int:
+        """The number of keys that `scan` would list."""
+        return await _ranges.count(self._cluster, range_query(prefix=prefix, start=start, end=end))
+
+    async def delete_range(
+        self,
+        *,
+        prefix: Data | None = OMITTED,
+        start: Data | None = OMITTED,
+        end: Data | None = OMITTED,
+        confirm: bool = False,
+    ) -> int:
+        """Deletes the keys that `scan` would list, not atomically, and returns their number.
+
+        An argument that is empty or `None`, or no range at all, needs `confirm=True`. The number is
+        a lower bound if an answer was lost and the cluster has forgotten it.
+        """
+        bounds = {"prefix": prefix, "start": start, "end": end}
+        return await _ranges.delete(self._cluster, bounds, confirm)
+
+    async def txn(
+        self, compare: Iterable[Compare] = (), then: Iterable[Op] = (), otherwise: Iterable[Op] = ()
+    ) -> TxnResult:
+        """Atomically runs `then` if every comparison holds, and `otherwise` if not."""
+        return await _keys.txn(self._cluster, compare, then, otherwise)
+
+    async def run(self, function: Callable[[AsyncTransaction], Awaitable[T]]) -> T:
+        """Runs `function` as one transaction, and returns its result.
+
+        It runs again if a key that it read has changed, so it should have no other effects. If it
+        raises an exception, nothing is written.
+        """
+        return await _run.run(self._cluster, function)
+
+    def watch(self, prefix: Data, *, cursor: str | None = None) -> AsyncWatch:
+        """The changes of keys with `prefix`: after `cursor`, or from `async with` on."""
+        return AsyncWatch(self._cluster, to_bytes("prefix", prefix), cursor)
+
+    def lock(self, key: Data, *, ttl: Duration = 10, wait: Duration | None = None) -> AsyncLock:
+        """A lock for `async with`, which raises `LockHeld` after `wait`. `None` waits forever."""
+        return AsyncLock(self._cluster, to_bytes("key", key), ttl, wait)
+
+    async def _set_ttl(self, request: Request) -> bool:
+        try:
+            await self._cluster.call(request, lambda reply: version_in(reply.json()))
+        except Error as error:
+            if error.code == "not_found":
+                return False
+            raise
+        return True
+
+
+def _write(method: str, path: str, key: Data, query: Query) -> Request:
+    return Request(method, path, {"key": to_bytes("key", key), **query}, idempotency=Idempotency())

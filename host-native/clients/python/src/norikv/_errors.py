@@ -1,0 +1,92 @@
+"""The errors of a call. Each says whether a write was applied."""
+
+from typing import Any, Literal
+
+Applied = Literal["yes", "no", "unknown"]
+
+READ_TO_CHECK = "read the key to see whether the write was applied"
+
+
+class Error(Exception):
+    """A failed call.
+
+    `code` is one of the cluster's error codes, or `bad_response` if something else answered.
+    `applied` says whether the write took effect, and `next` what to do.
+    """
+
+    def __init__(self, code: str, message: str, applied: Applied, next: str) -> None:
+        super().__init__(code, message, applied, next)
+        self.code = code
+        self.message = message
+        self.applied: Applied = applied
+        self.next = next
+
+    def __str__(self) -> str:
+        return f"{self.message} ({self.code}, applied: {self.applied}); {self.next}"
+
+
+class Invalid(Error, ValueError):
+    """The call or the client's settings are wrong, or the stored value does not allow the call."""
+
+
+class Denied(Error):
+    """The token is missing, is unknown, or does not allow the call."""
+
+
+class PreconditionFailed(Error):
+    """The condition of a write did not hold."""
+
+
+class Unavailable(Error):
+    """No node served the call within the client's timeout."""
+
+
+class Compacted(Error):
+    """No node has the events after a watch's cursor."""
+
+
+class LockHeld(PreconditionFailed):
+    """Another client held the lock for the whole wait."""
+
+
+class LockLost(Error):
+    """The lock expired or was removed before its release."""
+
+
+_CLASSES: dict[str, type[Error]] = {
+    "compacted": Compacted,
+    "forbidden": Denied,
+    "invalid": Invalid,
+    "no_leader": Unavailable,
+    "not_a_number": Invalid,
+    "not_leader": Unavailable,
+    "overflow": Invalid,
+    "overloaded": Unavailable,
+    "precondition_failed": PreconditionFailed,
+    "timed_out": Unavailable,
+    "too_large": Invalid,
+    "unauthenticated": Denied,
+}
+
+
+def invalid(message: str, next: str = "correct the call") -> Invalid:
+    """A mistake that the client finds by itself."""
+    return Invalid("invalid", message, "no", next)
+
+
+def from_body(body: Any) -> Error:
+    """The error that a node sent as JSON."""
+    code, applied, next = body["code"], body["applied"], body["next"]
+    if code == "idempotency_expired" or applied not in ("yes", "no"):
+        applied = "unknown"
+    if code == "unauthenticated":
+        # The node's advice names flags of the command line.
+        next = "pass a valid token as `token`, or set NORIKV_TOKEN"
+    return _CLASSES.get(code, Error)(code, body["message"], applied, next)
+
+
+def uncertain(error: Error) -> Error:
+    """`error` for a write of which an earlier attempt may have been applied."""
+    if error.applied == "yes":
+        return error
+    return type(error)(error.code, error.message, "unknown", READ_TO_CHECK)

@@ -1,0 +1,61 @@
+"""The requests for keys that calls, transactions and locks share."""
+
+import re
+from collections.abc import Iterable
+
+from ._cluster import Cluster, Reply
+from ._errors import Error, invalid
+from ._request import Idempotency, Request, to_json
+from ._steps import Compare, Op, TxnResult, json_of, result_of
+from ._values import Entry, Version, entry_in, to_base64, to_version
+
+
+def precondition(if_version: Version | None, if_absent: bool = False) -> dict[str, str]:
+    if if_version is None:
+        return {"If-None-Match": "*"} if if_absent else {}
+    if if_absent:
+        raise invalid("if_version and if_absent exclude each other")
+    return {"If-Match": f'"{to_version("if_version", if_version)}"'}
+
+
+async def get(cluster: Cluster, key: bytes) -> bytes | None:
+    def parse(reply: Reply) -> bytes:
+        # Any web server's page would otherwise pass for a value.
+        if not re.search(r'"[0-9]+-[0-9]+"', reply.headers["etag"]):
+            raise ValueError("the entity tag is no version")
+        return reply.body
+
+    try:
+        return await cluster.call(Request("GET", "/kv/", {"key": key}), parse)
+    except Error as error:
+        if error.code == "not_found":
+            return None
+        raise
+
+
+async def get_entries(cluster: Cluster, keys: list[bytes], atomic: bool) -> list[Entry | None]:
+    def parse(reply: Reply) -> list[Entry | None]:
+        results = zip(keys, reply.json()["results"], strict=True)
+        return [entry_in(body, key) if body["exists"] else None for key, body in results]
+
+    body = to_json({"keys_b64": [to_base64("key", key) for key in keys]})
+    request = Request("POST", "/get", {"atomic": bool(atomic)}, body)
+    return await cluster.call(request, parse) if keys else []
+
+
+async def txn(
+    cluster: Cluster, compare: Iterable[Compare], then: Iterable[Op], otherwise: Iterable[Op]
+) -> TxnResult:
+    parts = {
+        "compare": json_of("compare", compare, Compare),
+        "then": json_of("then", then, Op),
+        "else": json_of("otherwise", otherwise, Op),
+    }
+
+    def parse(reply: Reply) -> TxnResult:
+        body = reply.json()
+        steps = zip(parts["then" if body["succeeded"] else "else"], body["results"], strict=True)
+        return TxnResult(body["succeeded"], [result_of(*step) for step in steps])
+
+    request = Request("POST", "/txn", {"across_groups": True}, to_json(parts), {}, Idempotency())
+    return await cluster.call(request, parse)

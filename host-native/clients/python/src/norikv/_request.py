@@ -1,0 +1,68 @@
+"""A request that can be repeated at any node, and the idempotency key that makes this safe."""
+
+import json
+import secrets
+import time
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from urllib.parse import quote
+
+from ._errors import Invalid
+
+Query = Mapping[str, bytes | str | int | None]
+
+# A node's own limit for a key is lower. A far longer URL would get an answer without a code.
+_URL_KEY_BYTES_MAX = 4096
+
+
+class Stopwatch:
+    """Measures time, and errs on the long side."""
+
+    def __init__(self) -> None:
+        self._monotonic, self._wall = time.monotonic(), time.time()
+
+    def elapsed(self) -> float:
+        # The monotonic clock may stop while the machine sleeps, and the wall clock may be set back.
+        return max(time.monotonic() - self._monotonic, time.time() - self._wall)
+
+
+@dataclass
+class Idempotency:
+    """The identity of one write, over all its attempts."""
+
+    key: str = field(default_factory=lambda: secrets.token_hex(16))
+    age: Stopwatch = field(default_factory=Stopwatch)
+    maybe_applied: bool = False
+
+    def headers(self, timeout: float) -> dict[str, str]:
+        """The headers of an attempt that may take `timeout` seconds to arrive."""
+        age_ms = int((self.age.elapsed() + timeout) * 1000) + 1 if self.maybe_applied else 0
+        return {"Idempotency-Key": self.key, "Idempotency-Key-Age": str(age_ms)}
+
+
+@dataclass
+class Request:
+    """A request is a write exactly if it has an `idempotency`."""
+
+    method: str
+    path: str
+    # Keys travel here, since a path cannot carry `.` and `..`. `None` and `False` are left out.
+    query: Query
+    body: bytes = b""
+    headers: Mapping[str, str] = field(default_factory=dict)
+    idempotency: Idempotency | None = None
+
+    def target(self, timeout_ms: int | None) -> bytes:
+        pairs = []
+        for name, value in {**self.query, "timeout_ms": timeout_ms}.items():
+            if isinstance(value, bytes) and len(value) > _URL_KEY_BYTES_MAX:
+                message = f"`{name}` has {len(value)} bytes, more than any key"
+                raise Invalid("too_large", message, "no", "make it smaller")
+            if value is not None and value is not False:
+                text = "true" if value is True else str(value) if isinstance(value, int) else value
+                pairs.append(f"{name}={quote(text, safe='')}")
+        return f"{self.path}?{'&'.join(pairs)}".encode()
+
+
+def to_json(body: object) -> bytes:
+    return json.dumps(body, separators=(",", ":")).encode()

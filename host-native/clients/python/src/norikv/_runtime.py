@@ -1,0 +1,161 @@
+"""The only code that differs between the two clients: sockets, sleep and background work.
+
+All logic is written once, as coroutines over a `Runtime`. Those of `Blocking` block instead of
+suspending, so `finish` runs any such logic to its end in one step, without an event loop.
+
+Both runtimes use httpx's transports, not its clients. So they follow no redirect, keep no cookie,
+and take no proxy from the environment: a token goes only to an endpoint.
+"""
+
+import asyncio
+import contextlib
+import os
+import ssl
+import threading
+import time
+from collections.abc import Awaitable, Callable, Coroutine
+from dataclasses import dataclass
+from typing import Any, Protocol, TypeVar
+
+import httpx
+
+T = TypeVar("T")
+
+# Sleeps for some seconds, and returns `False` early if the background work must stop.
+Pause = Callable[[float], Awaitable[bool]]
+Work = Callable[[Pause], Coroutine[Any, Any, None]]
+Stop = Callable[[], Awaitable[None]]
+
+# A node closes a connection after 120 idle seconds. A watch keeps one, so there is no maximum.
+_LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=None, keepalive_expiry=60)
+# Further tasks queue. Each call takes a connection, and a burst of handshakes would time out.
+_CONCURRENT_CALLS_MAX = 32
+
+
+@dataclass(frozen=True)
+class Stream:
+    """A response whose body is still arriving. `read` returns no bytes at its end."""
+
+    head: httpx.Response
+    read: Callable[[], Awaitable[bytes]]
+    close: Callable[[], Awaitable[None]]
+
+
+class Runtime(Protocol):
+    def __init__(self, tls: ssl.SSLContext) -> None: ...
+
+    def turn(self) -> contextlib.AbstractAsyncContextManager[None]:
+        """Bounds the calls in progress."""
+
+    async def send(self, request: httpx.Request) -> Stream: ...
+
+    async def sleep(self, seconds: float) -> None: ...
+
+    def spawn(self, work: Work) -> Stop:
+        """Starts `work` in the background. The result stops it, and waits for its end."""
+
+    async def close(self) -> None: ...
+
+
+def finish(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Runs a coroutine that awaits only `Blocking`."""
+    try:
+        coroutine.send(None)
+    except StopIteration as end:
+        result: T = end.value
+        return result
+    raise AssertionError("a blocking call was suspended")
+
+
+class Blocking:
+    def __init__(self, tls: ssl.SSLContext) -> None:
+        self._tls = tls
+        self._pools = {os.getpid(): httpx.HTTPTransport(verify=tls, limits=_LIMITS)}
+
+    def _pool(self) -> httpx.HTTPTransport:
+        # A forked child must not read its parent's answers.
+        pid = os.getpid()
+        if pid not in self._pools:
+            self._pools.setdefault(pid, httpx.HTTPTransport(verify=self._tls, limits=_LIMITS))
+        return self._pools[pid]
+
+    def turn(self) -> contextlib.AbstractAsyncContextManager[None]:
+        return contextlib.nullcontext()
+
+    async def send(self, request: httpx.Request) -> Stream:
+        response = self._pool().handle_request(request)
+        chunks = response.iter_raw()
+
+        async def read() -> bytes:
+            return next(chunks, b"")
+
+        async def close() -> None:
+            response.close()
+
+        return Stream(response, read, close)
+
+    async def sleep(self, seconds: float) -> None:
+        time.sleep(seconds)  # noqa: ASYNC251
+
+    def spawn(self, work: Work) -> Stop:
+        stopped = threading.Event()
+
+        async def pause(seconds: float) -> bool:
+            return not stopped.wait(min(seconds, threading.TIMEOUT_MAX))
+
+        async def stop() -> None:
+            stopped.set()
+            thread.join()
+
+        thread = threading.Thread(target=lambda: finish(work(pause)), name="norikv", daemon=True)
+        thread.start()
+        return stop
+
+    async def close(self) -> None:
+        self._pool().close()
+
+
+class Asyncio:
+    def __init__(self, tls: ssl.SSLContext) -> None:
+        self._tls = tls
+        self._owner: object = None
+
+    def _bind(self) -> None:
+        # Connections belong to one event loop of one process.
+        owner = (os.getpid(), asyncio.get_running_loop())
+        if owner != self._owner:
+            self._owner = owner
+            self._pool = httpx.AsyncHTTPTransport(verify=self._tls, limits=_LIMITS)
+            self._turns = asyncio.Semaphore(_CONCURRENT_CALLS_MAX)
+
+    def turn(self) -> contextlib.AbstractAsyncContextManager[None]:
+        self._bind()
+        return self._turns
+
+    async def send(self, request: httpx.Request) -> Stream:
+        self._bind()
+        response = await self._pool.handle_async_request(request)
+        chunks = response.aiter_raw()
+        return Stream(response, lambda: anext(chunks, b""), response.aclose)
+
+    async def sleep(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    def spawn(self, work: Work) -> Stop:
+        stopped = asyncio.Event()
+
+        async def pause(seconds: float) -> bool:
+            with contextlib.suppress(asyncio.TimeoutError):
+                await asyncio.wait_for(stopped.wait(), seconds)
+            return not stopped.is_set()
+
+        async def stop() -> None:
+            stopped.set()
+            await asyncio.wait([task])
+
+        task = asyncio.create_task(work(pause))
+        return stop
+
+    async def close(self) -> None:
+        self._bind()
+        await self._pool.aclose()

@@ -1,0 +1,162 @@
+"""A watch, which resumes at another node.
+
+Invariant: an event is returned only after the cursor that covers it has arrived. A new connection
+begins at that cursor, so it repeats no event and misses none.
+"""
+
+import json
+from collections import deque
+from dataclasses import dataclass
+
+from ._cluster import Attempts, Cluster, NoAnswer, Node, expecting_norikv
+from ._errors import Compacted, Denied, Error, Invalid, from_body, invalid
+from ._request import Request
+from ._runtime import Stream
+from ._values import Version, bytes_in, key_in, version_in
+
+# A node sends a line at least every five seconds.
+_IDLE_TIMEOUT = 7.0
+# A node waits this long for events before it begins its answer.
+_FIRST_POLL = 0.5
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """A change of a key. `value` is `None` for a deletion."""
+
+    key: bytes
+    value: bytes | None
+    version: Version
+
+
+class AsyncWatch:
+    """The changes under a prefix. After an error or a cancellation, the iteration can go on."""
+
+    def __init__(self, cluster: Cluster, prefix: bytes, cursor: str | None) -> None:
+        if cursor is not None and not (isinstance(cursor, str) and cursor.isascii() and cursor):
+            raise invalid("cursor must be the `cursor` of a scan or a watch, or None")
+        self._cluster = cluster
+        self._prefix = prefix
+        # The cursors before and after the events of `_page`.
+        self._before = self._after = cursor
+        self._page: deque[Event] = deque()
+        self._stream: Stream | None = None
+        self._node = cluster.nodes[0]
+        self._lines: deque[bytes] = deque()
+        self._partial = bytearray()
+        self._is_reading = False
+        self._is_closed = False
+
+    @property
+    def cursor(self) -> str:
+        """A watch from here misses no event that this one has yet to return. It may repeat some."""
+        cursor = self._before if self._page else self._after
+        if cursor is None:
+            raise invalid("the watch has not begun", "enter it with `async with`")
+        return cursor
+
+    async def __aenter__(self) -> "AsyncWatch":
+        if self._after is None:
+            await self._advance()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    def __aiter__(self) -> "AsyncWatch":
+        return self
+
+    async def __anext__(self) -> Event:
+        while not self._is_closed:
+            if self._page:
+                return self._page.popleft()
+            await self._advance()
+        raise StopAsyncIteration
+
+    async def aclose(self) -> None:
+        """Ends the watch. Another task or thread that waits for an event ends within seconds."""
+        self._is_closed = True
+        if not self._is_reading:
+            await self._disconnect()
+
+    async def _advance(self) -> None:
+        """Reads up to the next cursor, at any node."""
+        if self._is_reading:
+            raise invalid("another task or thread is reading this watch")
+        self._is_reading = True
+        try:
+            await self._read_at_any_node()
+        finally:
+            self._is_reading = False
+            if self._is_closed:
+                await self._disconnect()
+
+    async def _read_at_any_node(self) -> None:
+        cluster = self._cluster
+        attempts = Attempts(cluster, cluster.timeout, cluster.attempt_timeout)
+        compacted: Compacted | None = None
+        # Each node keeps its own history, so one `compacted` makes the watch ask all others once.
+        asked: set[Node] = set()
+        while not self._is_closed:
+            timeout = None
+            if self._stream is None:
+                timeout = await attempts.next() + _FIRST_POLL
+                self._node = cluster.choose(without=asked)
+            try:
+                return await self._read_page(timeout)
+            except Compacted as error:
+                compacted = compacted or error
+            except Error as error:
+                if isinstance(error, Invalid | Denied) or error.code == "bad_response":
+                    raise type(error)(error.code, error.message, "no", error.next) from None
+                if timeout is None:
+                    # The timeout runs from the first failure, so a quiet wait does not use it up.
+                    attempts = Attempts(cluster, cluster.timeout, cluster.attempt_timeout)
+                attempts.failed(self._node, error)
+            if compacted is not None:
+                asked.add(self._node)
+                if len(asked) == len(cluster.nodes):
+                    raise compacted
+
+    async def _read_page(self, connect_timeout: float | None) -> None:
+        events: list[Event] = []
+        try:
+            if connect_timeout is not None:
+                request = Request("GET", "/watch", {"prefix": self._prefix, "cursor": self._after})
+                self._stream = await self._cluster.open(
+                    self._node, request, connect_timeout, idle_timeout=_IDLE_TIMEOUT
+                )
+            while True:
+                line = await self._read_line()
+                with expecting_norikv(self._node):
+                    body = json.loads(line)
+                    if body["event"] == "error":
+                        raise from_body(body)
+                    if body["event"] == "cursor":
+                        self._before, self._after = self._after, body["cursor"]
+                        self._page.extend(events)
+                        return
+                    events.append(Event(key_in(body), bytes_in(body, "value"), version_in(body)))
+        except BaseException:
+            await self._disconnect()
+            raise
+
+    async def _read_line(self) -> bytes:
+        assert self._stream is not None
+        while not self._lines:
+            with self._cluster.receiving(self._node):
+                chunk = await self._stream.read()
+            if not chunk:
+                raise NoAnswer("timed_out", "the node ended the watch", "no", "try again")
+            self._partial += chunk
+            if b"\n" in chunk:
+                *lines, self._partial = self._partial.split(b"\n")
+                self._lines.extend(map(bytes, lines))
+        return self._lines.popleft()
+
+    async def _disconnect(self) -> None:
+        stream, self._stream = self._stream, None
+        self._lines.clear()
+        self._partial.clear()
+        if stream is not None:
+            await stream.close()
