@@ -1,0 +1,68 @@
+/**
+ * Batches of writes. A node answers 200 even if some writes failed. The unchanged batch under the
+ * same idempotency key then applies only the missing ones.
+ */
+
+import { type Data, type Version, list } from "./arguments.ts";
+import { IdempotencyKey, call } from "./call.ts";
+import type { Cluster } from "./cluster.ts";
+import { type NoriKVError, hasCode, invalid, isTransient, uncertain } from "./error.ts";
+import { stepBody } from "./txn.ts";
+import {
+  type ErrorBody,
+  type ItemBody,
+  errorOf,
+  formatJson,
+  parseJson,
+  versionOf,
+} from "./wire.ts";
+
+export type Write =
+  { op: "put"; key: Data; value: Data; ttlMs?: number | undefined } | { op: "delete"; key: Data };
+
+export type WriteResult =
+  { version: Version; error?: undefined } | { version?: undefined; error: NoriKVError };
+
+export async function batch(cluster: Cluster, writes: readonly Write[]): Promise<WriteResult[]> {
+  const steps = list("writes", writes).map(stepBody);
+  if (steps.some(({ op }) => op !== "put" && op !== "delete")) {
+    throw invalid("a batch can only put and delete", "use txn");
+  }
+  if (steps.length === 0) return [];
+  const idempotency = new IdempotencyKey();
+  let known: WriteResult[] = [];
+
+  /** Combines a write's result with what the earlier attempts showed. */
+  function merge(item: ItemBody & { error?: ErrorBody }, nth: number): WriteResult {
+    const earlier = known[nth];
+    if (earlier?.version) return earlier;
+    return item.error ? { error: doubt(errorOf(item.error)) } : { version: versionOf(item) };
+  }
+
+  function doubt(error: NoriKVError): NoriKVError {
+    const neverApplies = hasCode(error, "invalid", "too_large");
+    const mayHaveApplied = idempotency.maybeApplied && error.applied === "no" && !neverApplies;
+    return mayHaveApplied ? uncertain(error) : error;
+  }
+
+  try {
+    return await call(cluster, {
+      method: "POST",
+      path: "/batch",
+      body: formatJson({ writes: steps }),
+      idempotency,
+      parse: (body) => {
+        const { results } = parseJson(body) as { results: ItemBody[] };
+        if (results.length !== steps.length) throw new Error("a result is missing");
+        known = results.map(merge);
+        idempotency.maybeApplied ||= known.some(({ error }) => error?.applied !== "no");
+        return known;
+      },
+      unfinished: (results) => results.find(({ error }) => isTransient(error))?.error,
+    });
+  } catch (error) {
+    if (known.length === 0) throw error;
+    // An attempt after the last answer may have applied more.
+    return known.map((result) => (result.error ? { error: doubt(result.error) } : result));
+  }
+}

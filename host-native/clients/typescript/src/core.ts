@@ -1,0 +1,21 @@
+/** The entry for browsers. It needs only `fetch`, and imports nothing of Node. */
+
+import { BaseClient } from "./client.ts";
+import { type ClientOptions, Cluster, type Endpoints } from "./cluster.ts";
+import { invalid } from "./error.ts";
+import { globalFetch } from "./exchange.ts";
+
+export * from "./api.ts";
+export type { ClientOptions };
+
+export class Client extends BaseClient {
+  /** Without `endpoints`, the client talks to the page's own origin. */
+  constructor(endpoints: Endpoints = ownOrigin(), options: ClientOptions = {}) {
+    super(new Cluster(endpoints, options, { fetch: globalFetch, scheme: "http" }));
+  }
+}
+
+function ownOrigin(): string {
+  if (typeof location === "undefined") throw invalid("there is no page", "name the endpoints");
+  return location.origin;
+}

@@ -1,0 +1,198 @@
+/**
+ * Locks, by the protocol of every NoriKV client: a put if absent with a TTL takes the lock, a put if
+ * unchanged renews it, and a delete if unchanged releases it.
+ *
+ * **Invariant: a client considers a lock lost before it expires in the cluster.** The cluster starts
+ * the TTL when it receives a write. The client starts it before the write's first attempt.
+ */
+
+import { type Bytes, DELAY_MS_MAX, type Data, type Version } from "./arguments.ts";
+import { bytes, only, optionalBytes, whole } from "./arguments.ts";
+import { IdempotencyKey, call } from "./call.ts";
+import type { Cluster } from "./cluster.ts";
+import { NoriKVError, hasCode, isTransient, unless } from "./error.ts";
+import * as keys from "./keys.ts";
+import { backgroundTimer, backoffMs, sleep, stopwatch } from "./time.ts";
+import { pages } from "./watch.ts";
+
+export interface LockOptions {
+  /** How long the lock outlives a holder that fails: 10,000 by default. */
+  ttlMs?: number | undefined;
+  /** How long to wait for another holder. By default there is no limit. */
+  waitMs?: number | undefined;
+  /** The key's value while the lock is held. It tells others who the holder is. */
+  owner?: Data | undefined;
+}
+
+/** A lock that renews itself. It does not keep the process alive. */
+export interface Lock {
+  /** The fencing token. Each later holder has a higher one, by `compareVersions`. */
+  readonly token: Version;
+  /** Aborts with the error `lock_lost` if the lock was removed, or not renewed in time. */
+  readonly signal: AbortSignal;
+  /** If this fails, the lock expires by itself. */
+  release(): Promise<void>;
+}
+
+interface Claim {
+  cluster: Cluster;
+  key: Bytes;
+  owner: Bytes;
+  ttlMs: number;
+}
+
+/** The longest time between a waiter's reads. Its watch may stall or be forbidden. */
+const READ_INTERVAL_MS = 1_000;
+
+export async function lock(cluster: Cluster, key: Data, options: LockOptions) {
+  only("lock", options, ["ttlMs", "waitMs", "owner"]);
+  const claim = {
+    cluster,
+    key: bytes("key", key),
+    owner: optionalBytes("owner", options.owner) ?? bytes("owner", "norikv-client"),
+    ttlMs: whole("ttlMs", options.ttlMs, 1, DELAY_MS_MAX) ?? 10_000,
+  };
+  const waitMs = whole("waitMs", options.waitMs, 0) ?? Infinity;
+  const elapsedMs = stopwatch();
+  const leftMs = () => waitMs - elapsedMs();
+  // A wrong endpoint must not make the caller wait forever.
+  let mayWait = waitMs < Infinity;
+  let wasLate = false;
+  let unanswered: IdempotencyKey | undefined;
+  for (let failures = 0; ;) {
+    // A new key would wait for the lock that an unanswered attempt has taken.
+    const idempotency = (unanswered ??= new IdempotencyKey());
+    try {
+      const version = await store(claim, { ifAbsent: true }, idempotency);
+      [unanswered, mayWait, failures] = [undefined, true, 0];
+      if (!version) {
+        if (await waitUntilFree(claim, leftMs)) continue;
+        return undefined;
+      }
+      // An outage may outlast the TTL once. If it does so twice, the caller gets a lost lock.
+      if (idempotency.ageMs() < claim.ttlMs || wasLate) return hold(claim, version, idempotency);
+      wasLate = true;
+      await remove(claim, version);
+    } catch (error) {
+      const isForgotten = hasCode(error, "idempotency_expired");
+      mayWait ||= !hasCode(error, "unreachable");
+      if (!mayWait || !(isTransient(error) || isForgotten) || leftMs() <= 0) throw error;
+      if (isForgotten || !idempotency.maybeApplied) unanswered = undefined;
+      await sleep(backoffMs(failures++));
+    }
+  }
+}
+
+/** Returns false if the time ends first. Reads decide; the watch only shortens their interval. */
+async function waitUntilFree({ cluster, key }: Claim, leftMs: () => number): Promise<boolean> {
+  if (leftMs() <= 0) return false;
+  const stop = new AbortController();
+  let hint = new AbortController();
+  void (async () => {
+    let hasBegun = false;
+    for await (const page of pages(
+      cluster,
+      { prefix: key, cursor: "", expiries: false },
+      stop.signal,
+    )) {
+      const isRemoved = page.events.some((it) => !it.value && it.key.length === key.length);
+      // The key may have gone between the first read and the start of the watch.
+      if (isRemoved || !hasBegun) hint.abort();
+      hasBegun = true;
+    }
+  })().catch(() => undefined);
+  try {
+    while (leftMs() > 0) {
+      hint = new AbortController();
+      const timeoutMs = Math.min(cluster.timeoutMs, leftMs());
+      const held = await unless("not_found", call(cluster, { ...keys.get(key), timeoutMs }));
+      if (!held) return true;
+      await sleep(Math.min(held.ttlMs + 10, READ_INTERVAL_MS, leftMs()), hint.signal);
+    }
+    return false;
+  } catch (error) {
+    if (isTransient(error)) return leftMs() > 0;
+    throw error;
+  } finally {
+    stop.abort();
+  }
+}
+
+/** Renews the lock that the write `taken` has stored. */
+function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
+  const loss = new AbortController();
+  let [version, ageMs] = [token, taken.ageMs];
+  let timers: ReturnType<typeof setTimeout>[] = [];
+  let renewal: Promise<void> | undefined;
+  let release: Promise<void> | undefined;
+  const leftMs = () => claim.ttlMs - ageMs();
+  const isHeld = () => !release && !loss.signal.aborted;
+
+  function lose(reason = "the lock was not renewed in time"): void {
+    timers.forEach(clearTimeout);
+    const next = "stop the work that it protects";
+    if (isHeld()) loss.abort(new NoriKVError("lock_lost", reason, "no", next));
+  }
+
+  function schedule(): void {
+    timers.forEach(clearTimeout);
+    if (!isHeld()) return;
+    timers = [
+      backgroundTimer(() => void (renewal = renew()), leftMs() - (claim.ttlMs * 2) / 3),
+      backgroundTimer(() => lose(), leftMs()),
+    ];
+  }
+
+  async function renew(): Promise<void> {
+    // A retry may get the answer of the first attempt, so the TTL counts from that.
+    const idempotency = new IdempotencyKey();
+    for (let failures = 0; isHeld() && leftMs() > 0; failures++) {
+      try {
+        const timeoutMs = Math.min(claim.cluster.timeoutMs, leftMs());
+        const renewed = await store(claim, { ifVersion: version }, idempotency, timeoutMs);
+        if (renewed) [version, ageMs] = [renewed, idempotency.ageMs];
+        else lose("the lock has expired, or another client removed it");
+        schedule();
+        return;
+      } catch {
+        await sleep(backoffMs(failures));
+      }
+    }
+  }
+
+  schedule();
+  return {
+    token,
+    get signal() {
+      // No timer runs while the caller blocks the event loop.
+      if (leftMs() <= 0) lose();
+      return loss.signal;
+    },
+    release() {
+      timers.forEach(clearTimeout);
+      return (release ??= (async () => {
+        // A renewal under way changes the version.
+        await renewal;
+        if (!loss.signal.aborted) await remove(claim, version);
+      })());
+    },
+  };
+}
+
+/** Returns `undefined` if the condition fails. */
+function store(
+  { cluster, key, owner, ttlMs }: Claim,
+  condition: keys.PutOptions,
+  idempotency: IdempotencyKey,
+  timeoutMs = cluster.timeoutMs,
+): Promise<Version | undefined> {
+  // A renewal must get past a frozen node well within the TTL.
+  const attemptTimeoutMs = Math.min(Math.max(ttlMs / 9, 500), cluster.attemptTimeoutMs);
+  const put = keys.put(key, owner, { ...condition, ttlMs });
+  const request = { ...put, idempotency, timeoutMs, attemptTimeoutMs };
+  return unless("precondition_failed", call(cluster, request));
+}
+
+async function remove({ cluster, key }: Claim, ifVersion: Version): Promise<void> {
+  await unless("precondition_failed", call(cluster, keys.remove(key, { ifVersion })));
+}

@@ -1,0 +1,171 @@
+/** Scans, counts and deletes ranges of keys, in as many requests as it takes. */
+
+import { type Bytes, type Data, flag, only, optionalBytes, whole } from "./arguments.ts";
+import { IdempotencyKey, call } from "./call.ts";
+import type { Cluster } from "./cluster.ts";
+import { NoriKVError, invalid, uncertain } from "./error.ts";
+import {
+  type Entry,
+  type ItemBody,
+  type Query,
+  entryOf,
+  parseJson,
+  required,
+  splitLines,
+} from "./wire.ts";
+
+/** The keys that begin with `prefix`, from `start` up to but excluding `end`. */
+export interface Range {
+  prefix?: Data | undefined;
+  start?: Data | undefined;
+  end?: Data | undefined;
+}
+
+export interface ScanOptions extends Range {
+  reverse?: boolean | undefined;
+  /** The most entries of the whole scan. */
+  limit?: number | undefined;
+  /** The most entries of one request: 1,000 by default. */
+  pageSize?: number | undefined;
+  /** Leaves the values empty. */
+  keysOnly?: boolean | undefined;
+  /** Lists one level of a tree, without values. */
+  delimiter?: Data | undefined;
+}
+
+export interface ScanEntry extends Entry {
+  /** With `delimiter`: the entry stands for all keys that begin with its key. */
+  folder?: true;
+}
+
+/** Each iteration scans from the start. */
+export interface Scan extends AsyncIterable<ScanEntry> {
+  /**
+   * A watch from here misses no change that the scan lacks. It may repeat changes that later pages
+   * include. Reading it before the first page throws.
+   */
+  readonly cursor: string;
+}
+
+export interface DeleteRangeOptions extends Range {
+  /** Allows a range with no part, or with one that is empty or undefined. Such a part is no bound. */
+  confirm?: boolean | undefined;
+}
+
+const PARTS = ["prefix", "start", "end"] as const;
+
+export function scan(cluster: Cluster, options: ScanOptions): Scan {
+  only("scan", options, [...PARTS, "reverse", "limit", "pageSize", "keysOnly", "delimiter"]);
+  const limit = whole("limit", options.limit, 0) ?? Infinity;
+  const pageSize = whole("pageSize", options.pageSize) ?? 1000;
+  const query = {
+    ...rangeQuery(options),
+    reverse: flag("reverse", options.reverse),
+    keys_only: flag("keysOnly", options.keysOnly),
+    delimiter: optionalBytes("delimiter", options.delimiter),
+  };
+  let position: string | undefined;
+  return {
+    get cursor() {
+      // A watch without a cursor would begin now, and miss changes in silence.
+      if (!position) throw invalid("the scan has no cursor yet", "iterate over it first");
+      return position;
+    },
+    async *[Symbol.asyncIterator]() {
+      let next: Query = {};
+      for (let left = limit; left > 0;) {
+        const page = await scanPage(cluster, {
+          ...query,
+          ...next,
+          limit: Math.min(pageSize, left),
+        });
+        position = page.position;
+        // The caller may change the bytes of a key that it was given.
+        next = { cursor: page.entries.at(-1)?.key.slice(), watch_cursor: position };
+        left = page.hasMore ? left - page.entries.length : 0;
+        yield* page.entries;
+      }
+    },
+  };
+}
+
+function scanPage(cluster: Cluster, query: Query) {
+  return call(cluster, {
+    method: "GET",
+    path: "/kv",
+    query,
+    parse: (body, headers) => {
+      const position = headers.get("norikv-watch-cursor");
+      const [lines, rest] = splitLines(body);
+      if (!position || rest.length > 0) throw new Error("the page is incomplete");
+      const entries = lines.map((line): ScanEntry => {
+        const item = parseJson(line) as ItemBody & { folder?: boolean };
+        return { ...entryOf({ value: "", ...item }), ...(item.folder && { folder: true }) };
+      });
+      return { entries, position, hasMore: headers.get("norikv-cursor") !== null };
+    },
+  });
+}
+
+export async function count(cluster: Cluster, range: Range): Promise<number> {
+  only("count", range, PARTS);
+  const query: Query = rangeQuery(range);
+  let sum = 0;
+  do {
+    const step = await call(cluster, { method: "GET", path: "/count", query, parse: progress });
+    sum += step.keys;
+    query.continuation = step.continuation;
+  } while (query.continuation);
+  return sum;
+}
+
+/**
+ * Every request that deletes has a continuation. It fixes which writes the deletion may remove, so
+ * a late duplicate of a request removes nothing newer.
+ */
+export async function deleteRange(cluster: Cluster, options: DeleteRangeOptions): Promise<number> {
+  only("deleteRange", options, [...PARTS, "confirm"]);
+  const all = flag("confirm", options.confirm);
+  const { prefix, from, to } = rangeQuery(options);
+  const named = PARTS.filter((part) => part in options);
+  const empty = named.find((part) => !options[part]?.length);
+  if (!all && (empty || named.length === 0)) {
+    const reason = `${empty ?? "the range"} is empty or undefined, which could delete every key`;
+    throw invalid(reason, "give it a value, or add confirm: true");
+  }
+  const query = { prefix, from, to: to?.length ? to : undefined, all };
+  const request = { method: "DELETE", path: "/kv", parse: progress } as const;
+  let { continuation } = await call(cluster, { ...request, query: { ...query, prepare: true } });
+  const { text } = new IdempotencyKey();
+  let sum = 0;
+  try {
+    while (continuation) {
+      // The requests share the key, but each has its own age.
+      const idempotency = new IdempotencyKey(text);
+      const step = await call(cluster, {
+        ...request,
+        query: { ...query, continuation },
+        idempotency,
+      });
+      sum += step.keys;
+      continuation = step.continuation;
+    }
+  } catch (error) {
+    if (sum === 0 || !(error instanceof NoriKVError)) throw error;
+    throw uncertain(error, `; earlier requests of the deletion removed ${sum} keys`);
+  }
+  return sum;
+}
+
+function rangeQuery({ prefix, start, end }: Range) {
+  return {
+    prefix: optionalBytes("prefix", prefix),
+    from: optionalBytes("start", start),
+    to: optionalBytes("end", end),
+  };
+}
+
+function progress(body: Bytes) {
+  const step = parseJson(body) as { count?: number; deleted?: number; continuation?: string };
+  return { keys: required(step.count ?? step.deleted), continuation: step.continuation };
+}

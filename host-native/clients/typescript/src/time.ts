@@ -1,0 +1,33 @@
+/** Clocks and delays. */
+
+/** Returns a function that tells the milliseconds since this call. It never tells too few. */
+export function stopwatch(): () => number {
+  const [monotonic, wall] = [performance.now(), Date.now()];
+  // The monotonic clock may stop while the machine sleeps, and the wall clock may be set back.
+  return () => Math.max(performance.now() - monotonic, Date.now() - wall);
+}
+
+/** Waits for `ms`, or until `signal` aborts. */
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", wake);
+      resolve();
+    };
+    const timer = setTimeout(wake, signal?.aborted ? 0 : Math.max(ms, 0));
+    signal?.addEventListener("abort", wake);
+  });
+}
+
+/** A timer that does not keep the process alive. */
+export function backgroundTimer(run: () => void, ms: number): ReturnType<typeof setTimeout> {
+  const timer = setTimeout(run, Math.max(ms, 0));
+  (timer as { unref?: () => void }).unref?.();
+  return timer;
+}
+
+/** The delay after `failures` failures. Chance keeps clients from retrying in step. */
+export function backoffMs(failures: number): number {
+  return Math.min(10 * 2 ** failures, 250) * (0.5 + Math.random() / 2);
+}

@@ -1,0 +1,38 @@
+/** Tests `dist`, so `npm run build` comes first. */
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { test } from "node:test";
+import { promisify } from "node:util";
+
+import { node, written } from "./mock.ts";
+
+async function run(script: string, ...flags: string[]): Promise<string> {
+  const options = { env: {}, timeout: 60_000 };
+  return (await promisify(execFile)(process.execPath, [...flags, "--eval", script], options))
+    .stdout;
+}
+
+test("require and import share their errors, and a held lock lets the process end", async (t) => {
+  const { endpoint } = await node(t, written(1));
+  const script = `
+    const required = require("norikv-client");
+    import("norikv-client").then(async (imported) => {
+      const lock = await new required.Client("${endpoint}").lock("k", { ttlMs: 1e9 });
+      const error = await new imported.Client("${endpoint}").get(1).catch((error) => error);
+      console.log(lock.token, required.Client === imported.Client, error instanceof required.NoriKVError);
+    });`;
+  assert.equal(await run(script), "1-1 false true\n");
+});
+
+test("browsers get the core, which loads only its own files", async () => {
+  const script = `
+    const Module = require("node:module");
+    const load = Module.prototype.require;
+    Module.prototype.require = function (name) {
+      if (this !== module && !name.startsWith("./")) throw new Error(name);
+      return load.call(this, name);
+    };
+    console.log(require("norikv-client").Client === require("norikv-client/core").Client);`;
+  assert.equal(await run(script, "--conditions=browser"), "true\n");
+});

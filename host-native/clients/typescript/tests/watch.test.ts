@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { Client, text } from "../src/core.ts";
+import { type Reply, failure, json, ndjson, node, refuse, version } from "./mock.ts";
+
+const put = (key: string) => ({ event: "put", key, value: "v", version: version(1) });
+const at = (cursor: string) => ({ event: "cursor", cursor });
+const open =
+  (...lines: object[]): Reply =>
+  (response) =>
+    response.write(ndjson(lines));
+
+test("a watch resumes at another node, and drops the events that no cursor covers", async (t) => {
+  const first = await node(t, json(ndjson([at("0"), put("a"), at("1"), put("b")])));
+  const second = await node(t, open(put("b"), { event: "error", ...failure("no_leader") }));
+  const third = await node(t, open(put("b"), put("c"), at("2")));
+  const watch = await new Client([first, second, third].map(({ endpoint }) => endpoint)).watch("");
+  const events = [];
+  for await (const { key } of watch) {
+    if (events.push(text(key) + watch.cursor) === 3) break;
+  }
+  assert.deepEqual(events, ["a1", "b1", "c2"]);
+  assert.equal(third.seen[0]?.query.get("cursor"), "1");
+});
+
+test("compacted ends a watch only after every node was asked", async (t) => {
+  const nodes = [await node(t, refuse("compacted")), await node(t, refuse("compacted"))];
+  const db = new Client(nodes.map(({ endpoint }) => endpoint));
+  await assert.rejects(db.watch("", { cursor: "old" }), { code: "compacted" });
+  assert.deepEqual(
+    nodes.map(({ seen }) => seen.length),
+    [1, 1],
+  );
+});
+
+test("a refusal ends a watch at once", async (t) => {
+  const { endpoint, seen } = await node(t, refuse("forbidden"));
+  await assert.rejects(new Client(endpoint).watch(""), { code: "forbidden" });
+  assert.equal(seen.length, 1);
+});
+
+test("close ends a waiting loop and its connection", async (t) => {
+  let closed: Promise<unknown> | undefined;
+  const { endpoint } = await node(t, (response) => {
+    closed = new Promise((resolve) => response.on("close", resolve));
+    response.write(ndjson([at("0")]));
+  });
+  const watch = await new Client(endpoint).watch("");
+  const next = watch[Symbol.asyncIterator]().next();
+  watch.close();
+  assert.equal((await next).done, true);
+  await closed;
+});
