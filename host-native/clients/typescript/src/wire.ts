@@ -123,7 +123,7 @@ export function expiryOf({ expires_at_ms: at }: ItemBody): { expiresAtMs?: numbe
   return at === undefined ? {} : { expiresAtMs: Math.min(at, Number.MAX_SAFE_INTEGER) };
 }
 
-export function entryOf(item: ItemBody, key = bytesOf(item, "key")): Entry {
+export function entryOf(item: ItemBody, key: Bytes = bytesOf(item, "key")): Entry {
   return { key, value: bytesOf(item, "value"), version: versionOf(item), ...expiryOf(item) };
 }
 
