@@ -8,6 +8,7 @@
 import { NoriError, toError } from "../error.ts";
 import type { Kind, Transport } from "../transport.ts";
 import { Reader, toText, Writer } from "./codec.ts";
+import { charge, nextTurn } from "./turn.ts";
 
 type Encode = (writer: Writer) => unknown;
 
@@ -31,10 +32,14 @@ export class Queue {
   readonly #transport: Transport;
   #messages: Message[] = [];
   #scratch = new Writer();
+  /** The writer of a small message that was sent. A new one costs a tenth of a get. */
+  #spare: Writer | undefined;
   #sequence = 0;
   #lastId = 0;
   #draining: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
+  /** The turn of the event loop that answers wait for. */
+  #turn: Promise<void> | undefined;
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -58,7 +63,9 @@ export class Queue {
   close(): Promise<void> {
     return (this.#closing ??= Promise.resolve(this.#draining)
       .then(() => this.#transport.close())
-      .catch((thrown: unknown) => Promise.reject(toError(thrown))));
+      .catch((thrown: unknown) => Promise.reject(toError(thrown)))
+      // Earlier answers may still wait for their turn.
+      .finally(() => (charge(performance.now(), 0) ? nextTurn() : undefined)));
   }
 
   #add<T>(kind: Kind, encode: Encode, decode: Call["decode"], mayShare: boolean): Promise<T> {
@@ -76,7 +83,7 @@ export class Queue {
         this.#messages.push({ kind, writer: request, calls, isShared });
       } else {
         if (!message?.isShared || message.kind !== kind || message.writer.length > MESSAGE_BYTES)
-          this.#messages.push((message = { kind, writer: new Writer(), calls: [], isShared }));
+          this.#messages.push((message = { kind, writer: this.#writer(), calls: [], isShared }));
         message.calls.push({ start: message.writer.length, decode, resolve, reject });
         message.writer.raw(request.view());
       }
@@ -84,35 +91,60 @@ export class Queue {
     });
   }
 
+  #writer(): Writer {
+    const writer = this.#spare ?? new Writer();
+    this.#spare = undefined;
+    writer.length = 0;
+    return writer;
+  }
+
   async #drain() {
     while (this.#messages.length > 0) {
-      for (const message of this.#messages.splice(0)) await this.#send(message);
+      for (const message of this.#messages.splice(0)) {
+        await this.#send(message);
+        if (message.isShared && message.writer.length <= SPARE_BYTES) this.#spare = message.writer;
+      }
+      this.#turn = undefined;
     }
     this.#draining = undefined;
   }
 
   async #send({ kind, writer, calls }: Message) {
     let done = 0;
+    let sentAt = 0;
     try {
       // The answers to reads may be too large for one reply.
       for (let next = calls[0]; next; next = calls[done]) {
         const message = writer.view(next.start).slice();
+        sentAt = performance.now();
         const reply = await this.#transport.send({ kind, sequence: ++this.#sequence, message });
+        this.#charge(sentAt, message.length + (typeof reply === "boolean" ? 0 : reply.length));
         if (typeof reply === "boolean") {
-          for (const call of calls) call.resolve(reply as never);
+          for (const call of calls) this.#answer(call.resolve, reply as never);
           return;
         }
         const reader = new Reader(reply);
         for (let call; !reader.isDone && (call = calls[done]); done++) {
-          if (reader.flag()) call.reject(toError(toText(reader.bytes(), "an error")));
-          else call.resolve(call.decode?.(reader) as never);
+          if (reader.flag()) this.#answer(call.reject, toError(toText(reader.bytes(), "an error")));
+          else this.#answer(call.resolve, call.decode?.(reader) as never);
         }
       }
     } catch (thrown) {
-      for (const call of calls.slice(done)) call.reject(toError(thrown));
+      this.#charge(sentAt, writer.length);
+      for (const call of calls.slice(done)) this.#answer(call.reject, toError(thrown));
     }
+  }
+
+  #charge(sentAt: number, bytes: number) {
+    if (charge(sentAt, bytes)) this.#turn ??= nextTurn();
+  }
+
+  #answer<T>(settle: (outcome: T) => void, outcome: T) {
+    if (this.#turn) void this.#turn.then(() => settle(outcome));
+    else settle(outcome);
   }
 }
 
 const SHARED_CALL_BYTES = 60_000;
 const MESSAGE_BYTES = 1 << 20;
+const SPARE_BYTES = 4096;
