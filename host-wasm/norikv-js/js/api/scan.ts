@@ -42,33 +42,52 @@ export class Scan<Item> implements AsyncIterable<Item> {
 
   async toArray(): Promise<Item[]> {
     const items: Item[] = [];
-    for await (const page of this.pages()) items.push(...page);
+    for await (const page of this.#pages(Infinity)) items.push(...page);
     return items;
   }
 
-  /** The items in arrays of up to 1,000. This saves a promise for each. */
-  async *pages(): AsyncGenerator<Item[], void> {
+  /**
+   * The items in arrays of up to 1,000. This saves a promise for each. The first arrays are short,
+   * so a loop that ends early reads little more than it uses.
+   */
+  pages(): AsyncGenerator<Item[], void> {
+    return this.#pages(FIRST_PAGE_ITEMS);
+  }
+
+  /** Asks for `size` items, and then for more each time. The engine ends a large page by itself. */
+  async *#pages(size: number): AsyncGenerator<Item[], void> {
     const [queue, { reverse = false, snapshot }] = [this.#queue, this.#options];
-    const own = snapshot === undefined ? queue.nextId() : undefined;
     let [span, limit] = [this.#span, this.#limit];
-    let retained: number | undefined;
+    const own = snapshot === undefined ? queue.nextId() : undefined;
+    // The engine retains a snapshot only after a page that it has ended itself.
+    const [taken, retained] = size < limit ? [own, undefined] : [undefined, own];
+    let held = taken;
     const encode = (writer: Writer) => {
       writer.number(Read.scan).data(this.#keyspace, "a keyspace");
-      writer.optionalNumber(retained ?? Snapshot.idOf(snapshot, queue)).optionalNumber(own);
-      writeSpan(writer, span).flag(reverse).flag(this.#keysOnly).number(limit);
+      writer.optionalNumber(held ?? Snapshot.idOf(snapshot, queue)).optionalNumber(retained);
+      writeSpan(writer, span).flag(reverse).flag(this.#keysOnly).number(Math.min(size, limit));
     };
+    const release = () => {
+      if (held !== undefined) notify(queue, Read.release, held);
+      held = undefined;
+    };
+    if (taken !== undefined) notify(queue, Read.snapshot, taken);
     try {
-      for (;;) {
+      for (; ; size *= PAGE_GROWTH) {
         const page = await queue.read(encode, readPage);
-        retained = page.more ? own : undefined;
-        if (page.lengths.length > 0) yield this.#items(page);
-        if (!page.more) return;
+        const count = page.lengths.length / 2;
+        limit -= count;
+        held = page.more ? own : taken;
+        const isLast = !page.more && (count < size || limit === 0);
+        // A caller that has the last page may never resume this generator.
+        if (isLast) release();
+        if (count > 0) yield this.#items(page);
+        if (isLast) return;
         const last = lastKey(page);
         span = reverse ? { ...span, to: last } : { ...span, from: successor(last) };
-        limit -= page.lengths.length / 2;
       }
     } finally {
-      if (retained !== undefined) notify(queue, Read.release, retained);
+      release();
     }
   }
 
@@ -105,3 +124,7 @@ function lastKey({ bytes, lengths }: Page): Uint8Array {
   const [key = 0, value = 0] = lengths.slice(-2);
   return bytes.subarray(bytes.length - value - key, bytes.length - value);
 }
+
+/** Finding the start of a page costs about as much as reading this many items. */
+const FIRST_PAGE_ITEMS = 8;
+const PAGE_GROWTH = 4;
