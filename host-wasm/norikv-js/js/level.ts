@@ -1,9 +1,16 @@
 /** `abstract-level` over the keyspace `default` of a store. */
 
 import {
+  type AbstractBatchOperation,
+  type AbstractBatchOptions,
+  type AbstractChainedBatch,
+  type AbstractChainedBatchWriteOptions,
+  type AbstractDatabaseHooks,
   type AbstractDatabaseOptions,
+  type AbstractDelOptions,
   AbstractIterator,
   AbstractLevel,
+  type AbstractPutOptions,
   AbstractSnapshot,
 } from "abstract-level";
 import {
@@ -21,7 +28,8 @@ import { compare } from "./api/range.ts";
 /** A key or a value in one of the two formats that this database takes. */
 type Encoded = Uint8Array | string;
 type Format = "view" | "utf8";
-type Entry = [Uint8Array, Uint8Array];
+/** An entry, or only its key. */
+type Item = [Uint8Array, Uint8Array] | Uint8Array;
 
 interface ReadOptions {
   valueEncoding?: Format;
@@ -34,6 +42,7 @@ interface RangeOptions extends ReadOptions {
   gte?: Encoded;
   lt?: Encoded;
   lte?: Encoded;
+  values?: boolean;
   reverse: boolean;
   /** -1 for none. */
   limit: number;
@@ -41,20 +50,61 @@ interface RangeOptions extends ReadOptions {
 
 type Operation = { type: "put"; key: Encoded; value: Encoded } | { type: "del"; key: Encoded };
 
-export class NoriLevel<K = string, V = string> extends AbstractLevel<Uint8Array, K, V> {
+interface SyncOption {
+  /** Resolve only when the write is on the disk, so that it also survives a power cut. */
+  sync?: boolean | undefined;
+}
+
+// These types have the names that classic-level gives them.
+export type DatabaseOptions<K, V> = AbstractDatabaseOptions<K, V> & OpenOptions;
+export type PutOptions<K, V> = AbstractPutOptions<K, V> & SyncOption;
+export type DelOptions<K> = AbstractDelOptions<K> & SyncOption;
+export type BatchOptions<K, V> = AbstractBatchOptions<K, V> & SyncOption;
+export type BatchOperation<Level, K, V> = AbstractBatchOperation<Level, K, V>;
+export type ChainedBatchWriteOptions = AbstractChainedBatchWriteOptions & SyncOption;
+
+export interface ChainedBatch<Level, K, V> extends AbstractChainedBatch<Level, K, V> {
+  write(options?: ChainedBatchWriteOptions): Promise<void>;
+}
+
+/** Libraries ask for an `AbstractLevel` of various formats, and only `any` fits them all. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any
+type Any = any;
+
+/* eslint-disable @typescript-eslint/no-unsafe-declaration-merging -- The base class has the methods. */
+export interface NoriLevel<K = string, V = string> {
+  hooks: AbstractDatabaseHooks<Any>;
+  put(key: K, value: V): Promise<void>;
+  put<Key = K, Value = V>(key: Key, value: Value, options: PutOptions<Key, Value>): Promise<void>;
+  del(key: K): Promise<void>;
+  del<Key = K>(key: Key, options: DelOptions<Key>): Promise<void>;
+  batch(operations: BatchOperation<this, K, V>[]): Promise<void>;
+  batch<Key = K, Value = V>(
+    operations: BatchOperation<this, Key, Value>[],
+    options: BatchOptions<Key, Value>,
+  ): Promise<void>;
+  batch(): ChainedBatch<this, K, V>;
+}
+
+export class NoriLevel<K = string, V = string> extends AbstractLevel<Any, K, V> {
   readonly location: string;
   readonly #options: OpenOptions;
   #opened: Database | undefined;
 
-  /** `location`, `memory` and `sync` are those of `open`. */
-  constructor(location: string, options: AbstractDatabaseOptions<K, V> & OpenOptions = {}) {
-    const { memory = false, sync = false, ...rest } = options;
+  /** Takes the name and the options of `open`, besides those of `abstract-level`. */
+  constructor(location: string, options: DatabaseOptions<K, V> = {}) {
+    const { memory = false, sync = false, wasm, worker, ...rest } = options;
     const snapshots = { implicitSnapshots: true, explicitSnapshots: true };
     // If it converted text itself, abstract-level would drop a leading U+FEFF.
     const encodings = { view: true, utf8: true };
     super({ encodings, permanence: !memory, has: true, ...snapshots }, rest);
     this.location = location;
-    this.#options = { memory, sync };
+    this.#options = {
+      memory,
+      sync,
+      ...(wasm !== undefined && { wasm }),
+      ...(worker !== undefined && { worker }),
+    };
   }
 
   get #db(): Database {
@@ -158,9 +208,9 @@ class LevelIterator<Level, K, V> extends AbstractIterator<Level, K, V> {
   readonly #db: Database;
   readonly #options: RangeOptions;
   readonly #snapshot: Snapshot;
-  #pages: AsyncGenerator<Entry[], void> | undefined;
-  /** The rest of the current page, the next entry last. */
-  #entries: Entry[] = [];
+  #pages: AsyncGenerator<Item[], void> | undefined;
+  /** The rest of the current page, the next item last. */
+  #items: Item[] = [];
 
   constructor(level: Level, db: Database, options: RangeOptions) {
     super(level, options as object);
@@ -170,11 +220,11 @@ class LevelIterator<Level, K, V> extends AbstractIterator<Level, K, V> {
     this.#pages = this.#scan({});
   }
 
-  protected async _next(): Promise<[Encoded, Encoded] | undefined> {
-    if (this.#entries.length === 0)
-      this.#entries = (await this.#pages?.next())?.value?.reverse() ?? [];
-    const [entry, { keyEncoding, valueEncoding }] = [this.#entries.pop(), this.#options];
-    return entry && [toFormat(entry[0], keyEncoding), toFormat(entry[1], valueEncoding)];
+  protected async _next(): Promise<[Encoded, Encoded | undefined] | undefined> {
+    if (this.#items.length === 0) this.#items = (await this.#pages?.next())?.value?.reverse() ?? [];
+    const [item, { keyEncoding, valueEncoding }] = [this.#items.pop(), this.#options];
+    if (!Array.isArray(item)) return item && [toFormat(item, keyEncoding), undefined];
+    return [toFormat(item[0], keyEncoding), toFormat(item[1], valueEncoding)];
   }
 
   protected _seek(encoded: Encoded) {
@@ -186,7 +236,7 @@ class LevelIterator<Level, K, V> extends AbstractIterator<Level, K, V> {
       order(gt, 1) > 0 && order(gte, 1) >= 0 && order(lt, -1) < 0 && order(lte, -1) <= 0;
     const start = this.#options.reverse ? { lte: target } : { gte: target };
     this.#pages = isInRange ? this.#scan(start) : undefined;
-    this.#entries = [];
+    this.#items = [];
   }
 
   protected _close() {
@@ -195,7 +245,8 @@ class LevelIterator<Level, K, V> extends AbstractIterator<Level, K, V> {
   }
 
   #scan(start: Range) {
-    return this.#db.scan({ ...scanOf(this.#options), ...start, snapshot: this.#snapshot }).pages();
+    const options = { ...scanOf(this.#options), ...start, snapshot: this.#snapshot };
+    return (this.#options.values ? this.#db.scan(options) : this.#db.keys(options)).pages();
   }
 }
 

@@ -7,8 +7,11 @@ import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { test } from "node:test";
 
+import type { AbstractLevel } from "abstract-level";
+
 import type * as level from "../js/level.ts";
 import { folder, ROOT } from "./support/common.ts";
+import { Engine, trafficOf } from "./support/traffic.ts";
 
 const require = createRequire(import.meta.url);
 const { NoriLevel } = (await import(join(ROOT, "dist/level.js"))) as typeof level;
@@ -40,5 +43,67 @@ test("a leading U+FEFF stays in keys and values", async () => {
   assert.deepEqual(await db.getMany([key]), [value]);
   assert.deepEqual(await db.iterator({ gte: key }).all(), [[key, value]]);
   assert.deepEqual(await db.sublevel("part").iterator().all(), [[key, value]]);
+  await db.close();
+});
+
+test("a seek, a loop that ends early, and keys cost what they read", async (context) => {
+  const db = new NoriLevel(folder());
+  const keys = Array.from({ length: 2000 }, (_, at) => String(at).padStart(4, "0"));
+  const value = "v".repeat(100);
+  await db.batch(keys.map((key) => ({ type: "put", key, value })));
+  const expectAtMost = async (entries: number, work: () => Promise<unknown>) => {
+    const { bytes } = await trafficOf(context, work);
+    assert.ok(bytes <= entries * value.length, `${bytes} bytes`);
+  };
+  for (const reverse of [false, true]) {
+    const iterator = db.iterator({ reverse });
+    // A seek starts with a short page again.
+    await iterator.nextv(1500);
+    for (const key of ["1000", "0500", "1500"])
+      await expectAtMost(10, async () => {
+        iterator.seek(key);
+        assert.deepEqual(await iterator.next(), [key, value]);
+      });
+  }
+  await expectAtMost(10, async () => {
+    for await (const [key] of db.iterator()) if (key === "0002") break;
+  });
+  await expectAtMost(200, async () => assert.deepEqual(await db.keys().all(), keys));
+  await db.close();
+});
+
+// tsc checks this file, so these calls also test the types.
+test("each kind of write takes sync", async (context) => {
+  const db = new NoriLevel<string, number>(folder(), { valueEncoding: "json" });
+  await db.put("first", 1);
+  const { mock } = context.mock.method(Engine.prototype, "sync");
+  // The timed sync must not count.
+  await db.close();
+  context.mock.timers.enable({ apis: ["setTimeout"] });
+  await db.open();
+  const sublevel = db.sublevel("part");
+  const writes = [
+    (sync: boolean) => db.put("key", 1, { sync }),
+    (sync: boolean) => db.put("key", "text", { sync, valueEncoding: "utf8" }),
+    (sync: boolean) => db.del("key", { sync }),
+    (sync: boolean) => db.batch([{ type: "put", key: "key", value: 2 }], { sync }),
+    (sync: boolean) => db.batch([{ type: "del", key: "key", sublevel }], { sync }),
+    (sync: boolean) => db.batch().put("key", 3).del("first").write({ sync }),
+  ];
+  for (const write of writes)
+    for (const sync of [false, true]) {
+      mock.resetCalls();
+      await write(sync);
+      assert.equal(mock.callCount(), Number(sync), write.toString());
+    }
+  // @ts-expect-error A misspelt option does not compile.
+  await db.put("key", 1, { synk: true });
+  await db.close();
+});
+
+test("the types of libraries take the database", async () => {
+  const db = new NoriLevel(folder());
+  db satisfies AbstractLevel<Uint8Array>;
+  db satisfies AbstractLevel<string | Buffer | Uint8Array>;
   await db.close();
 });
