@@ -9,7 +9,9 @@ import { dirname, join, resolve } from "node:path";
 
 import { Gone, NoriError } from "../error.ts";
 import type { File, Files } from "../store/files.ts";
+import { Descriptor } from "./descriptor.ts";
 import { tryLockDirectory, tryLockFile, type Unlock } from "./lock.ts";
+import { isTable, LOCK } from "./names.ts";
 
 /** A locked file or directory. Its number stays taken for as long as it is open. */
 interface Held {
@@ -25,11 +27,13 @@ export class Directory implements Files {
   #lock: Held;
   /** The files that this store has opened, and not removed. */
   readonly #names = new Map<string, fs.BigIntStats>();
+  /** The engine's open files, by these names. */
+  readonly #files = new Map<string, Set<Descriptor>>();
   #gone: Gone | undefined;
 
   constructor(path: string) {
     this.path = resolve(path);
-    this.#lockPath = join(this.path, "lock");
+    this.#lockPath = join(this.path, LOCK);
     createDurably(this.path);
     // The directory first, so that a refused process creates no new file `lock`.
     const directory = hold(this.path, tryLockDirectory);
@@ -39,7 +43,7 @@ export class Directory implements Files {
     } finally {
       if (!lock) directory?.unlock();
     }
-    const why = `${this.path} is already open, in this process or another`;
+    const why = `${this.path} is already open; close it in every process and thread first`;
     if (!directory || !lock) throw new NoriError("LOCKED", why);
     [this.#directory, this.#lock] = [directory, lock];
   }
@@ -77,7 +81,9 @@ export class Directory implements Files {
 
   remove(name: string) {
     this.verify();
+    for (const file of this.#files.get(name) ?? []) file.pin();
     fs.unlinkSync(join(this.path, name));
+    this.#files.delete(name);
     this.#names.delete(name);
   }
 
@@ -93,28 +99,50 @@ export class Directory implements Files {
   #open(name: string, flags: string): File {
     this.verify();
     const fd = fs.openSync(join(this.path, name), flags);
-    this.#names.set(name, fs.fstatSync(fd, { bigint: true }));
+    const identity = fs.fstatSync(fd, { bigint: true });
+    this.#names.set(name, identity);
+    const file = new Descriptor(fd, isTable(name) ? () => this.#reopen(name, identity) : undefined);
+    const files = this.#files.get(name) ?? new Set();
+    this.#files.set(name, files.add(file));
     return {
-      size: () => fs.fstatSync(fd).size,
+      size: () => fs.fstatSync(file.use()).size,
       read(buffer, at) {
         let done = 0;
         for (let count = 1; count > 0 && done < buffer.length; done += count)
-          count = fs.readSync(fd, buffer, done, buffer.length - done, at + done);
+          count = fs.readSync(file.use(), buffer, done, buffer.length - done, at + done);
         return done;
       },
       write: (bytes, at) => {
         if (this.#gone) throw this.#gone;
         this.writtenBytes += bytes.length;
         for (let done = 0; done < bytes.length;)
-          done += fs.writeSync(fd, bytes, done, bytes.length - done, at + done);
+          done += fs.writeSync(file.useToWrite(), bytes, done, bytes.length - done, at + done);
       },
-      truncate: (size) => fs.ftruncateSync(fd, size),
+      truncate: (size) => fs.ftruncateSync(file.useToWrite(), size),
       sync: () => {
-        fs.fdatasyncSync(fd);
+        fs.fdatasyncSync(file.use());
+        file.synced();
         if (this.#names.has(name)) this.#expect(name);
       },
-      close: () => fs.closeSync(fd),
+      close() {
+        files.delete(file);
+        file.close();
+      },
     };
+  }
+
+  #reopen(name: string, identity: fs.BigIntStats): number {
+    const path = join(this.path, name);
+    let fd;
+    try {
+      fd = fs.openSync(path, "r+");
+    } catch (thrown) {
+      this.#expect(name);
+      throw thrown;
+    }
+    if (isSame(fs.fstatSync(fd, { bigint: true }), identity)) return fd;
+    fs.closeSync(fd);
+    throw this.#lose(`${path} was removed or replaced`);
   }
 
   #expect(name: string) {

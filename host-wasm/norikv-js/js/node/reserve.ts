@@ -6,6 +6,7 @@ import { join } from "node:path";
 
 import { type Reserve, RESERVE_BYTES } from "../store/files.ts";
 import type { Directory } from "./directory.ts";
+import { RESERVE } from "./names.ts";
 
 export class DiskReserve implements Reserve {
   readonly #directory: Directory;
@@ -15,7 +16,7 @@ export class DiskReserve implements Reserve {
 
   constructor(directory: Directory) {
     this.#directory = directory;
-    this.#path = join(directory.path, NAME);
+    this.#path = join(directory.path, RESERVE);
   }
 
   get isHeld(): boolean {
@@ -25,7 +26,7 @@ export class DiskReserve implements Reserve {
   take(): Promise<void> {
     this.#directory.verify();
     const size = (path: string) => fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-    const others = this.#directory.list().filter((name) => name !== NAME);
+    const others = this.#directory.list().filter((name) => name !== RESERVE);
     const stored = others.reduce((sum, name) => sum + size(join(this.#directory.path, name)), 0);
     const wanted = Math.min(2 * stored + CHUNK_BYTES, RESERVE_BYTES);
     // A file system that compresses would not store zeros.
@@ -43,5 +44,4 @@ export class DiskReserve implements Reserve {
   }
 }
 
-const NAME = "norikv.reserve";
 const CHUNK_BYTES = 256 << 10;

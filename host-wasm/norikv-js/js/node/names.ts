@@ -1,0 +1,37 @@
+/** Tells a store's files from others in its directory. */
+
+import { readdirSync } from "node:fs";
+
+import { NoriError } from "../error.ts";
+
+export const LOCK = "lock";
+export const RESERVE = "norikv.reserve";
+
+/** A table or a value file. It does not change once it is synced. */
+export const isTable = (name: string) => /^\d{20}\.(sst|values)$/.test(name);
+export const isLog = (name: string) => /^\d{20}\.log$/.test(name);
+export const isManifest = (name: string) => /^\d{20}\.manifest$/.test(name);
+
+export const hasStore = (path: string) => listIfPresent(path).some(isManifest);
+
+/** An empty store in LevelDB's directory would look like a loss of all data. */
+export function refuseLevelDb(path: string) {
+  const names = listIfPresent(path);
+  // Earlier releases made their store beside LevelDB's files.
+  if (names.some(isManifest)) return;
+  if (!names.some((name) => /^(MANIFEST-\d{6,}|\d{6,}\.ldb)$/.test(name))) return;
+  throw new NoriError(
+    "INVALID",
+    `${path} holds the files of LevelDB or RocksDB, which norikv cannot read; to move the data, ` +
+      "read it with its own library (such as classic-level), and put it into a store in a new directory",
+  );
+}
+
+function listIfPresent(path: string): string[] {
+  try {
+    return readdirSync(path);
+  } catch (thrown) {
+    if ((thrown as NodeJS.ErrnoException).code === "ENOENT") return [];
+    throw thrown;
+  }
+}
