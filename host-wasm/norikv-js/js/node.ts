@@ -22,7 +22,8 @@ function connect(path: string, inMemory: boolean, { wasm }: Opening): Promise<Tr
   if (inMemory) return Promise.resolve(new Store().direct());
   const directory = new Directory(path);
   try {
-    return Promise.resolve(new Store(directory, new DiskReserve(directory)).direct());
+    const reserve = new DiskReserve(directory);
+    return Promise.resolve(new Store({ files: directory, reserve, isDurable: true }).direct());
   } catch (thrown) {
     directory.close();
     const { code, message } = toError(thrown);

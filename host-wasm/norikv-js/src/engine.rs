@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use nori_env::{BlockStore, Clock as _, MemStore};
-use nori_lsm::{Job, JobState, Log, Lsm, Options, PressureLevel, Snapshot, SyncPolicy};
+use nori_env::Clock as _;
+use nori_lsm::{
+    CompactionProgress, Job, JobState, Log, Lsm, Options, PressureLevel, Snapshot, SyncPolicy,
+};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::failure::Failure;
@@ -22,20 +24,24 @@ pub struct Engine {
     pub(crate) keyspaces: Keyspaces,
     /// By client, and by the number that the client gave them.
     pub(crate) snapshots: BTreeMap<(u64, u64), Snapshot>,
+    /// The compactions that clients wait for, under the same kind of key.
+    pub(crate) compactions: BTreeMap<(u64, u64), CompactionProgress>,
     job: Option<Job>,
 }
 
 #[wasm_bindgen]
 impl Engine {
-    /// Opens the store in `files`, or a new one in memory.
+    /// Opens the store in `files`. Files that are not durable get no log.
     ///
     /// # Errors
     /// As [`Lsm::open_in`].
     #[wasm_bindgen(constructor)]
-    pub fn new(files: Option<Files>) -> Result<Self, Failure> {
-        let (store, log): (Arc<dyn BlockStore>, _) = match files {
-            Some(files) => (Arc::new(files), Log::Inside),
-            None => (Arc::new(MemStore::new()), Log::External),
+    pub fn new(files: Files, is_durable: bool) -> Result<Self, Failure> {
+        let (log, cache_bytes) = if is_durable {
+            (Log::Inside, 32 << 20)
+        } else {
+            // A miss costs no system call, and all stores share the module's memory.
+            (Log::External, 8 << 20)
         };
         let options = Options {
             log,
@@ -46,14 +52,14 @@ impl Engine {
             log_segment_bytes: FILE_BYTES,
             table_bytes: FILE_BYTES,
             level_base_bytes: 16 << 20,
-            cache_bytes: 32 << 20,
+            cache_bytes,
             manifest_bytes: 256 << 10,
             retry: Duration::from_millis(25),
             ..Options::default()
         };
         let host = Arc::new(Host::default());
         let lsm = Lsm::open_in(
-            store,
+            Arc::new(files),
             Arc::<Host>::clone(&host),
             Arc::<Host>::clone(&host),
             options,
@@ -63,6 +69,7 @@ impl Engine {
             lsm,
             host,
             snapshots: BTreeMap::new(),
+            compactions: BTreeMap::new(),
             job: None,
         })
     }
@@ -79,6 +86,13 @@ impl Engine {
             self.job = Some(job);
         }
         Ok(true)
+    }
+
+    /// Whether [`step`](Self::step) has begun a job that closing would discard.
+    #[must_use]
+    #[wasm_bindgen(js_name = hasJob)]
+    pub fn has_job(&self) -> bool {
+        self.job.is_some()
     }
 
     /// Milliseconds until time alone makes work for [`step`](Self::step).

@@ -60,6 +60,9 @@ pub(crate) enum Change<'a> {
     },
     /// The batch is durable before it is acknowledged.
     Sync,
+    /// Requests a compaction under the client's number, and writes nothing. The client repeats this
+    /// message until it counts as written.
+    Compact(u64),
 }
 
 #[derive(Debug, Deserialize)]

@@ -3,6 +3,8 @@
 //! **Invariant: a write and its receipt are one batch.** A client in another tab repeats its write
 //! when the owner dies. The next owner finds the receipt if, and only if, it finds the write.
 
+use std::collections::btree_map::Entry;
+
 use nori_env::Clock as _;
 use nori_lsm::{WallMs, WriteBatch};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -17,7 +19,7 @@ use crate::request::Change;
 #[derive(Debug, Clone, Copy)]
 #[wasm_bindgen]
 pub enum Written {
-    /// An expectation did not hold.
+    /// An expectation did not hold, or the compaction is not done.
     No,
     /// It is in the log.
     Yes,
@@ -81,6 +83,7 @@ impl Engine {
                     }
                 }
                 Change::Sync => written = Written::NeedsSync,
+                Change::Compact(id) => return self.compact(integer(client), id),
             }
         }
         if let Some(sequence) = sequence {
@@ -128,18 +131,34 @@ impl Engine {
         Ok(clients)
     }
 
-    /// Drops the snapshots and the receipt of a client that has ended.
+    /// Drops the snapshots, the requests and the receipt of a client that has ended.
     ///
     /// # Errors
     /// When the receipt cannot be deleted. The next owner tries again.
     pub fn forget(&mut self, client: f64) -> Result<(), Failure> {
         self.snapshots.retain(|(of, _), _| *of != integer(client));
+        self.compactions.retain(|(of, _), _| *of != integer(client));
         if let Some(receipts) = self.keyspaces.get(RECEIPTS) {
             let mut batch = WriteBatch::new();
             batch.delete_in(receipts, &encode(client));
             self.lsm.try_write(batch)?;
         }
         Ok(())
+    }
+}
+
+impl Engine {
+    /// A client whose owner has ended asks the next one, which begins anew.
+    fn compact(&mut self, client: u64, id: u64) -> Result<Written, Failure> {
+        let progress = match self.compactions.entry((client, id)) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => new.insert(self.lsm.request_compaction()?),
+        };
+        if !progress.is_done() {
+            return Ok(Written::No);
+        }
+        self.compactions.remove(&(client, id));
+        Ok(Written::Yes)
     }
 }
 

@@ -1,6 +1,6 @@
 import { toError } from "../error.ts";
 import type { Transport } from "../transport.ts";
-import { toText } from "./codec.ts";
+import { toText, type Writer } from "./codec.ts";
 import { Keyspace } from "./keyspace.ts";
 import { checkName, checkOpen, type Opening, type OpenOptions } from "./options.ts";
 import { Queue } from "./queue.ts";
@@ -42,7 +42,21 @@ export class Database extends Keyspace {
     await this.#queue.write("delete", (writer) => writer.number(Change.sync));
   }
 
-  /** Finishes the calls that were made so far, but not the rest of a scan, and lets go of the store. */
+  /**
+   * Rewrites the store without the values that were deleted, replaced or expired so far, except those
+   * that a snapshot shows. Later calls run meanwhile.
+   */
+  async compact(): Promise<void> {
+    const id = this.#queue.nextId();
+    const encode = (writer: Writer) => writer.number(Change.compact).number(id);
+    // Each message does a slice of the work.
+    while (!(await this.#queue.write("delete", encode, false)));
+  }
+
+  /**
+   * Finishes the calls that were made so far, but not the rest of a scan or a compaction. The store
+   * closes with its last handle.
+   */
   close(): Promise<void> {
     return this.#queue.close();
   }

@@ -41,7 +41,8 @@ export class Owner {
       const pool = await Pool.open(directory, marker);
       try {
         await pool.prepare();
-        return new Owner(group, id, new Store(pool, reserve), marker.name);
+        const store = new Store({ files: pool, reserve, isDurable: true });
+        return new Owner(group, id, store, marker.name);
       } catch (thrown) {
         pool.close();
         throw thrown;

@@ -1,5 +1,12 @@
 /** The files of a store, as `src/files.rs` calls them. The engine cannot wait, so they do not. */
 
+/** Where a store keeps its data. */
+export interface Storage {
+  readonly files: Files;
+  readonly reserve: Reserve;
+  readonly isDurable: boolean;
+}
+
 export interface Files {
   list(): string[];
   /** Fails if the name exists. */

@@ -5,15 +5,18 @@
  * files still existed when it began: open files take writes even after they were removed.
  */
 
+import { Change } from "../api/tags.ts";
 import { Gone, isQuota, NoriError, toError } from "../error.ts";
 import type { Reply, Request, Transport } from "../transport.ts";
 import { Engine, Written } from "../wasm/norikv_js.js";
-import { type Files, type Reserve, RESERVE_BYTES } from "./files.ts";
+import { type Files, type Reserve, RESERVE_BYTES, type Storage } from "./files.ts";
+import { inMemory, MEMORY_FULL } from "./memory.ts";
 
 export class Store {
   readonly #engine: Engine;
-  readonly #files: Files | undefined;
-  readonly #reserve: Reserve | undefined;
+  readonly #files: Files;
+  readonly #reserve: Reserve;
+  readonly #isDurable: boolean;
   #lastChange: Promise<unknown> = Promise.resolve();
   #work: { timer: Timer; at: number } | undefined;
   #syncTimer: Timer | undefined;
@@ -24,13 +27,17 @@ export class Store {
   #isFull = false;
   /** The last compaction for room, until a delete: the oldest snapshot then, and the bytes since. */
   #compacted: { snapshot: number | undefined; writtenBytes: number } | undefined;
+  /** How often the compactions that clients wait for have found no job to run. */
+  #compactionPauses = 0;
+  /** The slices of background work since the last write. */
+  #slices = 0;
   #isClosed = false;
   /** Calls that do not sync trust the files until this time. */
   #verifiedUntil = 0;
 
-  /** Without `files`, the store is in memory. */
-  constructor(files?: Files, reserve?: Reserve) {
-    this.#engine = new Engine(files);
+  constructor({ files, reserve, isDurable }: Storage = inMemory()) {
+    this.#engine = new Engine(files, isDurable);
+    this.#isDurable = isDurable;
     this.#files = files;
     this.#reserve = reserve;
     this.#scheduleWork(IDLE_MS);
@@ -43,10 +50,12 @@ export class Store {
 
   /** A client that may outlive this store needs receipts, so that it can repeat a write. */
   async execute(client: number, request: Request, needsReceipt: boolean): Promise<Reply> {
-    if (this.#files && performance.now() > this.#verifiedUntil) await this.verify();
+    if (this.#isDurable && performance.now() > this.#verifiedUntil) await this.verify();
+    if (this.#isClosed) throw closed();
     if (request.kind === "read") return this.#engine.read(client, request.message);
     return this.#change(async () => {
       try {
+        if (request.message[0] === Change.compact) return await this.#compact(client, request);
         const isRepeated = this.#engine.isApplied(client, request.sequence);
         const written = isRepeated
           ? Written.NeedsSync
@@ -69,7 +78,7 @@ export class Store {
   async verify() {
     const until = performance.now() + VERIFIED_MS;
     this.#verifiedUntil = 0;
-    await this.#files?.verify();
+    await this.#files.verify();
     this.#verifiedUntil = until;
   }
 
@@ -81,9 +90,15 @@ export class Store {
   /** Frees what a client has left. If that fails, the next owner tries again. */
   forget(client: number) {
     this.#background(async () => {
-      await this.#files?.prepare();
+      await this.#files.prepare();
       this.#engine.forget(client);
     });
+  }
+
+  /** As `close` for one client, while others stay. */
+  leave(client: number): Promise<void> {
+    this.forget(client);
+    return this.#change(() => this.#unlessGone(this.#sync()));
   }
 
   close(): Promise<void> {
@@ -92,18 +107,60 @@ export class Store {
       clearTimeout(this.#work?.timer);
       clearTimeout(this.#syncTimer);
       try {
-        await this.#sync().finally(() => this.#engine.close());
-      } catch (thrown) {
-        // Without its files, the store has nothing left to save.
-        const isGone = await this.verify().then(
-          () => false,
-          (why: unknown) => why instanceof Gone,
-        );
-        if (!isGone) throw thrown;
+        await this.#unlessGone(this.#finish().finally(() => this.#engine.close()));
       } finally {
-        this.#files?.close();
+        this.#files.close();
       }
     });
+  }
+
+  async #finish() {
+    if (!this.#isDurable) return;
+    await this.#sync();
+    while (this.#owesWork() && (await this.#step()));
+    await this.verify();
+  }
+
+  /**
+   * Whether the store should work on before it ends. A short process is never idle, and its space
+   * must come back too. A job that is cut off would begin again in each process.
+   */
+  #owesWork(): boolean {
+    return this.#slices < OWED_SLICES || this.#engine.hasJob();
+  }
+
+  /** Without its files, the store has nothing left to save. */
+  async #unlessGone(saving: Promise<void>) {
+    try {
+      await saving;
+    } catch (thrown) {
+      const isGone = await this.verify().then(
+        () => false,
+        (why: unknown) => why instanceof Gone,
+      );
+      if (!isGone) throw thrown;
+    }
+  }
+
+  /** Does a slice of the compaction that a client asks for. Returns whether that is done. */
+  async #compact(client: number, { message }: Request): Promise<boolean> {
+    await this.#files.prepare();
+    const written = await this.#withReserve(() => this.#engine.write(client, undefined, message));
+    this.#scheduleWork(0);
+    if (written === Written.Yes) {
+      this.#compactionPauses = 0;
+      // Further jobs remove the old files.
+      while (await this.#step());
+      return true;
+    }
+    if (await this.#step()) return false;
+    // A job that has failed comes again after a pause.
+    if (++this.#compactionPauses > RETRY_PAUSES) {
+      this.#compactionPauses = 0;
+      throw toError(this.#jobError ?? "no job is running");
+    }
+    await pause();
+    return false;
   }
 
   async #apply(client: number, { kind, sequence, message }: Request, needsReceipt: boolean) {
@@ -111,8 +168,12 @@ export class Store {
     try {
       return await (kind === "put" ? this.#put(write) : this.#delete(write));
     } catch (thrown) {
-      throw isQuota(thrown) ? new NoriError("QUOTA", FULL) : thrown;
+      throw isQuota(thrown) ? this.#full() : thrown;
     }
+  }
+
+  #full(): NoriError {
+    return new NoriError("QUOTA", this.#isDurable ? FULL : MEMORY_FULL);
   }
 
   /** A sync may append to the log. */
@@ -129,7 +190,7 @@ export class Store {
         while (await this.#step());
         if (isQuota(this.#jobError)) throw this.#jobError;
       }
-      if (this.#reserve?.isHeld === false) await this.#reserve.take();
+      if (!this.#reserve.isHeld) await this.#reserve.take();
       this.#isFull = false;
       return await write();
     } catch (thrown) {
@@ -168,23 +229,22 @@ export class Store {
 
   async #giveUpReserve() {
     this.#isFull = true;
-    await this.#reserve?.release();
+    await this.#reserve.release();
   }
 
   async #write(client: number, receipt: number | undefined, message: Uint8Array) {
     // A writer that never pauses leaves no time for the timer.
-    while ((!this.#files || this.#engine.isBehind()) && (await this.#step()));
+    while ((!this.#isDurable || this.#engine.isBehind()) && (await this.#step()));
     if (this.#engine.isStalled()) await this.#catchUp();
     if (this.#engine.isStalled())
-      throw this.#isFull
-        ? new NoriError("QUOTA", FULL)
-        : toError(this.#jobError ?? "no job is running");
-    await this.#files?.prepare();
+      throw this.#isFull ? this.#full() : toError(this.#jobError ?? "no job is running");
+    await this.#files.prepare();
     try {
       const written = this.#engine.write(client, receipt, message);
       if (this.#compacted) this.#compacted.writtenBytes += message.length;
       return written;
     } finally {
+      this.#slices = 0;
       this.#scheduleWork(0);
       this.#scheduleSync();
     }
@@ -197,15 +257,16 @@ export class Store {
       while (await this.#step());
       const isDone = this.#jobError === undefined && !this.#engine.isStalled();
       if (isDone || performance.now() > deadline) return;
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS / 20));
+      await pause();
     }
   }
 
   /** Does one slice of background work. Returns whether there may be more. */
   async #step(): Promise<boolean> {
     try {
-      await this.#files?.prepare();
+      await this.#files.prepare();
       const hasWorked = this.#engine.step();
+      if (hasWorked) this.#slices++;
       // A job that has not come again after its pause is no longer needed.
       if (hasWorked || performance.now() > this.#failedAt + RETRY_MS) this.#jobError = undefined;
       return hasWorked;
@@ -217,21 +278,26 @@ export class Store {
   }
 
   #scheduleWork(afterMs: number) {
-    const at = performance.now() + afterMs;
     // workerd has no timers outside a request, so a store in memory works only before writes.
-    if (!this.#files || (this.#work && this.#work.at <= at)) return;
-    clearTimeout(this.#work?.timer);
-    const timer = this.#later(afterMs, async () => {
-      this.#work = undefined;
-      const dueMs = (await this.#step()) ? 0 : Math.max(this.#engine.nextDueMs() ?? Infinity, 10);
-      if (this.#jobError instanceof Gone) return;
-      if (dueMs < Infinity) this.#scheduleWork(Math.min(dueMs, TIMER_MS_MAX));
-    });
-    this.#work = { timer, at };
+    if (!this.#isDurable) return;
+    const at = performance.now() + afterMs;
+    if (!this.#work || this.#work.at > at) {
+      clearTimeout(this.#work?.timer);
+      this.#work = { timer: this.#later(afterMs, () => this.#doWork()), at };
+    }
+    // Many programs end without closing the store.
+    if (afterMs === 0 && this.#owesWork()) (this.#work.timer as { ref?: () => void }).ref?.();
+  }
+
+  async #doWork() {
+    this.#work = undefined;
+    const dueMs = (await this.#step()) ? 0 : Math.max(this.#engine.nextDueMs() ?? Infinity, 10);
+    if (this.#jobError instanceof Gone) return;
+    if (dueMs < Infinity) this.#scheduleWork(Math.min(dueMs, TIMER_MS_MAX));
   }
 
   #scheduleSync() {
-    if (!this.#files) return;
+    if (!this.#isDurable) return;
     this.#syncTimer ??= this.#later(SYNC_MS, () => {
       this.#syncTimer = undefined;
       return this.#sync();
@@ -240,7 +306,7 @@ export class Store {
 
   #later(afterMs: number, work: () => unknown): Timer {
     const timer = setTimeout(() => this.#background(work), afterMs);
-    // An open store must not keep Node from exiting.
+    // An idle store must not keep Node from exiting.
     (timer as { unref?: () => void }).unref?.();
     return timer;
   }
@@ -252,7 +318,7 @@ export class Store {
 
   #change<T>(change: () => T | Promise<T>): Promise<T> {
     const result = this.#lastChange.then(() => {
-      if (this.#isClosed) throw new NoriError("CLOSED", "the store is closed");
+      if (this.#isClosed) throw closed();
       return change();
     });
     this.#lastChange = result.catch(() => undefined);
@@ -261,6 +327,9 @@ export class Store {
 }
 
 type Timer = ReturnType<typeof setTimeout>;
+
+const closed = () => new NoriError("CLOSED", "the store is closed");
+const pause = () => new Promise((resolve) => setTimeout(resolve, RETRY_MS / RETRY_PAUSES));
 
 const FULL = "the store has no room, and nothing was written; delete some keys, or free space";
 /** The first requests after opening come before background work. */
@@ -271,4 +340,7 @@ const SYNC_MS = 1_000;
 const VERIFIED_MS = 10;
 /** Longer than the engine's longest pause after a failed job. */
 const RETRY_MS = 2_000;
+const RETRY_PAUSES = 20;
+/** About 16 MiB of flushes and compactions. */
+const OWED_SLICES = 64;
 const TIMER_MS_MAX = 3_600_000;
