@@ -37,8 +37,10 @@ export function toError(thrown: unknown): NoriError {
   const [, code, message] =
     /^([A-Z_]+): (.*)/s.exec(typeof thrown === "string" ? thrown : "") ?? [];
   if (code && message) return new NoriError(code as ErrorCode, message);
-  const cause: Error & { code?: unknown } =
-    thrown instanceof Error ? thrown : new Error(String(thrown));
+  const cause: Error & { code?: unknown } = isError(thrown) ? thrown : new Error(String(thrown));
+  // Another copy of the package runs the store.
+  if (cause.name === "NoriError" && typeof cause.code === "string")
+    return new NoriError(cause.code as ErrorCode, cause.message, { cause });
   const isFull = [cause.name, cause.code].some((word) => FULL.includes(word));
   return new NoriError(isFull ? "QUOTA" : "IO", cause.message, { cause });
 }
@@ -54,5 +56,9 @@ export const onlyInMemory = (why: string) =>
   new NoriError("UNSUPPORTED", `${why}; { memory: true } still works`);
 
 export const isQuota = (thrown: unknown) => toError(thrown).code === "QUOTA";
+
+/** In Jest's sandbox, Node's own errors come from another realm. */
+const isError = (thrown: unknown): thrown is Error =>
+  thrown instanceof Error || Object.prototype.toString.call(thrown) === "[object Error]";
 
 const FULL: unknown[] = ["QuotaExceededError", "ENOSPC", "EDQUOT"];

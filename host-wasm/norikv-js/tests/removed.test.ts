@@ -11,7 +11,7 @@ import type { Page } from "playwright-core";
 
 import type { NoriError } from "../js/api.ts";
 import { launch, serve, tab } from "./support/browser.ts";
-import { folder, open } from "./support/common.ts";
+import { folder, inProcess, open } from "./support/common.ts";
 
 const CLOSED = { code: "CLOSED", message: /open it again/ };
 
@@ -65,7 +65,10 @@ test("a store goes on without its file lock, but not with another one", async ()
   const path = folder();
   const db = await open(path);
   rmSync(join(path, "lock"));
-  await assert.rejects(open(path), { code: "LOCKED" });
+  assert.equal(
+    inProcess("console.log((await norikv.open(path).catch((it) => it)).code)", path),
+    "LOCKED",
+  );
   await db.put("kept", "1", { sync: true });
   // An earlier release opens the store so.
   rmSync(join(path, "lock"));

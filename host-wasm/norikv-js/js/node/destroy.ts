@@ -1,0 +1,54 @@
+/**
+ * Removes a store from its directory.
+ *
+ * Invariant: the manifests go after the data. So the rest of an interrupted removal fails to open, and
+ * the next removal still recognises it.
+ */
+
+import { rmdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
+
+import { checkName } from "../api/options.ts";
+import { toError } from "../error.ts";
+import { Directory } from "./directory.ts";
+import { hasStore, isLog, isManifest, isTable, LOCK, refuseLevelDb, RESERVE } from "./names.ts";
+
+/**
+ * Removes the store in the directory `name`, if there is one, and then the directory if it is empty.
+ * Fails with `LOCKED` while the store is open anywhere.
+ */
+export function destroy(name: string): Promise<void> {
+  try {
+    refuseLevelDb(checkName(name, "a store", 4096));
+    if (hasStore(name)) remove(name);
+    return Promise.resolve();
+  } catch (thrown) {
+    return Promise.reject(toError(thrown));
+  }
+}
+
+function remove(path: string) {
+  const directory = new Directory(path);
+  // Windows cannot remove a locked file. Elsewhere, the locks keep a successor out until the end.
+  const isWindows = process.platform === "win32";
+  try {
+    const names = directory.list().sort();
+    for (const isNext of [(name: string) => name === RESERVE, isTable, isLog, isManifest]) {
+      for (const name of names.filter(isNext)) directory.remove(name);
+      directory.syncNames();
+    }
+    if (!isWindows) removeRest(path);
+  } finally {
+    directory.close();
+  }
+  if (isWindows) removeRest(path);
+}
+
+function removeRest(path: string) {
+  rmSync(join(path, LOCK), { force: true });
+  try {
+    rmdirSync(path);
+  } catch {
+    // It has other files, or it is a link or a mount point.
+  }
+}
