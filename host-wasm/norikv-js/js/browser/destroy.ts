@@ -5,6 +5,7 @@ import { NoriError, onlyInMemory, toError } from "../error.ts";
 import { Group } from "./group.ts";
 import { isNotFound } from "./marker.ts";
 import { whenFree } from "./opfs.ts";
+import { removeSharedReserve } from "./reserve.ts";
 
 /**
  * Removes the store `name`, if there is one. Files that are not the store's stay. Fails with
@@ -39,6 +40,7 @@ async function remove(name: string) {
   if (own.length === entries.length)
     await whenFree(() => root.removeEntry(name, { recursive: true }));
   else for (const entry of own) await whenFree(() => directory.removeEntry(entry.name));
+  await removeSharedReserve(root);
 }
 
 const OWN_FILE = /^(\d+|reserve|id-[\da-f-]{36})$/;

@@ -1,7 +1,6 @@
-/** The store's directory in the origin private file system, and the reserve in it. */
+/** The store's directory in the origin private file system. */
 
 import { NoriError, onlyInMemory, toError } from "../error.ts";
-import { type Reserve, RESERVE_BYTES } from "../store/files.ts";
 import { cleared, isNotFound } from "./marker.ts";
 
 export async function openDirectory(
@@ -35,34 +34,5 @@ export async function whenFree<T>(use: () => Promise<T>): Promise<T> {
   }
 }
 
-/** A file that is never written. It counts against the quota, but takes no space on the disk. */
-export class FileReserve implements Reserve {
-  readonly #directory: FileSystemDirectoryHandle;
-  isHeld = false;
-
-  constructor(directory: FileSystemDirectoryHandle) {
-    this.#directory = directory;
-  }
-
-  async take() {
-    const file = await this.#directory.getFileHandle(RESERVE, { create: true });
-    const handle = await whenFree(() => file.createSyncAccessHandle());
-    try {
-      if (handle.getSize() < RESERVE_BYTES) handle.truncate(RESERVE_BYTES);
-    } finally {
-      handle.close();
-    }
-    this.isHeld = true;
-  }
-
-  async release() {
-    this.isHeld = false;
-    await whenFree(() => this.#directory.removeEntry(RESERVE)).catch((thrown: unknown) => {
-      if (!isNotFound(thrown)) throw thrown;
-    });
-  }
-}
-
 const PAUSE_MS = 10;
 const TIMEOUT_MS = 30_000;
-const RESERVE = "reserve";

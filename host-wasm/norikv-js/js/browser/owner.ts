@@ -7,8 +7,9 @@ import type { Group, Letter } from "./group.ts";
 import { load } from "./load.ts";
 import { Marker } from "./marker.ts";
 import { outcomeOf } from "./messages.ts";
-import { FileReserve, openDirectory } from "./opfs.ts";
+import { openDirectory } from "./opfs.ts";
 import { Pool } from "./pool.ts";
+import { FileReserve } from "./reserve.ts";
 
 export class Owner {
   readonly marker: string;
@@ -18,15 +19,23 @@ export class Owner {
   readonly #group: Group;
   readonly #id: number;
   readonly #store: Store;
+  readonly #reserve: FileReserve;
   /** The channels of the other members. `undefined` once this owner closes. */
   #channels: Map<number, BroadcastChannel> | undefined = new Map();
 
-  private constructor(group: Group, id: number, store: Store, marker: string) {
+  private constructor(
+    group: Group,
+    id: number,
+    store: Store,
+    reserve: FileReserve,
+    marker: string,
+  ) {
     this.marker = marker;
     this.gone = this.#gone.promise;
     this.#group = group;
     this.#id = id;
     this.#store = store;
+    this.#reserve = reserve;
     // The receipts of members that ended with an earlier owner must go too.
     for (const member of store.clients()) if (member !== id) this.welcome(member);
   }
@@ -42,7 +51,7 @@ export class Owner {
       try {
         await pool.prepare();
         const store = new Store({ files: pool, reserve, isDurable: true });
-        return new Owner(group, id, store, marker.name);
+        return new Owner(group, id, store, reserve, marker.name);
       } catch (thrown) {
         pool.close();
         throw thrown;
@@ -51,7 +60,10 @@ export class Owner {
     return open().catch(async (thrown: unknown) => {
       if (!isQuota(thrown)) throw thrown;
       await reserve.release();
-      return open();
+      return open().catch(async (thrown: unknown) => {
+        await reserve.close().catch(() => undefined);
+        throw thrown;
+      });
     });
   }
 
@@ -72,9 +84,14 @@ export class Owner {
   }
 
   /** Requests that get no outcome go to the next owner. */
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#dismiss();
-    return this.#store.close();
+    await this.#store.close();
+    // The data is safe, even if the files are gone or the quota is full.
+    await this.#store
+      .verify()
+      .then(() => this.#reserve.close())
+      .catch(() => undefined);
   }
 
   /** Stops serving the other members. They get `letter` last. */
