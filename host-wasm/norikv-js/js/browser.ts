@@ -1,13 +1,15 @@
 /** The entry for browsers. A durable store runs in a worker. */
 
 import { type Database, openWith } from "./api/database.ts";
-import type { OpenOptions } from "./api/options.ts";
+import type { Opening, OpenOptions } from "./api/options.ts";
 import { Client } from "./browser/client.ts";
-import { load } from "./browser/load.ts";
+import { load, loadFrom } from "./browser/load.ts";
+import { locate } from "./browser/locate.ts";
 import { Store } from "./store/store.ts";
 import type { Transport } from "./transport.ts";
 
 export * from "./api.ts";
+export { destroy } from "./browser/destroy.ts";
 
 /**
  * Opens the store `name`, or creates it. In a browser, all tabs of the origin share it. In Node and
@@ -17,8 +19,10 @@ export function open(name: string, options?: OpenOptions): Promise<Database> {
   return openWith(connect, name, options);
 }
 
-async function connect(name: string, inMemory: boolean): Promise<Transport> {
-  if (!inMemory) return Client.connect(name);
+async function connect(name: string, inMemory: boolean, opening: Opening): Promise<Transport> {
+  const located = await locate(opening);
+  if (!inMemory) return Client.connect(name, located);
+  loadFrom(located.wasm);
   await load();
   return new Store().direct();
 }

@@ -15,6 +15,11 @@ export function open(name: string, options?: OpenOptions): Promise<Database> {
   return openWith(connect, name, options);
 }
 
+/** Always fails: a store in memory ends with its `close`. */
+export function destroy(): Promise<void> {
+  return Promise.reject(new NoriError("UNSUPPORTED", "workerd has no durable stores to remove"));
+}
+
 function connect(_name: string, inMemory: boolean): Promise<Transport> {
   const why = "workerd has no durable files; open the store with { memory: true }";
   if (!inMemory) throw new NoriError("UNSUPPORTED", why);

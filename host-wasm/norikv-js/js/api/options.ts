@@ -58,7 +58,10 @@ export type Operation =
   | { type: "delete"; key: Data; keyspace?: string };
 
 /** What a read returns, by its option `bytes`. */
-export type Output<Bytes> = Bytes extends false ? string : Uint8Array;
+export type Output<Bytes> = Bytes extends false ? string : Binary;
+
+/** `Uint8Array<ArrayBuffer>`, which `Blob` and `fetch` ask for, in a form that TypeScript 5.6 also reads. */
+type Binary = ReturnType<Uint8Array["slice"]>;
 
 export const RANGE = ["prefix", "gt", "gte", "lt", "lte"];
 

@@ -5,20 +5,23 @@
  * later, and all other tabs would wait. The browser freezes a page in its back/forward cache.
  */
 
-import { NoriError, onlyInMemory, toError } from "../error.ts";
+import { NoriError, onlyInMemory, toError, toText } from "../error.ts";
 import type { Reply, Request, Transport } from "../transport.ts";
+import type { Located } from "./locate.ts";
 import type { Command, Outcome } from "./messages.ts";
 
 export class Client implements Transport {
   readonly #store: string;
+  readonly #located: Located;
   readonly #listeners = new AbortController();
   #worker: Worker | undefined;
   /** Ends the call under way. Without an outcome, the page has frozen. */
   #settle: ((outcome?: Outcome) => void) | undefined;
   #frozen: PromiseWithResolvers<undefined> | undefined;
 
-  private constructor(store: string) {
+  private constructor(store: string, located: Located) {
     this.#store = store;
+    this.#located = located;
     const options = { signal: this.#listeners.signal, capture: true };
     const hide = (event: Event) => (event as PageTransitionEvent).persisted && this.#freeze();
     addEventListener("pagehide", hide, options);
@@ -26,9 +29,9 @@ export class Client implements Transport {
     for (const type of ["pageshow", "resume"]) addEventListener(type, () => this.#thaw(), options);
   }
 
-  static async connect(store: string): Promise<Client> {
+  static async connect(store: string, located: Located): Promise<Client> {
     checkSupport();
-    const client = new Client(store);
+    const client = new Client(store, located);
     await client.#start().catch(async (error: unknown) => {
       await client.close();
       throw error;
@@ -58,17 +61,25 @@ export class Client implements Transport {
   async #start() {
     do {
       while (this.#frozen) await this.#frozen.promise;
-      // Bundlers find the worker by this exact expression.
-      this.#worker = new Worker(new URL("./worker.js", import.meta.url), { type: "module" });
+      this.#worker = this.#newWorker();
       this.#worker.onmessage = ({ data }: MessageEvent<Outcome>) => this.#settle?.(data);
       this.#worker.onerror = ({ message }: Partial<ErrorEvent>) =>
-        this.#stop(message ? `IO: the store's worker failed: ${message}` : NO_WORKER);
+        this.#stop(message ? `IO: the store's worker failed: ${message}` : toText(noWorker()));
     } while (!(await this.#open()));
+  }
+
+  /** It throws for a URL of another origin, and in a bundle without `import.meta.url`. */
+  #newWorker(): Worker {
+    try {
+      return this.#located.startWorker();
+    } catch (cause) {
+      throw noWorker({ cause });
+    }
   }
 
   async #open(): Promise<Reply | undefined> {
     try {
-      return await this.#call({ open: this.#store });
+      return await this.#call({ open: this.#store, wasm: this.#located.wasm });
     } catch (error) {
       this.#stop();
       throw error;
@@ -122,4 +133,6 @@ function checkSupport() {
 
 const INTERRUPTED = "the page was frozen during this write, which may or may not be written";
 const NO_WORKER =
-  "UNSUPPORTED: the store's worker did not load; serve the package from the page's origin, and allow it in worker-src";
+  "the store's worker did not load; serve the file norikv/worker.js from the page's origin, pass its URL to open as the option worker, and allow it in worker-src";
+
+const noWorker = (options?: ErrorOptions) => new NoriError("UNSUPPORTED", NO_WORKER, options);

@@ -1,5 +1,6 @@
 /** The worker of one `open`. */
 
+import { loadFrom } from "./load.ts";
 import { Member } from "./member.ts";
 import { type Command, type Outcome, outcomeOf } from "./messages.ts";
 
@@ -9,7 +10,9 @@ onmessage = async ({ data }: MessageEvent<Command>) => postMessage(await outcome
 
 async function run(command: Command): Promise<Outcome> {
   if (command === "close") await member?.close();
-  else if ("open" in command) member = await Member.join(command.open);
-  else if (member) return member.send(command);
+  else if ("open" in command) {
+    loadFrom(command.wasm);
+    member = await Member.join(command.open);
+  } else if (member) return member.send(command);
   return true;
 }
