@@ -1,9 +1,9 @@
 /** A project outside the checkout installs the tarball, and runs the manual's code everywhere. */
 
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
@@ -11,40 +11,32 @@ import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 
+import * as esbuild from "esbuild";
 import { publint } from "publint";
 import * as vite from "vite";
 import webpack from "webpack";
 
 import { launch, serve } from "./support/browser.ts";
 import { folder, given, ROOT } from "./support/common.ts";
+import { expectLog, newProject, ORDINARY_TYPESCRIPT } from "./support/project.ts";
 
 const PAGE = join(ROOT, "../../docs/embed/javascript.md");
 
 /** The code blocks of one section of the manual. */
-function code(title: string): string {
+function code(title: string, language = "\\w+"): string {
   const [, section = ""] = readFileSync(PAGE, "utf8").split(`\n## ${title}\n`);
-  const blocks = section.split("\n## ")[0]?.matchAll(/^```\w+\n(.*?)^```/gms) ?? [];
-  return Array.from(blocks, ([, text]) => text).join("");
+  const block = new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, "gms");
+  return Array.from(section.split("\n## ")[0]?.matchAll(block) ?? [], ([, text]) => text).join("");
 }
 
 /** The comments after `console.log` show what it prints. */
 const shown = (code: string) =>
   Array.from(code.matchAll(/console\.log.* \/\/ (.*)/g), (it) => it[1]);
 
-const project = join(folder(), "project");
-const write = (name: string, text: string) => writeFileSync(join(project, name), text);
+const { project, write, run } = newProject();
 const tool = (name: string) => join(ROOT, "node_modules/.bin", name);
-const run = (program: string, ...args: string[]) =>
-  execFileSync(program, args, {
-    cwd: project,
-    encoding: "utf8",
-    env: { ...process.env, NO_COLOR: "1" },
-  })
-    .trim()
-    .split("\n");
 
 const MAIN = code("Use it");
-mkdirSync(project);
 mkdirSync(join(project, "../norikv/target"), { recursive: true });
 symlinkSync(given("NORIKV_NPM"), join(project, "../norikv/target/npm"));
 write("package.json", '{ "type": "module" }');
@@ -52,23 +44,12 @@ run("sh", "-c", `${code("Install").replace("$ ", "").trim()} --offline --no-audi
 write("main.js", MAIN);
 write("index.html", '<script type="module" src="main.js"></script>');
 const installed = join(project, "node_modules/norikv");
+symlinkSync(join(ROOT, "node_modules/abstract-level"), join(installed, "../abstract-level"));
 
 const browser = await launch();
 after(() => browser.close());
 
-async function expectInChromium(url: string) {
-  const page = await browser.newPage();
-  const lines: string[] = [];
-  const printed = new Promise((resolve, reject) => {
-    page.on("pageerror", reject).on("console", (message) => {
-      if (message.type() === "log" && lines.push(message.text()) === shown(MAIN).length)
-        resolve(lines);
-    });
-  });
-  await page.goto(url);
-  assert.deepEqual(await printed, shown(MAIN));
-  await page.close();
-}
+const expectInChromium = (url: string) => expectLog(browser, url, shown(MAIN));
 
 const slow = { timeout: 120_000 };
 
@@ -82,6 +63,47 @@ test("Node", () => {
   assert.deepEqual(run(process.execPath, "main.js"), shown(MAIN));
 });
 
+/** Prints `1` twice. */
+const COMMONJS = `
+  const { open } = require("norikv");
+  const { NoriLevel } = require("norikv/level");
+  (async () => {
+    for (const db of [await open("required"), new NoriLevel("required-level")]) {
+      await db.put("a", "1");
+      console.log(await db.get("a"));
+      await db.close();
+    }
+  })();`;
+
+test("a loader that cannot require an ES module gets CommonJS", () => {
+  write("required.cjs", COMMONJS);
+  const flag = "--no-experimental-require-module";
+  assert.deepEqual(run(process.execPath, flag, "required.cjs"), ["1", "1"]);
+});
+
+test("Node's require and import give the same classes", () => {
+  const same = 'import("norikv").then((it) => console.log(it.open === require("norikv").open))';
+  write("same.cjs", same);
+  assert.deepEqual(run(process.execPath, "same.cjs"), ["true"]);
+});
+
+for (const [from, format] of [
+  ["import", "cjs"],
+  ["import", "esm"],
+  ["require", "cjs"],
+  ["require", "esm"],
+] as const)
+  test(`a server that esbuild bundles from ${from} into ${format} needs no other file`, async () => {
+    const outfile = join(folder(), format === "cjs" ? "server.cjs" : "server.mjs");
+    const contents = `
+      ${from === "import" ? 'import { open } from "norikv"' : 'const { open } = require("norikv")'};
+      open("bundled").then((db) => db.put("a", "1").then(() => db.get("a"))).then(console.log);`;
+    const stdin = { contents, resolveDir: project };
+    const built = await esbuild.build({ stdin, bundle: true, platform: "node", format, outfile });
+    assert.deepEqual(built.warnings, []);
+    assert.deepEqual(run(process.execPath, outfile), ["1"]);
+  });
+
 test("Deno", forReleases, () => {
   // Deno finds the count that Node has left.
   const again = [...shown(MAIN).slice(0, -1), "2"];
@@ -91,6 +113,17 @@ test("Deno", forReleases, () => {
 test("Chromium, without a bundler", slow, async () => {
   write("plain.html", code("In a browser"));
   await expectInChromium(`${await serve(project)}/plain.html`);
+});
+
+test("Chromium, built by esbuild", slow, async () => {
+  const app = code("Bundlers and test runners", "js");
+  write("app.js", app);
+  const command = code("Bundlers and test runners", "console");
+  run("sh", "-c", command.replace("$ npx esbuild", tool("esbuild")));
+  write("public/index.html", '<script type="module" src="app.js"></script>');
+  await expectLog(browser, `${await serve(join(project, "public"))}/index.html`, shown(app));
+  // Vite would copy this folder into its builds.
+  rmSync(join(project, "public"), { recursive: true });
 });
 
 test("Chromium, built and served by Vite", forReleases, async () => {
@@ -116,8 +149,9 @@ test("Chromium, built by webpack", forReleases, async () => {
 });
 
 test("workerd, in memory only", forReleases, async () => {
-  const refusal =
-    'await open("durable").catch((error) => cache.put("http://it/refusal", error.code));';
+  const refusal = `import { destroy } from "norikv";
+    const codes = [open("durable"), destroy("durable")].map((it) => it.catch((error) => error.code));
+    await cache.put("http://it/refusal", String(await Promise.all(codes)));`;
   write("worker.js", code("In Cloudflare's workerd") + refusal);
   // As Wrangler does: resolve the package for workerd, and keep the module as a file.
   const engine = {
@@ -154,31 +188,30 @@ test("workerd, in memory only", forReleases, async () => {
     const curl = (path: string, ...args: string[]) =>
       run("curl", "-s", "--noproxy", "*", "-H", "host: it", ...args, `http://${address}${path}`);
     curl("/cart", "-X", "PUT", "-d", "3 apples");
-    assert.deepEqual([curl("/cart"), curl("/refusal")], [["3 apples"], ["UNSUPPORTED"]]);
+    assert.deepEqual(
+      [curl("/cart"), curl("/refusal")],
+      [["3 apples"], ["UNSUPPORTED,UNSUPPORTED"]],
+    );
   } finally {
     workerd.kill();
   }
 });
 
-test("Level, and the types of both entries", () => {
-  symlinkSync(
-    join(ROOT, "node_modules/abstract-level"),
-    join(project, "node_modules/abstract-level"),
-  );
+test("Level", () => {
   write("level.js", code("Level"));
   assert.deepEqual(run(process.execPath, "level.js"), shown(code("Level")));
+});
+
+test("ordinary TypeScript compiles, and ESM and CommonJS share their types", () => {
+  write("types.cts", ORDINARY_TYPESCRIPT);
   write(
-    "types.ts",
-    `import { open } from "norikv";
-    import { NoriLevel } from "norikv/level";
-    const db = await open("shop");
-    export const text: string | undefined = await db.get("key");
-    export const entries: [string, Uint8Array][] = await db.scan({ bytes: "values" }).toArray();
-    export const born: number | undefined = await new NoriLevel<string, number>("it").get("ada");
-    // @ts-expect-error A number is no value.
-    await db.put("key", 7);`,
+    "types.mts",
+    `${ORDINARY_TYPESCRIPT}
+    import { use as required } from "./types.cjs";
+    await required(await open("shop"));`,
   );
-  run(tool("tsc"), "--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "types.ts");
+  // With `node16`, CommonJS cannot import the types of an ES module.
+  run(tool("tsc"), "--noEmit", "--strict", "--skipLibCheck", "--module", "node16", "types.mts");
 });
 
 test("publint has no finding", async () => {
