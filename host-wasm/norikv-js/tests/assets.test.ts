@@ -9,7 +9,7 @@ import { runInNewContext } from "node:vm";
 
 import { buildSync } from "esbuild";
 
-import type { NoriError, OpenOptions } from "../js/api.ts";
+import type { AssetOptions, NoriError, OpenOptions } from "../js/browser.ts";
 import { blankTab, launch, serve } from "./support/browser.ts";
 import { folder, NODE_ENTRY, open, ROOT } from "./support/common.ts";
 
@@ -66,7 +66,7 @@ async function bundledPage(format: "esm" | "iife") {
   const page = await blankTab(browser, await serve(site));
   await page.evaluate("globalThis.norikv = bundled");
   /** The value that was put, or the error. */
-  const attempt = (options: OpenOptions, form?: "bytes" | "module") =>
+  const attempt = (options: OpenOptions & AssetOptions, form?: "bytes" | "module") =>
     page.evaluate(
       async ([options, form]) => {
         if (form) options.wasm = await (await fetch("files/it.wasm")).arrayBuffer();

@@ -4,17 +4,18 @@ import { NoriError } from "../error.ts";
 import { type Data, isA, toBytes } from "./codec.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-export interface OpenOptions {
+export interface OpenOptions extends AssetOptions {
   /** Keep the data in memory, until the store is closed. Each such store is a new one. */
   memory?: boolean;
   /** The default of `WriteOptions.sync`. */
   sync?: boolean;
-  /**
-   * The file `norikv/engine.wasm`, if your tools do not find it: its URL (in Node, its path), its
-   * bytes, or its `WebAssembly.Module`.
-   */
+}
+
+/** The options of `open` for tools that do not find the package's files. */
+export interface AssetOptions {
+  /** The file `norikv/engine.wasm`: its URL (in Node, its path), its bytes, or its `WebAssembly.Module`. */
   wasm?: string | object;
-  /** In a browser, the URL of the file `norikv/worker.js`, if your tools do not find it. */
+  /** In a browser, the URL of the file `norikv/worker.js`. */
   worker?: string | { readonly href: string };
 }
 
@@ -93,7 +94,7 @@ export interface Opening {
 /** Where the engine is, its bytes, or its compiled `WebAssembly.Module`. */
 export type Wasm = string | Uint8Array | { readonly compiled: object };
 
-export function checkOpen(options: OpenOptions = {}): Opening {
+export function checkOpen(options: OpenOptions & AssetOptions = {}): Opening {
   checkNames(options, ["memory", "sync", "wasm", "worker"]);
   const { memory = false, sync = false, wasm, worker } = options;
   return { memory, sync, wasm: checkWasm(wasm), worker: checkWorker(worker) };
