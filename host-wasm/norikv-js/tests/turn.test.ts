@@ -2,12 +2,13 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 
 import type { Database } from "../js/api.ts";
 import { blankTab, launch, serve } from "./support/browser.ts";
-import { folder, NODE_ENTRY, open } from "./support/common.ts";
+import { folder, NODE_ENTRY, open, ROOT } from "./support/common.ts";
 import { inWorkerd } from "./support/workerd.ts";
 
 /** Several slices, even if the clock stands still. */
@@ -63,7 +64,7 @@ test("slow calls use up a slice, and pauses between calls hardly do", async (con
   setClock(context, () => (now += tick));
   const gets = repeat(128, (db) => ((now += 1000), db.get("key")));
   assert.ok((await turnsIn(() => gets(db))) <= 5);
-  tick = 10;
+  tick = 20;
   assert.ok((await turnsIn(() => gets(db))) >= 127);
 });
 
@@ -120,6 +121,20 @@ for (const [name, setUp] of Object.entries({
     const args = ["--no-warnings", "--input-type=module", "--eval", program];
     assert.equal(execFileSync(process.execPath, args, { timeout: 60_000 }).toString(), "true");
   });
+
+test("in Deno, a timer runs during a loop, and the process ends", () => {
+  const program = `
+    import { open } from ${JSON.stringify(pathToFileURL(NODE_ENTRY))};
+    const db = await open("it", { memory: true });
+    let hasRun = false;
+    setTimeout(() => (hasRun = true));
+    for (let at = 0; at < ${10 * CALLS} && !hasRun; at++) await db.get("key");
+    console.log(String(hasRun));`;
+  const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1" };
+  const options = { cwd: folder(), env, timeout: 60_000, encoding: "utf8" } as const;
+  const deno = join(ROOT, "node_modules/.bin/deno");
+  assert.equal(execFileSync(deno, ["eval", program], options), "true\n");
+});
 
 test("a store in memory lets a page's timer run", { timeout: 120_000 }, async (context) => {
   const browser = await launch();

@@ -52,7 +52,9 @@ function message(): Promise<void> {
   if (!MessageChannel) return Promise.resolve();
   const { port1, port2 } = new MessageChannel();
   return new Promise((resolve) => {
-    port1.onmessage = () => {
+    // Deno delivers the first message without a turn.
+    port1.onmessage = () => port1.postMessage(0);
+    port2.onmessage = () => {
       port1.close();
       port2.close();
       resolve();
@@ -79,9 +81,9 @@ interface Runtime extends Channels {
   process?: { getBuiltinModule?(name: string): Channels | undefined };
 }
 
-/** Half a frame at 60 Hz. */
-const SLICE_MS = 8;
+/** A frame at 60 Hz. */
+const SLICE_MS = 16;
 /** The caller may have worked or slept between two calls. Only this much of that time counts. */
-const GAP_MS_MAX = 0.25;
-const MESSAGE_MS_MIN = 0.004;
-const BYTES_PER_MS_MAX = 512 << 10;
+const GAP_MS_MAX = 0.5;
+const MESSAGE_MS_MIN = 0.008;
+const BYTES_PER_MS_MAX = 256 << 10;
