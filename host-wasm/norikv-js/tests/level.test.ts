@@ -74,13 +74,12 @@ test("a seek, a loop that ends early, and keys cost what they read", async (cont
 
 // tsc checks this file, so these calls also test the types.
 test("each kind of write takes sync", async (context) => {
-  const db = new NoriLevel<string, number>(folder(), { valueEncoding: "json" });
-  await db.put("first", 1);
-  const { mock } = context.mock.method(Engine.prototype, "sync");
-  // The timed sync must not count.
-  await db.close();
+  // No timed sync may count: neither this store's, nor one of an earlier test.
   context.mock.timers.enable({ apis: ["setTimeout"] });
-  await db.open();
+  const db = new NoriLevel<string, number>(folder(), { valueEncoding: "json" });
+  const written = context.mock.method(Engine.prototype, "write").mock;
+  await db.put("first", 1);
+  const { mock } = context.mock.method(written.calls[0]?.this as typeof Engine.prototype, "sync");
   const sublevel = db.sublevel("part");
   const writes = [
     (sync: boolean) => db.put("key", 1, { sync }),
