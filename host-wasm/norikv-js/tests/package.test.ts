@@ -197,6 +197,12 @@ test("workerd, in memory only", forReleases, async () => {
   }
 });
 
+test("compact and destroy", () => {
+  write("space.js", code("Free space"));
+  assert.deepEqual(run(process.execPath, "space.js"), shown(code("Free space")));
+  assert.ok(!readdirSync(project).includes("drafts"));
+});
+
 test("Level", () => {
   write("level.js", code("Level"));
   assert.deepEqual(run(process.execPath, "level.js"), shown(code("Level")));

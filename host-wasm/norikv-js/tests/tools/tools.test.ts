@@ -96,11 +96,14 @@ write(
     return null;
   }`,
 );
-write(
-  "app/api/route.js",
-  `import { visit } from "../visit.js";
-  export const GET = async () => new Response(await visit());`,
-);
+// Each route may get its own copy of the package. Neither closes the store that they share.
+for (const route of ["first", "second"])
+  write(
+    `app/${route}/route.js`,
+    `import { open } from "norikv";
+    import { visit } from "../visit.js";
+    export const GET = () => open("held").then(visit).then((text) => new Response(text));`,
+  );
 
 for (const bundler of ["--turbopack", "--webpack"])
   for (const command of ["start", "dev"])
@@ -113,7 +116,8 @@ for (const bundler of ["--turbopack", "--webpack"])
         if (command === "dev") args.push(bundler);
         else run(tool("next"), "build", bundler);
         const url = await start(context, "next", ...args);
-        assert.equal(await (await fetch(`${url}/api`)).text(), "1,1");
+        for (const route of ["first", "second"])
+          assert.equal(await (await fetch(`${url}/${route}`)).text(), "1,1");
         await expectLog(browser, url, ["1,1"]);
       },
     );
