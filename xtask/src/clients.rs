@@ -6,7 +6,7 @@
 use anyhow::Result;
 use xshell::{Shell, cmd};
 
-use crate::manual::notes::Note::{Needs, Saved, Stays, Then, With};
+use crate::manual::notes::Note::{Given, Needs, Saved, Stays, Then, With};
 use crate::manual::notes::{ONE_NODE, Page};
 use crate::{manual, tools};
 
@@ -51,7 +51,7 @@ const GRPC: Page = Page {
         ("Transactions/Execute", &[Then("holds bob 10")]),
         ("WatchCluster", &[Stays("leader")]),
         (
-            "grpc.secure_channel",
+            "ssl_channel_credentials",
             &[Saved("client.py"), Then("test $(python client.py) = world")],
         ),
         (
@@ -63,6 +63,36 @@ const GRPC: Page = Page {
             &[
                 Saved("client.ts"),
                 Then("test $(npx tsx client.ts) = world"),
+            ],
+        ),
+        (
+            "export NORIKV_ENDPOINTS",
+            // Nothing listens at the first two addresses.
+            &[
+                With("10.0.0.1:7000", "$OWN:7001"),
+                With("10.0.0.2:7000", "$OWN:7002"),
+                With("10.0.0.3", "$OWN"),
+            ],
+        ),
+        (
+            "retryPolicy",
+            &[
+                Saved("service.json"),
+                Then("python -m json.tool service.json"),
+            ],
+        ),
+        (
+            "default_authority",
+            &[
+                Saved("client.py"),
+                Then("python client.py && holds visits 1"),
+            ],
+        ),
+        (
+            "ssl_target_name_override",
+            &[
+                Saved("client.ts"),
+                Then("npx tsx client.ts && holds visits 2"),
             ],
         ),
     ],
@@ -85,7 +115,7 @@ const REDIS: Page = Page {
             "redis = ",
             &[Saved("part.toml"), Then("accepts_part part.toml")],
         ),
-        ("export REDIS_URL", &[With("10.0.0.1", "$OWN")]),
+        ("rediss://10.0.0.1", &[With("10.0.0.1", "$OWN")]),
         ("SET hello", &[Then("said OK")]),
         ("INCRBY", &[Then("grep -x 2 $SAID")]),
         ("--scan", &[Then("said hello")]),
@@ -97,12 +127,46 @@ const REDIS: Page = Page {
             ],
         ),
         (
-            "redis.Redis",
+            "kv.set(",
             &[
                 Saved("client.py"),
                 Then("test $(python client.py) = world"),
                 Then("python $ROOT/xtask/redis-libraries/check.py"),
                 Then("npm --prefix $ROOT/xtask/redis-libraries test"),
+            ],
+        ),
+        (
+            "httpchk",
+            // Nothing listens at the first two servers.
+            &[
+                Needs("haproxy"),
+                With("10.0.0.9:6379", "\"$OWN:6380\""),
+                With("10.0.0.1:6379 port 7000", "\"$OWN:6381\" port 7001"),
+                With("10.0.0.2:6379 port 7000", "\"$OWN:6382\" port 7002"),
+                With("10.0.0.3:6379", "\"$OWN:6379\""),
+                Saved("haproxy.cfg"),
+                Then("haproxy -c -f haproxy.cfg"),
+            ],
+        ),
+        ("haproxy -f", &[Needs("haproxy"), Stays("DOWN")]),
+        (
+            "rediss://10.0.0.9",
+            &[Needs("haproxy"), With("10.0.0.9:6379", "$OWN:6380")],
+        ),
+        (
+            "NoBackoff",
+            &[
+                Given("norikv put visits 10"),
+                Saved("client.py"),
+                Then("python client.py && holds visits 11"),
+            ],
+        ),
+        (
+            "ioredis",
+            &[
+                Given("ln -s $ROOT/xtask/redis-libraries/node_modules ."),
+                Saved("client.mts"),
+                Then("node_modules/.bin/tsx client.mts && holds visits 12"),
             ],
         ),
         ("SET lock:report", &[Then("said OK")]),
