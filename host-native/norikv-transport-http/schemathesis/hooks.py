@@ -35,7 +35,8 @@ REFUSALS = [
     (400, r"^there is no group \d+"),
     (400, r"^token \S+ already exists"),
     (400, r"^node \d+ (is not a member|is invited|is draining or leaving|is still needed)"),
-    (400, r"^node \d+ (holds no replica|holds no data|already holds a replica|is the last known leader|answered a moment ago)"),
+    (400, r"^node \d+ (holds no replica|holds no data|already holds a replica)"),
+    (400, r"^node \d+ (is the last known leader|answered a moment ago)"),
     (400, r"^no active node is in zone "),
     (400, r"^group \d+ would have no replica left"),
     (400, r"^the node does not vote in this group"),
@@ -52,7 +53,10 @@ def filter_failure(context, failure, case, response):
     if not isinstance(failure, (RejectedPositiveData, ServerError)):
         return True
     message = response.json()["message"]
-    # The coverage phase makes no header values with quotes. It sends `0` as an entity tag, against the pattern.
+    # The coverage phase makes no header values with quotes. It sends `0` as an entity tag,
+    # against the pattern.
     if re.match(r"if(-none)?-match: 0 is neither", message):
         return False
-    return not any(status == response.status_code and re.search(words, message) for status, words in REFUSALS)
+    return not any(
+        status == response.status_code and re.search(words, message) for status, words in REFUSALS
+    )
