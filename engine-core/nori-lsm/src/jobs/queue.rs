@@ -455,6 +455,16 @@ impl Work {
 }
 
 impl Scheduler {
+    /// Frees the space that the last process had no time for. Call it once, when the store is opened.
+    ///
+    /// A host with a log of its own runs for long, and should first catch up with that log.
+    pub(crate) fn inherit(&self) {
+        let view = self.current.view();
+        if self.writer.log().is_some() && reclaim::is_reclaimable(self, &view) {
+            self.jobs.lock().reclaimer = Reclaimer::inheriting(self.context.clock.now());
+        }
+    }
+
     /// See [`Lsm::next_due`](crate::Lsm::next_due).
     pub(crate) fn next_due(&self) -> Option<Mono> {
         let jobs = self.jobs.lock();

@@ -4,7 +4,7 @@
 //! share of what it reads, or merges many small tables. So a store without garbage comes to rest.**
 //! A table that is due first waits for [`GRACE`], since in a busy store an ordinary compaction
 //! usually takes it meanwhile. Expiry causes no ordinary compaction, so much expired data does not
-//! wait.
+//! wait. Neither does what the last process has left, since this one may end within the grace too.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -39,8 +39,12 @@ pub(crate) struct Reclaimer {
     written_at: Mono,
     /// When a large log, or the tables that could not be read, are tried again.
     retry_at: Option<Mono>,
-    /// By the number of their first table: since when units are due.
-    due_since: BTreeMap<u64, Mono>,
+    /// The store was opened with data, and no survey has been assessed yet.
+    is_inherited: bool,
+    /// Inherited deletes are being flushed. The survey that finds their purges follows without rest.
+    awaits_flush: bool,
+    /// By the number of their first table: until when the units that are due wait.
+    waits: BTreeMap<u64, Mono>,
     /// The next expiry of a sample by the store's time.
     next_expiry: Option<WallMs>,
     /// Samples expire by the time of a filter, which advances without notice.
@@ -77,9 +81,22 @@ impl Reclaimer {
         }
     }
 
+    /// For a store that was opened with data: the first survey is due at once.
+    pub(crate) fn inheriting(now: Mono) -> Self {
+        Self {
+            rest_until: now,
+            is_inherited: true,
+            ..Self::default()
+        }
+    }
+
     /// Returns the survey that is due. Otherwise updates the purges, if it is time for that.
     pub(crate) fn poll(&mut self, scheduler: &Scheduler, haste: Haste) -> Option<Survey> {
         let now = scheduler.context.clock.now();
+        if self.awaits_flush && self.is_outdated(&scheduler.current.view()) {
+            self.awaits_flush = false;
+            self.end_rest(now);
+        }
         let is_rested = self.rest_until <= now;
         let is_hurried = haste != Haste::None && self.purges.is_empty();
         if self.is_surveying || !(is_rested || is_hurried || self.has_news) {
@@ -102,7 +119,7 @@ impl Reclaimer {
         let is_retry = self.retry_at.is_some_and(|at| at <= now);
         if self.is_outdated(&view) || self.rest_until <= now && (is_written || is_retry) {
             self.is_surveying = true;
-            let is_quiet = !is_written && self.written_at + GRACE <= now;
+            let is_quiet = self.is_inherited || !is_written && self.written_at + GRACE <= now;
             return Some(Survey::new(&view, visible, self.findings(), is_quiet));
         }
         if is_hurried || self.next_due(scheduler).is_some_and(|at| at <= now) {
@@ -142,7 +159,7 @@ impl Reclaimer {
             .next_expiry
             .map(|at| at.0.saturating_sub(current.now().0));
         let is_changed = self.is_outdated(&view) || self.findings.visible != current.visible();
-        let is_pending = self.has_news || self.polls_filter || !self.due_since.is_empty();
+        let is_pending = self.has_news || self.polls_filter || !self.waits.is_empty();
         if is_changed || is_pending || left == Some(0) {
             return Some(self.rest_until);
         }
@@ -185,11 +202,13 @@ impl Reclaimer {
                 .for_each(|(_, [it, flushed])| *flushed = *it);
         }
 
-        let before = core::mem::take(&mut self.due_since);
+        let is_inherited = core::mem::take(&mut self.is_inherited);
+        let grace = if is_inherited { Duration::ZERO } else { GRACE };
+        let before = core::mem::take(&mut self.waits);
         let mut has_waited = |unit: &Unit<'_>| {
-            let since = before.get(&unit.id()).copied().unwrap_or(now);
-            self.due_since.insert(unit.id(), since);
-            since + GRACE <= now
+            let until = before.get(&unit.id()).copied().unwrap_or(now + grace);
+            self.waits.insert(unit.id(), until);
+            until <= now
         };
         let mut purges = Vec::new();
         let mut needs_flush = false;
@@ -224,6 +243,7 @@ impl Reclaimer {
         let is_worth_flushing = flushes_at_once
             || unflushed >= memtable_bytes / FLUSH_MIN_FRACTION
             || self.written_at + GRACE <= now;
+        self.awaits_flush |= is_inherited && needs_flush && is_worth_flushing;
         if needs_flush && is_worth_flushing && findings.oldest_memtable == view.active.id {
             scheduler.writer.rotate_unless_empty();
         }
@@ -333,7 +353,7 @@ pub(super) fn expiring_ranges(
 }
 
 /// FIFO compaction has its own bound on space, and is chosen to avoid rewriting.
-fn is_reclaimable(scheduler: &Scheduler, view: &View) -> bool {
+pub(super) fn is_reclaimable(scheduler: &Scheduler, view: &View) -> bool {
     !matches!(scheduler.context.options.compaction, Style::Fifo { .. })
         && !scheduler.tree.is_failed()
         && (view.levels.runs().next().is_some()

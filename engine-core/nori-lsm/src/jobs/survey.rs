@@ -117,10 +117,7 @@ impl Survey {
     /// Shrinks the large log of a quiet store. The flush before that also drops the memtable's dead
     /// data, or brings it into a table.
     fn log_stays_large(&self, scheduler: &Scheduler) -> bool {
-        let tables = self.levels.runs().flat_map(|run| &run.tables);
-        let table_bytes: u64 = tables.map(|table| table.bytes()).sum();
-        let is_large =
-            scheduler.writer.log_bytes() > LARGE_LOG_BYTES.max(table_bytes / LARGE_LOG_FRACTION);
+        let is_large = scheduler.has_large_log(&self.levels);
         if !(is_large && self.is_quiet) {
             return is_large;
         }
@@ -160,6 +157,15 @@ impl Survey {
             sample.hidden_in_memory = hidden_in_memory(view, key).or(sample.hidden_in_memory);
         }
         Ok(samples)
+    }
+}
+
+impl Scheduler {
+    /// Whether the store's own log takes much space beside the tables of `levels`.
+    pub(crate) fn has_large_log(&self, levels: &Levels) -> bool {
+        let tables = levels.runs().flat_map(|run| &run.tables);
+        let table_bytes: u64 = tables.map(|table| table.bytes()).sum();
+        self.writer.log_bytes() > LARGE_LOG_BYTES.max(table_bytes / LARGE_LOG_FRACTION)
     }
 }
 

@@ -210,10 +210,18 @@ pub(crate) fn open(
         Arc::clone(&current),
         Arc::clone(&writer),
     ));
-    if is_log_sparse {
+    // Only a flushed log can shrink. In a short process, no later moment may be without writes.
+    let shrinks_log = !is_unproven
+        && unflushed_bytes <= QUICK_FLUSH_BYTES
+        && scheduler.has_large_log(&current.view().levels);
+    if is_log_sparse || shrinks_log {
         // Errors are ignored: the writes stay in the log, and the next open tries again.
         let _ = scheduler.flush_all();
     }
+    if shrinks_log {
+        writer.trim_log();
+    }
+    scheduler.inherit();
     Ok(Arc::new(Engine {
         context,
         tree,
@@ -227,6 +235,8 @@ pub(crate) fn open(
 
 /// Opening flushes if the log exceeds twice the unflushed writes by this many bytes.
 const LOG_SLACK_BYTES: u64 = 256 << 10;
+/// Opening flushes this much to shrink a large log. More is left to a background job.
+const QUICK_FLUSH_BYTES: u64 = 1 << 20;
 
 /// All tables and value files in `store`.
 fn stored(store: &dyn BlockStore) -> Result<Vec<ObjectId>, Error> {

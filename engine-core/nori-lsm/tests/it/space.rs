@@ -517,3 +517,61 @@ fn store_that_has_filled_its_disk_can_be_emptied() {
         host.lsm.put(&key(0), &value(0)).unwrap();
     }
 }
+
+/// Opens the store `runs` times, as a command-line tool does: for one write and a tenth of a second.
+fn run_briefly(mut host: Host, options: &Options, runs: u64) -> Host {
+    for run in 0..runs {
+        drop(host.lsm);
+        host = Host::open(host.disk, host.clock, options.clone(), 2 + run);
+        host.lsm.put(b"runs", &key(run)).unwrap();
+        host.wait(Duration::from_millis(100));
+    }
+    host
+}
+
+#[test]
+fn short_runs_free_the_space_of_deleted_keys() {
+    let options = Options {
+        log: Log::Inside,
+        ..options()
+    };
+    let deletions: [fn(&Host); 2] = [
+        |host| host.delete(0..KEYS),
+        |host| _ = host.lsm.clear(..).unwrap(),
+    ];
+    for delete in deletions {
+        let host = Host::loaded(options.clone());
+        delete(&host);
+        let host = run_briefly(host, &options, 1);
+        assert!(host.bytes() < KEYS * VALUE_BYTES / 10, "{}", host.bytes());
+        assert_eq!(host.count(), 1);
+    }
+}
+
+#[test]
+fn short_runs_free_the_space_of_the_log() {
+    let options = Options {
+        owner: Some(Owner(1)),
+        ..Options::default()
+    };
+    let host = Host::new(options.clone());
+    for number in 0..4_000 {
+        host.lsm.put(&key(number), &value(number)).unwrap();
+    }
+    host.delete(0..4_000);
+    let host = run_briefly(host, &options, 3);
+    assert!(host.disk.used() < 2 << 20, "{}", host.disk.used());
+    assert_eq!(host.count(), 1);
+}
+
+#[test]
+fn short_runs_that_overwrite_one_key_cause_no_flushes() {
+    let options = Options {
+        log: Log::Inside,
+        ..options()
+    };
+    let host = run_briefly(Host::loaded(options.clone()), &options, 1);
+    host.lsm.flush().unwrap();
+    let before = host.bytes();
+    assert_eq!(run_briefly(host, &options, 5).bytes(), before);
+}
