@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { cpSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Worker } from "node:worker_threads";
@@ -75,23 +76,31 @@ test("each handle has its own option sync, and syncs when it closes", () => {
   assert.equal(inProcess(noTimers + script, folder()), "false,true,false,true");
 });
 
-test("another copy of the package shares the store, and throws its own errors", async () => {
-  const [path, copy] = [folder(), folder()];
-  cpSync(join(ROOT, "dist"), copy, { recursive: true });
-  writeFileSync(join(copy, "package.json"), '{ "type": "module" }');
-  const reloaded = (await import(join(copy, "node.js"))) as typeof api;
-  assert.notEqual(reloaded.NoriError, NoriError);
-  const [first, second] = [await open(path), await reloaded.open(path)];
-  await first.put("key", "1");
-  await first.close();
-  assert.equal(await second.get("key"), "1");
-  const fails = (code: string) => (error: unknown) =>
-    error instanceof reloaded.NoriError && error.code === code;
-  await assert.rejects(second.put("k".repeat(70_000), ""), fails("TOO_LARGE"));
-  rmSync(path, { recursive: true });
-  await assert.rejects(second.put("key", "2"), fails("CLOSED"));
-  await second.close();
-});
+const COPIES: Record<string, () => Promise<unknown>> = {
+  "a reloaded module"() {
+    const copy = folder();
+    cpSync(join(ROOT, "dist"), copy, { recursive: true });
+    writeFileSync(join(copy, "package.json"), '{ "type": "module" }');
+    return import(join(copy, "node.js"));
+  },
+  CommonJS: () => Promise.resolve(createRequire(import.meta.url)("../dist/cjs/node.cjs")),
+};
+
+for (const [name, load] of Object.entries(COPIES))
+  test(`${name} shares the store, and throws its own errors`, async () => {
+    const [path, copy] = [folder(), (await load()) as typeof api];
+    assert.notEqual(copy.NoriError, NoriError);
+    const [first, second] = [await open(path), await copy.open(path)];
+    await first.put("key", "1");
+    await first.close();
+    assert.equal(await second.get("key"), "1");
+    const fails = (code: string) => (error: unknown) =>
+      error instanceof copy.NoriError && error.code === code;
+    await assert.rejects(second.put("k".repeat(70_000), ""), fails("TOO_LARGE"));
+    rmSync(path, { recursive: true });
+    await assert.rejects(second.put("key", "2"), fails("CLOSED"));
+    await second.close();
+  });
 
 test("a store opens at any moment of its closing", async () => {
   const path = folder();
