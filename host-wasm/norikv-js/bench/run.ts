@@ -6,6 +6,7 @@ import { build } from "vite";
 
 import { launch, serve } from "../tests/support/browser.ts";
 import { folder, ROOT } from "../tests/support/common.ts";
+import { digits, median } from "./figures.ts";
 
 const ROUNDS = Number(process.argv[2] ?? 5);
 const ENGINES = ["norikv", "IndexedDB", "SQLite"] as const;
@@ -53,8 +54,6 @@ console.log(
 );
 await browser.close();
 
-const median = (all: number[]) => all.toSorted((a, b) => a - b)[all.length >> 1] ?? NaN;
-const digits = (figure: number) => figure.toLocaleString("en", { maximumSignificantDigits: 3 });
 console.log(`| a second | ${ENGINES.join(" | ")} | × the better |\n|---|--:|--:|--:|--:|`);
 for (const [name, row] of figures) {
   const [own = NaN, ...others] = row.map(median);

@@ -1,15 +1,7 @@
 /** The workloads, in the page. Each checks what it reads. */
 
+import { hex, key, times, value } from "./data.ts";
 import { type Engine, ENGINES, type Entry } from "./engines.ts";
-
-const hex = (n: number) => (Math.imul(n + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
-/** 16 bytes, in scattered order. */
-const key = (n: number) => hex(n) + hex(~n);
-/** 100 bytes, of which half repeat. */
-const value = (key: string) => {
-  const half = Array.from({ length: 7 }, (_, at) => hex(parseInt(key.slice(0, 8), 16) * 7 + at));
-  return half.join("").slice(0, 50).repeat(2);
-};
 
 let engine: Engine;
 let open: () => Promise<Engine>;
@@ -22,8 +14,6 @@ async function rate<T>(inputs: T[], each: number, call: (input: T) => Promise<un
   return (inputs.length * each * 1000) / (performance.now() - start);
 }
 
-const times = <T>(length: number, make: (at: number) => T) =>
-  Array.from({ length }, (_, at) => make(at));
 const any = (n: number) => stored[parseInt(hex(n), 16) % stored.length] ?? ["", ""];
 
 function write(calls: number, each: number, sync: boolean) {
