@@ -17,6 +17,8 @@ const tool = (name: string) => join(project, "node_modules/.bin", name);
 
 for (const name of ["package.json", "package-lock.json"])
   cpSync(join(ROOT, "tests/tools", name), join(project, name));
+// A project is CommonJS by default.
+run("npm", "pkg", "delete", "type");
 const [tarball = ""] = readdirSync(given("NORIKV_NPM")).filter((it) => /^norikv-\d/.test(it));
 run("npm", "install", "--prefer-offline", "--no-audit", join(given("NORIKV_NPM"), tarball));
 
@@ -137,12 +139,14 @@ test("Jest", slow, () => {
       await expect(db.get("a")).rejects.toBeInstanceOf(NoriError);
     });
     test("Level, under fake timers", async () => {
-      jest.useFakeTimers();
+      // abstract-level defers its own opening by queueMicrotask, which Jest would fake.
       const level = new NoriLevel("jest-level");
+      jest.useFakeTimers();
+      await level.open();
       for (let count = 1; count <= 2000; count++) await level.put("a", String(count));
       expect(await level.get("a")).toBe("2000");
       await level.close();
-    });`,
+    }, 120_000);`,
   );
   run(tool("jest"));
 });
