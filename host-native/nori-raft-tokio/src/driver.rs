@@ -27,7 +27,7 @@ use crate::proposal::RequestId;
 use crate::status::Phase;
 use crate::worker::Report;
 use crate::{Config, Error, ErrorKind, Status};
-use requests::{Requests, Stage};
+use requests::{Doubt, Requests, Stage};
 
 pub(crate) use peers::Peers;
 pub(crate) use requests::Request;
@@ -108,7 +108,7 @@ impl<R> Driver<R> {
             phase.send_if_modified(|phase| mem::replace(phase, running) != *phase);
             self.requests.applied(self.applied);
             if let Err(reason) = self.feed(sources).await {
-                self.requests.fail(&reason, |_, _| true);
+                self.requests.fail(|_| reason.clone(), |_, _| true);
                 return reason;
             }
         }
@@ -159,7 +159,12 @@ impl<R> Driver<R> {
 
     fn tick(&mut self) {
         self.next_tick = Instant::now() + self.config.heartbeat_interval();
-        self.requests.expire(Instant::now());
+        let lags = self.applied.index < self.caught_up_index;
+        self.requests
+            .expire(Instant::now(), self.raft.leader(), lags);
+        for number in self.requests.take_doubts() {
+            self.ask_for_read_index(number);
+        }
         for request in self.requests.take_unsent() {
             self.submit(request);
         }
@@ -197,10 +202,7 @@ impl<R> Driver<R> {
         let stage = match (self.raft.leader(), request.command.clone()) {
             (None, _) => Stage::Unsent,
             (Some(_), None) => {
-                self.input(Input::Read {
-                    read: ReadId(id.number),
-                    mode: ReadMode::Follower { lease: false },
-                });
+                self.ask_for_read_index(id.number);
                 Stage::Confirming
             }
             (Some(leader), Some(command)) => {
@@ -211,13 +213,28 @@ impl<R> Driver<R> {
                         .send(leader, &Frame::Propose { id, term, command })
                 };
                 if is_sent {
-                    Stage::Proposed(term)
+                    Stage::Proposed(term, Doubt::None)
                 } else {
                     Stage::Unsent
                 }
             }
         };
         self.requests.insert(request, stage);
+    }
+
+    fn ask_for_read_index(&mut self, number: u64) {
+        self.input(Input::Read {
+            read: ReadId(number),
+            mode: ReadMode::Follower { lease: false },
+        });
+    }
+
+    /// Frames to or from `peer` may have been lost.
+    fn note_break(&mut self, peer: NodeId) {
+        // A member that has lost sight of its leader may find it again in the same term.
+        if self.raft.leader().is_none_or(|leader| leader == peer) {
+            self.requests.raise_doubts();
+        }
     }
 
     /// Returns whether Raft got the proposal.
@@ -243,7 +260,11 @@ impl<R> Driver<R> {
 
     fn handle_arrival(&mut self, arrival: Arrival) -> Result<(), Error> {
         match arrival {
-            Arrival::Connected(peer) => self.peers.connected(peer),
+            Arrival::Connected(peer) => {
+                // The peer's previous connection may have lost a refusal.
+                self.note_break(peer.id);
+                self.peers.connected(peer);
+            }
             Arrival::Frame(from, frame) => self.handle_frame(from, frame)?,
             Arrival::Snapshot {
                 from,
@@ -258,7 +279,10 @@ impl<R> Driver<R> {
                     snapshot,
                 });
             }
-            Arrival::Unreachable(peer) => self.input(Input::Unreachable(peer)),
+            Arrival::Unreachable(peer) => {
+                self.note_break(peer);
+                self.input(Input::Unreachable(peer));
+            }
             Arrival::OtherDirectory => return Err(Error::lost_state(self.config.id)),
         }
         Ok(())
@@ -391,11 +415,10 @@ impl<R> Driver<R> {
                 }
                 Output::Appended { .. } | Output::Dropped { .. } | Output::Transferred { .. } => {}
                 Output::ReadReady { read, index } => {
-                    self.requests.advance_read(read.0, Stage::Confirmed(index));
+                    let last = || self.raft.status().last;
+                    self.requests.read_ready(read.0, index, last);
                 }
-                Output::ReadRefused { read, .. } => {
-                    self.requests.advance_read(read.0, Stage::Unsent);
-                }
+                Output::ReadRefused { read, .. } => self.requests.read_refused(read.0),
                 Output::Event(event) => self.handle_event(event),
             }
         }
