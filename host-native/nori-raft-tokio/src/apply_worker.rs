@@ -12,6 +12,7 @@ use tokio::sync::RwLock;
 
 use crate::disk::snapshot::{self, Header, Incoming};
 use crate::proposal::{Operation, Proposal};
+use crate::strict::Strict;
 use crate::worker::{Report, Reports};
 use crate::{Config, Error, ErrorKind, StateMachine};
 
@@ -81,18 +82,21 @@ impl<M: StateMachine> ApplyWorker<M> {
         let (mut outcomes, mut has_roster_changed) = (Vec::new(), false);
         for entry in entries {
             let (term, index) = (entry.term, entry.index);
-            let unknown = |error| {
-                let detail = format!("cannot decode entry {index}: {error}; upgrade this member");
+            let unknown = |error: String| {
+                let detail = format!(
+                    "cannot decode entry {index}: {error}; restart this member with a program \
+                     that knows the command as it was proposed"
+                );
                 Error::new(ErrorKind::StateMachine, detail)
             };
             match &entry.payload {
                 Payload::Command(bytes) => {
-                    let Proposal { id, operation } =
-                        postcard::from_bytes(bytes).map_err(unknown)?;
+                    let (Proposal { id, operation }, strict): (_, Strict) =
+                        postcard::from_bytes(bytes).map_err(|it| unknown(it.to_string()))?;
                     has_roster_changed |= !matches!(operation, Operation::Command(_));
                     let outcome = match operation {
                         Operation::Command(bytes) => {
-                            let command = postcard::from_bytes(bytes).map_err(unknown)?;
+                            let command = strict.decode(bytes).map_err(unknown)?;
                             Ok(Some(machine.apply(command)))
                         }
                         Operation::Add(peer) => roster.add(&peer).map(|()| None),

@@ -23,7 +23,7 @@ pub struct Error {
 pub enum ErrorKind {
     /// A setting, a command or a change of members is wrong. Correct it.
     Invalid,
-    /// No answer came in time. Look at [`Error::applied`] before you try again.
+    /// No answer came in time, or it was lost. Look at [`Error::applied`] before you try again.
     Unavailable,
     /// The member was shut down.
     Stopped,
@@ -35,7 +35,7 @@ pub enum ErrorKind {
     Foreign,
     /// The directory or the port cannot be used, or stored bytes are damaged.
     Io,
-    /// The state machine panicked, or does not know a committed command.
+    /// The state machine panicked, or does not understand all of a command or a snapshot.
     StateMachine,
 }
 

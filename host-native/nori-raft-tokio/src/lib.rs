@@ -15,6 +15,7 @@ mod proposal;
 mod roster;
 mod state_machine;
 mod status;
+mod strict;
 mod worker;
 
 pub use config::Config;

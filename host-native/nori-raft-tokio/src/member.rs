@@ -17,6 +17,7 @@ use crate::driver::Request;
 use crate::lifecycle::Lifecycle;
 use crate::proposal::{Operation, Proposal, RequestId};
 use crate::status::Phase;
+use crate::strict::Strict;
 use crate::worker::{Outcome, blocking};
 use crate::{COMMAND_BYTES_MAX, Config, Error, ErrorKind, StateMachine, Status, disk, founding};
 
@@ -47,8 +48,9 @@ impl<M: StateMachine> Member<M> {
     ///
     /// # Errors
     /// `Invalid` for the settings, `Io` for the port or the directory, and `Foreign`, `Removed` or
-    /// `LostState` for a directory that this member must not use. Faults that only peers can see
-    /// stop the member later: see [`stopped`](Self::stopped).
+    /// `LostState` for a directory that this member must not use. `StateMachine` for a snapshot
+    /// that `machine` restores only in part. Other faults stop the member later: see
+    /// [`stopped`](Self::stopped).
     pub async fn start(config: Config, mut machine: M) -> Result<Self, Error> {
         config.check()?;
         let address = config.listen.as_ref().unwrap_or(&config.address);
@@ -87,10 +89,11 @@ impl<M: StateMachine> Member<M> {
     ///
     /// # Errors
     /// `Invalid` if the command exceeds [`COMMAND_BYTES_MAX`] or does not survive encoding;
-    /// `Unavailable`. [`Error::applied`] says whether the command may take effect.
+    /// `Unavailable` after the timeout, or as soon as a broken connection to a live leader may have
+    /// lost the command. [`Error::applied`] says whether the command may take effect.
     pub async fn propose(&self, command: M::Command) -> Result<M::Response, Error> {
         let unfit = |error| Error::invalid(format!("postcard cannot store the command: {error}"));
-        let bytes = postcard::to_allocvec(&command).map_err(unfit)?;
+        let bytes = postcard::to_allocvec(&command).map_err(|it| unfit(it.to_string()))?;
         if bytes.len() > COMMAND_BYTES_MAX {
             let size = bytes.len();
             return Err(Error::invalid(format!(
@@ -98,7 +101,7 @@ impl<M: StateMachine> Member<M> {
             )));
         }
         // A committed command that cannot be decoded would stop every member.
-        postcard::from_bytes::<M::Command>(&bytes).map_err(unfit)?;
+        Strict(true).decode::<M::Command>(&bytes).map_err(unfit)?;
         let response = self
             .request(Some(Operation::Command(&bytes)), self.deadline())
             .await?;

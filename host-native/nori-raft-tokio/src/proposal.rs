@@ -5,6 +5,7 @@ use norikv_types::NodeId;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::roster::Peer;
+use crate::strict::Strict;
 
 /// A command in the log. The member that proposed it recognises it when it applies it, so no
 /// response crosses the network.
@@ -32,7 +33,7 @@ pub(crate) enum Operation<'a> {
 
 impl Proposal<'_> {
     pub(crate) fn encode(&self) -> Bytes {
-        postcard::to_allocvec(self)
+        postcard::to_allocvec(&(self, Strict(true)))
             .expect("a proposal has only plain fields")
             .into()
     }

@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 pub trait StateMachine: Send + Sync + 'static {
     /// A change of the state. The log stores it with `postcard`, which writes no field names. So
     /// extend it only by new variants at the end of an enum, and use them once all members know them.
+    /// A member that cannot decode all bytes of a committed command stops.
     type Command: Serialize + DeserializeOwned;
     /// What [`Member::propose`](crate::Member::propose) returns. It never leaves the process.
     type Response: Send + 'static;
@@ -29,6 +30,7 @@ pub trait StateMachine: Send + Sync + 'static {
     /// Replaces the whole state with a snapshot, whose checksum is already verified.
     ///
     /// # Errors
-    /// Any error stops the member.
+    /// Any error stops the member. So do bytes that stay unread, if the restored state has a
+    /// smaller snapshot. A buffer hides them, so begin a snapshot with a version, and check it.
     fn restore(&mut self, from: &mut dyn Read) -> io::Result<()>;
 }

@@ -1,7 +1,7 @@
 //! The snapshot files of a directory.
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use nori_raft::SnapshotMeta;
@@ -10,7 +10,8 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use super::checked_file;
 use crate::roster::Roster;
-use crate::{Error, StateMachine};
+use crate::strict::Strict;
+use crate::{Error, ErrorKind, StateMachine};
 
 /// The replicated state besides the user's.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -49,7 +50,8 @@ impl Drop for Incoming {
 }
 
 pub(crate) fn store(dir: &Path, header: &Header, machine: &impl StateMachine) -> Result<(), Error> {
-    checked_file::write(&dir.join(UNFINISHED), header, |to| machine.snapshot(to))
+    let header = (header, Strict(true));
+    checked_file::write(&dir.join(UNFINISHED), &header, |to| machine.snapshot(to))
         .and_then(|()| checked_file::rename(dir, UNFINISHED, NAME))
         .map_err(|error| Error::io(&path(dir), error))
 }
@@ -61,9 +63,43 @@ pub(crate) fn load(dir: &Path, machine: &mut impl StateMachine) -> Result<Header
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Header::default()),
         file => file.map_err(failed)?,
     };
-    let (header, mut body) = checked_file::read(&file).map_err(failed)?;
+    let ((header, strict), mut body) =
+        checked_file::read::<(Header, Strict)>(&file).map_err(failed)?;
+    let size = body.limit();
     machine.restore(&mut body).map_err(failed)?;
+    // A program may skip its own padding, such as a last newline. Then it writes as much again.
+    let unread = body.limit();
+    if unread > 0 && measure(machine).map_err(failed)? < size {
+        let finding = format!(
+            "{}: `restore` leaves {unread} of the snapshot's {size} bytes unread",
+            path(dir).display()
+        );
+        strict.refuse(finding).map_err(|finding| {
+            let advice = "restart this member with a program that knows the whole snapshot";
+            Error::new(ErrorKind::StateMachine, format!("{finding}; {advice}"))
+        })?;
+    }
     Ok(header)
+}
+
+/// The bytes that `machine` would write into a snapshot.
+fn measure(machine: &impl StateMachine) -> io::Result<u64> {
+    struct Counting(u64);
+
+    impl Write for Counting {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.0 += bytes.len() as u64;
+            Ok(bytes.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    let mut counting = Counting(0);
+    machine.snapshot(&mut counting)?;
+    Ok(counting.0)
 }
 
 /// Frees what a crash left. A file that stays is overwritten later.

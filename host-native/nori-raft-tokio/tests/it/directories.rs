@@ -144,26 +144,33 @@ async fn a_foreign_locked_or_damaged_directory_is_refused() {
     }
 }
 
-#[tokio::test]
-async fn the_documented_files_open() {
+/// `member`, and `snapshot` in the current and in the first format.
+pub(crate) fn documented_files() -> [Vec<u8>; 3] {
     let page = include_str!("../../../../docs/formats/raft-member.md");
-    let mut files = page.split("```text\n").skip(1).map(|block| {
+    let files = page.split("```text\n").skip(1).map(|block| {
         let lines = block.lines().take_while(|line| *line != "```");
         let bytes = lines.flat_map(|line| line.split("  ").next().unwrap().split(' '));
         bytes
             .map(|byte| u8::from_str_radix(byte, 16).unwrap())
             .collect::<Vec<_>>()
     });
-    let group = Group::new(1);
-    // A sole member never connects to its own address.
-    let mut config = Config::founder(id(0), group.dir(0), ["[::1]:1"]);
-    config.listen = Some(group.addresses[0].clone());
-    stop(&[start(config.clone()).await.unwrap()]).await;
-    for name in ["member", "snapshot"] {
-        fs::write(group.dir(0).join(name), files.next().unwrap()).unwrap();
+    files.collect::<Vec<_>>().try_into().unwrap()
+}
+
+#[tokio::test]
+async fn the_documented_files_open() {
+    let [member, snapshots @ ..] = documented_files();
+    for snapshot in snapshots {
+        let group = Group::new(1);
+        // A sole member never connects to its own address.
+        let mut config = Config::founder(id(0), group.dir(0), ["[::1]:1"]);
+        config.listen = Some(group.addresses[0].clone());
+        stop(&[start(config.clone()).await.unwrap()]).await;
+        fs::write(group.dir(0).join("member"), &member).unwrap();
+        fs::write(group.dir(0).join("snapshot"), snapshot).unwrap();
+        // The snapshot is ahead of the log, as after a crash during its installation.
+        assert_eq!(text(&start(config).await.unwrap()).await, "hi");
     }
-    // The snapshot is ahead of the log, as after a crash during its installation.
-    assert_eq!(text(&start(config).await.unwrap()).await, "hi");
 }
 
 fn copy(from: &Path, to: &Path) {

@@ -7,3 +7,4 @@ mod directories;
 mod group;
 mod members;
 mod processes;
+mod upgrades;
