@@ -44,5 +44,5 @@ for (const name of readdirSync("dist/cjs", { recursive: true, encoding: "utf8" }
   writeFileSync(path.replace(/ts$/, "cts"), types);
   rmSync(path);
 }
-for (const entry of ["browser", "level"])
+for (const entry of ["browser", "level", "node", "workerd"])
   writeFileSync(`dist/${entry}.d.ts`, `export * from "./cjs/${entry}.cjs";\n`);
