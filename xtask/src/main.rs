@@ -12,6 +12,7 @@
 mod artifacts;
 mod changes;
 mod clients;
+mod cluster_clients;
 mod compat;
 mod component;
 mod guests;

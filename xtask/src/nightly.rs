@@ -12,7 +12,7 @@ use xshell::{Shell, cmd};
 
 use crate::setup::Missing;
 use crate::steps::Steps;
-use crate::{component, tools, upgrade};
+use crate::{cluster_clients, component, tools, upgrade};
 
 /// How much of everything.
 #[derive(Debug, Clone, clap::Args)]
@@ -111,6 +111,9 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     let name = format!("schemathesis: the HTTP routes, seed {from}");
     steps.add(name, move || schemathesis(shell, options, from));
     steps.add("the component ended anywhere", || ended_anywhere(shell));
+    steps.add("10,000 increments by each client", || {
+        cluster_clients::scenarios(shell, &["--increments=10000", "--faults=6"])
+    });
     steps.add("100 kills of tabs and browsers", || killed_browsers(shell));
     if let Some(part) = &options.only {
         steps.keep(part);

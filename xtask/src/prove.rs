@@ -17,8 +17,8 @@ use crate::setup::{self, CHROMIUM, CURL, GIT, GRPCURL, KILL, Missing, NODE, PYTH
 use crate::steps::{Background, Skipped, Steps};
 use crate::suite::{self, Scope, Suite};
 use crate::{
-    clients, compat, component, javascript, lint, manual, mutants, outside, page, reference, site,
-    tools,
+    clients, cluster_clients, compat, component, javascript, lint, manual, mutants, outside, page,
+    reference, site, tools,
 };
 
 /// Which checks run.
@@ -139,6 +139,7 @@ impl Run<'_> {
             .add("clients in other languages", clients)
             .needs(&[CURL, KILL, NODE, PYTHON, setup::REDIS])
             .uses(&[GRPCURL]);
+        self.add_client_steps(&mut steps);
         steps
             .add(NPM_TESTS, || self.npm_package("test"))
             .needs(&NPM_TOOLS);
@@ -157,6 +158,24 @@ impl Run<'_> {
             .needs(&[GIT]);
         self.add_release_steps(&mut steps);
         steps
+    }
+
+    /// The steps for the cluster's clients in Python and TypeScript.
+    fn add_client_steps<'s>(&'s self, steps: &mut Steps<'s>) {
+        let shell = self.shell;
+        steps
+            .add("Python client", || cluster_clients::check_python(shell))
+            .needs(&[GIT, PYTHON]);
+        steps
+            .add("TypeScript client", || {
+                cluster_clients::check_typescript(shell)
+            })
+            .needs(&[NODE]);
+        steps
+            .add("scenarios of the clients", || {
+                cluster_clients::scenarios(shell, &[])
+            })
+            .needs(&[NODE, PYTHON]);
     }
 
     /// The steps of `--all`. They take long, and most build the workspace in a way of their own.
@@ -186,6 +205,12 @@ impl Run<'_> {
                 self.npm_package("test:bundlers")
             })
             .needs(&NPM_TOOLS)
+            .for_releases();
+        steps
+            .add("clients under Deno, Bun and Chromium", || {
+                cluster_clients::in_other_runtimes(shell)
+            })
+            .needs(&[NODE, CHROMIUM])
             .for_releases();
         steps
             .add("builds of the manual", || self.manual_builds.finish())
@@ -280,6 +305,13 @@ impl Run<'_> {
             steps
                 .add("page in Chromium", || self.in_chromium())
                 .needs(&[NODE, CHROMIUM]);
+        }
+        let is_client = |file: &String| {
+            let pages = ["python", "typescript"].map(|name| format!("docs/develop/{name}.md"));
+            file.starts_with(cluster_clients::FOLDER) || pages.contains(file)
+        };
+        if files.iter().any(is_client) {
+            self.add_client_steps(&mut steps);
         }
         let is_npm = |file: &String| {
             file.starts_with(javascript::FOLDER) || file == "docs/embed/javascript.md"

@@ -57,7 +57,11 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/embed/edge.md", "serve visits.wasm --data", EDGE_TESTS),
     ("docs/embed/edge.md", "run command.wasm --data", EDGE_TESTS),
     ("docs/embed/javascript.md", "", NPM_TESTS),
+    ("docs/develop/python.md", "", CLIENT_TESTS),
+    ("docs/develop/typescript.md", "", CLIENT_TESTS),
+    ("README.md", "import norikv", CLIENT_TESTS),
 ];
+const CLIENT_TESTS: &str = "host-native/clients/scenarios/projects.py";
 const NPM_TESTS: &str = "host-wasm/norikv-js/tests/package.test.ts";
 const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";
 const CONTAINER_TESTS: &str = "host-native/norikv-server/tests/it/deploy/stage.rs";
@@ -67,7 +71,10 @@ const EDGE_TESTS: &str = "host-native/norikv-edge/tests/it/manual.rs";
 
 /// The file of the test that runs this block of `page`, if [`ELSEWHERE`] has it.
 pub(super) fn test_of(page: &str, block: &Code) -> Option<&'static str> {
-    let is_runnable = matches!(&*block.language, "console" | "html" | "js");
+    let is_runnable = matches!(
+        &*block.language,
+        "console" | "html" | "js" | "python" | "ts"
+    );
     let mut entries = ELSEWHERE.iter().filter(|_| is_runnable);
     let found = entries.find(|(path, part, _)| *path == page && block.text.contains(part));
     found.map(|(_, _, test)| *test)

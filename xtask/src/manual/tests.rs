@@ -96,7 +96,7 @@ fn the_named_tests_read_their_pages() {
     let shell = tools::at_root().unwrap();
     for (page, _, test) in pages::ELSEWHERE {
         let source = shell.read_file(Path::new(test)).unwrap();
-        assert!(source.contains(&format!("/{page}\");")), "{test}: {page}");
+        assert!(source.contains(&format!("/{page}\")")), "{test}: {page}");
     }
 }
 

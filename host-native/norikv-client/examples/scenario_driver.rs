@@ -1,0 +1,238 @@
+//! Lets the scenarios in `host-native/clients/scenarios` drive this client. Their README has the calls.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+use std::{env, fs};
+
+use bytes::Bytes;
+use norikv_client::{
+    BearerToken, Change, Client, Config, Consistency, DeleteOptions, DeleteRangeOptions, Error,
+    Expect, Expiry, KeyRange, Listing, Lock, PutOptions, Security, StepExpiry, Test, Txn, TxnStep,
+    Watch, WatchEvent, Write,
+};
+use norikv_types::{LogIndex, Term, Version};
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, BufReader, stdin};
+
+const FRESH: Consistency = Consistency::Linearizable;
+
+struct Driver {
+    client: Client,
+    watch: Option<Watch>,
+    events: VecDeque<WatchEvent>,
+    lock: Option<Lock>,
+}
+
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let authority = fs::read_to_string(env::var("NORIKV_CA")?)?;
+    let token = BearerToken::parse(&env::var("NORIKV_TOKEN")?)?;
+    let config = Config::new(env::var("NORIKV_ENDPOINTS")?.split(','));
+    let mut driver = Driver {
+        client: Client::secured(config, Security::trusting(&authority)?.with_token(token)),
+        watch: None,
+        events: VecDeque::new(),
+        lock: None,
+    };
+    let mut lines = BufReader::new(stdin()).lines();
+    while let Some(line) = lines.next_line().await? {
+        let answer = match driver.answer(&serde_json::from_str(&line)?).await {
+            Ok(answer) => json!({ "ok": answer }),
+            Err(error) => {
+                json!({ "error": { "code": code(&error), "applied": error.applied().as_str() } })
+            }
+        };
+        println!("{answer}");
+    }
+    Ok(())
+}
+
+impl Driver {
+    async fn answer(&mut self, call: &Value) -> Result<Value, Error> {
+        let (client, key) = (&self.client, &bytes(&call["key"]));
+        Ok(match call["op"].as_str().unwrap_or_default() {
+            "get" => json!(client.read(key, FRESH).await?.map(|found| json!({
+                "value": text(&found.value),
+                "version": found.version.to_string(),
+                "expires": found.ttl.is_some(),
+            }))),
+            "get_many" => get_many(client, call).await?,
+            "put" => {
+                let options = PutOptions::from(expect(call)).with_expiry(expiry(call));
+                let version = client.put_with(key, bytes(&call["value"]), options).await?;
+                json!(version.to_string())
+            }
+            "delete" => {
+                let options = DeleteOptions::default().with_expect(expect(call));
+                json!(client.remove(key, options).await?.existed)
+            }
+            "incr" => {
+                let (sum, _) = client.increment(key, number(&call["by"])).await?;
+                json!(sum.to_string())
+            }
+            "expire" | "persist" => json!(client.set_expiry(key, expiry(call)).await?.is_some()),
+            "batch" => batch(client, call).await?,
+            "scan" => scan(client, call).await?,
+            "count" => json!(client.count(&range(call), FRESH).await?),
+            "delete_range" => {
+                let options = DeleteRangeOptions::default().with_all(call["confirm"] == true);
+                json!(client.delete_range(&range(call), options).await?.keys)
+            }
+            "txn" => transaction(client, call).await?,
+            "transfer" => json!(transfer(client, call).await?),
+            "watch" => {
+                let watch = self.watch.insert(client.watch(&bytes(&call["prefix"]), ""));
+                self.events = watch.next().await?.events.into();
+                Value::Null
+            }
+            "events" => self.events(count(&call["count"])).await?,
+            "lock" => {
+                let [ttl, wait] = ["ttl_ms", "wait_ms"].map(|name| millis(&call[name]));
+                let lock = client.lock_within(key, "driver", ttl, wait).await?;
+                json!(lock.map(|lock| self.lock.insert(lock).version().to_string()))
+            }
+            "unlock" => json!(self.lock.take().expect("a lock is held").release().await?),
+            other => panic!("no call is named {other:?}"),
+        })
+    }
+
+    async fn events(&mut self, count: usize) -> Result<Value, Error> {
+        let watch = self.watch.as_mut().expect("a watch has begun");
+        while self.events.len() < count {
+            self.events.extend(watch.next().await?.events);
+        }
+        let events = self.events.drain(..count).map(|event| match event.change {
+            Change::Put { value, .. } => json!([text(&event.key), text(&value)]),
+            Change::Delete => json!([text(&event.key), null]),
+        });
+        Ok(events.collect())
+    }
+}
+
+async fn get_many(client: &Client, call: &Value) -> Result<Value, Error> {
+    let keys = Vec::from_iter(items(&call["keys"]).map(bytes));
+    let found = if call["atomic"] == true {
+        client.get_atomic(&keys).await?
+    } else {
+        client.get_many(&keys, FRESH).await?
+    };
+    let values = found.iter().map(|item| Some(text(&item.as_ref()?.value)));
+    Ok(values.collect())
+}
+
+async fn batch(client: &Client, call: &Value) -> Result<Value, Error> {
+    let writes = items(&call["writes"]).map(|write| match &write[1] {
+        Value::Null => Write::delete(bytes(&write[0])),
+        value => Write::put(bytes(&write[0]), bytes(value)),
+    });
+    let answers = client.batch(writes.collect()).await?;
+    let codes = answers.iter().map(|it| it.as_ref().err().map(code));
+    Ok(codes.map(|code| code.unwrap_or("ok".into())).collect())
+}
+
+async fn scan(client: &Client, call: &Value) -> Result<Value, Error> {
+    let (range, mut listing) = (range(call), Listing::default());
+    (listing.bounds, listing.reverse) = (range.bounds, call["reverse"] == true);
+    let mut scan = client.scan_all(&range.prefix, FRESH).with_listing(listing);
+    let page = call["page"].as_u64().and_then(|page| page.try_into().ok());
+    let mut entries = Vec::new();
+    while let Some(items) = scan.next(page.unwrap_or(1_000)).await? {
+        entries.extend(items.iter().map(|it| [text(&it.key), text(&it.value)]));
+    }
+    Ok(json!(entries))
+}
+
+async fn transaction(client: &Client, call: &Value) -> Result<Value, Error> {
+    let step = |step: &Value| match (step[0].as_str(), bytes(&step[1])) {
+        (Some("get"), key) => TxnStep::get(key),
+        (Some("put"), key) => TxnStep::put(key, bytes(&step[2]), StepExpiry::Never),
+        (Some("delete"), key) => TxnStep::delete(key),
+        (Some("incr"), key) => TxnStep::increment(key, number(&step[2])),
+        (other, _) => panic!("no step is named {other:?}"),
+    };
+    let [then, otherwise] = ["then", "else"].map(|name| items(&call[name]).map(step).collect());
+    let txn = items(&call["compare"]).fold(Txn::new(then).or_else(otherwise), |txn, compare| {
+        let test = match &compare[1] {
+            Value::Null => Test::Absent,
+            value => Test::Value(bytes(value)),
+        };
+        txn.when(bytes(&compare[0]), test)
+    });
+    let done = client.execute(&txn).await?;
+    let values = Vec::from_iter(done.results.iter().map(|it| it.value.as_deref().map(text)));
+    Ok(json!({ "succeeded": done.succeeded, "values": values }))
+}
+
+async fn transfer(client: &Client, call: &Value) -> Result<bool, Error> {
+    let (source, target) = (bytes(&call["source"]), bytes(&call["target"]));
+    let amount = number(&call["amount"]);
+    let balance = |value: Option<Bytes>| value.map_or(0, |it| number(&text(&it).into()));
+    let moved = client.run(async |tx| {
+        let left = balance(tx.get(&source).await?) - amount;
+        let sum = balance(tx.get(&target).await?) + amount;
+        if left >= 0 {
+            tx.put(&source, left.to_string());
+            tx.put(&target, sum.to_string());
+        }
+        Ok(left >= 0)
+    });
+    moved.await
+}
+
+fn code(error: &Error) -> String {
+    match error {
+        Error::Refused(body) => body.code.code().to_owned(),
+        other => other.to_string(),
+    }
+}
+
+fn range(call: &Value) -> KeyRange {
+    let mut range = KeyRange::prefix(bytes(&call["prefix"]));
+    range.bounds.from = call.get("start").map(bytes);
+    range.bounds.to = call.get("end").map(bytes);
+    range
+}
+
+fn expect(call: &Value) -> Expect {
+    match call["if_version"]
+        .as_str()
+        .and_then(|it| it.split_once('-'))
+    {
+        Some((term, index)) => Expect::Version(Version {
+            term: Term(term.parse().expect("a term is a number")),
+            index: LogIndex(index.parse().expect("an index is a number")),
+        }),
+        None if call["if_absent"] == true => Expect::Absent,
+        None => Expect::Any,
+    }
+}
+
+fn expiry(call: &Value) -> Expiry {
+    (call.get("ttl_ms")).map_or(Expiry::Never, |ms| Expiry::After(millis(ms)))
+}
+
+fn millis(ms: &Value) -> Duration {
+    Duration::from_millis(ms.as_u64().expect("a time is a number"))
+}
+
+fn count(count: &Value) -> usize {
+    serde_json::from_value(count.clone()).expect("a count is a number")
+}
+
+fn number(decimal: &Value) -> i64 {
+    let parsed = decimal.as_str().and_then(|it| it.parse().ok());
+    parsed.expect("a number is a decimal string")
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn bytes(latin1: &Value) -> Bytes {
+    let characters = latin1.as_str().unwrap_or_default().chars();
+    (characters.map(|it| u8::try_from(it).expect("a character is one byte"))).collect()
+}
+
+fn text(bytes: &[u8]) -> String {
+    bytes.iter().copied().map(char::from).collect()
+}
