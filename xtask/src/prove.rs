@@ -138,7 +138,7 @@ impl Run<'_> {
         steps
             .add("clients in other languages", clients)
             .needs(&[CURL, KILL, NODE, PYTHON, setup::REDIS])
-            .uses(&[GRPCURL]);
+            .uses(&[GRPCURL, setup::HAPROXY]);
         self.add_client_steps(&mut steps);
         steps
             .add(NPM_TESTS, || self.npm_package("test"))

@@ -45,6 +45,7 @@ pub(crate) const KILL: Tool = tool("kill", "env kill -l", Source::Apt("procps"))
 pub(crate) const SCRIPT: Tool = tool("script", "script --version", Source::Apt("bsdutils"));
 pub(crate) const FLOCK: Tool = tool("flock", "flock --version", Source::Apt("util-linux"));
 pub(crate) const UNSHARE: Tool = tool("unshare", "unshare --version", Source::Apt("util-linux"));
+pub(crate) const HAPROXY: Tool = tool("haproxy", "haproxy -v", Source::Apt("haproxy"));
 pub(crate) const REDIS: Tool = tool(
     "redis-cli",
     "redis-cli --version",
