@@ -1,4 +1,4 @@
-"""Uses redis-py and Django on keys of many groups, at the node that docs/develop/redis.md connects to."""
+"""Uses redis-py and Django on keys of many groups, at the node of docs/develop/redis.md."""
 
 import sys
 from os import environ

@@ -67,7 +67,7 @@ def test_deadline_leaves_a_lost_write_unknown_and_a_read_not_applied(
     for call, applied in [(db.delete, "unknown"), (db.get_entry, "no")]:
         with pytest.raises(norikv.Unavailable) as raised:
             call("k")
-        assert raised.value.applied == applied
+        assert (raised.value.code, raised.value.applied) == ("unreachable", applied)
 
 
 def test_failed_node_is_avoided_while_the_others_elect(

@@ -212,7 +212,7 @@ class Attempts:
         self._attempt_timeout = attempt_timeout
         self._failures = 0
         self._timeouts = 0
-        self._code = "timed_out"
+        self._code = "unreachable"
         self._causes: dict[Node, str] = {}
         self._untrusted: set[Node] = set()
 
@@ -268,7 +268,7 @@ def expecting_norikv(node: Node) -> Iterator[None]:
 
 
 def _no_answer(cause: str, applied: Applied) -> NoAnswer:
-    return NoAnswer("timed_out", cause, applied, "try again")
+    return NoAnswer("unreachable", cause, applied, "try again")
 
 
 def _bad_response(node: Node, what: str) -> Error:

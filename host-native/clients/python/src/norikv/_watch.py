@@ -147,7 +147,7 @@ class AsyncWatch:
             with self._cluster.receiving(self._node):
                 chunk = await self._stream.read()
             if not chunk:
-                raise NoAnswer("timed_out", "the node ended the watch", "no", "try again")
+                raise NoAnswer("unreachable", "the node ended the watch", "no", "try again")
             self._partial += chunk
             if b"\n" in chunk:
                 *lines, self._partial = self._partial.split(b"\n")
