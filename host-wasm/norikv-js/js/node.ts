@@ -1,7 +1,7 @@
 /** The entry for Node and Deno. The store runs on the caller's thread. */
 
 import { type Database, openWith } from "./api/database.ts";
-import type { Opening, OpenOptions } from "./api/options.ts";
+import type { AssetOptions, Opening, OpenOptions } from "./api/options.ts";
 import { engineModule } from "./node/engine.ts";
 import { connectTo } from "./node/shared.ts";
 import { Store } from "./store/store.ts";
@@ -12,7 +12,7 @@ export * from "./api.ts";
 export { destroy } from "./node/destroy.ts";
 
 /** Opens the store in the directory `name`, or creates it. All handles of a thread share it. */
-export function open(name: string, options?: OpenOptions): Promise<Database> {
+export function open(name: string, options?: OpenOptions & AssetOptions): Promise<Database> {
   return openWith(connect, name, options);
 }
 

@@ -2,7 +2,13 @@ import { toError } from "../error.ts";
 import type { Transport } from "../transport.ts";
 import { toText, type Writer } from "./codec.ts";
 import { Keyspace } from "./keyspace.ts";
-import { checkName, checkOpen, type Opening, type OpenOptions } from "./options.ts";
+import {
+  type AssetOptions,
+  checkName,
+  checkOpen,
+  type Opening,
+  type OpenOptions,
+} from "./options.ts";
 import { Queue } from "./queue.ts";
 import { Snapshot } from "./snapshot.ts";
 import { Change, Read } from "./tags.ts";
@@ -66,7 +72,7 @@ export class Database extends Keyspace {
 export async function openWith(
   connect: (name: string, inMemory: boolean, opening: Opening) => Promise<Transport>,
   name: string,
-  options?: OpenOptions,
+  options?: OpenOptions & AssetOptions,
 ): Promise<Database> {
   checkName(name, "a store", 4096);
   const opening = checkOpen(options);
