@@ -61,6 +61,18 @@ test("a compaction that cannot write says why, and loses nothing", () => {
   assert.equal(inProcess(script, folder()), "QUOTA value");
 });
 
+for (const [how, end] of Object.entries({ closes: "await db.close()", "just ends": "" }))
+  test(`space comes back in a process that writes once and ${how}`, async () => {
+    const path = folder();
+    const db = await open(path);
+    await fill(db, 8);
+    await db.compact();
+    await db.close();
+    for (const call of ["clear()", "put('runs', '1')"])
+      inProcess(`const db = await norikv.open(path); await db.${call}; ${end}`, path);
+    assert.ok(tableBytes(path) < MIB, String(tableBytes(path)));
+  });
+
 test("a full store in memory says so, keeps its keys, and takes puts after deletes", async () => {
   initSync({ module: readFileSync(join(ROOT, "js/wasm/norikv_js_bg.wasm")) });
   const db = await openWith(() => Promise.resolve(new Store(inMemory(4 * MIB)).direct()), "it");
