@@ -31,6 +31,9 @@ export function nextTurn(): Promise<void> {
   }));
 }
 
+/** Whether answers wait for a turn now. */
+export const isInTurn = () => pending !== undefined;
+
 /** workerd cancels a task when its request ends, so requests must not share one. */
 async function waitInRequest(scheduler: Scheduler) {
   try {

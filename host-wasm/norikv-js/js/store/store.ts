@@ -6,6 +6,7 @@
  */
 
 import { Change } from "../api/tags.ts";
+import { isInTurn } from "../api/turn.ts";
 import { Gone, isQuota, NoriError, toError } from "../error.ts";
 import type { Reply, Request, Transport } from "../transport.ts";
 import { Engine, Written } from "../wasm/norikv_js.js";
@@ -291,6 +292,8 @@ export class Store {
 
   async #doWork() {
     this.#work = undefined;
+    // A busy loop lends its turn to the program. Compacting that early would rewrite more.
+    if (isInTurn()) return this.#scheduleWork(0);
     const dueMs = (await this.#step()) ? 0 : Math.max(this.#engine.nextDueMs() ?? Infinity, 10);
     if (this.#jobError instanceof Gone) return;
     if (dueMs < Infinity) this.#scheduleWork(Math.min(dueMs, TIMER_MS_MAX));
