@@ -25,14 +25,17 @@ export function newProject() {
   return { project, env, write, run };
 }
 
+/** What the development server of Next.js logs by itself. */
+const NEXT_LOG = /^\[(HMR|Fast Refresh)\]/;
+
 /** The page at `url` must log `expected`, and throw nothing meanwhile. */
 export async function expectLog(browser: BrowserContext, url: string, expected: unknown[]) {
   const page = await browser.newPage();
   const lines: string[] = [];
   const printed = new Promise((resolve, reject) => {
     page.on("pageerror", reject).on("console", (message) => {
-      if (message.type() === "log" && lines.push(message.text()) === expected.length)
-        resolve(lines);
+      if (message.type() !== "log" || NEXT_LOG.test(message.text())) return;
+      if (lines.push(message.text()) === expected.length) resolve(lines);
     });
   });
   try {
