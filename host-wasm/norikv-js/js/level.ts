@@ -14,6 +14,7 @@ import {
   AbstractSnapshot,
 } from "abstract-level";
 import {
+  type AssetOptions,
   type Database,
   NoriError,
   open,
@@ -56,7 +57,7 @@ interface SyncOption {
 }
 
 // These types have the names that classic-level gives them.
-export type DatabaseOptions<K, V> = AbstractDatabaseOptions<K, V> & OpenOptions;
+export type DatabaseOptions<K, V> = AbstractDatabaseOptions<K, V> & OpenOptions & AssetOptions;
 export type PutOptions<K, V> = AbstractPutOptions<K, V> & SyncOption;
 export type DelOptions<K> = AbstractDelOptions<K> & SyncOption;
 export type BatchOptions<K, V> = AbstractBatchOptions<K, V> & SyncOption;
@@ -88,7 +89,7 @@ export interface NoriLevel<K = string, V = string> {
 
 export class NoriLevel<K = string, V = string> extends AbstractLevel<Any, K, V> {
   readonly location: string;
-  readonly #options: OpenOptions;
+  readonly #options: OpenOptions & AssetOptions;
   #opened: Database | undefined;
 
   /** Takes the name and the options of `open`, besides those of `abstract-level`. */

@@ -4,7 +4,7 @@ import { NoriError } from "../error.ts";
 import { type Data, isA, toBytes } from "./codec.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-export interface OpenOptions extends AssetOptions {
+export interface OpenOptions {
   /** Keep the data in memory, until the store is closed. Each such store is a new one. */
   memory?: boolean;
   /** The default of `WriteOptions.sync`. */
