@@ -55,7 +55,7 @@ function lockByHelper(path: string, flags: number): Unlock | undefined {
   if (status === 0) return () => closeSync(fd);
   closeSync(fd);
   if (status === 1 && stderr.length === 0) return undefined;
-  const why = error ? `${error.message}; install util-linux or BusyBox` : stderr.toString().trim();
+  const why = error ? `${error.message}; install util-linux` : stderr.toString().trim();
   throw new NoriError("UNSUPPORTED", `the program flock cannot lock ${path}: ${why}`);
 }
 
