@@ -315,6 +315,20 @@ impl Client {
         Self::secured(config, self.security().clone())
     }
 
+    /// A client with the same settings and other endpoints. It shares no connection with this one.
+    ///
+    /// # Panics
+    /// Panics if there is no endpoint.
+    #[must_use]
+    pub fn with_endpoints(&self, endpoints: Vec<String>) -> Self {
+        let config = Config {
+            endpoints,
+            ..self.config().clone()
+        };
+        let routes = self.inner.routes.as_ref().map(|_| Routes::default());
+        Self::of(config, self.security().clone(), routes)
+    }
+
     /// Whether the node at `endpoint` reports that it is ready. Does not retry and needs no token.
     pub async fn is_ready(&self, endpoint: &str) -> bool {
         let timeouts = Timeouts::within(self.inner.config.attempt_timeout);

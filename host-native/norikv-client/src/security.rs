@@ -87,7 +87,8 @@ impl Security {
     /// Whether the client may dial addresses that the user did not configure. Without TLS the
     /// client cannot verify that such an address belongs to a node, so it must not send its token
     /// there.
-    pub(crate) fn allows_any_address(&self) -> bool {
+    #[must_use]
+    pub fn allows_any_address(&self) -> bool {
         self.uses_tls() || self.token.is_none()
     }
 
