@@ -30,6 +30,7 @@ pub enum Storage {
 pub(super) fn open_store(storage: &Storage) -> Result<Lsm> {
     let options = Options {
         log_segment_bytes: 32 << 20,
+        value_separation: Some(SEPARATE_VALUE_BYTES_MIN),
         ..Options::default()
     };
     let options = options.with_memory(MEMORY_BYTES);
@@ -108,5 +109,7 @@ fn is_empty(device: &dyn BlockDevice) -> Result<bool> {
 /// Minimum device size, which leaves room for the log, flushes and compactions.
 const DEVICE_MIB_MIN: u64 = 256;
 const IN_USE: &str = "another process has it open";
+/// Such values are kept apart from their keys, so that a listing does not read them.
+const SEPARATE_VALUE_BYTES_MIN: u32 = 4 << 10;
 /// Memory budget shared by the memtables and the cache.
 const MEMORY_BYTES: u64 = 128 << 20;
