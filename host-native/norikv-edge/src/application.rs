@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -15,9 +15,10 @@ use wasmtime::component::{Component, InstancePre, Linker};
 use wasmtime::{Config, Engine};
 
 use crate::cli::{ApplicationArgs, BucketArgs, LimitArgs};
-use crate::guest::{Grants, Guest, Limits};
+use crate::guest::{Guest, Limits, Settings};
+use crate::outbound::Outbound;
 use crate::variables::Variables;
-use crate::{cache, logging, variables};
+use crate::{cache, imports, logging, variables};
 
 /// The configuration that all engines for applications share.
 pub(crate) fn config() -> Config {
@@ -35,29 +36,34 @@ impl ApplicationArgs {
         Some(parent.filter(|_| !self.no_cache)?.join("norikv-edge"))
     }
 
+    /// `listener` is the address at which the application is served, unless it is a command.
+    ///
     /// # Errors
-    /// When the file of a variable cannot be read.
-    pub(crate) fn grants(&self, buckets: Buckets) -> Result<Arc<Grants>> {
-        Ok(Arc::new(Grants {
-            buckets,
+    /// When the file of a variable cannot be read, or a pattern is malformed.
+    pub(crate) fn settings(&self, listener: Option<SocketAddr>) -> Result<Settings> {
+        let variables = Variables::new(&self.variables)?;
+        Ok(Settings {
             // The last flag for a name wins.
             environment: Vec::from_iter(BTreeMap::from_iter(self.env.clone())),
-            variables: Variables::new(&self.variables)?,
-            outbound: self.allow_outbound.clone(),
-        }))
+            outbound: Outbound::new(&self.allow_outbound, &variables, listener)?,
+            variables,
+        })
     }
 }
 
 /// Compiles the component in the file `path`, and links it.
 ///
 /// # Errors
-/// When the file is not a component, or imports something that norikv-edge does not offer.
+/// When the file is not a component, or an import has another type than norikv-edge offers.
 pub(crate) fn load(
     path: &Path,
     engine: &Engine,
     args: &ApplicationArgs,
 ) -> Result<InstancePre<Guest>> {
     let file = path.display();
+    if path.join("spin.toml").is_file() {
+        bail!("{file} is a folder with a spin.toml; {MANIFEST_HINT}");
+    }
     let bytes = fs::read(path).with_context(|| format!("reading {file}"))?;
     match bytes.get(..8) {
         Some(b"\0asm\x01\0\0\0") => {
@@ -66,6 +72,9 @@ pub(crate) fn load(
             )
         }
         Some([0, b'a', b's', b'm', ..]) => {}
+        _ if path.extension() == Some("toml".as_ref()) => {
+            bail!("{file} is not a WebAssembly component; {MANIFEST_HINT}")
+        }
         _ => bail!("{file} is not a WebAssembly component"),
     }
     let component = match args.cache_folder() {
@@ -87,24 +96,16 @@ pub(crate) fn load(
     } else {
         add_to_linker(&mut linker, Guest::keyvalue)?;
     }
-    linker.instantiate_pre(&component).map_err(|why| {
-        let unsupported = unsupported_imports(&component);
-        let wanted = if unsupported.is_empty() {
-            format!("{why:#}")
-        } else {
-            format!("it imports {}", unsupported.join(", "))
-        };
-        anyhow!("{file} cannot run here: {wanted}. {OFFERED}")
-    })
-}
-
-/// The interfaces that `component` imports from packages that norikv-edge does not offer.
-fn unsupported_imports(component: &Component) -> Vec<String> {
-    let ty = component.component_type();
-    let imports = ty.imports(component.engine());
-    let is_known = |name: &str| PACKAGES.iter().any(|package| name.starts_with(package));
-    let unsupported = imports.map(|(name, _)| name).filter(|name| !is_known(name));
-    unsupported.map(str::to_owned).collect()
+    let missing = imports::link_missing(&mut linker, &component)?;
+    let linked = linker.instantiate_pre(&component);
+    let linked = linked.map_err(|why| anyhow!("{file} cannot run here: {why:#}. {OFFERED}"))?;
+    if !missing.is_empty() {
+        tracing::warn!(
+            "{file} has imports that norikv-edge does not offer, and fails if it calls one: {}",
+            missing.join(", ")
+        );
+    }
+    Ok(linked)
 }
 
 impl BucketArgs {
@@ -153,8 +154,23 @@ impl BucketArgs {
             }
             None => security,
         };
+        if self.cluster.len() == 1 && !security.allows_any_address() {
+            tracing::warn!(
+                "the other nodes are not learned, since the token would go to them without TLS; list all nodes in --cluster, or add --ca"
+            );
+        }
         Ok(Client::secured(config, security))
     }
+}
+
+/// Keeps the nodes of the buckets' cluster up to date, for as long as the process runs.
+pub(crate) fn follow_nodes(buckets: Buckets) {
+    tokio::spawn(async move {
+        loop {
+            buckets.learn_nodes().await;
+            tokio::time::sleep(LEARNING_INTERVAL).await;
+        }
+    });
 }
 
 impl LimitArgs {
@@ -169,22 +185,8 @@ impl LimitArgs {
     }
 }
 
+const LEARNING_INTERVAL: Duration = Duration::from_secs(10);
 const CA_ENV_VAR: &str = "NORIKV_CA";
 const TOKEN_ENV_VAR: &str = "NORIKV_TOKEN";
-const PACKAGES: [&str; 14] = [
-    "fermyon:spin/key-value@",
-    "fermyon:spin/variables@",
-    "spin:key-value/",
-    "spin:variables/",
-    "wasi:cli/",
-    "wasi:clocks/",
-    "wasi:config/",
-    "wasi:filesystem/",
-    "wasi:http/",
-    "wasi:io/",
-    "wasi:keyvalue/",
-    "wasi:logging/",
-    "wasi:random/",
-    "wasi:sockets/",
-];
+const MANIFEST_HINT: &str = "norikv-edge does not read Spin's manifest. After `spin build`, pass the file that `source` names. Replace key_value_stores by --bucket, variables by --variable, environment by --env, and allowed_outbound_hosts by --allow-outbound";
 const OFFERED: &str = "norikv-edge offers wasi:keyvalue 0.2.0-draft and 0.2.0-draft2, Spin's key-value and variables, wasi:config, wasi:logging, and of WASI 0.2 and 0.3 cli, clocks, filesystem, http, io, random and sockets";

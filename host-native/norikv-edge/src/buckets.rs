@@ -4,6 +4,7 @@
 //! has synced the write. A cluster has stored it on a majority of the replicas.
 
 mod cluster;
+mod nodes;
 mod storage;
 
 use std::collections::BTreeSet;
@@ -106,16 +107,37 @@ impl Buckets {
         Ok(buckets)
     }
 
+    /// Asks a cluster for its nodes, so that the buckets outlive the client's endpoints. Call it at
+    /// the start, and then every few seconds.
+    ///
+    /// It does nothing for local buckets, if no node answers, or if the client would send a token
+    /// without TLS.
+    pub async fn learn_nodes(&self) {
+        if let Backend::Cluster(buckets) = &self.0 {
+            buckets.nodes().learn().await;
+        }
+    }
+
     /// Opens the bucket `name`.
     ///
     /// # Errors
     /// `AccessDenied` when the bucket was not granted, `NoSuchStore` when the name is not a valid
     /// bucket name.
     pub(crate) fn bucket(&self, name: &str) -> Result<Bucket, Error> {
-        Ok(Bucket(match &self.0 {
-            Backend::Local(buckets, mode) => BucketBackend::Local(buckets.open(name)?, *mode),
-            Backend::Cluster(buckets) => BucketBackend::Cluster(buckets.open(name)?),
-        }))
+        let opened = match &self.0 {
+            Backend::Local(buckets, mode) => {
+                (buckets.open(name)).map(|bucket| BucketBackend::Local(bucket, *mode))
+            }
+            Backend::Cluster(buckets) => buckets.open(name).map(BucketBackend::Cluster),
+        };
+        if matches!(opened, Err(Error::AccessDenied)) {
+            // The guest chooses the name, so it may be long or have line breaks.
+            let name = String::from_iter(name.chars().take(LOGGED_NAME_CHARS_MAX));
+            tracing::warn!(
+                "the application may not open the store {name:?}; to grant it, add --bucket {name:?}"
+            );
+        }
+        opened.map(Bucket)
     }
 }
 
@@ -262,3 +284,4 @@ impl WriteMode {
 
 /// Maximum number of keys in a page.
 const PAGE_KEYS: usize = 1_000;
+const LOGGED_NAME_CHARS_MAX: usize = 255;

@@ -7,8 +7,6 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 
-use crate::origin::Origin;
-
 /// Runs WebAssembly components that keep their data in NoriKV.
 #[derive(Debug, Parser)]
 #[command(
@@ -91,9 +89,10 @@ pub(crate) struct ApplicationArgs {
     /// repeated [default: those in SPIN_VARIABLE_NAME]
     #[arg(long = "variable", value_name = "NAME=VALUE", value_parser = pair)]
     pub(crate) variables: Vec<(String, String)>,
-    /// Allow HTTP requests to this origin, such as `https://*.example.com`. May be repeated.
-    #[arg(long, value_name = "ORIGIN")]
-    pub(crate) allow_outbound: Vec<Origin>,
+    /// Allow HTTP requests to these origins, written as in Spin's `allowed_outbound_hosts`, such as
+    /// `https://*.example.com` or `http://localhost:*`. May be repeated [default: none]
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) allow_outbound: Vec<String>,
     /// Keep compiled code in DIR/norikv-edge [default: XDG_CACHE_HOME, or ~/.cache]
     #[arg(long, value_name = "DIR")]
     pub(crate) cache: Option<PathBuf>,
@@ -115,7 +114,8 @@ pub(crate) struct BucketArgs {
     /// Keep the buckets on this block device, or in this file, whose length limits their size.
     #[arg(long, value_name = "FILE", conflicts_with = "cluster")]
     pub(crate) device: Option<PathBuf>,
-    /// Keep the buckets in a NoriKV cluster: HOST:PORT of its nodes, separated by commas.
+    /// Keep the buckets in a NoriKV cluster: HOST:PORT of one or more nodes, separated by commas.
+    /// The other nodes are learned from these.
     #[arg(long, value_name = "ENDPOINT", value_delimiter = ',')]
     pub(crate) cluster: Vec<String>,
     /// A file with the access token for the cluster [default: NORIKV_TOKEN]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::http::header::HOST;
 use axum::http::{Request, Response};
 use http_body_util::BodyExt;
 use norikv_edge::{Buckets, KeyValue};
@@ -10,11 +11,11 @@ use wasmtime::component::ResourceTable;
 use wasmtime::{Engine, ResourceLimiter, Store, Trap, WasmBacktrace};
 use wasmtime_wasi::{WasiCtx, WasiCtxBuilder, WasiCtxView, WasiView};
 use wasmtime_wasi_http::{
-    Error as HttpError, RequestOptions, WasiBody, WasiHttpCtx, WasiHttpCtxView, WasiHttpHooks,
-    WasiHttpView, default_send_request,
+    DEFAULT_FORBIDDEN_HEADERS, Error as HttpError, ForbiddenHeaderFilter, RequestOptions, WasiBody,
+    WasiHttpCtx, WasiHttpCtxView, WasiHttpHooks, WasiHttpView, default_send_request,
 };
 
-use crate::origin::Origin;
+use crate::outbound::Outbound;
 use crate::variables::Variables;
 
 /// The limits of one instance.
@@ -30,9 +31,14 @@ pub(crate) struct Limits {
 /// What all instances of an application get.
 pub(crate) struct Grants {
     pub(crate) buckets: Buckets,
+    pub(crate) settings: Settings,
+}
+
+/// What the flags for the application grant.
+pub(crate) struct Settings {
     pub(crate) environment: Vec<(String, String)>,
     pub(crate) variables: Variables,
-    pub(crate) outbound: Vec<Origin>,
+    pub(crate) outbound: Outbound,
 }
 
 /// The data of an instance's store.
@@ -79,7 +85,7 @@ impl Guest {
     ) -> wasmtime::Result<Store<Self>> {
         let guest = Self {
             grants: Arc::clone(grants),
-            wasi: wasi.envs(&grants.environment).build(),
+            wasi: wasi.envs(&grants.settings.environment).build(),
             http: WasiHttpCtx::new(),
             outgoing: Outgoing(Arc::clone(grants)),
             table: ResourceTable::new(),
@@ -103,7 +109,7 @@ impl Guest {
     }
 
     pub(crate) fn variables(&self) -> &Variables {
-        &self.grants.variables
+        &self.grants.settings.variables
     }
 }
 
@@ -193,23 +199,19 @@ impl WasiHttpView for Guest {
 }
 
 impl WasiHttpHooks for Outgoing {
+    /// wasmtime hides `Host` from a guest, but Spin's applications read it.
+    fn forbidden_header_filter(&mut self) -> ForbiddenHeaderFilter {
+        Arc::new(|name| *name != HOST && DEFAULT_FORBIDDEN_HEADERS.contains(name))
+    }
+
     fn send_request(
         &mut self,
-        request: Request<WasiBody>,
+        mut request: Request<WasiBody>,
         options: Option<RequestOptions>,
         _sent: Received,
     ) -> Box<dyn Future<Output = Sent> + Send> {
-        let uri = request.uri();
-        if !self.0.outbound.iter().any(|origin| origin.allows(uri)) {
-            // The rest of the URI may hold a secret.
-            match Origin::of(uri) {
-                Some(origin) => tracing::warn!(
-                    "the application may not send a request to {origin}; to allow it, add --allow-outbound {origin}"
-                ),
-                None => tracing::warn!(
-                    "the application may not send a request to a URI with a user name or a bad port"
-                ),
-            }
+        if let Err(destination) = self.0.settings.outbound.admit(&mut request) {
+            tracing::warn!("the application may not send a request to {destination}");
             return Box::new(async { Err(HttpError::HttpRequestDenied) });
         }
         Box::new(async move {

@@ -1,6 +1,7 @@
 //! `norikv-edge run`: runs a command until it exits.
 
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
@@ -11,10 +12,11 @@ use wasmtime_wasi::{I32Exit, WasiCtx};
 
 use crate::application;
 use crate::cli::Run;
-use crate::guest::{Failure, Guest};
+use crate::guest::{Failure, Grants, Guest};
 
 /// Runs the command and returns its exit code.
 pub(crate) async fn run(args: Run) -> Result<ExitCode> {
+    let settings = args.application.settings(None)?;
     let engine = Engine::new(&application::config())?;
     let pre = application::load(&args.component, &engine, &args.application)?;
     let file = args.component.display();
@@ -24,7 +26,8 @@ pub(crate) async fn run(args: Run) -> Result<ExitCode> {
             format!("{file} is not a command; `norikv-edge serve` runs applications")
         })?;
     let (buckets, _location) = args.buckets.open()?;
-    let grants = args.application.grants(buckets)?;
+    application::follow_nodes(buckets.clone());
+    let grants = Arc::new(Grants { buckets, settings });
     let limits = args.limits.or(u64::MAX, Duration::MAX);
     let mut wasi = WasiCtx::builder();
     wasi.inherit_stdio().arg(file.to_string());

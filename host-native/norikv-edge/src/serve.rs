@@ -44,6 +44,8 @@ struct Server {
 /// a second signal.
 pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
     let listener = listen(args.http).await?;
+    let address = listener.local_addr()?;
+    let settings = args.application.settings(Some(address))?;
     let engine = engine(args.instances)?;
     let pre = application::load(&args.component, &engine, &args.application)?;
     let file = args.component.display();
@@ -52,10 +54,13 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
         format!("{file} does not handle HTTP requests; `norikv-edge run` runs commands")
     })?;
     let (buckets, location) = args.buckets.open()?;
+    // From the first request on, the server must survive the node that it was given.
+    buckets.learn_nodes().await;
+    application::follow_nodes(buckets.clone());
     let server = Arc::new(Server {
         engine,
         handler,
-        grants: args.application.grants(buckets)?,
+        grants: Arc::new(Grants { buckets, settings }),
         is_behind_proxy: args.behind_proxy,
         limits: args.limits.or(FUEL_DEFAULT, TIMEOUT_DEFAULT),
         permits: Arc::new(Semaphore::new(args.instances as usize)),
@@ -70,7 +75,6 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
             _ = terminate.recv() => {}
         }
     };
-    let address = listener.local_addr()?;
     let banner = format!("http://{address} serves {file}\nits buckets are {location}\n");
     // The output may be closed.
     let _stdout_closed = std::io::stdout().write_all(banner.as_bytes());
@@ -145,7 +149,7 @@ impl Server {
             Ok(Ok(response)) => response,
             Ok(Err(code)) => {
                 tracing::warn!("{request_line}: the application answered with an error: {code}");
-                failed(StatusCode::BAD_GATEWAY, "answered with an error")
+                failed(StatusCode::INTERNAL_SERVER_ERROR, "answered with an error")
             }
             // The instance ended without an answer.
             Err(_gone) => match instance.await {

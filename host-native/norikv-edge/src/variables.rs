@@ -59,6 +59,22 @@ impl Variables {
         Ok(Self(variables))
     }
 
+    /// Replaces each `{{ name }}` in `template` by that variable's value, as Spin's manifest does.
+    ///
+    /// # Errors
+    /// When a variable is not set, or the braces are not closed.
+    pub(crate) fn expand(&self, mut template: &str) -> Result<String> {
+        let mut text = String::new();
+        while let Some((before, rest)) = template.split_once("{{") {
+            let (name, after) = rest.split_once("}}").context("`}}` is missing")?;
+            let name = name.trim();
+            let unset = || format!("{name} is not set; --variable {name}=VALUE sets it");
+            text.extend([before, self.0.get(name).with_context(unset)?.as_str()]);
+            template = after;
+        }
+        Ok(text + template)
+    }
+
     fn for_spin(&self, name: &str) -> Result<String, SpinError> {
         let undefined = || SpinError::Undefined(format!("{name}; --variable {name}=VALUE sets it"));
         self.0.get(name).cloned().ok_or_else(undefined)

@@ -9,9 +9,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use norikv_buckets::{Answer, Error, KeyPage, Listings};
-use norikv_client::{Client, Consistency, Expect};
+use norikv_client::{Client, Consistency, Expect, Listing};
 use norikv_types::{ErrorKind, Version};
 
+use super::nodes::Nodes;
 use super::{CasBackend, SwapError};
 
 #[derive(Debug, Clone)]
@@ -21,7 +22,7 @@ pub(super) struct Buckets {
 
 #[derive(Debug)]
 struct Shared {
-    client: Client,
+    nodes: Nodes,
     granted: BTreeSet<String>,
     listings: Listings,
 }
@@ -48,11 +49,15 @@ impl Buckets {
         let listings = Listings::default();
         Self {
             shared: Arc::new(Shared {
-                client,
+                nodes: Nodes::new(client),
                 granted,
                 listings,
             }),
         }
+    }
+
+    pub(super) fn nodes(&self) -> &Nodes {
+        &self.shared.nodes
     }
 
     pub(super) fn open(&self, name: &str) -> Result<Bucket, Error> {
@@ -74,8 +79,8 @@ impl Buckets {
 }
 
 impl Bucket {
-    fn client(&self) -> &Client {
-        &self.shared.client
+    fn client(&self) -> Client {
+        self.shared.nodes.client()
     }
 
     /// The key in the cluster that stores `key`.
@@ -129,7 +134,10 @@ impl Bucket {
         mut skipped: u64,
         limit: usize,
     ) -> Result<KeyPage<String>, Error> {
-        let mut scan = (self.client()).scan_all(self.prefix.as_bytes(), Consistency::Linearizable);
+        let mut listing = Listing::default();
+        listing.keys_only = true;
+        let scan = (self.client()).scan_all(self.prefix.as_bytes(), Consistency::Linearizable);
+        let mut scan = scan.with_listing(listing);
         if let Some(last) = cursor {
             scan = scan.after(self.cluster_key(last));
         }

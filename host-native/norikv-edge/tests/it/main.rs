@@ -2,6 +2,7 @@
 //! their folder, `target/components` unless set.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on should stop")]
 
+mod cluster;
 mod component_crash;
 mod component_disk;
 mod component_fs;
@@ -13,6 +14,7 @@ mod serve;
 mod server;
 mod sim;
 mod spin;
+mod storage;
 mod store;
 
 use std::path::PathBuf;

@@ -33,6 +33,7 @@ fn command_keeps_data_across_runs_and_exit_code_is_propagated() {
     let denied = run(folder.path(), &["tools"]);
     assert_eq!(text(&denied.stdout), "Error::AccessDenied\n");
     assert_eq!(denied.status.code(), Some(1));
+    assert!(text(&denied.stderr).contains("add --bucket \"tools\""));
     let granted = run(folder.path(), &["--bucket", "tools", "tools"]);
     assert_eq!(text(&granted.stdout), "run 1\n");
 }
@@ -86,11 +87,15 @@ fn startup_errors_explain_their_cause() {
     let (data, device) = (path("data"), path("device"));
     fs::write(path("core.wasm"), b"\0asm\x01\0\0\0").unwrap();
     fs::write(path("text"), "(component)").unwrap();
-    // A component that imports a function `send` of `acme:mail/post`.
-    let mut mail = b"\0asm\x0d\0\x01\0".to_vec();
-    mail.extend(b"\x07\x11\x01\x42\x02\x01\x40\0\x01\0\x04\0\x04send\x01\0");
-    mail.extend(b"\x0a\x13\x01\0\x0eacme:mail/post\x05\0");
-    fs::write(path("mail.wasm"), mail).unwrap();
+    fs::write(path("spin.toml"), "spin_manifest_version = 2").unwrap();
+    // A component that imports an asynchronous function `send` of `acme:mail/post`.
+    let header = b"\0asm\x0d\0\x01\0";
+    let send = b"\x07\x11\x01\x42\x02\x01\x43\0\x01\0\x04\0\x04send\x01\0";
+    let import = b"\x0a\x13\x01\0\x0eacme:mail/post\x05\0";
+    fs::write(path("mail.wasm"), [&header[..], send, import].concat()).unwrap();
+    // The same function in an interface that is offered without it.
+    let import = b"\x0a\x19\x01\0\x14wasi:logging/logging\x05\0";
+    fs::write(path("log.wasm"), [&header[..], send, import].concat()).unwrap();
     fs::write(path("small"), [0; 4_096]).unwrap();
     fs::write(path("photo"), "a photo").unwrap();
     let photo = File::options().write(true).open(path("photo")).unwrap();
@@ -105,7 +110,17 @@ fn startup_errors_explain_their_cause() {
         (&["serve", &path("text")], "is not a WebAssembly component"),
         (
             &["run", &path("mail.wasm")],
-            "it imports acme:mail/post. norikv-edge offers wasi:keyvalue",
+            "fails if it calls one: acme:mail/post\n",
+        ),
+        (
+            &["run", &path("log.wasm")],
+            "cannot run here: component imports instance `wasi:logging/logging`",
+        ),
+        (&["run", &path("spin.toml")], "the file that `source` names"),
+        (&["run", &path("")], "is a folder with a spin.toml"),
+        (
+            &["run", &command, "--allow-outbound", "api.test"],
+            "--allow-outbound api.test: the scheme is missing",
         ),
         (
             &["serve", "--http", "127.0.0.1:0", &command],

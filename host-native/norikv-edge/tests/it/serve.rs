@@ -84,6 +84,8 @@ fn failed_instance_yields_error_response_and_log_line_and_server_survives() {
         ("/memory", 500, "the application wanted too much memory\n"),
         ("/trap", 500, "the application failed\n"),
         ("/silent", 500, "the application gave no answer\n"),
+        ("/error", 500, "the application answered with an error\n"),
+        ("/mail", 500, "the application failed\n"),
     ] {
         assert_eq!(server.get(path), (status, answer.into()));
         assert_eq!(server.get("/"), (200, "well\n".into()), "after {path}");
@@ -95,6 +97,9 @@ fn failed_instance_yields_error_response_and_log_line_and_server_survives() {
         "GET /memory: the application failed: it wanted more than 16 MiB of memory; --memory grants more",
         "GET /trap: the application failed: ",
         "GET /silent: the application gave no answer",
+        "GET /error: the application answered with an error: ErrorCode::InternalError",
+        "has imports that norikv-edge does not offer, and fails if it calls one: acme:mail/post\n",
+        "GET /mail: the application failed: it called acme:mail/post#[constructor]letter, which",
     ] {
         assert!(stderr.contains(line), "{line}\n{stderr}");
     }

@@ -61,6 +61,10 @@ impl Server {
         (reply.status, String::from_utf8(reply.body).unwrap())
     }
 
+    pub(crate) fn pid(&self) -> u32 {
+        self.process.id()
+    }
+
     /// Kills the server, and returns what it printed on standard error.
     pub(crate) fn kill(mut self) -> String {
         self.process.kill().unwrap();

@@ -44,7 +44,9 @@ fn counts_through_kill_in_a_directory_and_in_a_cluster() {
             assert_eq!(get(&server, "/delete?b"), "true");
             assert_eq!(get(&server, "/delete?b"), "false");
             assert!(get(&server, "/keys?other").contains("AccessDenied"));
-            assert_eq!(server.kill(), "");
+            let log = server.kill();
+            assert!(log.ends_with("add --bucket \"other\"\n"), "{log}");
+            assert_eq!(log.lines().count(), 1, "{log}");
         }
     }
 }
@@ -140,6 +142,29 @@ fn reads_wasi_config_and_logs_through_wasi_logging() {
         "{log}"
     );
     assert_eq!(log.lines().count(), 1);
+}
+
+#[test]
+fn reads_the_host_header_of_the_client_or_of_the_proxy() {
+    let headers = "host: inner:81\r\nx-forwarded-host: shop.test\r\n";
+    let direct = Server::start("settings", &[""; 0]);
+    assert_eq!(ask(&direct, "/host", headers).1, "inner:81");
+    let behind = Server::start("settings", &["--behind-proxy"]);
+    assert_eq!(ask(&behind, "/host", headers).1, "shop.test");
+}
+
+#[test]
+fn forwards_a_request_with_the_host_of_its_destination_if_a_pattern_allows_it() {
+    let closed = Server::start("settings", &[""; 0]);
+    let patterns = [
+        "--allow-outbound=*://127.0.0.1:*",
+        "--allow-outbound=http://self",
+    ];
+    let open = Server::start("settings", &patterns);
+    let forward = |server, to: &str| get(server, &format!("/forward?{to}"));
+    assert_eq!(forward(&open, &closed.address), closed.address);
+    assert_eq!(forward(&open, "self.alt"), open.address);
+    assert!(forward(&closed, &open.address).contains("HttpRequestDenied"));
 }
 
 #[test]
