@@ -29,8 +29,8 @@ def seconds(ms: int | str | None) -> float | None:
     return None if ms is None else int(ms) / 1000
 
 
-def if_version(call: Any) -> Version | None:
-    return None if call.get("if_version") is None else Version.parse(call["if_version"])
+def condition(call: Any) -> dict[str, Version]:
+    return {"if_version": Version.parse(call["if_version"])} if call.get("if_version") else {}
 
 
 def step(name: str, key: str, argument: str = "") -> Op:
@@ -71,13 +71,13 @@ class Driver:
             raw(call["key"]),
             raw(call["value"]),
             ttl=seconds(call.get("ttl_ms")),
-            if_version=if_version(call),
             if_absent=call.get("if_absent", False),
+            **condition(call),
         )
         return str(await done(version))
 
     async def delete(self, call: Any) -> object:
-        return await done(self.db.delete(raw(call["key"]), if_version=if_version(call)))
+        return await done(self.db.delete(raw(call["key"]), **condition(call)))
 
     async def incr(self, call: Any) -> object:
         return str(await done(self.db.incr(raw(call["key"]), int(call["by"]))))

@@ -1,3 +1,4 @@
+import asyncio
 import json
 from collections.abc import Callable
 from datetime import timedelta
@@ -7,7 +8,7 @@ import pytest
 
 import norikv
 from conftest import Connect, MakeNode, SkipTime
-from mocks import Answer, after, lines, ok, version, written
+from mocks import Answer, after, error, lines, ok, version, written
 from norikv import Op, Version
 
 BAD_CALLS: list[Callable[[Any], object]] = [
@@ -20,6 +21,8 @@ BAD_CALLS: list[Callable[[Any], object]] = [
     lambda db: db.put("k", "v", ttl="60"),
     lambda db: db.put("k", "v", if_version="1-1"),
     lambda db: db.put("k", "v", if_version=Version(1, 1), if_absent=True),
+    lambda db: db.put("k", "v", if_version=None),
+    lambda db: db.delete("k", if_version=None),
     lambda db: db.expire("k", None),
     lambda db: db.incr("k", 2**63),
     lambda db: db.incr("k", 1.5),
@@ -134,3 +137,26 @@ def test_blocking_run_refuses_a_coroutine(dead: str) -> None:
 
     with pytest.raises(norikv.Invalid, match="AsyncClient"):
         _ = norikv.Client(dead).run(write)
+
+
+def test_async_run_refuses_a_plain_function(dead: str) -> None:
+    plain: Any = lambda tx: tx.put("k", "v")  # noqa: E731
+    with pytest.raises(norikv.Invalid, match="async def"):
+        asyncio.run(norikv.AsyncClient(dead).run(plain))
+
+
+@pytest.mark.parametrize(
+    ("code", "message", "expected"),
+    [
+        ("invalid", "`from` is above `to`", "`start` is above `end`"),
+        ("forbidden", "requests only over TLS; use `norikv --ca FILE`", "`ca`"),
+        ("unauthenticated", "the token is unknown", "`token`"),
+    ],
+)
+def test_error_names_the_arguments_of_the_client(
+    connect: Connect, node: MakeNode, code: str, message: str, expected: str
+) -> None:
+    refusing = node(Answer(json.dumps({**error(code), "message": message}).encode(), 400))
+    with pytest.raises(norikv.Error, match=expected) as raised:
+        connect(refusing).count()
+    assert "--" not in str(raised.value)

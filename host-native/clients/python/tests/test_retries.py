@@ -1,6 +1,7 @@
 import asyncio
 import os
 import pickle
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -87,6 +88,16 @@ def test_avoided_node_is_asked_again_if_no_other_serves(
     assert connect(node(DROP, written(7)), cut_off).put("k", "v") == Version(1, 7)
 
 
+@pytest.mark.parametrize("page", [Answer(b"", 404), Answer(b"<html>")])
+def test_foreign_server_is_left_and_avoided(connect: Connect, node: MakeNode, page: Answer) -> None:
+    foreign = node(page)
+    db = connect(foreign, node(refusal("no_leader"), written(7)))
+    with pytest.raises(norikv.Error, match="bad_response"):
+        db.put("k", "v")
+    assert db.put("k", "v") == Version(1, 7)
+    assert len(foreign.seen) == 1
+
+
 def test_frozen_node_is_left(connect: Connect, node: MakeNode) -> None:
     db = connect(node(FREEZE), node(written(7)), attempt_timeout=0.1)
     assert db.put("k", "v") == Version(1, 7)
@@ -141,6 +152,33 @@ def test_range_deletion_prepares_and_reports_its_progress(connect: Connect, node
     assert [seen.query["continuation"] for seen in deletes] == ["a", "a", "b"]
     assert [seen.age > 0 for seen in deletes] == [False, True, False]
     assert len({seen.key for seen in deletes}) == 1
+
+
+def burst(address: str, calls: int) -> list[object]:
+    async def main() -> list[object]:
+        async with norikv.AsyncClient(address, attempt_timeout=20) as db:
+            puts = (db.put("k", "v") for _ in range(calls))
+            return list(await asyncio.gather(*puts, return_exceptions=True))
+
+    return asyncio.run(main())
+
+
+def test_queued_call_outlasts_the_timeout_while_nodes_serve(
+    node: MakeNode, skip_time: SkipTime
+) -> None:
+    wave = threading.Barrier(32, lambda: skip_time(16), timeout=30)
+    slow = node(*[after(wave.wait, written())] * 64, DROP, written())
+    assert burst(slow.address, 65) == [Version(1, 1)] * 65
+    # The age has the attempt's 20 seconds, but not the 32 in the queue.
+    assert 0 < slow.seen[-1].age < 52_000
+
+
+def test_queued_calls_fail_together_if_no_node_serves(node: MakeNode, skip_time: SkipTime) -> None:
+    wave = threading.Barrier(32, lambda: skip_time(31), timeout=30)
+    down = node(after(wave.wait, refusal("no_leader")))
+    results = burst(down.address, 320)
+    assert all(isinstance(each, norikv.Unavailable) and each.applied == "no" for each in results)
+    assert len(down.seen) == 32
 
 
 def echo(seen: Seen) -> Answer:

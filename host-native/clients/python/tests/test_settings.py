@@ -81,7 +81,8 @@ def test_token_needs_tls_beyond_loopback(host: str) -> None:
         *({"endpoints": bad} for bad in ["", "a", "a:0", "a:65536", "::1:7", "a:1/kv", "[:]:1"]),
         *({"endpoints": bad} for bad in ["ftp://a:1", "https://a:1", f"u:{TOKEN}@a:1", TOKEN]),
         *({"token": bad} for bad in ["", TOKEN + "\r\nX: y", TOKEN[:-1], TOKEN.encode()]),
-        *({"ca": bad} for bad in ["", "missing.crt", __file__]),
+        *({"ca": bad} for bad in ["", "missing.crt", __file__, TOKEN]),
+        {"endpoints": f"{TOKEN}:1"},
         *({"timeout": bad} for bad in [0, -1, float("nan"), None]),
     ],
 )

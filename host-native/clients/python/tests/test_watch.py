@@ -62,6 +62,14 @@ def test_refused_watch_is_not_retried(connect: Connect, node: MakeNode, answer: 
     assert (raised.value.applied, len(refusing.seen)) == ("no", 1)
 
 
+def test_bad_cursor_is_refused_when_the_watch_begins(connect: Connect, node: MakeNode) -> None:
+    db = connect(node(refusal("invalid"), lines(hangs=True)))
+    with pytest.raises(norikv.Invalid), db.watch("", cursor="abc"):
+        pass
+    with db.watch("", cursor="c0") as quiet:
+        assert quiet.cursor == "c0"
+
+
 def test_cancellation_loses_no_event(node: MakeNode) -> None:
     store = node(lines(cursor("c0"), put("a"), hangs=True), lines(put("a"), cursor("c1")))
 

@@ -7,13 +7,24 @@ from . import _batch, _keys, _ranges, _run
 from ._cluster import Cluster
 from ._errors import Error, invalid
 from ._lock import AsyncLock
-from ._ranges import OMITTED, AsyncScan, range_query
+from ._ranges import AsyncScan, range_query
 from ._request import Idempotency, Query, Request
 from ._run import AsyncTransaction
 from ._runtime import Asyncio, Runtime
 from ._settings import FilePath, discover
 from ._steps import Compare, Op, TxnResult, json_of
-from ._values import Data, Duration, Entry, Version, to_bytes, to_int, to_ms, to_seconds, version_in
+from ._values import (
+    OMITTED,
+    Data,
+    Duration,
+    Entry,
+    Version,
+    to_bytes,
+    to_int,
+    to_ms,
+    to_seconds,
+    version_in,
+)
 from ._watch import AsyncWatch
 
 T = TypeVar("T")
@@ -82,7 +93,7 @@ class AsyncClient:
         value: Data,
         *,
         ttl: Duration | None = None,
-        if_version: Version | None = None,
+        if_version: Version = OMITTED,
         if_absent: bool = False,
     ) -> Version:
         """Stores `value`. Raises `PreconditionFailed` if a condition does not hold."""
@@ -92,7 +103,7 @@ class AsyncClient:
         request.headers = _keys.precondition(if_version, if_absent)
         return await self._cluster.call(request, lambda reply: version_in(reply.json()))
 
-    async def delete(self, key: Data, *, if_version: Version | None = None) -> bool:
+    async def delete(self, key: Data, *, if_version: Version = OMITTED) -> bool:
         """Removes `key`, and returns whether it existed. May raise `PreconditionFailed`."""
         request = _write("DELETE", "/kv/", key, {"existed": True})
         request.headers = _keys.precondition(if_version)

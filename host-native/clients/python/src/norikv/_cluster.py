@@ -16,7 +16,7 @@ from typing import Any, TypeVar
 import httpx
 
 from ._errors import Applied, Error, Unavailable, from_body, invalid, uncertain
-from ._request import Request
+from ._request import Request, Stopwatch
 from ._runtime import Runtime, Stream
 from ._settings import Settings
 
@@ -68,12 +68,18 @@ class Cluster:
         self.attempt_timeout = min(attempt_timeout, timeout / min(len(self.nodes), 2))
         self._token = settings.token
         self._preferred = 0
+        self._served_at = -math.inf
         self._is_closed = False
 
     async def call(self, request: Request, parse: Callable[[Reply], T]) -> T:
         """Sends `request` until `parse` accepts a reply. `Unavailable` from it causes a retry."""
-        attempts = Attempts(self, self.timeout, self.attempt_timeout)
+        called_at = time.monotonic()
         async with self.runtime.turn():
+            attempts = Attempts(self, self.timeout, self.attempt_timeout)
+            # The queue uses up a call's time only while no node serves.
+            attempts.deadline = max(called_at, self._served_at) + self.timeout
+            if request.idempotency is not None:
+                request.idempotency.age = Stopwatch()
             return await self.retry(request, parse, attempts)
 
     async def retry(self, request: Request, parse: Callable[[Reply], T], attempts: "Attempts") -> T:
@@ -86,11 +92,15 @@ class Cluster:
                 try:
                     reply = await self._exchange(node, request, timeout, attempts.deadline)
                     with expecting_norikv(node):
-                        return parse(reply)
+                        result = parse(reply)
+                    self._served_at = time.monotonic()
+                    return result
                 except Error as error:
                     if write is not None and error.applied != "no":
                         write.maybe_applied = True
                     if not isinstance(error, Unavailable):
+                        # A refusal such as `not_found` also shows that the queue moves.
+                        self._served_at = time.monotonic()
                         raise
                     attempts.failed(node, error)
         except Error as error:
@@ -227,7 +237,8 @@ class Attempts:
             next = "set `ca` or NORIKV_CA to this cluster's `authority/ca.crt`"
             raise invalid(f"no node has a trusted certificate: {causes}", next)
         if remaining <= 0:
-            message = f"no node served the call in {self._timeout:g} s: {causes or 'it was queued'}"
+            causes = causes or "it was queued behind calls that got no result"
+            message = f"no node served the call in {self._timeout:g} s: {causes}"
             next = "try again; `norikv cluster status` shows which nodes are alive"
             raise Unavailable(self._code, message, "no", next)
         # If every node seems slow, the timeout is too short for this cluster or this request.
@@ -272,6 +283,8 @@ def _no_answer(cause: str, applied: Applied) -> NoAnswer:
 
 
 def _bad_response(node: Node, what: str) -> Error:
+    """Also makes later calls avoid `node`."""
+    node.failed_at = time.monotonic()
     # The body is not quoted, since it may echo the token.
     message = f"{node.url} did not answer like a NoriKV node: {what}"
     return Error("bad_response", message, "unknown", "check the endpoint, and whether it needs TLS")

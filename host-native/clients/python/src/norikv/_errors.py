@@ -1,9 +1,11 @@
 """The errors of a call. Each says whether a write was applied."""
 
+import re
 from typing import Any, Literal
 
 Applied = Literal["yes", "no", "unknown"]
 
+TOKEN_LIKE = re.compile(r"norikv_[0-9a-f]{8}_[\w-]{16,}", re.IGNORECASE)
 READ_TO_CHECK = "read the key to see whether the write was applied"
 
 
@@ -70,19 +72,24 @@ _CLASSES: dict[str, type[Error]] = {
 
 
 def invalid(message: str, next: str = "correct the call") -> Invalid:
-    """A mistake that the client finds by itself."""
-    return Invalid("invalid", message, "no", next)
+    """A mistake that the client finds by itself. A token in the wrong argument is not quoted."""
+    return Invalid("invalid", TOKEN_LIKE.sub("<a token>", message), "no", next)
 
 
 def from_body(body: Any) -> Error:
     """The error that a node sent as JSON."""
-    code, applied, next = body["code"], body["applied"], body["next"]
+    code, message, applied, next = body["code"], body["message"], body["applied"], body["next"]
     if code == "idempotency_expired" or applied not in ("yes", "no"):
         applied = "unknown"
+    # The node names flags of the command line and parameters of HTTP, not the client's arguments.
     if code == "unauthenticated":
-        # The node's advice names flags of the command line.
         next = "pass a valid token as `token`, or set NORIKV_TOKEN"
-    return _CLASSES.get(code, Error)(code, body["message"], applied, next)
+    elif code == "forbidden" and "only over TLS" in message:
+        message = "this cluster accepts requests only over TLS"
+        next = "set `ca` or NORIKV_CA to its `authority/ca.crt`, and do not write http://"
+    elif code == "invalid":
+        message = str(message).replace("`from`", "`start`").replace("`to`", "`end`")
+    return _CLASSES.get(code, Error)(code, message, applied, next)
 
 
 def uncertain(error: Error) -> Error:

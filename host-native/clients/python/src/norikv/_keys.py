@@ -7,11 +7,12 @@ from ._cluster import Cluster, Reply
 from ._errors import Error, invalid
 from ._request import Idempotency, Request, to_json
 from ._steps import Compare, Op, TxnResult, json_of, result_of
-from ._values import Entry, Version, entry_in, to_base64, to_version
+from ._values import OMITTED, Entry, Version, entry_in, to_base64, to_version
 
 
-def precondition(if_version: Version | None, if_absent: bool = False) -> dict[str, str]:
-    if if_version is None:
+def precondition(if_version: Version = OMITTED, if_absent: bool = False) -> dict[str, str]:
+    # `if_version=entry and entry.version` must not become a write without a condition.
+    if if_version is OMITTED:
         return {"If-None-Match": "*"} if if_absent else {}
     if if_absent:
         raise invalid("if_version and if_absent exclude each other")

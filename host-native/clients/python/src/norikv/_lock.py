@@ -107,7 +107,7 @@ class AsyncLock:
                 if is_due or await get(self._cluster, self._key) is None:
                     # An unanswered put is repeated. A new one would wait for its lock to expire.
                     write = write if write.maybe_applied else Idempotency()
-                    await self._put(precondition(None, True), write, self._cluster.timeout)
+                    await self._put(precondition(if_absent=True), write, self._cluster.timeout)
                     self._is_lost = False
                     if not self.lost:
                         return True

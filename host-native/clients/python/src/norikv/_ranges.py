@@ -3,15 +3,11 @@
 import json
 from collections import deque
 from collections.abc import Mapping
-from typing import Any
 
 from ._cluster import Cluster, Reply
 from ._errors import Error, invalid
 from ._request import Idempotency, Query, Request
-from ._values import Data, Entry, entry_in, key_in, to_bytes
-
-# The default of an argument for which `None` means something else.
-OMITTED: Any = ...
+from ._values import OMITTED, Data, Entry, entry_in, key_in, to_bytes
 
 _PARAMETERS = {"prefix": "prefix", "start": "from", "end": "to"}
 

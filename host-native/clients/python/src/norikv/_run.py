@@ -4,6 +4,7 @@ Invariant: a result or an exception leaves `run` only if all reads of its attemp
 moment. The reads take no locks, so the function can see a state that never was.
 """
 
+import inspect
 import time
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
@@ -71,7 +72,10 @@ async def run(cluster: Cluster, function: Callable[[AsyncTransaction], Awaitable
     while True:
         transaction = AsyncTransaction(cluster)
         try:
-            result = await function(transaction)
+            running = function(transaction)
+            if not inspect.isawaitable(running):
+                raise invalid("`AsyncClient.run` must await its function", "write `async def`")
+            result = await running
         except Exception:
             transaction._writes.clear()
             if await transaction._commit():

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import httpx
 
-from ._errors import invalid
+from ._errors import TOKEN_LIKE, invalid
 
 if sys.version_info >= (3, 11):
     import tomllib
@@ -79,10 +79,10 @@ def discover(
 def _url(endpoint: str, has_ca: bool) -> httpx.URL:
     text = str(endpoint).strip().lower()
     # An endpoint with a user name may hold a secret.
-    shown = "an endpoint" if "@" in text or "norikv_" in text else f"the endpoint {endpoint!r}"
+    shown = "an endpoint" if "@" in text else f"the endpoint {endpoint!r}"
     malformed = invalid(f"{shown} is malformed", "write HOST:PORT, or [IPV6]:PORT")
     match = _ENDPOINT.fullmatch(text)
-    if match is None or not 0 < int(match[3]) < 65536:
+    if match is None or TOKEN_LIKE.search(text) or not 0 < int(match[3]) < 65536:
         raise malformed
     scheme = match[1] or ("https" if has_ca else "http")
     if scheme == "https" and not has_ca:

@@ -12,6 +12,9 @@ from ._errors import invalid
 Data = bytes | bytearray | memoryview | str
 Duration = float | timedelta
 
+# The default of an argument for which `None` is a mistake, or means something else.
+OMITTED: Any = ...
+
 
 @dataclass(frozen=True, order=True, slots=True)
 class Version:

@@ -56,8 +56,9 @@ class AsyncWatch:
         return cursor
 
     async def __aenter__(self) -> "AsyncWatch":
-        if self._after is None:
-            await self._advance()
+        if self._stream is None:
+            # With a cursor, the node's consent is enough: its first line may take seconds.
+            await self._advance(only_connect=self._after is not None)
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -79,19 +80,19 @@ class AsyncWatch:
         if not self._is_reading:
             await self._disconnect()
 
-    async def _advance(self) -> None:
+    async def _advance(self, only_connect: bool = False) -> None:
         """Reads up to the next cursor, at any node."""
         if self._is_reading:
             raise invalid("another task or thread is reading this watch")
         self._is_reading = True
         try:
-            await self._read_at_any_node()
+            await self._read_at_any_node(only_connect)
         finally:
             self._is_reading = False
             if self._is_closed:
                 await self._disconnect()
 
-    async def _read_at_any_node(self) -> None:
+    async def _read_at_any_node(self, only_connect: bool) -> None:
         cluster = self._cluster
         attempts = Attempts(cluster, cluster.timeout, cluster.attempt_timeout)
         compacted: Compacted | None = None
@@ -103,7 +104,7 @@ class AsyncWatch:
                 timeout = await attempts.next() + _FIRST_POLL
                 self._node = cluster.choose(without=asked)
             try:
-                return await self._read_page(timeout)
+                return await self._read_page(timeout, only_connect)
             except Compacted as error:
                 compacted = compacted or error
             except Error as error:
@@ -118,7 +119,7 @@ class AsyncWatch:
                 if len(asked) == len(cluster.nodes):
                     raise compacted
 
-    async def _read_page(self, connect_timeout: float | None) -> None:
+    async def _read_page(self, connect_timeout: float | None, only_connect: bool) -> None:
         events: list[Event] = []
         try:
             if connect_timeout is not None:
@@ -126,7 +127,7 @@ class AsyncWatch:
                 self._stream = await self._cluster.open(
                     self._node, request, connect_timeout, idle_timeout=_IDLE_TIMEOUT
                 )
-            while True:
+            while not only_connect:
                 line = await self._read_line()
                 with expecting_norikv(self._node):
                     body = json.loads(line)
