@@ -12,7 +12,7 @@ import { backoffMs, sleep, stopwatch } from "./time.ts";
 import { type Query, hex, queryString } from "./wire.ts";
 
 export class IdempotencyKey {
-  readonly ageMs = stopwatch();
+  ageMs = stopwatch();
   /** Whether an attempt with this key may have been applied. */
   maybeApplied = false;
 
@@ -22,7 +22,7 @@ export class IdempotencyKey {
   ) {}
 }
 
-export interface Request<T> extends Limits {
+export interface Request<T> {
   method: "GET" | "PUT" | "POST" | "DELETE";
   path: string;
   query?: Query;
@@ -36,14 +36,27 @@ export interface Request<T> extends Limits {
   unfinished?: (result: T) => NoriKVError | undefined;
 }
 
-/** Replaces the client's time limits. */
-export interface Limits {
-  timeoutMs?: number;
-  attemptTimeoutMs?: number;
+export function call<T>(cluster: Cluster, request: Request<T>): Promise<T> {
+  const queuedMs = stopwatch();
+  return cluster.queue.run(() => {
+    // The queue uses up a call's time only while no node serves.
+    const timeoutMs = cluster.timeoutMs - Math.min(queuedMs(), cluster.sinceServedMs());
+    if (timeoutMs <= 0) {
+      const reason = "the call was queued behind calls that got no result";
+      throw new NoriKVError("unreachable", reason, "no", "check that the nodes run, and try again");
+    }
+    if (request.idempotency) request.idempotency.ageMs = stopwatch();
+    return retry(cluster, request, timeoutMs);
+  });
 }
 
-export async function call<T>(cluster: Cluster, request: Request<T>): Promise<T> {
-  const { timeoutMs = cluster.timeoutMs, attemptTimeoutMs = cluster.attemptTimeoutMs } = request;
+/** Like `call`, with other time limits, and ahead of the calls that queue. */
+export async function retry<T>(
+  cluster: Cluster,
+  request: Request<T>,
+  timeoutMs = cluster.timeoutMs,
+  attemptTimeoutMs = cluster.attemptTimeoutMs,
+): Promise<T> {
   const { idempotency } = request;
   checkSize(request);
   const elapsedMs = stopwatch();
@@ -55,6 +68,7 @@ export async function call<T>(cluster: Cluster, request: Request<T>): Promise<T>
     try {
       const result = await attempt(cluster, exchange, request, silenceMs);
       cluster.answered(exchange.origin);
+      cluster.sinceServedMs = stopwatch();
       return result;
     } catch (error) {
       if (!(error instanceof NoriKVError)) throw error;
@@ -67,7 +81,11 @@ export async function call<T>(cluster: Cluster, request: Request<T>): Promise<T>
       if (!wasCutShort && (isTransient(error) || error.code === "bad_response")) {
         cluster.failed(exchange.origin, error);
       }
-      if (!isTransient(error)) throw outcome(error, idempotency);
+      if (!isTransient(error)) {
+        // A refusal such as `not_found` also shows that the queue moves.
+        cluster.sinceServedMs = stopwatch();
+        throw outcome(error, idempotency);
+      }
       if (!last || !wasCutShort) last = error;
     }
     // Each node gets one attempt without a delay.

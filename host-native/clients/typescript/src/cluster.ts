@@ -1,8 +1,9 @@
 /** The addresses of the nodes, which of them to ask next, and how. */
 
 import { DELAY_MS_MAX, flag, list, only, whole } from "./arguments.ts";
-import { type NoriKVError, hasCode, invalid } from "./error.ts";
+import { type NoriKVError, TOKEN_LIKE, hasCode, invalid } from "./error.ts";
 import type { Fetch } from "./exchange.ts";
+import { Queue } from "./queue.ts";
 
 /** `HOST:PORT`, `http://HOST:PORT` or `https://HOST:PORT`. A string may have several, with commas. */
 export type Endpoints = string | readonly string[];
@@ -36,6 +37,9 @@ export class Cluster {
   readonly attemptTimeoutMs: number;
   /** Adds the token. Only this closure has it, so printing the client cannot show it. */
   readonly fetch: Fetch;
+  readonly queue = new Queue();
+  /** The time since a call last got a result. */
+  sinceServedMs = () => Infinity;
   readonly #avoidedUntil = new Map<string, number>();
   #preferred: string;
 
@@ -90,8 +94,8 @@ export class Cluster {
 function originOf(endpoint: unknown, scheme: string): string {
   const next = "write HOST:PORT or https://HOST:PORT, with an IPv6 address in brackets";
   // Such an endpoint may hold a password, so the error does not repeat it.
-  if (typeof endpoint !== "string" || endpoint.includes("@")) {
-    throw invalid("an endpoint must be a string without a user name", next);
+  if (typeof endpoint !== "string" || endpoint.includes("@") || endpoint.match(TOKEN_LIKE)) {
+    throw invalid("an endpoint must be a string without a user name or a token", next);
   }
   const address = endpoint.trim();
   try {

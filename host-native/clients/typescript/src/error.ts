@@ -52,9 +52,11 @@ export class NoriKVError extends Error {
   }
 }
 
-/** A mistake that the client found before it sent anything. */
+export const TOKEN_LIKE = /norikv_[0-9a-f]{8}_[\w-]{16,}/gi;
+
+/** A mistake that the client found before it sent anything. It quotes no misplaced token. */
 export function invalid(reason: string, next = "correct the call"): NoriKVError {
-  return new NoriKVError("invalid", reason, "no", next);
+  return new NoriKVError("invalid", reason.replace(TOKEN_LIKE, "<a token>"), "no", next);
 }
 
 /** `error` for a write of which another attempt may have been applied. */

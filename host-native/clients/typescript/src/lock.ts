@@ -8,7 +8,7 @@
 
 import { type Bytes, DELAY_MS_MAX, type Data, type Version } from "./arguments.ts";
 import { bytes, only, optionalBytes, whole } from "./arguments.ts";
-import { IdempotencyKey, call } from "./call.ts";
+import { IdempotencyKey, retry } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import { NoriKVError, hasCode, isTransient, unless } from "./error.ts";
 import * as keys from "./keys.ts";
@@ -30,7 +30,7 @@ export interface Lock {
   readonly token: Version;
   /** Aborts with the error `lock_lost` if the lock was removed, or not renewed in time. */
   readonly signal: AbortSignal;
-  /** If this fails, the lock expires by itself. */
+  /** Fails with `lock_lost` unless the lock was held until now. After any other error it expires. */
   release(): Promise<void>;
 }
 
@@ -43,6 +43,8 @@ interface Claim {
 
 /** The longest time between a waiter's reads. Its watch may stall or be forbidden. */
 const READ_INTERVAL_MS = 1_000;
+
+const REMOVED = "the lock has expired, or another client removed it";
 
 export async function lock(cluster: Cluster, key: Data, options: LockOptions) {
   only("lock", options, ["ttlMs", "waitMs", "owner"]);
@@ -69,10 +71,11 @@ export async function lock(cluster: Cluster, key: Data, options: LockOptions) {
         if (await waitUntilFree(claim, leftMs)) continue;
         return undefined;
       }
-      // An outage may outlast the TTL once. If it does so twice, the caller gets a lost lock.
-      if (idempotency.ageMs() < claim.ttlMs || wasLate) return hold(claim, version, idempotency);
-      wasLate = true;
+      if (idempotency.ageMs() < claim.ttlMs) return hold(claim, version, idempotency);
       await remove(claim, version);
+      // An outage may outlast the TTL once. If it does so twice, the TTL is too short.
+      if (wasLate) throw lost("the lock expired twice while it was being taken");
+      wasLate = true;
     } catch (error) {
       const isForgotten = hasCode(error, "idempotency_expired");
       mayWait ||= !hasCode(error, "unreachable");
@@ -105,7 +108,7 @@ async function waitUntilFree({ cluster, key }: Claim, leftMs: () => number): Pro
     while (leftMs() > 0) {
       hint = new AbortController();
       const timeoutMs = Math.min(cluster.timeoutMs, leftMs());
-      const held = await unless("not_found", call(cluster, { ...keys.get(key), timeoutMs }));
+      const held = await unless("not_found", retry(cluster, keys.get(key), timeoutMs));
       if (!held) return true;
       await sleep(Math.min(held.ttlMs + 10, READ_INTERVAL_MS, leftMs()), hint.signal);
     }
@@ -130,8 +133,7 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
 
   function lose(reason = "the lock was not renewed in time"): void {
     timers.forEach(clearTimeout);
-    const next = "stop the work that it protects";
-    if (isHeld()) loss.abort(new NoriKVError("lock_lost", reason, "no", next));
+    if (isHeld()) loss.abort(lost(reason));
   }
 
   function schedule(): void {
@@ -151,7 +153,7 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
         const timeoutMs = Math.min(claim.cluster.timeoutMs, leftMs());
         const renewed = await store(claim, { ifVersion: version }, idempotency, timeoutMs);
         if (renewed) [version, ageMs] = [renewed, idempotency.ageMs];
-        else lose("the lock has expired, or another client removed it");
+        else lose(REMOVED);
         schedule();
         return;
       } catch {
@@ -169,11 +171,13 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
       return loss.signal;
     },
     release() {
+      if (leftMs() <= 0) lose();
       timers.forEach(clearTimeout);
       return (release ??= (async () => {
         // A renewal under way changes the version.
         await renewal;
-        if (!loss.signal.aborted) await remove(claim, version);
+        if (!loss.signal.aborted && !(await remove(claim, version))) loss.abort(lost(REMOVED));
+        if (loss.signal.aborted) throw loss.signal.reason;
       })());
     },
   };
@@ -188,11 +192,15 @@ function store(
 ): Promise<Version | undefined> {
   // A renewal must get past a frozen node well within the TTL.
   const attemptTimeoutMs = Math.min(Math.max(ttlMs / 9, 500), cluster.attemptTimeoutMs);
-  const put = keys.put(key, owner, { ...condition, ttlMs });
-  const request = { ...put, idempotency, timeoutMs, attemptTimeoutMs };
-  return unless("precondition_failed", call(cluster, request));
+  const put = { ...keys.put(key, owner, { ...condition, ttlMs }), idempotency };
+  return unless("precondition_failed", retry(cluster, put, timeoutMs, attemptTimeoutMs));
 }
 
-async function remove({ cluster, key }: Claim, ifVersion: Version): Promise<void> {
-  await unless("precondition_failed", call(cluster, keys.remove(key, { ifVersion })));
+function remove({ cluster, key }: Claim, ifVersion: Version): Promise<boolean | undefined> {
+  return unless("precondition_failed", retry(cluster, keys.remove(key, { ifVersion })));
+}
+
+function lost(reason: string): NoriKVError {
+  const next = "stop the work that it protects and check it, or use a longer ttlMs";
+  return new NoriKVError("lock_lost", reason, "unknown", next);
 }

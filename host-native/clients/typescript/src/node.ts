@@ -21,8 +21,8 @@ export interface ClientOptions extends CoreOptions {
 
 export class Client extends BaseClient {
   /**
-   * What the arguments leave out comes from `NORIKV_ENDPOINTS`, `NORIKV_TOKEN` and `NORIKV_CA`, and
-   * then from the folder of `norikv dev`: `NORIKV_DATA_DIR`, or `./norikv-data`.
+   * What the arguments leave out comes from `NORIKV_ENDPOINTS`, `NORIKV_TOKEN` and `NORIKV_CA`.
+   * Without endpoints, it reads the folder of `norikv dev`: `NORIKV_DATA_DIR`, or `./norikv-data`.
    */
   constructor(endpoints?: Endpoints, options: ClientOptions = {}) {
     only("Client", options, [...CLIENT_OPTIONS, "ca"]);

@@ -24,7 +24,7 @@ export type WatchEvent =
   | ({ type: "put" } & Entry)
   | { type: "delete"; key: Bytes; value?: undefined; version: Version; expired: boolean };
 
-/** Leaving a `for await` loop closes the watch. */
+/** The end of a `for await` loop closes the connection. Another loop goes on, also after an error. */
 export interface Watch extends AsyncIterable<WatchEvent> {
   /** A watch from here misses none of the later events. It may repeat the last few. */
   readonly cursor: string;
@@ -51,24 +51,36 @@ const HEARTBEAT_MS = 5_000;
 export async function watch(cluster: Cluster, prefix: Data, options: WatchOptions): Promise<Watch> {
   only("watch", options, ["cursor", "expiries"]);
   let { cursor = "" } = options;
-  if (typeof cursor !== "string") throw invalid("cursor must be a string");
-  const expiries = flag("expiries", options.expiries);
+  if (typeof cursor !== "string" || options.cursor === "") {
+    throw invalid("cursor must be the `cursor` of a scan or a watch, or undefined");
+  }
+  const keys = { prefix: bytes("prefix", prefix), expiries: flag("expiries", options.expiries) };
   const stop = new AbortController();
-  const source = pages(cluster, { prefix: bytes("prefix", prefix), cursor, expiries }, stop.signal);
+  let source = pages(cluster, { ...keys, cursor }, stop.signal);
   // The first page has no events. It fixes the position.
   cursor = (await source.next()).value?.cursor ?? cursor;
+  // The events that no loop has taken yet, in reverse, and the cursor after them.
+  let rest: Page = { events: [], cursor };
 
-  async function* iterate() {
-    for await (const page of source) {
-      for (const [nth, event] of page.events.entries()) {
-        if (stop.signal.aborted) return;
-        if (nth === page.events.length - 1) cursor = page.cursor;
-        yield event;
+  async function* iterate(): AsyncGenerator<WatchEvent> {
+    try {
+      while (!stop.signal.aborted) {
+        const event = rest.events.pop();
+        if (rest.events.length === 0) cursor = rest.cursor;
+        if (event) yield event;
+        else {
+          rest = (await source.next()).value ?? rest;
+          rest.events.reverse();
+        }
       }
-      cursor = page.cursor;
+    } finally {
+      await source.return(undefined);
+      // Generators are lazy, so only another loop connects again.
+      source = pages(cluster, { ...keys, cursor: rest.cursor }, stop.signal);
+      events = iterate();
     }
   }
-  const events = iterate();
+  let events = iterate();
   return {
     get cursor() {
       return cursor;
@@ -109,6 +121,7 @@ export async function* pages(
     } catch (error) {
       if (isClosed()) return;
       if (!(error instanceof NoriKVError)) throw error;
+      if (error.code === "bad_response") cluster.failed(origin, error);
       const failure = new NoriKVError(error.code, error.reason, "no", error.next);
       if (error.code === "compacted") compacted ??= { error, others: cluster.after(origin) };
       else if (isTransient(error) || hasCode(error, "internal", "corrupt", "no_space")) {

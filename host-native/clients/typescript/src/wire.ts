@@ -131,6 +131,15 @@ export function errorOf({ code, message, applied, next }: ErrorBody): NoriKVErro
   if ([code, message, applied, next].some((part) => typeof part !== "string")) {
     throw new Error("the error is incomplete");
   }
+  // The node names flags of the command line and parameters of HTTP, not the client's arguments.
+  if (code === "unauthenticated") {
+    next = "pass a valid token as `token`, or set NORIKV_TOKEN";
+  } else if (code === "forbidden" && message.includes("only over TLS")) {
+    message = "this cluster accepts requests only over TLS";
+    next = "set `ca` or NORIKV_CA to its `authority/ca.crt`, and do not write http://";
+  } else if (code === "invalid") {
+    message = message.replace("`from`", "`start`").replace("`to`", "`end`");
+  }
   // The node speaks of this attempt. It has forgotten what became of the earlier ones.
   return new NoriKVError(code, message, code === "idempotency_expired" ? "unknown" : applied, next);
 }

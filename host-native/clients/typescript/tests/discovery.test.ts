@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { inspect } from "node:util";
 
 import { Client } from "../src/node.ts";
 import { discover } from "../src/node/discovery.ts";
@@ -51,8 +52,8 @@ test("arguments come before the environment, and that before the folder", (t) =>
   assert.deepEqual(Object.values(discover("b:1", "t", pem("text"))), ["b:1", "t", pem("text")]);
 });
 
-test("a named cluster does not get the token of a folder that was not named", (t) => {
-  enter(t, { ...CLUSTER, "norikv-data/token": "admin" });
+test("a named cluster does not get the token of a folder", (t) => {
+  enter(t, { ...CLUSTER, "norikv-data/token": "admin" }, { NORIKV_DATA_DIR: "norikv-data" });
   assert.deepEqual(discover("a:1"), { endpoints: "a:1", token: undefined, authority: undefined });
 });
 
@@ -65,4 +66,13 @@ test("an error names the missing or damaged file", (t) => {
   refuses(() => new Client("a:1", { ca: "empty.crt" }), /empty.crt has no certificate/);
   process.env.NORIKV_DATA_DIR = "bad";
   refuses(() => new Client(), /norikv.toml is malformed/);
+});
+
+test("a token in the wrong argument is refused, and is not quoted", (t) => {
+  enter(t, {});
+  const token = `norikv_0123abcd_${"s".repeat(43)}`;
+  const isQuiet = (error: Error) => error.name === "NoriKVError" && !inspect(error).includes("sss");
+  assert.throws(() => new Client(token), isQuiet);
+  assert.throws(() => new Client(`${token}:1`), isQuiet);
+  assert.throws(() => new Client("127.0.0.1:1", { ca: token }), isQuiet);
 });

@@ -139,7 +139,9 @@ const ops: Record<string, (call: Call) => Promise<unknown>> = {
     return taken?.token ?? null;
   },
   async unlock() {
-    await lock?.release();
+    await lock?.release().catch((error: unknown) => {
+      if (!(error instanceof NoriKVError && error.code === "lock_lost")) throw error;
+    });
     return null;
   },
 };

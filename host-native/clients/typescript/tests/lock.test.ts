@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { test } from "node:test";
 
 import { Client } from "../src/core.ts";
-import { freeze, header, json, node, refuse, version, written } from "./mock.ts";
+import { freeze, header, json, node, refuse, skipTime, version, written } from "./mock.ts";
 
 async function lost(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, "abort");
@@ -71,4 +71,27 @@ test("a wrong endpoint does not make lock wait forever", async (t) => {
   dead.stop();
   const lock = new Client(dead.endpoint, { timeoutMs: 50 }).lock("k");
   await assert.rejects(lock, { code: "unreachable" });
+});
+
+test("a lock that expires twice while it is being taken is an error", async (t) => {
+  const skip = skipTime(t);
+  const { endpoint, seen } = await node(t, (response, request) => {
+    if (request.method === "PUT") skip(11_000);
+    json({ version: version(1), existed: true })(response, request);
+  });
+  const db = new Client(endpoint, { attemptTimeoutMs: 20_000 });
+  await assert.rejects(db.lock("k"), { code: "lock_lost" });
+  assert.equal(seen.at(-1)?.method, "DELETE");
+});
+
+test("release reports a lock that was removed, or has expired", async (t) => {
+  const skip = skipTime(t);
+  for (const ms of [0, 61_000]) {
+    const removal = ms ? json({ existed: true }) : refuse("precondition_failed");
+    const { endpoint } = await node(t, written(1), removal);
+    const lock = await new Client(endpoint).lock("k", { ttlMs: 60_000 });
+    skip(ms);
+    await assert.rejects(lock.release(), { code: "lock_lost" });
+    assert.ok(lock.signal.aborted);
+  }
 });

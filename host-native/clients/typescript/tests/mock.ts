@@ -36,6 +36,14 @@ export async function node(test: TestContext, ...replies: Reply[]) {
   return { endpoint: `127.0.0.1:${(server.address() as AddressInfo).port}`, seen, stop };
 }
 
+/** Returns a function that moves the client's stopwatches forward. */
+export function skipTime(test: TestContext): (ms: number) => void {
+  const now = Date.now.bind(Date);
+  let skipped = 0;
+  test.mock.method(Date, "now", () => now() + skipped);
+  return (ms) => void (skipped += ms);
+}
+
 export const version = (index: number) => ({ term: 1, index });
 
 export function json(body: object | string, status = 200, headers = {}): Reply {

@@ -126,3 +126,14 @@ test("run repeats its function after a conflict, also if it threw on what it rea
   assert.match(seen[5]?.body ?? "", /"then":\[\{"op":"put"/);
   assert.throws(() => leaked.delete("c"), { code: "invalid" });
 });
+
+test("an error names the arguments of the client", async (t) => {
+  for (const [code, message, expected] of [
+    ["invalid", "`from` is above `to`", /`start` is above `end`/],
+    ["forbidden", "requests only over TLS; use `norikv --ca FILE`", /^[^-]*`ca`[^-]*$/],
+    ["unauthenticated", "the token is unknown", /^[^-]*`token`[^-]*$/],
+  ] as const) {
+    const { endpoint } = await node(t, json({ ...failure(code), message }, 400));
+    await assert.rejects(new Client(endpoint).count(), { code, message: expected });
+  }
+});

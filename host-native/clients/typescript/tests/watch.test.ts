@@ -52,3 +52,37 @@ test("close ends a waiting loop and its connection", async (t) => {
   assert.equal((await next).done, true);
   await closed;
 });
+
+test("after an error or a break, the next loop goes on without a gap or a repeat", async (t) => {
+  const first = open(at("0"), put("a"), at("1"), { event: "error", ...failure("forbidden") });
+  const later = [open(put("b"), put("c"), at("2")), open(put("d"), at("3"))];
+  const { endpoint, seen } = await node(t, first, ...later);
+  const watch = await new Client(endpoint, { attemptTimeoutMs: 20_000 }).watch("");
+  const keys: string[] = [];
+  const readUntil = async (last: string) => {
+    for await (const { key } of watch) {
+      keys.push(text(key));
+      if (text(key) === last) break;
+    }
+  };
+  await assert.rejects(readUntil("b"), { code: "forbidden" });
+  await readUntil("b");
+  await readUntil("d");
+  watch.close();
+  await readUntil("e");
+  assert.deepEqual(keys, ["a", "b", "c", "d"]);
+  const cursors = seen.slice(1).map(({ query }) => query.get("cursor"));
+  assert.deepEqual(cursors, ["1", "2"]);
+});
+
+test("an empty cursor is refused", async (t) => {
+  const { endpoint } = await node(t, open(at("0")));
+  await assert.rejects(new Client(endpoint).watch("", { cursor: "" }), { code: "invalid" });
+});
+
+test("the watch after a bad response asks another node", async (t) => {
+  const nodes = [await node(t, json("", 404)), await node(t, open(at("0")))];
+  const db = new Client(nodes.map(({ endpoint }) => endpoint));
+  await assert.rejects(db.watch(""), { code: "bad_response" });
+  (await db.watch("")).close();
+});

@@ -20,18 +20,16 @@ export function discover(endpoints?: Endpoints, token?: string, ca?: string): Fo
   endpoints ??= variable("NORIKV_ENDPOINTS");
   token ??= variable("NORIKV_TOKEN");
   ca ??= variable("NORIKV_CA");
-  // A folder that merely lies here says nothing about a cluster that was named.
-  const folder = variable("NORIKV_DATA_DIR") ?? (endpoints === undefined ? "norikv-data" : "");
-  const existing = (...names: string[]) =>
-    folder ? names.map((name) => join(folder, name)).find(existsSync) : undefined;
-  const tokenFile = existing("token");
-  if (tokenFile) token ??= read(tokenFile);
-  if (token !== undefined) ca ??= existing("authority/ca.crt", "tls/ca.crt");
-  return {
-    endpoints: endpoints ?? endpointsIn(folder),
-    token,
-    authority: ca === undefined ? undefined : authorityOf(ca),
-  };
+  if (endpoints === undefined) {
+    // The folder's token is an admin's, so it goes only to the folder's own nodes.
+    const folder = variable("NORIKV_DATA_DIR") ?? "norikv-data";
+    const existing = (...names: string[]) => names.map((it) => join(folder, it)).find(existsSync);
+    endpoints = endpointsIn(folder);
+    const tokenFile = existing("token");
+    if (tokenFile) token ??= read(tokenFile);
+    if (token !== undefined) ca ??= existing("authority/ca.crt", "tls/ca.crt");
+  }
+  return { endpoints, token, authority: ca === undefined ? undefined : authorityOf(ca) };
 }
 
 /** An empty variable counts as unset. */
