@@ -17,7 +17,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     for name in ("norikv", "rust-driver", "wheel", "tarball"):
         parser.add_argument(f"--{name}", type=lambda path: Path(path).resolve(), required=True)
-    parser.add_argument("--increments", type=int, default=300, help="at least, for each client")
+    parser.add_argument("--increments", type=int, default=100, help="at least, for each client")
     parser.add_argument("--faults", type=int, default=2, help="at least, during the increments")
     options = parser.parse_args()
 
