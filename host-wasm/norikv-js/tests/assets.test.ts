@@ -8,6 +8,7 @@ import { after, test } from "node:test";
 import { runInNewContext } from "node:vm";
 
 import { buildSync } from "esbuild";
+import type { Page } from "playwright-core";
 
 import type { AssetOptions, NoriError, OpenOptions } from "../js/browser.ts";
 import { blankTab, launch, serve } from "./support/browser.ts";
@@ -112,4 +113,52 @@ test("a page names the option that has a wrong URL", slow, async () => {
   const foreign = `${await serve()}/wasm/worker.js`;
   assert.match(await attempt({ wasm, worker: foreign }), /^UNSUPPORTED: .*the option worker/);
   assert.match(await attempt({ wasm, worker: "http://" }), /^INVALID: the option worker/);
+});
+
+/** Opens a store with the option `worker`. Returns "opened", or the error. */
+const openWithWorker = (page: Page, worker: string) =>
+  page.evaluate(
+    (worker) =>
+      norikv.open("shop", { worker }).then(
+        (db) => db.close().then(() => "opened"),
+        (error: unknown) => `${(error as NoriError).code}: ${(error as NoriError).message}`,
+      ),
+    worker,
+  );
+
+/** Makes the page's timers fire at once, until it calls `restoreTimers()`. */
+const HURRY = `{
+  const real = setTimeout;
+  globalThis.setTimeout = (work) => real(work);
+  globalThis.restoreTimers = () => void (globalThis.setTimeout = real);
+}`;
+
+test("a page names the option if the worker is another script", slow, async () => {
+  const site = folder();
+  cpSync(join(ROOT, "dist"), site, { recursive: true });
+  const scripts = { throws: "document.title", echoes: "onmessage = (it) => postMessage(it.data)" };
+  const page = await blankTab(browser, await serve(site));
+  for (const [name, text] of Object.entries(scripts)) {
+    writeFileSync(join(site, `${name}.js`), text);
+    assert.match(await openWithWorker(page, `${name}.js`), /^UNSUPPORTED: .*the option worker/);
+  }
+  await page.evaluate(HURRY);
+  assert.match(await openWithWorker(page, "browser.js"), /^UNSUPPORTED: .*the option worker/);
+});
+
+test("a worker may take any time to arrive", slow, async () => {
+  const page = await blankTab(browser, await serve());
+  let release = (): void => undefined;
+  const released = new Promise<void>((resolve) => (release = resolve));
+  await page.route("**/worker.js", (route) => released.then(() => route.continue()));
+  await page.evaluate(HURRY);
+  const requested = page.waitForRequest("**/worker.js");
+  const outcome = openWithWorker(page, "wasm/worker.js");
+  await requested;
+  await page.evaluate(async () => {
+    for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setTimeout(resolve));
+  });
+  await page.evaluate("restoreTimers()");
+  release();
+  assert.equal(await outcome, "opened");
 });

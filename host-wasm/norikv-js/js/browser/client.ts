@@ -9,9 +9,10 @@ import { NoriError, onlyInMemory, toError, toText } from "../error.ts";
 import type { Reply, Request, Transport } from "../transport.ts";
 import type { Located } from "./locate.ts";
 import type { Command, Outcome } from "./messages.ts";
+import { staysSilent } from "./silence.ts";
 
 export class Client implements Transport {
-  readonly #store: string;
+  readonly store: string;
   readonly #located: Located;
   readonly #listeners = new AbortController();
   #worker: Worker | undefined;
@@ -20,7 +21,7 @@ export class Client implements Transport {
   #frozen: PromiseWithResolvers<undefined> | undefined;
 
   private constructor(store: string, located: Located) {
-    this.#store = store;
+    this.store = store;
     this.#located = located;
     const options = { signal: this.#listeners.signal, capture: true };
     const hide = (event: Event) => (event as PageTransitionEvent).persisted && this.#freeze();
@@ -79,10 +80,32 @@ export class Client implements Transport {
 
   async #open(): Promise<Reply | undefined> {
     try {
-      return await this.#call({ open: this.#store, wasm: this.#located.wasm });
+      const { givenWorker } = this.#located;
+      if (givenWorker !== undefined) {
+        await this.#probe(givenWorker);
+        // The page has frozen meanwhile.
+        if (!this.#worker) return undefined;
+      }
+      return await this.#call({ open: this.store, wasm: this.#located.wasm });
     } catch (error) {
       this.#stop();
       throw error;
+    }
+  }
+
+  /** Fails unless the script is the package's worker. That answers "close" at once if it has no store. */
+  async #probe(url: string) {
+    const answered = new AbortController();
+    void staysSilent(url, answered.signal).then((isSilent) => {
+      if (isSilent) this.#stop("IO: it does not answer");
+    });
+    try {
+      const reply = await this.#call("close");
+      if (this.#worker && reply !== true) throw new Error("it gives a wrong answer");
+    } catch (cause) {
+      throw new NoriError("UNSUPPORTED", `${NO_WORKER}; the option gives ${url}`, { cause });
+    } finally {
+      answered.abort();
     }
   }
 

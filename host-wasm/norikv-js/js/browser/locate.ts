@@ -4,6 +4,8 @@ import { invalid, type Opening, type Wasm } from "../api/options.ts";
 
 export interface Located {
   readonly startWorker: () => Worker;
+  /** The URL that the option `worker` gives. It may be that of any script. */
+  readonly givenWorker: string | undefined;
   /** Without it, a thread loads the file that its own script names. */
   readonly wasm: Wasm | undefined;
 }
@@ -13,6 +15,7 @@ export async function locate({ wasm, worker }: Opening): Promise<Located> {
   const url = worker === undefined ? found?.worker : absolute(worker, "worker");
   return {
     startWorker: url === undefined ? startBundled : () => new Worker(url, { type: "module" }),
+    givenWorker: worker === undefined ? undefined : url,
     wasm: typeof wasm === "string" ? absolute(wasm, "wasm") : (wasm ?? found?.wasm),
   };
 }
