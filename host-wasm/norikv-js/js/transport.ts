@@ -16,6 +16,8 @@ export type Reply = Uint8Array | boolean;
 
 /** A client makes one call at a time. */
 export interface Transport {
+  /** The same for all clients that a thread has on one store. A store in memory has only one. */
+  readonly store?: string;
   send(request: Request): Promise<Reply>;
   close(): Promise<void>;
 }

@@ -8,6 +8,7 @@
 import { NoriError, toError } from "../error.ts";
 import type { Kind, Transport } from "../transport.ts";
 import { Reader, toText, Writer } from "./codec.ts";
+import { Ticket } from "./line.ts";
 import { charge, nextTurn } from "./turn.ts";
 
 type Encode = (writer: Writer) => unknown;
@@ -26,6 +27,8 @@ interface Message {
   readonly writer: Writer;
   readonly calls: Call[];
   readonly isShared: boolean;
+  /** Its place among the messages of other handles, if the store can have any. */
+  readonly ticket: Ticket | undefined;
 }
 
 export class Queue {
@@ -80,15 +83,22 @@ export class Queue {
       if (!isShared) {
         this.#scratch = new Writer();
         const calls = [{ start: 0, decode, resolve, reject }];
-        this.#messages.push({ kind, writer: request, calls, isShared });
+        this.#messages.push({ kind, writer: request, calls, isShared, ticket: this.#ticket() });
       } else {
-        if (!message?.isShared || message.kind !== kind || message.writer.length > MESSAGE_BYTES)
-          this.#messages.push((message = { kind, writer: this.#writer(), calls: [], isShared }));
+        if (message?.kind !== kind || !takesMore(message)) {
+          message = { kind, writer: this.#writer(), calls: [], isShared, ticket: this.#ticket() };
+          this.#messages.push(message);
+        }
         message.calls.push({ start: message.writer.length, decode, resolve, reject });
         message.writer.raw(request.view());
       }
       this.#draining ??= Promise.resolve().then(() => this.#drain());
     });
+  }
+
+  #ticket(): Ticket | undefined {
+    const { store } = this.#transport;
+    return store === undefined ? undefined : new Ticket(store);
   }
 
   #writer(): Writer {
@@ -101,7 +111,9 @@ export class Queue {
   async #drain() {
     while (this.#messages.length > 0) {
       for (const message of this.#messages.splice(0)) {
+        if (message.ticket?.before) await message.ticket.before;
         await this.#send(message);
+        message.ticket?.end();
         if (message.isShared && message.writer.length <= SPARE_BYTES) this.#spare = message.writer;
       }
       this.#turn = undefined;
@@ -144,6 +156,9 @@ export class Queue {
     else settle(outcome);
   }
 }
+
+const takesMore = ({ isShared, writer, ticket }: Message) =>
+  isShared && writer.length <= MESSAGE_BYTES && (ticket?.isLast ?? true);
 
 const SHARED_CALL_BYTES = 60_000;
 const MESSAGE_BYTES = 1 << 20;

@@ -65,6 +65,7 @@ class SharedStore implements Joinable {
     const client = ++this.#lastClient;
     this.#handles++;
     return {
+      store: this.#identity,
       send: (request) => this.#store.execute(client, request, false),
       close: () =>
         --this.#handles === 0 || this.#closing ? this.#close() : this.#store.leave(client),
@@ -88,7 +89,7 @@ class SharedStore implements Joinable {
 
 /** The same for all paths that lead to one directory. */
 function identify(path: string): string {
-  const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+  const stats = statSync(resolve(path), { bigint: true, throwIfNoEntry: false });
   // Some network file systems number no files.
   return stats?.ino ? `${stats.dev}:${stats.ino}` : resolve(path);
 }
@@ -99,4 +100,4 @@ function registry(): Map<string, Joinable> {
 }
 
 /** A change of `Joinable` or `Transport` needs a new number. */
-const REGISTRY: unique symbol = Symbol.for("norikv.stores.1");
+const REGISTRY: unique symbol = Symbol.for("norikv.stores.2");
