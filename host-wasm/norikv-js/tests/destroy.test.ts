@@ -1,11 +1,12 @@
 /** Whose files are they? `destroy` in Node, and directories of LevelDB. */
 
 import assert from "node:assert/strict";
-import fs, { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import fs, { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 
+import { destroy as destroyInBrowser } from "../js/browser/destroy.ts";
 import { destroy, folder, inProcess, open } from "./support/common.ts";
 
 const LEVEL_DB = ["000003.log", "000005.ldb", "CURRENT", "LOCK", "LOG", "MANIFEST-000002"];
@@ -17,6 +18,13 @@ async function store(path = folder()) {
   await db.compact();
   await db.put("log", "2");
   await db.close();
+  return path;
+}
+
+async function damagedStore() {
+  const path = await store();
+  for (const name of readdirSync(path)) if (name.endsWith(".manifest")) rmSync(join(path, name));
+  await assert.rejects(open(path), { code: "CORRUPT" });
   return path;
 }
 
@@ -41,10 +49,21 @@ test("destroy leaves all other files", async () => {
   await destroy(path);
   assert.deepEqual(readdirSync(path), ["1.sst", "inner", "notes.log"]);
   assert.deepEqual(readdirSync(join(path, "inner")), inner);
+});
+
+test("destroy takes no options", async () => {
+  const path = await store();
+  const names = readdirSync(path);
+  for (const call of [destroy, destroyInBrowser] as ((...args: unknown[]) => Promise<void>)[])
+    await assert.rejects(call(path, { memory: true }), { code: "INVALID", message: /only a name/ });
+  assert.deepEqual(readdirSync(path), names);
+});
+
+test("destroy names the files that keep open from working, if they may be another's", async () => {
   // Kafka names its segments so.
   const names = ["00000000000000000000.log", "lock"];
   const other = withFiles(folder(), names);
-  await destroy(other);
+  await assert.rejects(destroy(other), { code: "CORRUPT", message: /0{20}\.log/ });
   assert.deepEqual(readdirSync(other), names);
 });
 
@@ -60,30 +79,34 @@ test("destroy refuses a store that is open in this process or another", async ()
   await again.close();
 });
 
-test("an interrupted destroy leaves no store with a part of the keys", async (context) => {
-  const { unlinkSync } = fs;
-  for (let allowed = 1, isDone = false; !isDone; allowed++) {
-    const path = await store();
-    let left = allowed;
-    const unlink = context.mock.method(fs, "unlinkSync", (file: string) => {
-      if (left-- <= 0) throw new Error("interrupted");
-      unlinkSync(file);
-    });
-    syncBuiltinESMExports();
-    isDone = await destroy(path).then(
-      () => true,
-      () => false,
-    );
-    unlink.mock.restore();
-    syncBuiltinESMExports();
-    assert.ok(allowed > 1 || !isDone);
-    const db = await open(path).catch(() => undefined);
-    assert.notEqual((await db?.keys().toArray())?.length, 1);
-    await db?.close();
-    await destroy(path);
-    assert.equal(existsSync(path), false);
-  }
-});
+for (const [what, make] of Object.entries({
+  "a store": store,
+  "a store without a manifest": damagedStore,
+}))
+  test(`an interrupted destroy of ${what} leaves no part of the keys`, async (context) => {
+    const { unlinkSync } = fs;
+    for (let allowed = 1, isDone = false; !isDone; allowed++) {
+      const path = await make();
+      let left = allowed;
+      const unlink = context.mock.method(fs, "unlinkSync", (file: string) => {
+        if (left-- <= 0) throw new Error("interrupted");
+        unlinkSync(file);
+      });
+      syncBuiltinESMExports();
+      isDone = await destroy(path).then(
+        () => true,
+        () => false,
+      );
+      unlink.mock.restore();
+      syncBuiltinESMExports();
+      assert.ok(allowed > 1 || !isDone);
+      const db = await open(path).catch(() => undefined);
+      assert.notEqual((await db?.keys().toArray())?.length, 1);
+      await db?.close();
+      await destroy(path);
+      assert.equal(existsSync(path), false);
+    }
+  });
 
 test("a directory of LevelDB is refused, and stays as it is", async () => {
   const path = withFiles(folder(), LEVEL_DB);

@@ -141,3 +141,12 @@ export function checkName(name: unknown, what: string, bytesMax: number): string
   if (isText && name !== "" && toBytes(name, what).length <= bytesMax) return name;
   throw invalid(`the name of ${what} must be a string of 1 to ${bytesMax} bytes, without NUL`);
 }
+
+/** With `{ memory: true }`, the caller of `destroy` does not mean the store on the disk. */
+export function checkDestroy(name: unknown, argumentCount: number): string {
+  if (argumentCount > 1)
+    throw invalid(
+      "destroy takes only a name, and removes a durable store; one in memory ends with its close",
+    );
+  return checkName(name, "a store", 4096);
+}

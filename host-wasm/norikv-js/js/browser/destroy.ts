@@ -1,6 +1,6 @@
 /** Removes a store from the origin private file system. It needs no worker, and no quota. */
 
-import { checkName } from "../api/options.ts";
+import { checkDestroy } from "../api/options.ts";
 import { NoriError, onlyInMemory, toError } from "../error.ts";
 import { Group } from "./group.ts";
 import { isNotFound } from "./marker.ts";
@@ -12,7 +12,7 @@ import { removeSharedReserve } from "./reserve.ts";
  * `LOCKED` while the store is open anywhere.
  */
 export async function destroy(name: string): Promise<void> {
-  const group = new Group(checkName(name, "a store", 4096));
+  const group = new Group(checkDestroy(name, arguments.length));
   const { navigator } = globalThis as { navigator?: Partial<Navigator> };
   if (!navigator?.locks || !navigator.storage || !("getDirectory" in navigator.storage))
     throw onlyInMemory("this runtime has no durable stores to remove");

@@ -1,17 +1,26 @@
 /**
  * Removes a store from its directory.
  *
- * Invariant: the manifests go after the data. So the rest of an interrupted removal fails to open, and
- * the next removal still recognises it.
+ * Invariant: the manifests, or else the reserve, go after the data. So the rest of an interrupted
+ * removal fails to open, and the next removal still recognises it.
  */
 
 import { rmdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 
-import { checkName } from "../api/options.ts";
+import { checkDestroy } from "../api/options.ts";
 import { toError } from "../error.ts";
 import { Directory } from "./directory.ts";
-import { hasStore, isLog, isManifest, isTable, LOCK, refuseLevelDb, RESERVE } from "./names.ts";
+import {
+  hasStore,
+  isLog,
+  isManifest,
+  isTable,
+  LOCK,
+  isReserve,
+  refuseLevelDb,
+  refuseUnknownData,
+} from "./names.ts";
 
 /**
  * Removes the store in the directory `name`, if there is one, and then the directory if it is empty.
@@ -19,8 +28,10 @@ import { hasStore, isLog, isManifest, isTable, LOCK, refuseLevelDb, RESERVE } fr
  */
 export function destroy(name: string): Promise<void> {
   try {
-    refuseLevelDb(checkName(name, "a store", 4096));
-    if (hasStore(name)) remove(name);
+    const path = resolve(checkDestroy(name, arguments.length));
+    refuseLevelDb(path);
+    if (hasStore(path)) remove(path);
+    else refuseUnknownData(path);
     return Promise.resolve();
   } catch (thrown) {
     return Promise.reject(toError(thrown));
@@ -33,7 +44,11 @@ function remove(path: string) {
   const isWindows = process.platform === "win32";
   try {
     const names = directory.list().sort();
-    for (const isNext of [(name: string) => name === RESERVE, isTable, isLog, isManifest]) {
+    // A full disk may need the reserve's room even to remove files.
+    const order = names.some(isManifest)
+      ? [isReserve, isTable, isLog, isManifest]
+      : [isTable, isLog, isReserve];
+    for (const isNext of order) {
       for (const name of names.filter(isNext)) directory.remove(name);
       directory.syncNames();
     }

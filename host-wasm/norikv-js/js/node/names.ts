@@ -11,8 +11,25 @@ export const RESERVE = "norikv.reserve";
 export const isTable = (name: string) => /^\d{20}\.(sst|values)$/.test(name);
 export const isLog = (name: string) => /^\d{20}\.log$/.test(name);
 export const isManifest = (name: string) => /^\d{20}\.manifest$/.test(name);
+export const isReserve = (name: string) => name === RESERVE;
 
-export const hasStore = (path: string) => listIfPresent(path).some(isManifest);
+/** Logs and tables prove nothing: Kafka's logs have the same names. */
+export const hasStore = (path: string) =>
+  listIfPresent(path).some((name) => isManifest(name) || isReserve(name));
+
+/** For a directory without a store: fails if it has files that keep a new one from opening. */
+export function refuseUnknownData(path: string) {
+  const names = listIfPresent(path).filter((name) => isLog(name) || isTable(name));
+  if (names.length === 0) return;
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "";
+  throw new NoriError(
+    "CORRUPT",
+    `${path} has no manifest, so these files may be another program's: ` +
+      `${names.sort().slice(0, NAMES_MAX).join(", ")}${more}; remove them yourself, or use another directory`,
+  );
+}
+
+const NAMES_MAX = 10;
 
 /** An empty store in LevelDB's directory would look like a loss of all data. */
 export function refuseLevelDb(path: string) {
