@@ -109,6 +109,24 @@ test("a store may have more tables than its process may open files", () => {
   assert.ok(tables(path).length >= 50, String(tables(path).length));
 });
 
+test("open says so when the process may open no more files", () => {
+  const script = `
+    const { closeSync, openSync } = await import("node:fs");
+    const [held, outcomes] = [[], new Set()];
+    for (let db, spare = 0; !db; spare++) {
+      try {
+        for (;;) held.push(openSync("/dev/null"));
+      } catch {}
+      for (let count = 0; count < spare; count++) closeSync(held.pop());
+      db = await norikv.open(path).catch(({ code, message }) => {
+        outcomes.add(code + " " + (/EMFILE/.exec(message) ?? message));
+      });
+    }
+    console.log([...outcomes].join());`;
+  const limited = ["sh", "-c", 'ulimit -n 64 && exec "$0" "$@"', process.execPath];
+  assert.equal(inProcess(script, folder(), limited), "IO EMFILE");
+});
+
 test("a table that is removed while its file is closed closes the store", async () => {
   const path = folder();
   let db = await open(path);

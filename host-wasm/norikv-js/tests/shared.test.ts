@@ -27,6 +27,26 @@ test("all paths to a directory share its store, which closes with its last handl
   assert.equal(inProcess(TRY_OPEN, path), "opened");
 });
 
+test("a store outlasts the link by which it was opened", async () => {
+  const [path, link] = [folder(), join(folder(), "link")];
+  symlinkSync(path, link);
+  const [first, second] = [await open(link), await open(path)];
+  await first.close();
+  rmSync(link);
+  await second.put("key", "1", { sync: true });
+  await second.compact();
+  await second.close();
+});
+
+test("another global scope, as of Jest's next test file, is told who may have the store", () => {
+  const script = `
+    await norikv.open(path);
+    for (const key of Object.getOwnPropertySymbols(globalThis))
+      if (key.description.startsWith("norikv.")) delete globalThis[key];
+    console.log(String(await norikv.open(path).catch((error) => error)));`;
+  assert.match(inProcess(script, folder()), /already open.*test file/);
+});
+
 test("another thread is refused", async () => {
   const path = folder();
   const db = await open(path);

@@ -20,6 +20,7 @@ interface Held {
 }
 
 export class Directory implements Files {
+  /** Without links: the one by which a handle came may go while other handles stay. */
   readonly path: string;
   writtenBytes = 0;
   readonly #lockPath: string;
@@ -32,9 +33,9 @@ export class Directory implements Files {
   #gone: Gone | undefined;
 
   constructor(path: string) {
-    this.path = resolve(path);
+    createDurably(resolve(path));
+    this.path = fs.realpathSync(resolve(path));
     this.#lockPath = join(this.path, LOCK);
-    createDurably(this.path);
     // The directory first, so that a refused process creates no new file `lock`.
     const directory = hold(this.path, tryLockDirectory);
     let lock;
@@ -43,7 +44,7 @@ export class Directory implements Files {
     } finally {
       if (!lock) directory?.unlock();
     }
-    const why = `${this.path} is already open; close it in every process and thread first`;
+    const why = `${this.path} is already open in another process, thread or test file; close it there first`;
     if (!directory || !lock) throw new NoriError("LOCKED", why);
     [this.#directory, this.#lock] = [directory, lock];
   }

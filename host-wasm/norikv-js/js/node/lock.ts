@@ -29,7 +29,9 @@ export function tryLockDirectory(path: string): Unlock | undefined {
   const nothing = () => undefined;
   try {
     return process.platform === "win32" ? nothing : tryLock(path, false);
-  } catch {
+  } catch (thrown) {
+    // The helper did not run, so this says nothing about the file system.
+    if (thrown instanceof NoriError && thrown.code === "IO") throw thrown;
     return nothing;
   }
 }
@@ -49,12 +51,19 @@ function tryLock(path: string, isFile: boolean): Unlock | undefined {
 /** Node has no `flock`. A child locks the open file that it inherits, and the lock outlives it. */
 function lockByHelper(path: string, flags: number): Unlock | undefined {
   const fd = openSync(path, flags);
-  const { status, error, stderr } = spawnSync("flock", ["-xn", "3"], {
+  const { status, signal, error, stderr } = spawnSync("flock", ["-xn", "3"], {
     stdio: ["ignore", "ignore", "pipe", fd],
   });
   if (status === 0) return () => closeSync(fd);
   closeSync(fd);
   if (status === 1 && stderr.length === 0) return undefined;
+  const isMissing = ["ENOENT", "EACCES"].some(
+    (code) => error && "code" in error && error.code === code,
+  );
+  if (status === null && !isMissing) {
+    const why = `cannot run the program flock to lock ${path}: ${error?.message ?? signal}`;
+    throw new NoriError("IO", why, { cause: error });
+  }
   const why = error ? `${error.message}; install util-linux` : stderr.toString().trim();
   throw new NoriError("UNSUPPORTED", `the program flock cannot lock ${path}: ${why}`);
 }
