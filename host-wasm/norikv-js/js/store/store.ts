@@ -293,7 +293,10 @@ export class Store {
   async #doWork() {
     this.#work = undefined;
     // A busy loop lends its turn to the program. Compacting that early would rewrite more.
-    if (isInTurn()) return this.#scheduleWork(0);
+    if (isInTurn()) {
+      this.#scheduleWork(0);
+      return;
+    }
     const dueMs = (await this.#step()) ? 0 : Math.max(this.#engine.nextDueMs() ?? Infinity, 10);
     if (this.#jobError instanceof Gone) return;
     if (dueMs < Infinity) this.#scheduleWork(Math.min(dueMs, TIMER_MS_MAX));
