@@ -1,5 +1,7 @@
 //! The page: the engine as a WebAssembly module, its bindings, and Vite around them.
 
+mod order;
+
 use anyhow::{Context, Result, bail};
 use wasm_bindgen_cli_support::Bindgen;
 use xshell::{Shell, cmd};
@@ -74,8 +76,9 @@ fn module(shell: &Shell, profile: &str, flags: &[&str], folder: &str) -> Result<
         // A rewind restores its keyframe into a new instance.
         .reset_state_function(true)
         .omit_default_module_path(false)
-        .remove_name_section(true)
-        .remove_producers_section(true)
         .generate(shell.current_dir().join(folder))
-        .context("the JavaScript bindings of norikv-web")
+        .context("the JavaScript bindings of norikv-web")?;
+    let module = format!("{folder}/norikv_web_bg.wasm");
+    let ordered = order::by_name(&shell.read_binary_file(&module)?)?;
+    Ok(shell.write_file(module, ordered)?)
 }
