@@ -1,4 +1,5 @@
 //! Lets the scenarios in `host-native/clients/scenarios` drive this client. Their README has the calls.
+#![expect(clippy::print_stdout, reason = "the runner reads the answers there")]
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -126,8 +127,8 @@ async fn batch(client: &Client, call: &Value) -> Result<Value, Error> {
         value => Write::put(bytes(&write[0]), bytes(value)),
     });
     let answers = client.batch(writes.collect()).await?;
-    let codes = answers.iter().map(|it| it.as_ref().err().map(code));
-    Ok(codes.map(|code| code.unwrap_or("ok".into())).collect())
+    let outcome = |answer: &Result<_, _>| answer.as_ref().map_or_else(code, |_| "ok".into());
+    Ok(answers.iter().map(outcome).collect())
 }
 
 async fn scan(client: &Client, call: &Value) -> Result<Value, Error> {
