@@ -96,7 +96,9 @@ fn the_named_tests_read_their_pages() {
     let shell = tools::at_root().unwrap();
     for (page, _, test) in pages::ELSEWHERE {
         let source = shell.read_file(Path::new(test)).unwrap();
-        assert!(source.contains(&format!("/{page}\")")), "{test}: {page}");
+        let statement_end = if test.ends_with(".py") { "\n" } else { ";" };
+        let reading = format!("/{page}\"){statement_end}");
+        assert!(source.contains(&reading), "{test}: {page}");
     }
 }
 
