@@ -12,15 +12,9 @@ use crate::{manual, tools};
 
 /// Follows both pages.
 pub(crate) fn run(shell: &Shell) -> Result<()> {
-    // The environments are kept, so that packages are installed only once. Each page has its own,
-    // since the pages are followed at the same time.
-    for name in ["grpc", "redis"] {
-        let venv = tools::target_dir(shell).join("clients").join(name);
-        if !shell.path_exists(venv.join("bin/pip")) {
-            cmd!(shell, "python3 -m venv --clear {venv}").run()?;
-        }
-    }
-    let pip = tools::target_dir(shell).join("clients/redis/bin/pip");
+    // Each page has its own environment, since the pages are followed at the same time.
+    tools::ensure_venv(shell, "grpc")?;
+    let pip = tools::ensure_venv(shell, "redis")?.join("bin/pip");
     cmd!(
         shell,
         "{pip} install --quiet -r {LIBRARIES}/requirements.txt"

@@ -15,13 +15,8 @@ const TYPESCRIPT: &str = "host-native/clients/typescript";
 /// Lints all Python of the repository, and type-checks and tests the client.
 pub(crate) fn check_python(shell: &Shell) -> Result<()> {
     let python = ensure_python(shell)?;
-    let files = cmd!(
-        shell,
-        "git ls-files --cached --others --exclude-standard *.py"
-    );
-    let files = files.quiet().read()?;
+    let files = &tools::files_matching(shell, "*.py")?;
     for verb in [&["check"][..], &["format", "--check"]] {
-        let files = files.lines();
         cmd!(shell, "{python} -m ruff {verb...} --quiet {files...}").run()?;
     }
     let _dir = shell.push_dir(PYTHON);
@@ -85,13 +80,9 @@ pub(crate) fn scenarios(shell: &Shell, arguments: &[&str]) -> Result<()> {
     Ok(run.run()?)
 }
 
-/// The interpreter of an environment with the client's tools. It is kept between runs.
+/// The interpreter of an environment with the client's tools.
 fn ensure_python(shell: &Shell) -> Result<PathBuf> {
-    let venv = tools::target_dir(shell).join("clients/python");
-    if !shell.path_exists(venv.join("bin/pip")) {
-        cmd!(shell, "python3 -m venv --clear {venv}").run()?;
-    }
-    let python = venv.join("bin/python");
+    let python = tools::ensure_venv(shell, "python")?.join("bin/python");
     cmd!(
         shell,
         "{python} -m pip install --quiet -r {PYTHON}/requirements-dev.txt"

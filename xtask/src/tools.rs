@@ -65,9 +65,14 @@ pub(crate) fn files_under(folder: &Path) -> Result<Vec<String>> {
 
 /// The paths of all Markdown files of the repository.
 pub(crate) fn every_page(shell: &Shell) -> Result<Vec<String>> {
+    files_matching(shell, "*.md")
+}
+
+/// The paths of the repository's files that match `pattern`, whether or not they are committed.
+pub(crate) fn files_matching(shell: &Shell, pattern: &str) -> Result<Vec<String>> {
     let listed = cmd!(
         shell,
-        "git ls-files --cached --others --exclude-standard *.md"
+        "git ls-files --cached --others --exclude-standard {pattern}"
     );
     Ok(listed.quiet().read()?.lines().map(String::from).collect())
 }
@@ -110,6 +115,15 @@ pub(crate) fn ensure_npm(shell: &Shell, folder: &str) -> Result<()> {
         shell.write_file(installed, &lock)?;
     }
     Ok(())
+}
+
+/// The folder of the Python environment `name`. It is kept, so that packages are installed only once.
+pub(crate) fn ensure_venv(shell: &Shell, name: &str) -> Result<PathBuf> {
+    let venv = target_dir(shell).join("clients").join(name);
+    if !shell.path_exists(venv.join("bin/pip")) {
+        cmd!(shell, "python3 -m venv --clear {venv}").run()?;
+    }
+    Ok(venv)
 }
 
 /// The `mdbook` on the `PATH`, or else one in the target directory, which is installed if necessary.
