@@ -163,12 +163,15 @@ impl BucketArgs {
     }
 }
 
-/// Keeps the nodes of the buckets' cluster up to date, for as long as the process runs.
-pub(crate) fn follow_nodes(buckets: Buckets) {
+/// Learns the nodes of the buckets' cluster, and keeps them up to date for as long as the process runs.
+///
+/// It waits for the first round: from its first call on, a guest must survive the node that was given.
+pub(crate) async fn follow_nodes(buckets: Buckets) {
+    buckets.learn_nodes().await;
     tokio::spawn(async move {
         loop {
-            buckets.learn_nodes().await;
             tokio::time::sleep(LEARNING_INTERVAL).await;
+            buckets.learn_nodes().await;
         }
     });
 }

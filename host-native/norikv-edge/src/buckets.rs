@@ -9,7 +9,7 @@ mod storage;
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, bail};
 use bytes::Bytes;
 use norikv_buckets::{CasError, Error, Grants, KeyPage};
 
@@ -101,8 +101,17 @@ impl Buckets {
         };
         let buckets = Self(backend);
         for name in names {
-            let opened = buckets.bucket(&name);
-            opened.map_err(|why| anyhow!("the bucket {name:?} cannot be granted: {why}"))?;
+            let why = match (buckets.bucket(&name), &buckets.0) {
+                (Ok(_), _) => continue,
+                (Err(Error::NoSuchStore), Backend::Cluster(_)) => {
+                    "in a cluster, a name must not contain a colon".to_owned()
+                }
+                (Err(Error::NoSuchStore), Backend::Local(..)) => {
+                    "a name has at most 255 bytes, and no zero byte".to_owned()
+                }
+                (Err(error), _) => error.to_string(),
+            };
+            bail!("the bucket {name:?} cannot be granted: {why}");
         }
         Ok(buckets)
     }
@@ -110,8 +119,8 @@ impl Buckets {
     /// Asks a cluster for its nodes, so that the buckets outlive the client's endpoints. Call it at
     /// the start, and then every few seconds.
     ///
-    /// It does nothing for local buckets, if no node answers, or if the client would send a token
-    /// without TLS.
+    /// It logs a warning if no node answers. It learns nothing if the client would send a token
+    /// without TLS, and does nothing for local buckets.
     pub async fn learn_nodes(&self) {
         if let Backend::Cluster(buckets) = &self.0 {
             buckets.nodes().learn().await;

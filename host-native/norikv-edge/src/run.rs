@@ -26,7 +26,7 @@ pub(crate) async fn run(args: Run) -> Result<ExitCode> {
             format!("{file} is not a command; `norikv-edge serve` runs applications")
         })?;
     let (buckets, _location) = args.buckets.open()?;
-    application::follow_nodes(buckets.clone());
+    application::follow_nodes(buckets.clone()).await;
     let grants = Arc::new(Grants { buckets, settings });
     let limits = args.limits.or(u64::MAX, Duration::MAX);
     let mut wasi = WasiCtx::builder();

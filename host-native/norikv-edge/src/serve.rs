@@ -54,9 +54,7 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
         format!("{file} does not handle HTTP requests; `norikv-edge run` runs commands")
     })?;
     let (buckets, location) = args.buckets.open()?;
-    // From the first request on, the server must survive the node that it was given.
-    buckets.learn_nodes().await;
-    application::follow_nodes(buckets.clone());
+    application::follow_nodes(buckets.clone()).await;
     let server = Arc::new(Server {
         engine,
         handler,

@@ -5,6 +5,8 @@
 //!
 //! **Invariant: without TLS, a token goes only to the addresses that the user gave.**
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use futures::future::join_all;
 use nori_env::sync::Mutex;
 use norikv_client::Client;
@@ -15,6 +17,8 @@ pub(super) struct Nodes {
     /// The user's endpoints. They come first, and are never dropped.
     given: Vec<String>,
     known: Mutex<Known>,
+    /// No endpoint answered the last time, and the user has been warned.
+    is_silent: AtomicBool,
 }
 
 #[derive(Debug, Clone)]
@@ -32,6 +36,7 @@ impl Nodes {
                 client,
                 cluster: None,
             }),
+            is_silent: AtomicBool::new(false),
         }
     }
 
@@ -39,16 +44,22 @@ impl Nodes {
         self.known.lock().client.clone()
     }
 
-    /// Takes the members from the first endpoint that answers. If none does, nothing changes.
+    /// Takes the members from the first endpoint that answers. If none does, it warns once.
     pub(super) async fn learn(&self) {
         let Known { client, cluster } = self.known.lock().clone();
-        if !client.security().allows_any_address() {
-            return;
-        }
+        let mut failures = Vec::new();
         for endpoint in client.endpoints() {
-            let Ok(view) = client.status_of(endpoint).await else {
-                continue;
+            let view = match client.status_of(endpoint).await {
+                Ok(view) => view,
+                Err(error) => {
+                    failures.push(format!("{endpoint}: {error}"));
+                    continue;
+                }
             };
+            self.is_silent.store(false, Ordering::Relaxed);
+            if !client.security().allows_any_address() {
+                return;
+            }
             let is_same_cluster = cluster.as_ref() == Some(&view.cluster);
             if !is_same_cluster && !self.given.contains(endpoint) {
                 continue;
@@ -79,6 +90,12 @@ impl Nodes {
                 known.client = client.with_endpoints(endpoints);
             }
             return;
+        }
+        if !failures.is_empty() && !self.is_silent.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                "no node reports its cluster; check --cluster, and that the nodes run ({})",
+                failures.join("; ")
+            );
         }
     }
 }

@@ -32,6 +32,19 @@ fn server_outlives_the_only_node_that_it_was_given() {
 }
 
 #[test]
+fn warns_at_the_start_if_no_node_answers() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = listener.local_addr().unwrap().to_string();
+    thread::spawn(move || listener.incoming().for_each(drop));
+    let log = Server::start("visits", &["--cluster", &endpoint]).stop();
+    let warning = log.lines().find(|line| line.contains("check --cluster"));
+    assert!(
+        warning.is_some_and(|line| line.contains(&endpoint)),
+        "{log}"
+    );
+}
+
+#[test]
 fn listing_transfers_no_values() {
     let cluster = Cluster::start();
     let writer = Server::start("faults", &["--cluster", &cluster.endpoint]);

@@ -157,7 +157,7 @@ fn startup_errors_explain_their_cause() {
                 "--bucket",
                 "a:b",
             ],
-            "the bucket \"a:b\" cannot be granted",
+            "the bucket \"a:b\" cannot be granted: in a cluster, a name must not contain a colon",
         ),
     ] {
         let output = edge().args(args).output().unwrap();
