@@ -1,15 +1,47 @@
-//! The route that gives a backup the cluster's tokens.
+//! The routes that describe tokens: all of them for a backup, and a client's own.
 
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{Response, StatusCode};
-use norikv_api::HashedTokenBody;
+use norikv_api::{HashedTokenBody, prefix_text};
 use norikv_frontend::{Caller, Guarded, Service};
 use norikv_protocol::{Answer, Call};
 use norikv_types::ErrorKind;
+use serde::Serialize;
 
 use crate::query::Query;
 use crate::reply;
+
+/// What a client may do.
+#[derive(Serialize)]
+struct OwnTokenBody<'a> {
+    /// `None` if the cluster lets the client in without a token.
+    name: Option<&'a str>,
+    scope: &'static str,
+    prefixes: Vec<String>,
+}
+
+/// `GET /meta/token`.
+pub(crate) async fn own<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
+    let access = service.access();
+    let token = match Caller::of(request.headers()).identify(&access, service.cluster_time()) {
+        Ok(token) => token,
+        Err(failure) => return reply::of_result(Err(failure)),
+    };
+    let mut body = OwnTokenBody {
+        name: token.map(|token| token.name.as_str()),
+        scope: token.map_or("admin", |token| token.scope.word()),
+        prefixes: Vec::new(),
+    };
+    if let Some(token) = token {
+        match token.narrow_scope() {
+            // The map stores such a scope as a prefix, which allows no key.
+            Some(narrow) => body.scope = narrow.word(),
+            None => body.prefixes = token.prefixes.iter().map(|it| prefix_text(it)).collect(),
+        }
+    }
+    reply::json(StatusCode::OK, &body)
+}
 
 /// `GET /admin/tokens`.
 pub(crate) async fn list<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {

@@ -59,7 +59,7 @@ const PREFIXES: [&str; 8] = [
     "/livez",
     "/readyz",
     "/metrics",
-    "/meta/cluster",
+    "/meta/",
     "/admin/",
     "/ui",
     "/grpc.health.v1.Health/Check",

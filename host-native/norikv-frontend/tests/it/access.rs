@@ -71,6 +71,7 @@ async fn every_route_requires_its_scope() {
         ("GET", "/readyz", "", None),
         ("GET", "/metrics", "", Some(0)),
         ("GET", "/meta/cluster", "", Some(0)),
+        ("GET", "/meta/token", "", Some(0)),
         ("GET", "/openapi.json", "", Some(0)),
         ("GET", "/nothing", "", Some(0)),
         ("GET", "/kv/k", "", Some(0)),
