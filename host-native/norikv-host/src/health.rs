@@ -20,7 +20,7 @@ use norikv_types::GroupId;
 
 pub use self::findings::Finding;
 pub use self::findings::space::check_space;
-pub(crate) use self::members::Peers;
+pub(crate) use self::members::{Peers, TOPIC};
 pub use self::outages::Outage;
 pub(crate) use self::overview::Overview;
 pub use self::problems::Problem;

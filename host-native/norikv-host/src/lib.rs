@@ -3,6 +3,7 @@
 mod local;
 mod server;
 mod telemetry;
+mod traffic;
 
 // The binary `norikv` shares these. They are not part of the API, and change with it.
 #[doc(hidden)]

@@ -10,6 +10,7 @@ mod service;
 mod start;
 mod timeouts;
 mod token_recovery;
+mod traffic;
 mod tuning;
 mod ui;
 mod wildcard;

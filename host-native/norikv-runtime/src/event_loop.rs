@@ -402,7 +402,9 @@ impl EventLoop {
         if let Some(traces) = &mut self.traces {
             traces.observe(&event);
         }
-        events::log(self.node.config().id, &event);
+        let own = self.node.config().id;
+        events::log(own, &event);
+        self.shared.recent.note(own, &event, || self.node.wall());
         if let Event::Halted(error) = &event {
             self.shared.fail(error.to_string());
         }

@@ -18,10 +18,10 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, oneshot};
 
-use crate::Notice;
 use crate::inbox::{Inbox, Message};
 use crate::shared::Shared;
 use crate::transport::Transport;
+use crate::{Notice, RecentEvent};
 
 /// A handle to a running node. It is cheap to clone. Once the node has stopped, calls fail.
 #[derive(Debug, Clone)]
@@ -218,6 +218,12 @@ impl RuntimeHandle {
         self.0.shared.subscribe()
     }
 
+    /// The node's last 100 events that concern an operator, the oldest first.
+    #[must_use]
+    pub fn recent_events(&self) -> Vec<RecentEvent> {
+        self.0.shared.recent.to_vec()
+    }
+
     /// Returns statistics of each peer's connection. The list is empty once the node has stopped.
     #[must_use]
     pub fn peers(&self) -> Vec<PeerStats> {
@@ -229,10 +235,10 @@ impl RuntimeHandle {
             .unwrap_or_default()
     }
 
-    /// Asks `peer` over the nodes' connection for what it passes to
+    /// Asks `peer` over the nodes' connection for its report on `topic`; see
     /// [`answer_peers`](Self::answer_peers). `None` if there is no connection. The query may be
     /// lost, and older releases get none, so the caller must set a timeout.
-    pub async fn report_of(&self, peer: NodeId) -> Option<Bytes> {
+    pub async fn report_of(&self, peer: NodeId, topic: u8) -> Option<Bytes> {
         let Inner { shared, inbox, .. } = &*self.0;
         // A transport need not have statistics.
         if self
@@ -242,12 +248,12 @@ impl RuntimeHandle {
         {
             return None;
         }
-        shared.peer_reports.ask(inbox, peer).await
+        shared.peer_reports.ask(inbox, peer, topic).await
     }
 
-    /// Answers each peer's [`report_of`](Self::report_of) with a fresh `report`, until the future
-    /// is dropped.
-    pub async fn answer_peers<F>(&self, report: impl Fn() -> F)
+    /// Answers each peer's [`report_of`](Self::report_of) with a fresh `report` on its topic,
+    /// until the future is dropped.
+    pub async fn answer_peers<F>(&self, report: impl Fn(u8) -> F)
     where
         F: Future<Output = Option<Bytes>>,
     {

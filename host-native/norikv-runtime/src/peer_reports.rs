@@ -1,7 +1,7 @@
 //! Asks peers for their reports, and answers them, over the connections between the nodes.
 //!
-//! A message is a byte for its kind, a token of 8 bytes that pairs an answer with its query, and in
-//! an answer the report. The runtime does not interpret reports.
+//! A message is a byte for its kind, and a token of 8 bytes that pairs an answer with its query. A
+//! query ends with a byte for its topic, and an answer with the report. The runtime interprets neither.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -20,8 +20,8 @@ pub(crate) struct PeerReports {
     next_token: AtomicU64,
     /// This node's queries, by peer and token.
     asked: Mutex<BTreeMap<Query, oneshot::Sender<Bytes>>>,
-    /// The peers' queries that have no answer yet.
-    waiting: Mutex<Vec<Query>>,
+    /// The peers' queries that have no answer yet, with their topics.
+    waiting: Mutex<Vec<(u8, Query)>>,
     arrived: Notify,
 }
 
@@ -32,33 +32,38 @@ struct Asking<'a>(&'a PeerReports, Query);
 
 impl PeerReports {
     /// Waits for the report of `peer`, without a time limit.
-    pub(crate) async fn ask(&self, inbox: &Inbox, peer: NodeId) -> Option<Bytes> {
+    pub(crate) async fn ask(&self, inbox: &Inbox, peer: NodeId, topic: u8) -> Option<Bytes> {
         let query = (peer, self.next_token.fetch_add(1, Ordering::Relaxed));
         let (answer, answered) = oneshot::channel();
         self.asked.lock().insert(query, answer);
         let _asking = Asking(self, query);
-        inbox.put_inputs(vec![message(QUERY, query, &[])]);
+        inbox.put_inputs(vec![message(QUERY, query, &[topic])]);
         answered.await.ok()
     }
 
     /// Answers the peers' queries for ever. One report serves all that came before it was made.
-    pub(crate) async fn answer<F>(&self, inbox: &Inbox, report: impl Fn() -> F)
+    pub(crate) async fn answer<F>(&self, inbox: &Inbox, report: impl Fn(u8) -> F)
     where
         F: Future<Output = Option<Bytes>>,
     {
         loop {
             self.arrived.notified().await;
-            let queries = std::mem::take(&mut *self.waiting.lock());
-            if let Some(report) = report().await {
-                let answer = |query| message(ANSWER, query, &report);
-                inbox.put_inputs(queries.into_iter().map(answer).collect());
+            let mut by_topic = BTreeMap::<_, Vec<_>>::new();
+            for (topic, query) in std::mem::take(&mut *self.waiting.lock()) {
+                by_topic.entry(topic).or_default().push(query);
+            }
+            for (topic, queries) in by_topic {
+                if let Some(report) = report(topic).await {
+                    let answer = |query| message(ANSWER, query, &report);
+                    inbox.put_inputs(queries.into_iter().map(answer).collect());
+                }
             }
         }
     }
 
     /// Takes a peer's message. One of an unknown kind may come from a later release.
     pub(crate) fn receive(&self, from: NodeId, message: &Bytes) {
-        let Some(([kind, token @ ..], report)) = message.split_first_chunk::<9>() else {
+        let Some(([kind, token @ ..], rest)) = message.split_first_chunk::<9>() else {
             return;
         };
         let query = (from, u64::from_le_bytes(*token));
@@ -66,13 +71,13 @@ impl PeerReports {
             QUERY => {
                 let mut waiting = self.waiting.lock();
                 if waiting.len() < WAITING_MAX {
-                    waiting.push(query);
+                    waiting.push((rest.first().copied().unwrap_or(0), query));
                     self.arrived.notify_one();
                 }
             }
             ANSWER => {
                 if let Some(answer) = self.asked.lock().remove(&query) {
-                    let _gone = answer.send(message.slice_ref(report));
+                    let _gone = answer.send(message.slice_ref(rest));
                 }
             }
             _ => {}
@@ -86,8 +91,8 @@ impl Drop for Asking<'_> {
     }
 }
 
-fn message(kind: u8, (to, token): Query, report: &[u8]) -> Input {
-    let bytes = [&[kind][..], &token.to_le_bytes(), report].concat().into();
+fn message(kind: u8, (to, token): Query, rest: &[u8]) -> Input {
+    let bytes = [&[kind][..], &token.to_le_bytes(), rest].concat().into();
     Input::ToHost { to, bytes }
 }
 

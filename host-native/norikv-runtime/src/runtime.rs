@@ -68,6 +68,7 @@ impl Runtime {
             .map_err(|source| stores.failed(source))?;
 
         let shared = Arc::new(Shared::new(traces));
+        shared.recent.note_start(clock.wall());
         let (sender, receiver) = mpsc::unbounded_channel();
         let inbox = Inbox(sender);
         let executor = Executor::start().map_err(Error::Thread)?;

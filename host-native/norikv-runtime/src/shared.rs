@@ -19,6 +19,7 @@ use crate::Traces;
 use crate::compaction::CompactionSlot;
 use crate::metrics::HostMetrics;
 use crate::peer_reports::PeerReports;
+use crate::recent::RecentEvents;
 
 /// An event that a node reports to its subscribers.
 #[derive(Debug, Clone, PartialEq)]
@@ -67,6 +68,7 @@ pub(crate) struct Shared {
     pub(crate) directories: Mutex<BTreeSet<u64>>,
     pub(crate) compaction: Mutex<CompactionSlot>,
     pub(crate) peer_reports: PeerReports,
+    pub(crate) recent: RecentEvents,
     /// The members that the audit log last named.
     members: Mutex<Vec<u64>>,
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
@@ -87,6 +89,7 @@ impl Shared {
             directories: Mutex::default(),
             compaction: Mutex::default(),
             peer_reports: PeerReports::default(),
+            recent: RecentEvents::default(),
             members: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
         }

@@ -94,7 +94,7 @@ const SERVER: [&str; 15] = [
 ];
 
 /// The modules of `norikv-host`, the lowest first.
-const HOST: [&str; 9] = [
+const HOST: [&str; 10] = [
     "atomic_file",
     "config",
     "health",
@@ -102,6 +102,7 @@ const HOST: [&str; 9] = [
     "ports",
     "folders",
     "telemetry",
+    "traffic",
     "server",
     "local",
 ];

@@ -63,7 +63,7 @@ pub(super) async fn ask_members(
 impl Peers<'_> {
     async fn ask(self, client: &Client, member: &MemberBody) -> Option<Timed> {
         let mut direct = Box::pin(timed(async {
-            let json = self.node.report_of(NodeId(member.node)).await?;
+            let json = self.node.report_of(NodeId(member.node), TOPIC).await?;
             serde_json::from_slice(&json).ok()
         }));
         let over_http = async { ask_over_http(client, member.http.as_ref()?).await };
@@ -94,5 +94,7 @@ async fn timed(report: impl Future<Output = Option<ReportBody>>) -> Option<Timed
     Some((report, clock))
 }
 
+/// What a node asks its peers for to get these reports.
+pub(crate) const TOPIC: u8 = 0;
 /// How long only the peers' connection is asked.
 const HEAD_START: Duration = Duration::from_millis(100);

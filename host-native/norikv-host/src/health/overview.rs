@@ -1,4 +1,4 @@
-//! What the page at `/ui` draws. `web-demo/src/live/overview.ts` has the same types.
+//! What the page at `/ui` draws. `web-demo/src/live/health/overview.ts` has the same types.
 //!
 //! **Invariant: every verdict is that of the command line.** The page only arranges them. It is
 //! served by the same binary, so this format may change with any release.

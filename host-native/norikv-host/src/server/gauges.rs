@@ -22,6 +22,8 @@ use super::certificates::{CERTIFICATE_FILE, earliest_expiry};
 use super::service::Node;
 use crate::health;
 
+pub(super) const KEYS: &str = "norikv_keys";
+pub(super) const STORE_BYTES: &str = "norikv_store_bytes";
 const INTERVAL: Duration = Duration::from_secs(2);
 /// The interval while the node is not ready.
 const SHORT_INTERVAL: Duration = Duration::from_millis(250);
@@ -113,7 +115,7 @@ async fn space(gauges: Arc<Gauges>, store: PathBuf) {
         let measured = spawn_blocking(move || (bytes_under(&store), health::disk_of(&store)));
         if let Ok((used, Some(disk))) = measured.await {
             let help = "Bytes that the node's data and its replicated log take on the disk.";
-            gauges.set("norikv_store_bytes", help, used);
+            gauges.set(STORE_BYTES, help, used);
             let help = "Bytes that are free on the file system of the store.";
             gauges.set("norikv_disk_free_bytes", help, disk.free_bytes);
             let help = "Size of the file system of the store.";
@@ -141,7 +143,7 @@ async fn keys(gauges: Arc<Gauges>, node: Arc<Node>, counter: KeyCounter) {
             let (counter, start) = (counter.clone(), Instant::now());
             if let Ok(Some(count)) = spawn_blocking(move || counter.count(&status)).await {
                 let help = "Keys in the cluster, estimated from a sample of this node's shards.";
-                gauges.set("norikv_keys", help, count.keys);
+                gauges.set(KEYS, help, count.keys);
                 pause += Duration::from_secs(count.bytes_read / COUNT_BYTES_PER_SECOND);
             }
             // Deleted keys take time, but yield no bytes.

@@ -16,10 +16,12 @@ use norikv_types::{ErrorKind, NodeId};
 
 use super::last_scrape::Scrapes;
 use super::timeouts::Timeouts;
+use super::traffic::Traffic;
 use super::wildcard;
 use crate::config::NodeFile;
-use crate::health::{Overview, Peers, Survey};
+use crate::health::{self, Overview, Peers, Survey};
 use crate::telemetry::Telemetry;
+use crate::traffic::{self, Summary};
 
 pub(super) struct Node {
     handle: RuntimeHandle,
@@ -34,6 +36,7 @@ pub(super) struct Node {
     telemetry: Option<Arc<Telemetry>>,
     pub(super) scrapes: Scrapes,
     timeouts: Timeouts,
+    pub(super) traffic: Traffic,
     /// When the first of the certificates in use ends, in seconds since 1970; 0 if that is unknown.
     pub(super) certificate_ends_at: AtomicI64,
 }
@@ -44,9 +47,9 @@ impl Node {
         folder: &Path,
         runtime: &Runtime,
         telemetry: Option<Arc<Telemetry>>,
-    ) -> Self {
+    ) -> anyhow::Result<Self> {
         let rate = file.tuning.client_requests_per_second;
-        Self {
+        Ok(Self {
             handle: runtime.handle().clone(),
             reserve_bytes: runtime.reserve_bytes(),
             is_stopping: AtomicBool::new(false),
@@ -58,8 +61,9 @@ impl Node {
             telemetry,
             scrapes: Scrapes::default(),
             timeouts: Timeouts::default(),
+            traffic: Traffic::new(runtime.handle().clone(), file.groups)?,
             certificate_ends_at: AtomicI64::new(0),
-        }
+        })
     }
 
     /// A client of this node with the rights of `caller`. A token travels only over TLS, to nodes
@@ -82,16 +86,12 @@ impl Node {
         let client =
             client.map_err(|why| Failure::refused(ErrorKind::Internal, why.to_string()))?;
         let own = tokio::time::timeout(timeout / 2, self.report());
-        let (own, map) = tokio::join!(own, self.handle.execute(Call::Map, timeout / 2));
+        let (own, map) = tokio::join!(own, self.map(timeout / 2));
         let late = || {
             Failure::refused(
                 ErrorKind::TimedOut,
                 "this node did not report its status in time",
             )
-        };
-        let map = match map {
-            Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
-            _ => None,
         };
         let peers = Peers {
             node: &self.handle,
@@ -101,11 +101,19 @@ impl Node {
         Ok(Survey::at_node(&client, peers, map).await)
     }
 
+    /// This node's copy of the map, if it has one.
+    async fn map(&self, timeout: Duration) -> Option<MapBody> {
+        match self.handle.execute(Call::Map, timeout).await {
+            Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
+            _ => None,
+        }
+    }
+
     async fn report(&self) -> Option<ReportBody> {
         Some(norikv_frontend::report(self, &self.status().await?).await)
     }
 
-    /// The data of the live page, for an administrator or a monitor.
+    /// The health that the live page shows, for an administrator or a monitor.
     pub(super) async fn overview(
         &self,
         caller: &Caller,
@@ -115,12 +123,33 @@ impl Node {
         Ok(Overview::of(&self.survey(caller, timeout).await?))
     }
 
-    /// Gives its report to each peer that surveys the cluster, until the future is dropped. The
-    /// peer has checked the rights of its caller.
+    /// The traffic that the live page shows, for the same callers.
+    pub(super) async fn cluster_traffic(
+        &self,
+        caller: &Caller,
+        timeout: Duration,
+    ) -> Result<Summary, Failure> {
+        caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
+        let members = match self.map(timeout / 2).await {
+            Some(map) => (map.members.iter())
+                .filter(|member| member.role != "invited")
+                .map(|member| member.node)
+                .collect(),
+            None => self.founders.iter().map(|node| node.0).collect(),
+        };
+        Ok((self.traffic.gather(self.file.node, members, timeout / 2)).await)
+    }
+
+    /// Gives its reports to each peer that asks, until the future is dropped. The peer has checked
+    /// the rights of its caller.
     pub(super) async fn answer_peers(&self) {
-        let report = || async {
-            let report = self.report().await?;
-            serde_json::to_vec(&report).ok().map(Into::into)
+        let report = |topic| async move {
+            let json = match topic {
+                health::TOPIC => serde_json::to_vec(&self.report().await?),
+                traffic::TOPIC => serde_json::to_vec(&self.traffic.report()),
+                _ => return None,
+            };
+            json.ok().map(Into::into)
         };
         self.handle.answer_peers(report).await;
     }
@@ -140,7 +169,11 @@ impl Service for Node {
             .telemetry
             .as_ref()
             .map(|telemetry| (telemetry, telemetry.started(&call)));
+        let request = self.traffic.counters.begin(&call, start);
         let result = self.handle.execute(call, timeout).await;
+        if let Some(request) = request {
+            request.end(&result);
+        }
         if let Some((telemetry, started)) = traced {
             telemetry.finished(started, &result);
         }
@@ -176,7 +209,7 @@ impl Service for Node {
 
     async fn disk(&self) -> Option<norikv_api::DiskBody> {
         let store = self.folder.join("store");
-        let measured = tokio::task::spawn_blocking(move || crate::health::disk_of(&store));
+        let measured = tokio::task::spawn_blocking(move || health::disk_of(&store));
         let measured = tokio::time::timeout(DISK_TIMEOUT, measured).await.ok()?;
         let mut disk = measured.ok()??;
         disk.reserve_bytes = self.reserve_bytes;

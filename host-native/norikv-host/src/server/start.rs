@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow};
 use futures::FutureExt;
+use futures::future::join;
 use norikv_api::NodeAddress;
 use norikv_frontend::{Connections, Port, refuse_operators};
 use norikv_node::InitialCluster;
@@ -127,7 +128,7 @@ impl Start {
             let mut stopping = stop.subscribe();
             async move { drop(stopping.wait_for(|stop| *stop).await) }
         };
-        let service = Node::new(&file, folder, &runtime, telemetry.clone());
+        let service = Node::new(&file, folder, &runtime, telemetry.clone())?;
         let service = Arc::new(service);
         let connections = connections.with_reserve(Arc::clone(&service));
         let measurements = Measurements::start(&runtime, &service, folder, certificate);
@@ -162,8 +163,8 @@ impl Start {
         }
         let served = connections.serve(listener, routes, stopped());
         listeners.spawn_on(served.map(drop), threads.handle());
-        let answering = Arc::clone(&service);
-        tasks.spawn(async move { answering.answer_peers().await });
+        let own = Arc::clone(&service);
+        tasks.spawn(async move { join(own.answer_peers(), own.traffic.sample()).await.0 });
         Ok(Server {
             service,
             stop,

@@ -1,8 +1,8 @@
 //! The live page at `/ui`.
 //!
 //! **Invariant: the files say nothing about the cluster, and the data needs the rights of
-//! `/admin/health`.** The files in `ui/` are built from `web-demo/src/live`. They are checked in, so
-//! that the server builds without Node.
+//! `/admin/health`.** Keys come through the public API. The files in `ui/` are built from
+//! `web-demo/src/live`. They are checked in, so that the server builds without Node.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -18,6 +18,8 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use norikv_api::ErrorBody;
 use norikv_frontend::{Api, Caller, Service, reply};
+use norikv_protocol::Failure;
+use serde::Serialize;
 
 use super::service::Node;
 
@@ -28,10 +30,12 @@ pub(super) struct Ui;
 impl Api for Ui {
     fn routes<S: Service>(&self, service: &Arc<S>) -> Router<Arc<S>> {
         let mut routes = Router::new().route("/ui/", get(Redirect::temporary("../ui")));
-        // The overview is no part of `Service`, whose types must stay compatible.
+        // These data are no part of `Service`, whose types must stay compatible.
         let service: Arc<dyn Any + Send + Sync> = Arc::<S>::clone(service);
         if let Ok(node) = service.downcast::<Node>() {
-            routes = routes.route("/ui/overview", get(overview).with_state(node));
+            routes = routes
+                .route("/ui/overview", get(overview).with_state(Arc::clone(&node)))
+                .route("/ui/traffic", get(traffic).with_state(node));
         }
         for (path, kind, text) in FILES {
             let headers = [
@@ -58,8 +62,16 @@ impl Api for Ui {
 }
 
 async fn overview(State(node): State<Arc<Node>>, Extension(caller): Extension<Caller>) -> Response {
-    let response = match node.overview(&caller, TIMEOUT).await {
-        Ok(overview) => reply::json(StatusCode::OK, &overview),
+    respond(node.overview(&caller, TIMEOUT).await)
+}
+
+async fn traffic(State(node): State<Arc<Node>>, Extension(caller): Extension<Caller>) -> Response {
+    respond(node.cluster_traffic(&caller, TIMEOUT).await)
+}
+
+fn respond(result: Result<impl Serialize, Failure>) -> Response {
+    let response = match result {
+        Ok(body) => reply::json(StatusCode::OK, &body),
         Err(failure) => reply::of_error(&ErrorBody::from(&failure)),
     };
     ([(CACHE_CONTROL, "no-store")], response).into_response()
@@ -73,9 +85,10 @@ const FILES: [(&str, &str, &str); 4] = [
     ("/ui/icon.svg", "image/svg+xml", include_str!("ui/icon.svg")),
 ];
 
-/// The last three directives do not fall back to `default-src`.
-const POLICY: &str =
-    "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+/// Keys and values are other people's text, and `/kv` serves them from this origin. So beyond
+/// `default-src`, the page may embed nothing, and only Lit's templates may become markup.
+const POLICY: &str = "default-src 'self'; frame-src 'none'; object-src 'none'; base-uri 'none'; \
+    form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types lit-html";
 
 /// A member has half of this to answer.
 const TIMEOUT: Duration = Duration::from_secs(4);

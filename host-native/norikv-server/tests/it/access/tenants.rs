@@ -91,7 +91,9 @@ fn monitor_token_reads_the_health_and_no_keys() {
         "/metrics/cluster",
         "/meta/cluster",
         "/admin/health",
+        "/meta/token",
         "/ui/overview",
+        "/ui/traffic",
         "/admin/map",
     ] {
         assert_eq!(get(path), 200, "{path}");

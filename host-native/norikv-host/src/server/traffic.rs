@@ -1,0 +1,81 @@
+//! Samples a running node's traffic, and gathers that of its cluster.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::Result;
+use futures::future::join_all;
+use nori_observe::{Sample, Value};
+use norikv_runtime::RuntimeHandle;
+use norikv_types::NodeId;
+
+use super::gauges::{KEYS, STORE_BYTES};
+use crate::traffic::{Counters, History, INTERVAL_MS, Report, Size, Summary, TOPIC};
+
+pub(super) struct Traffic {
+    handle: RuntimeHandle,
+    pub(super) counters: Counters,
+    history: Mutex<History>,
+}
+
+impl Traffic {
+    pub(super) fn new(handle: RuntimeHandle, groups: u32) -> Result<Self> {
+        Ok(Self {
+            handle,
+            counters: Counters::new(groups)?,
+            history: Mutex::default(),
+        })
+    }
+
+    /// Adds a sample at the end of each interval, until the future is dropped. The intervals follow
+    /// the cluster's time, so that those of all nodes are the same.
+    pub(super) async fn sample(&self) {
+        let now_ms = || self.handle.cluster_time().0;
+        let mut wait_ms = INTERVAL_MS - now_ms() % INTERVAL_MS;
+        loop {
+            tokio::time::sleep(Duration::from_millis(wait_ms)).await;
+            let now_ms = now_ms();
+            // The timer follows another clock, and may fire a little early.
+            let end_ms = (now_ms + INTERVAL_MS / 2) / INTERVAL_MS * INTERVAL_MS;
+            let metrics = self.handle.metrics().snapshot();
+            let size = Size {
+                keys: gauge(&metrics, KEYS),
+                bytes: gauge(&metrics, STORE_BYTES),
+            };
+            self.history().add(end_ms, self.counters.totals(), size);
+            wait_ms = end_ms + INTERVAL_MS - now_ms;
+        }
+    }
+
+    pub(super) fn report(&self) -> Report {
+        self.history().report(self.handle.recent_events())
+    }
+
+    /// Sums up the reports of the node `own`, and of those `members` that answer within `timeout`.
+    pub(super) async fn gather(&self, own: u64, members: Vec<u64>, timeout: Duration) -> Summary {
+        // Taken first: the reports of a slow round lack the intervals that end during it.
+        let (now_ms, report) = (self.handle.cluster_time().0, self.report());
+        let peers = members.into_iter().filter(|node| *node != own);
+        let asked = peers.map(|node| async move { (node, self.ask(NodeId(node), timeout).await) });
+        let mut reports = BTreeMap::from_iter(join_all(asked).await);
+        reports.insert(own, Some(report));
+        Summary::of(own, now_ms, &reports)
+    }
+
+    async fn ask(&self, peer: NodeId, timeout: Duration) -> Option<Report> {
+        let answer = tokio::time::timeout(timeout, self.handle.report_of(peer, TOPIC));
+        serde_json::from_slice(&answer.await.ok()??).ok()
+    }
+
+    fn history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn gauge(metrics: &[Sample], name: &str) -> Option<u64> {
+    match metrics.iter().find(|metric| metric.name() == name)?.value() {
+        Value::Gauge(value) => u64::try_from(*value).ok(),
+        _ => None,
+    }
+}

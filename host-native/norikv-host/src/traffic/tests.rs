@@ -1,0 +1,126 @@
+use std::time::Instant;
+
+use bytes::Bytes;
+use norikv_protocol::{Call, Consistency, Failure, Get, Watch};
+use norikv_types::ErrorKind;
+
+use super::summary::Busy;
+use super::*;
+
+fn get(key: impl Into<Bytes>) -> Call {
+    Call::Get(Get::new(key.into(), Consistency::Linearizable))
+}
+
+fn report_of(samples: impl IntoIterator<Item = Sample>) -> Report {
+    Report {
+        samples: samples.into_iter().collect(),
+        ..Report::default()
+    }
+}
+
+#[test]
+fn errors_are_failures_and_abandoned_requests_but_no_answers() {
+    let counters = Counters::new(4).unwrap();
+    let begin = |call: &Call| counters.begin(call, Instant::now());
+    for kind in [
+        ErrorKind::NotFound,
+        ErrorKind::PreconditionFailed,
+        ErrorKind::TimedOut,
+    ] {
+        begin(&get("a"))
+            .unwrap()
+            .end(&Err(Failure::refused(kind, "")));
+    }
+    drop(begin(&get("a")));
+    assert!(begin(&Call::Map).is_none());
+    assert!(begin(&Call::Watch(Watch::new(Bytes::new(), Vec::new(), 0))).is_none());
+    let mut totals = counters.totals();
+    totals.groups.sort_unstable();
+    assert_eq!((totals.reads, totals.writes, totals.errors), (4, 0, 2));
+    assert_eq!(totals.groups, [0, 0, 0, 4]);
+}
+
+#[test]
+fn an_hour_with_1024_groups_keeps_fifteen_minutes_and_no_key() {
+    let (counters, mut history) = (Counters::new(1_024).unwrap(), History::default());
+    for interval in 1..=720 {
+        for nth in 0..20 {
+            drop(counters.begin(&get(format!("secret:{interval}:{nth}")), Instant::now()));
+        }
+        history.add(interval * INTERVAL_MS, counters.totals(), Size::default());
+    }
+    let report = history.report(Vec::new());
+    assert_eq!(report.samples.len(), 180);
+    assert!(report.samples.iter().all(|sample| sample.reads == 20));
+    assert_eq!(report.groups.values().sum::<u64>(), 12 * 20);
+    assert!(!serde_json::to_string(&report).unwrap().contains("secret"));
+}
+
+#[test]
+fn a_clock_that_goes_back_leaves_no_interval_twice() {
+    let (counters, mut history) = (Counters::new(1).unwrap(), History::default());
+    for interval in [1, 2, 3, 2] {
+        history.add(interval * INTERVAL_MS, counters.totals(), Size::default());
+    }
+    let samples = history.report(Vec::new()).samples;
+    let times = Vec::from_iter(samples.iter().map(|sample| sample.at_ms));
+    assert_eq!(times, [5_000, 10_000]);
+}
+
+#[test]
+fn the_percentile_is_that_of_all_requests_not_of_the_worst_node() {
+    let p99 = |slow| {
+        let sample = |latency| Sample {
+            at_ms: 5_000,
+            latency: vec![latency],
+            ..Sample::default()
+        };
+        let reports = [(1, (100, 990)), (2, (9_000, slow))];
+        let reports = reports.map(|(node, latency)| (node, Some(report_of([sample(latency)]))));
+        Summary::of(1, 8_000, &reports.into()).points[0].p99_us
+    };
+    assert_eq!([p99(10), p99(11)], [Some(100), Some(9_000)]);
+}
+
+#[test]
+fn a_point_says_how_many_nodes_it_counts() {
+    let sample = |at_ms| Sample {
+        at_ms,
+        writes: 3,
+        ..Sample::default()
+    };
+    let mut old = report_of([5_000, 10_000, 15_000].map(sample));
+    let mut restarted = report_of([sample(10_000)]);
+    (old.groups, restarted.groups) = ([(0, 5), (1, 4)].into(), [(1, 2)].into());
+    let reports = [(1, Some(old)), (2, Some(restarted)), (3, None)];
+    // Node 2 has yet to add the last interval.
+    let summary = Summary::of(1, 15_010, &reports.into());
+    let points = summary.points.iter();
+    let points = Vec::from_iter(points.map(|point| (point.nodes, point.writes, point.p99_us)));
+    assert_eq!(points, [(1, 3, None), (2, 6, None)]);
+    assert_eq!(summary.missing, [3]);
+    let busiest = [(1, 6), (0, 5)].map(|(group, requests)| Busy { group, requests });
+    assert_eq!(
+        (&summary.busiest[..], summary.group_requests),
+        (&busiest[..], 11)
+    );
+}
+
+#[test]
+fn nodes_share_an_event_but_a_repetition_is_one_of_its_own() {
+    let report = |times: &[u64]| {
+        let event = |at_ms: &u64| Event {
+            at_ms: *at_ms,
+            text: "suspected node 3".to_owned(),
+            is_fault: true,
+        };
+        Some(Report {
+            events: times.iter().map(event).collect(),
+            ..Report::default()
+        })
+    };
+    let reports = [(1, report(&[1_000, 1_900])), (2, report(&[1_200]))];
+    let events = Summary::of(1, 9_000, &reports.into()).events.into_iter();
+    let events = Vec::from_iter(events.map(|event| (event.at_ms, Vec::from_iter(event.nodes))));
+    assert_eq!(events, [(1_900, vec![1]), (1_000, vec![1, 2])]);
+}
