@@ -179,11 +179,14 @@ impl Suite<'_> {
 }
 
 /// Runs the examples in the documentation of `part`.
+///
+/// With `--doc` cargo would leave the harness out, and so build every library in another way. The
+/// filter matches only the names of examples.
 pub(crate) fn doctests(shell: &Shell, part: Part) -> Result<()> {
     let selection = part.selection();
     let doctests = cmd!(
         shell,
-        "cargo test --quiet --no-fail-fast --doc {selection...}"
+        "cargo test --quiet --no-fail-fast {selection...} -- '(line'"
     );
     Ok(doctests.quiet().run()?)
 }
