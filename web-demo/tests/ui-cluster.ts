@@ -65,6 +65,13 @@ export class Cluster {
     throw new Error("`norikv dev` printed no address");
   }
 
+  /** Creates a token with the flags of `norikv token create`. */
+  async token(name: string, ...flags: string[]) {
+    const file = join(this.folder, `token-${randomInt(2 ** 40)}`);
+    await this.run("token", "create", name, "--out", file, ...flags);
+    return readFile(file, "utf8");
+  }
+
   start(node: number) {
     const args = ["start", "--until-stdin-ends", "--config", this.#config(node)];
     this.#processes.set(node, spawn(this.binary, args, { stdio: ["pipe", "ignore", "ignore"] }));

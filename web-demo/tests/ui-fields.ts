@@ -1,20 +1,23 @@
-/** Ties the page's types to the server's: the compiler compares `FIELDS` with the one, and a test with the other. */
+/** Ties the page's types to the server's: the compiler compares these fields with the one, and a test with the other. */
 
 import assert from "node:assert/strict";
 
-import type { Overview } from "../src/live/overview";
+import type { Overview } from "../src/live/health/overview";
+import type { Summary } from "../src/live/traffic/summary";
 
 type Fields<T> = T extends string
   ? "string"
   : T extends number
     ? "number"
-    : T extends (infer Item)[]
-      ? [Fields<Item>]
-      : string extends keyof T
-        ? "object"
-        : { [Key in keyof T]: Fields<NonNullable<T[Key]>> };
+    : T extends boolean
+      ? "boolean"
+      : T extends (infer Item)[]
+        ? [Fields<Item>]
+        : string extends keyof T
+          ? "object"
+          : { [Key in keyof T]: Fields<NonNullable<T[Key]>> };
 
-const FIELDS: Fields<Overview> = {
+export const OVERVIEW: Fields<Overview> = {
   node: "number",
   cluster: "string",
   nodes: [
@@ -51,7 +54,31 @@ const FIELDS: Fields<Overview> = {
   findings: [{ check: "string", place: "string", found: "string", remedy: "string" }],
 };
 
-export function assertFields(value: unknown, fields: unknown = FIELDS, path = "overview") {
+export const SUMMARY: Fields<Summary> = {
+  node: "number",
+  now_ms: "number",
+  interval_ms: "number",
+  history_ms: "number",
+  members: "number",
+  missing: ["number"],
+  points: [
+    {
+      at_ms: "number",
+      nodes: "number",
+      reads: "number",
+      writes: "number",
+      errors: "number",
+      p99_us: "number",
+      keys: "number",
+      bytes: "number",
+    },
+  ],
+  busiest: [{ group: "number", requests: "number" }],
+  group_requests: "number",
+  events: [{ at_ms: "number", nodes: ["number"], text: "string", is_fault: "boolean" }],
+};
+
+export function assertFields(value: unknown, fields: unknown, path = "answer") {
   if (value === null) return;
   if (typeof fields === "string") {
     assert.equal(typeof value, fields, path);

@@ -1,62 +1,26 @@
-/** The live page, as real nodes serve it. */
+/** The live page's files and its view of the health, as real nodes serve them. */
 
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 
 import type { Page } from "playwright-core";
 import { build } from "vite";
 
-import type { Finding, Overview } from "../src/live/overview";
+import type { Finding, Overview } from "../src/live/health/overview";
 import { CHECKED_IN } from "../vite.ui.config";
-import { given, root } from "./serve.js";
-import { inspect, newTab } from "./support/browser";
-import { Cluster, ZONE } from "./ui-cluster";
-import { assertFields } from "./ui-fields";
+import { root } from "./serve.js";
+import { inspect } from "./support/browser";
+import { ZONE } from "./ui-cluster";
+import { assertFields, OVERVIEW } from "./ui-fields";
+import { enter, shows, withNodes } from "./ui-page";
 
-const GZIP_BYTES_MAX = 18_200;
-
-const shows = (page: Page, selector: string, hasText: string | RegExp, timeout = 60_000) =>
-  page.locator(selector, { hasText }).first().waitFor({ timeout });
+const GZIP_BYTES_MAX = 60_000;
 
 const nextOverview = async (page: Page) =>
   (await (await page.waitForResponse("**/ui/overview")).json()) as Overview;
-
-async function enter(page: Page, token: string) {
-  await page.getByLabel("Token").fill(token.trim());
-  await page.keyboard.press("Enter");
-}
-
-function withNodes(
-  name: string,
-  use: (page: Page, cluster: Cluster, t: TestContext) => Promise<void>,
-) {
-  test(name, async (t) => {
-    const binary = given(t, "NORIKV_BIN");
-    if (binary === null) return;
-    const page = await newTab({ ignoreHTTPSErrors: true });
-    const cluster = await Cluster.create(binary);
-    const errors: string[] = [];
-    page.on("pageerror", (error) => errors.push(error.message));
-    page.on("console", (message) => {
-      // The browser logs each refused poll. A breach of the content security policy comes here too.
-      if (message.type() === "error" && !message.location().url.endsWith("/ui/overview"))
-        errors.push(message.text());
-    });
-    page.on("request", (request) => {
-      if (request.method() !== "GET") errors.push(`${request.method()} ${request.url()}`);
-    });
-    try {
-      await use(page, cluster, t);
-    } finally {
-      await page.close();
-      await cluster.close();
-    }
-    assert.deepEqual(errors, []);
-  });
-}
 
 test("the bundle in the server is current and small", async (t) => {
   const outDir = join(root, "test-output", "ui");
@@ -78,30 +42,30 @@ test("the bundle in the server is current and small", async (t) => {
 
 withNodes("a cluster that requires tokens", async (page, cluster, t) => {
   const token = await cluster.init(3, 8);
-  const create = async (name: string, ...args: string[]) => {
-    const file = join(cluster.folder, name);
-    await cluster.run("token", "create", name, "--out", file, ...args);
-    return readFile(file, "utf8");
-  };
+  page.on("request", (request) => assert.equal(request.method(), "GET"));
 
   await t.test("the files need TLS, but no token", async () => {
     assert.equal((await fetch(`http://${cluster.address(1)}/ui`)).status, 403);
     const response = await page.goto(`https://${cluster.address(1)}/ui/`);
-    assert.match(response?.headers()["content-security-policy"] ?? "", /^default-src 'self';/);
+    const policy = response?.headers()["content-security-policy"] ?? "";
+    assert.match(policy, /^default-src 'self';.*frame-src 'none';.*frame-ancestors 'none';/);
+    assert.doesNotMatch(policy, /unsafe/);
     await shows(page, "h1", "This cluster needs a token.");
   });
 
-  await t.test("only an admin's token opens the page, and it is stored nowhere", async () => {
-    const shop = await create("shop", "--scope", "write", "--prefix", "cart:");
+  await t.test("a token opens the health, and is stored nowhere", async () => {
     await enter(page, "norikv_…");
     await shows(page, "[role=alert]", "That is not a token");
     await enter(page, "norikv_short");
     await shows(page, "[role=alert]", "a token has 59 characters");
-    await enter(page, shop);
-    await shows(page, "[role=alert]", "has scope write, but this request needs admin");
+    await enter(page, `norikv_00000000_${"A".repeat(43)}`);
+    await shows(page, "[role=alert]", "The cluster does not know this token");
+    await inspect(page, "ui-locked");
     await enter(page, token);
     await shows(page, "h1", "All 8 groups serve");
     assert.deepEqual(await page.context().storageState(), { cookies: [], origins: [] });
+    assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+    assert.doesNotMatch(page.url(), /norikv_/);
     await page.reload();
     await enter(page, token);
   });
@@ -110,7 +74,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     await shows(page, "#nodes li", `zone ${ZONE}`);
     await shows(page, "#nodes li", "gossip: alive according to nodes 1 and 2");
     await shows(page, "#nodes li", /iB\s+free/);
-    assertFields(await nextOverview(page));
+    assertFields(await nextOverview(page), OVERVIEW);
   });
 
   await t.test("a group opens its ring, its logs and its lanes", async () => {
@@ -169,7 +133,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     assert.ok(finding?.remedy);
     await shows(page, "#findings li", `${finding.place}: ${finding.found}`);
     await shows(page, "#findings li", finding.remedy.replaceAll("`", ""));
-    assertFields(await nextOverview(page));
+    assertFields(await nextOverview(page), OVERVIEW);
   });
 
   await t.test("it says when its own node is gone, and goes on when that is back", async () => {

@@ -299,8 +299,11 @@ impl Run<'_> {
                 .add(EXTRA_TESTS, move || self.tests(Part::Extras, Some(&extras)))
                 .needs(&[CURL, KILL]);
         }
-        let is_page =
-            |file: &String| file.starts_with("web-demo/") || file.contains("/norikv-web/");
+        // `/ui` includes the TypeScript client.
+        let is_page = |file: &String| {
+            let folders = ["web-demo/", "/norikv-web/", "/clients/typescript/src/"];
+            folders.iter().any(|folder| file.contains(folder))
+        };
         if files.iter().any(is_page) {
             steps
                 .add("page in Chromium", || self.in_chromium())

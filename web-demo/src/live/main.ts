@@ -1,6 +1,9 @@
 import "../kit/theme.css";
 import "./style.css";
+import "./health/style.css";
+import "./traffic/style.css";
+import "./keys/style.css";
 
-import { Live } from "./view";
+import { App } from "./app";
 
-customElements.define("nori-live", Live);
+customElements.define("nori-live", App);

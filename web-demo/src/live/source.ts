@@ -1,16 +1,36 @@
 /** Asks the node that served the page. */
 
-import type { Overview } from "./overview";
-
-export type Answer =
-  | { kind: "overview"; overview: Overview }
-  | { kind: "locked" | "refused"; message: string }
-  | { kind: "silent" };
+export type Answer<T> = { kind: "data"; data: T; date: number } | Failure;
+export type Failure = { kind: "locked" | "refused"; message: string } | { kind: "silent" };
 
 /** Longer than the node waits for its members. */
 const TIMEOUT_MS = 6000;
 
-export async function ask(token: string): Promise<Answer> {
+/**
+ * Asks for `path` again and again, until the returned function is called. A request can make the
+ * node ask all members, so a hidden tab sends none, and `receive` gets `undefined`.
+ */
+export function poll<T>(
+  { path, token, pauseMs }: { path: string; token: string; pauseMs: number },
+  receive: (answer: Answer<T> | undefined) => void,
+) {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let isStopped = false;
+  const round = async () => {
+    const answer = document.hidden ? undefined : await ask<T>(path, token);
+    if (isStopped) return;
+    timer = setTimeout(() => void round(), pauseMs);
+    receive(answer);
+  };
+  // `receive` never runs before the caller has the function that stops it.
+  timer = setTimeout(() => void round());
+  return () => {
+    isStopped = true;
+    clearTimeout(timer);
+  };
+}
+
+async function ask<T>(path: string, token: string): Promise<Answer<T>> {
   // `fetch` throws for what cannot be in a header, which would look like a silent node.
   if (!/^(norikv_[!-~]{52})?$/.test(token)) {
     return {
@@ -19,11 +39,13 @@ export async function ask(token: string): Promise<Answer> {
     };
   }
   try {
-    const response = await fetch("ui/overview", {
+    const response = await fetch(path, {
       headers: token ? { authorization: `Bearer ${token}` } : {},
+      cache: "no-store",
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
-    if (response.ok) return { kind: "overview", overview: (await response.json()) as Overview };
+    const date = Date.parse(response.headers.get("date") ?? "");
+    if (response.ok) return { kind: "data", data: (await response.json()) as T, date };
     const { message = `status ${response.status}` } = (await response.json()) as {
       message?: string;
     };

@@ -16,7 +16,7 @@ export function unlock(refusal: string, use: (token: string) => void) {
     ${caption(
       "This cluster needs a token.",
       prose(
-        "use one with the scope monitor or admin, such as the file `token` that `norikv init` wrote. The page only reads, and forgets the token when you leave or reload it",
+        "the page shows what the token allows; the file `token` that `norikv init` wrote allows everything. The page forgets the token when you leave or reload it",
       ),
     )}
     <form class="row" @submit=${submit}>

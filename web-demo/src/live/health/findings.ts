@@ -2,9 +2,9 @@
 
 import { html } from "lit";
 
-import { capital, count } from "../kit/format";
+import { capital, count } from "../../kit/format";
+import { prose } from "../words";
 import type { Finding } from "./overview";
-import { prose } from "./words";
 
 /** More passed checks would push the nodes out of sight. */
 const OPEN_MAX = 8;

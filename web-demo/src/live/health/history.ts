@@ -1,6 +1,6 @@
 /** What the answers of the last two minutes said. A node keeps no past for the page. */
 
-import type { Shape } from "../kit/shapes";
+import type { Shape } from "../../kit/shapes";
 import { replicaOn, type Group, type Overview } from "./overview";
 
 export const WINDOW_MS = 120_000;

@@ -2,8 +2,8 @@
 
 import { html, nothing, svg } from "lit";
 
-import { capital, number } from "../kit/format";
-import { hue } from "../kit/shapes";
+import { capital, number } from "../../kit/format";
+import { hue } from "../../kit/shapes";
 import { WINDOW_MS, type Past, type Span } from "./history";
 import type { Group } from "./overview";
 import { nameOf } from "./words";

@@ -2,8 +2,8 @@
 
 import { html, nothing, svg } from "lit";
 
-import { capital, count, number } from "../kit/format";
-import { replica } from "../kit/shapes";
+import { capital, count, number } from "../../kit/format";
+import { replica } from "../../kit/shapes";
 import { serves, type Group, type Replica } from "./overview";
 import { CONDITIONS, hueOf, nameOf } from "./words";
 

@@ -3,8 +3,8 @@
 import { html, nothing, svg } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 
-import { capital, count } from "../kit/format";
-import { cross, replica } from "../kit/shapes";
+import { capital, count } from "../../kit/format";
+import { cross, replica } from "../../kit/shapes";
 import {
   isAway,
   isMoving,

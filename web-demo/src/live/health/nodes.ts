@@ -2,9 +2,10 @@
 
 import { html } from "lit";
 
-import { count, named, number } from "../kit/format";
+import { count, named, number } from "../../kit/format";
+import { bytes } from "../words";
 import { isAway, replicaOn, type Group, type Member, type Overview } from "./overview";
-import { bytes, STATES } from "./words";
+import { STATES } from "./words";
 
 export function nodes(overview: Overview) {
   const groups = overview.groups.filter(({ id }) => id !== "map");

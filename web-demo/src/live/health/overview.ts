@@ -1,6 +1,6 @@
 /** The answer of `/ui/overview`, as the server's `health/overview.rs` describes it. A test compares the two. */
 
-import type { Shape } from "../kit/shapes";
+import type { Shape } from "../../kit/shapes";
 
 export type Condition = "serves" | "degraded" | "no_leader" | "unknown" | "no_majority";
 

@@ -2,8 +2,8 @@
 
 import { html, nothing, svg } from "lit";
 
-import { capital } from "../kit/format";
-import { cross, replica } from "../kit/shapes";
+import { capital } from "../../kit/format";
+import { cross, replica } from "../../kit/shapes";
 import type { Group, Replica } from "./overview";
 import { hueOf, nameOf, ROLES } from "./words";
 

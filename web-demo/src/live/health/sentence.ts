@@ -2,15 +2,12 @@
 
 import { html } from "lit";
 
-import { capital, count, named } from "../kit/format";
-import { caption } from "../kit/parts";
+import { capital, count, named } from "../../kit/format";
+import { caption } from "../../kit/parts";
+import { age, harm, prose } from "../words";
 import { problemsOf } from "./findings";
 import type { History } from "./history";
 import { isMoving, type Outage, type Overview } from "./overview";
-import type { Answer } from "./source";
-import { age, prose } from "./words";
-
-const harm = (text: string) => html`<span class="harm">${capital(text)}</span>`;
 
 const OUTAGES: Record<Outage["condition"], [verdict: string, why: string]> = {
   no_majority: ["cannot serve", "Without a majority, nothing there can be read or written."],
@@ -61,20 +58,5 @@ export function sentence(
   return caption(
     groups.some(isMoving) ? `${allServe} while replicas move.` : `${allServe}.`,
     html`Every node answers. ${moves && prose(moves.found)}`,
-  );
-}
-
-/** The page's own node gives no overview. `last` is the one that is still shown. */
-export function cutOff(answer: Answer, last?: Overview) {
-  const who = harm(last ? `node ${last.node}` : "this node");
-  if (answer.kind === "refused")
-    return caption(html`${who} cannot show the cluster.`, prose(answer.message));
-  const others = (last?.nodes ?? []).flatMap(({ id, state, address }) =>
-    id !== last?.node && state !== "silent" && address ? [`${address}/ui`] : [],
-  );
-  return caption(
-    html`${who}, which serves this page, does not answer.`,
-    html`${last && "Below is what it last saw."} The page keeps asking.
-    ${others.length ? `The cluster may still serve: try ${others.slice(0, 2).join(" or ")}.` : ""}`,
   );
 }

@@ -1,9 +1,10 @@
-/** The live page: polls its node, and lays the parts out. It lives as long as its document. */
+/** The cluster's health: polls the node, and lays the parts out. */
 
-import { html, LitElement } from "lit";
+import { html } from "lit";
+import { ref } from "lit/directives/ref.js";
 
-import { caption } from "../kit/parts";
-import { logo } from "../kit/shapes";
+import { poll, type Answer, type Failure } from "../source";
+import { cutOff, seenBy, waiting, type Session, type View } from "../view";
 import { findings } from "./findings";
 import { History } from "./history";
 import { lanes } from "./lanes";
@@ -12,117 +13,74 @@ import { byTrouble, columnsIn, matrix } from "./matrix";
 import { nodes } from "./nodes";
 import type { Group, Overview } from "./overview";
 import { ring } from "./ring";
-import { cutOff, sentence } from "./sentence";
-import { ask, type Answer } from "./source";
-import { unlock } from "./unlock";
-import { age } from "./words";
+import { sentence } from "./sentence";
 
 const PAUSE_MS = 1000;
 
-export class Live extends LitElement {
-  #token = "";
-  #answer: Answer | undefined;
+export class Health implements View {
+  #stop: (() => void) | undefined;
+  #failure: Failure | undefined;
   #last: { overview: Overview; at: number } | undefined;
   #history = new History();
   /** The group that is open while the address names none. */
   #first: string | undefined;
   #page: number | undefined;
   #columns = 8;
-  #unlocked: (() => void) | undefined;
+  readonly #resizes = new ResizeObserver(([stage]) => {
+    if (!stage?.contentRect.width) return;
+    this.#columns = columnsIn(stage.contentRect.width);
+    this.session.update();
+  });
 
-  protected override createRenderRoot() {
-    return this;
+  constructor(private readonly session: Session) {}
+
+  open() {
+    this.#page = undefined;
+    const source = { path: "ui/overview", token: this.session.token, pauseMs: PAUSE_MS };
+    this.#stop ??= poll<Overview>(source, (answer) => this.#receive(answer));
   }
 
-  protected override firstUpdated() {
-    const update = () => this.requestUpdate();
-    addEventListener("resize", update);
-    addEventListener("hashchange", () => {
-      this.#page = undefined;
-      update();
-    });
-    // The age in the header grows while a request hangs.
-    setInterval(update, PAUSE_MS);
-    void this.#poll();
+  close() {
+    this.#stop?.();
+    this.#stop = undefined;
+    // On the visitor's return it would pass for the present.
+    this.#last = this.#failure = undefined;
   }
 
-  protected override updated() {
-    const width = this.querySelector(".matrix")?.clientWidth;
-    if (width && columnsIn(width) !== this.#columns) {
-      this.#columns = columnsIn(width);
-      this.requestUpdate();
-    }
-  }
-
-  async #poll() {
-    for (;;) {
-      const token = this.#token;
-      // Each request makes the node ask all members, so a hidden tab sends none.
-      if (document.hidden) this.#history.interrupt();
-      else this.#receive(await ask(token));
-      if (token !== this.#token) continue;
-      await new Promise<void>((resolve) => {
-        if (this.#answer?.kind === "locked") this.#unlocked = resolve;
-        else setTimeout(resolve, PAUSE_MS);
-      });
-    }
-  }
-
-  #receive(answer: Answer) {
-    this.#answer = answer;
-    if (answer.kind === "overview") {
-      const { overview } = answer;
+  #receive(answer: Answer<Overview> | undefined) {
+    if (answer?.kind === "locked") this.session.lock(answer.message);
+    else if (answer?.kind === "data") {
+      const overview = answer.data;
       if (overview.cluster !== this.#last?.overview.cluster) this.#history = new History();
       this.#last = { overview, at: performance.now() };
       this.#history.add(overview, this.#last.at);
       this.#first ??= byTrouble(overview.groups)[0]?.id;
+      this.#failure = undefined;
     } else {
       this.#history.interrupt();
-      if (answer.kind === "locked") this.#last = undefined;
+      this.#failure = answer ?? this.#failure;
     }
-    this.requestUpdate();
+    this.session.update();
   }
 
-  protected override render() {
-    const last = this.#last;
-    const ago = performance.now() - (last?.at ?? 0);
-    return html`<header>
-        ${logo}
-        ${
-          last &&
-          html`<span class="wide muted">Cluster <code>${last.overview.cluster}</code></span>
-            <span class="state muted"
-              >as node ${last.overview.node}
-              ${ago < 3 * PAUSE_MS ? "sees it now" : `saw it ${age(ago)} ago`}</span
-            >`
-        }
-      </header>
-      ${this.#body()}`;
+  status() {
+    if (!this.#last) return undefined;
+    const { overview, at } = this.#last;
+    return html`<span class="wide">Cluster <code>${overview.cluster}</code>, </span
+      >${seenBy(overview.node, at, 3 * PAUSE_MS)}`;
   }
 
-  #body() {
-    const answer = this.#answer;
-    if (answer?.kind === "locked") {
-      return unlock(this.#token && answer.message, (token) => {
-        this.#token = token;
-        this.#answer = { kind: "locked", message: "" };
-        this.#unlocked?.();
-      });
-    }
-    if (!answer || !this.#last) {
-      return html`<main class="alone">
-        ${answer ? cutOff(answer) : caption("Asking the nodes…", "")}
-      </main>`;
-    }
+  render() {
+    if (!this.#last) return waiting(this.#failure);
     const { overview, at } = this.#last;
     const wanted = new URLSearchParams(location.hash.slice(1)).get("group") ?? this.#first;
     const found = overview.groups.find(({ id }) => id === wanted);
     const group = found ?? overview.groups[0];
-    const isFresh = answer.kind === "overview";
-    return html`<div class="view ${isFresh ? "" : "stale"}">
+    const failure = this.#failure;
+    return html`<div class="view health ${failure ? "stale" : ""}">
       <main>
-        ${isFresh ? sentence(overview, this.#history, at) : cutOff(answer, overview)}
-        <div class="stage">
+        ${failure ? cutOff(failure, overview.node, otherPages(overview)) : sentence(overview, this.#history, at)}
+        <div class="stage" ${ref(this.#measure)}>
           ${found ? "" : html`<p role="alert">This cluster has no group “${wanted?.slice(0, 20)}”.</p>`}
           ${group && this.#stage(overview, group)}
         </div>
@@ -132,11 +90,16 @@ export class Live extends LitElement {
     </div>`;
   }
 
+  readonly #measure = (stage: Element | undefined) => {
+    this.#resizes.disconnect();
+    if (stage) this.#resizes.observe(stage);
+  };
+
   #stage(overview: Overview, selected: Group) {
     const select = (id: string) => location.replace(`#group=${id}`);
     const turn = (page: number) => {
       this.#page = page;
-      this.requestUpdate();
+      this.session.update();
     };
     // Without a choice of the visitor, the groups in trouble show.
     const page = this.#page ?? (location.hash === `#group=${selected.id}` ? undefined : 0);
@@ -144,3 +107,8 @@ export class Live extends LitElement {
       <div class="group">${ring(selected)} ${logs(selected)}</div>`;
   }
 }
+
+const otherPages = ({ node, nodes }: Overview) =>
+  nodes.flatMap(({ id, state, address }) =>
+    id !== node && state !== "silent" && address ? [`${address}/ui`] : [],
+  );

@@ -1,0 +1,134 @@
+/**
+ * The page's frame: it asks for a token, and shows the view that the address names.
+ *
+ * **Invariant: the token is only in memory.** It reaches neither storage nor the address.
+ */
+
+import { html, LitElement } from "lit";
+
+import { caption } from "../kit/parts";
+import { logo } from "../kit/shapes";
+import { Health } from "./health/view";
+import { Keys } from "./keys/view";
+import { poll, type Failure } from "./source";
+import { Traffic } from "./traffic/view";
+import { unlock } from "./unlock";
+import { waiting, type Identity, type Session, type View } from "./view";
+import { prose } from "./words";
+
+const TITLES = { health: "Health", traffic: "Traffic", keys: "Keys" };
+type Name = keyof typeof TITLES;
+
+const PAUSE_MS = 1000;
+
+export class App extends LitElement {
+  /** Why there is no session. */
+  #failure: Failure | undefined;
+  #session: Session | undefined;
+  /** The views that the token allows. They keep their state while another one shows. */
+  #views: Partial<Record<Name, View>> = {};
+  #shown: View | undefined;
+
+  protected override createRenderRoot() {
+    return this;
+  }
+
+  protected override firstUpdated() {
+    addEventListener("hashchange", () => this.#route());
+    addEventListener("resize", () => this.requestUpdate());
+    // Ages grow while a request hangs.
+    setInterval(() => this.requestUpdate(), PAUSE_MS);
+    this.#signIn("");
+  }
+
+  #signIn(token: string) {
+    this.#failure = undefined;
+    const stop = poll<Identity>({ path: "meta/token", token, pauseMs: PAUSE_MS }, (answer) => {
+      if (answer?.kind === "data") {
+        stop();
+        this.#begin(token, answer.data, answer.date - Date.now());
+      } else if (answer?.kind === "locked") {
+        stop();
+        this.#lock(token && answer.message);
+      } else {
+        this.#failure = answer;
+        this.requestUpdate();
+      }
+    });
+    this.requestUpdate();
+  }
+
+  #begin(token: string, identity: Identity, skewMs: number) {
+    const session = {
+      token,
+      identity,
+      // The node's date is exact to a second.
+      skewMs: Math.abs(skewMs) > 2000 ? skewMs : 0,
+      update: () => this.requestUpdate(),
+      lock: (message: string) => this.#lock(token && message),
+    };
+    const seesHealth = identity.scope === "admin" || identity.scope === "monitor";
+    this.#session = session;
+    this.#views = {
+      ...(seesHealth && { health: new Health(session), traffic: new Traffic(session) }),
+      ...(identity.scope !== "monitor" && { keys: new Keys(session) }),
+    };
+    if (!seesHealth && location.hash === "") location.replace("#keys");
+    this.#route();
+  }
+
+  #lock(message: string) {
+    this.#failure = { kind: "locked", message };
+    this.#session = undefined;
+    this.#views = {};
+    this.#route();
+  }
+
+  #route() {
+    const view = this.#views[wanted()];
+    if (view !== this.#shown) this.#shown?.close();
+    this.#shown = view;
+    view?.open();
+    this.requestUpdate();
+  }
+
+  protected override render() {
+    const identity = this.#session?.identity;
+    const link = ([name, title]: [string, string]) =>
+      html`<a href="#${name}" aria-current=${name === wanted() ? "page" : "false"}>${title}</a>`;
+    return html`<header>
+        ${logo}
+        ${identity && html`<nav aria-label="Views">${Object.entries(TITLES).map(link)}</nav>`}
+        <span class="state muted">${this.#shown?.status?.()}</span>
+        ${
+          this.#session?.token &&
+          html`<button @click=${() => this.#lock("")}>Forget the token</button>`
+        }
+      </header>
+      ${this.#body()}`;
+  }
+
+  #body() {
+    if (this.#session) return this.#shown?.render() ?? forbidden(this.#session.identity);
+    return this.#failure?.kind === "locked"
+      ? unlock(this.#failure.message, (token) => this.#signIn(token))
+      : waiting(this.#failure);
+  }
+}
+
+/** The view that the address names. `#group=5` belongs to the health. */
+function wanted(): Name {
+  const [name] = location.hash.slice(1).split("?");
+  return name === "traffic" || name === "keys" ? name : "health";
+}
+
+function forbidden({ name, scope }: Identity) {
+  const [what, needed] = wanted() === "keys" ? ["keys", "read"] : [`the ${wanted()}`, "monitor"];
+  return html`<main class="alone">
+    ${caption(
+      `This token may not see ${what}.`,
+      html`The token <bdi>${name}</bdi> has the scope ${scope}.
+        ${prose(`\`norikv token create NAME --scope ${needed}\` makes one that may`)}`,
+    )}
+  </main>`;
+}

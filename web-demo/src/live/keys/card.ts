@@ -1,0 +1,127 @@
+/** The card of an open key: its facts, its value, and the editor. */
+
+import { html } from "lit";
+import { keyed } from "lit/directives/keyed.js";
+import { ref } from "lit/directives/ref.js";
+
+import { number } from "../../kit/format";
+import { age, bytes } from "../words";
+import type { Entry } from "./client";
+import type { Content } from "./content";
+import { name } from "./name";
+import type { OpenKey } from "./open-key";
+
+const TITLES = { text: "Text", json: "JSON", hex: "Hex" };
+
+/** Lit calls this before the element is in the document. */
+export const focus = (element: Element | undefined) =>
+  queueMicrotask(() => (element as HTMLElement | undefined)?.focus());
+
+export function card(open: OpenKey, mayWrite: boolean, now: number) {
+  const { found, edit, notice, readError } = open;
+  const showsValue = !edit || edit.hasConflict;
+  return keyed(
+    open,
+    html`<section class="card" id="value">
+      <h2>${name(open.key)}</h2>
+      <p role="status" class=${notice?.isHarm ? "harm" : "good"}>${notice?.text}</p>
+      ${readError && html`<p class="harm" role="alert">${readError}</p>`}
+      ${edit && editor(open, edit)}
+      ${edit?.hasConflict ? html`<h3>What the key holds now</h3>` : ""}
+      ${found === undefined && !readError ? html`<p>Reading…</p>` : ""}
+      ${found === null && showsValue ? html`<p id="absent">There is no such key.</p>` : ""}
+      ${found && showsValue ? [facts(found.entry, now), value(open, found.content)] : ""}
+      ${mayWrite && found && !edit ? actions(open) : ""}
+      ${edit?.hasConflict ? replace(open, found?.entry ?? null) : ""}
+    </section>`,
+  );
+}
+
+function facts({ version, value: { length }, expiresAtMs }: Entry, now: number) {
+  const expiry = (at: number) => (at > now ? `expires in ${age(at - now)}` : "has expired");
+  return html`<p id="facts">
+    Version <b>${version}</b> · ${bytes(length)} ·
+    ${expiresAtMs === undefined ? "does not expire" : expiry(expiresAtMs)}
+  </p>`;
+}
+
+function value(open: OpenKey, content: Content) {
+  const { format, part } = open;
+  const parts = content.parts(format);
+  const jump = (event: Event) =>
+    open.show(format, Math.floor((event.target as HTMLInputElement).valueAsNumber || 1) - 1);
+  return html`<div class="row">
+      ${content.formats.map(
+        (own) =>
+          html`<button aria-pressed=${own === format} @click=${() => open.show(own, 0)}>
+            ${TITLES[own]}
+          </button>`,
+      )}
+      ${content.formats.length === 1 ? html`<span class="small muted">The value is not UTF-8.</span>` : ""}
+      ${
+        parts > 1
+          ? html`<label class="pager"
+              >Part
+              <input type="number" min="1" max=${parts} .value=${`${part + 1}`} @change=${jump} />
+              of ${number(parts)}</label
+            >`
+          : ""
+      }
+    </div>
+    <pre class=${format} role="group" aria-label="Value" tabindex="0">${open.shown}</pre>`;
+}
+
+function actions(open: OpenKey) {
+  const { doomed, isWriting } = open;
+  if (!doomed) {
+    return html`<div class="row">
+      <button @click=${() => open.beginEdit()}>Edit</button>
+      <button @click=${() => open.askToDelete()}>Delete…</button>
+    </div>`;
+  }
+  return html`<div class="row" role="alertdialog" aria-labelledby="question">
+    <span id="question">Delete this key at version ${doomed.version}? That cannot be undone.</span>
+    <button ?disabled=${isWriting} @click=${() => open.cancel()} ${ref(focus)}>Keep it</button>
+    <button class="harm" ?disabled=${isWriting} @click=${() => void open.delete()}>
+      Delete it
+    </button>
+  </div>`;
+}
+
+function editor(open: OpenKey, { base, draft, hasConflict }: NonNullable<OpenKey["edit"]>) {
+  const others = draft.head.length + draft.tail.length;
+  const notes = [
+    `You edit version ${base.version} as ${draft.format}.`,
+    others > 0 && `The ${bytes(others)} of the other parts stay as they are.`,
+    draft.hasReturns && "␍ stands for a carriage return.",
+    base.expiresAtMs !== undefined && "The expiry stays.",
+  ];
+  return html`<p class="small">${notes.filter(Boolean).join(" ")}</p>
+    <textarea
+      aria-label="New value"
+      spellcheck="false"
+      autocomplete="off"
+      ?readonly=${open.isWriting}
+      .value=${draft.text}
+      @input=${(event: Event) => (draft.text = (event.target as HTMLTextAreaElement).value)}
+      ${ref(focus)}
+    ></textarea>
+    <div class="row">
+      <button
+        class="main"
+        ?disabled=${open.isWriting || hasConflict}
+        @click=${() => void open.save(base)}
+      >
+        Save
+      </button>
+      <button ?disabled=${open.isWriting} @click=${() => open.cancel()}>Discard the edit</button>
+    </div>`;
+}
+
+/** The way out of a conflict. It is a compare-and-set too, on what now shows. */
+const replace = (open: OpenKey, seen: Entry | null) =>
+  html`<div class="row">
+    <button ?disabled=${open.isWriting} @click=${() => void open.save(seen)}>
+      ${seen ? `Replace version ${seen.version} with my value` : "Create it again, without expiry"}
+    </button>
+  </div>`;

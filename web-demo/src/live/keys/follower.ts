@@ -1,0 +1,85 @@
+/** Follows the changes under a prefix. It keeps the names of the last few, and no value. */
+
+import { html } from "lit";
+
+import { bytes } from "../words";
+import { whyNot, type Bytes, type Client, type Watch } from "./client";
+import { name } from "./name";
+import { addressOf, type Place } from "./place";
+
+const CHANGES_MAX = 50;
+/** A watch carries every value. The page stops it above this load, which no visitor could read. */
+const WINDOW = { ms: 5000, changes: 10_000, bytes: 32 << 20 };
+
+export class Follower {
+  /** Why it no longer follows. */
+  error = "";
+  #changes: { key: Bytes; what: string }[] = [];
+  #watch: Watch | undefined;
+  #isClosed = false;
+
+  /** `changed` gets each key that changes. Without a key, any may have. */
+  constructor(
+    client: Client,
+    prefix: Bytes,
+    private readonly changed: (key?: Bytes) => void,
+  ) {
+    this.#follow(client, prefix).catch((error: unknown) => {
+      this.error = whyNot(error);
+      if (!this.#isClosed) changed();
+    });
+  }
+
+  close() {
+    this.#isClosed = true;
+    this.#watch?.close();
+  }
+
+  async #follow(client: Client, prefix: Bytes) {
+    const watch = (this.#watch = await client.watch(prefix, { expiries: true }));
+    if (this.#isClosed) watch.close();
+    // What shows was read before the watch began.
+    else this.changed();
+    let load = { since: 0, changes: 0, bytes: 0 };
+    for await (const event of watch) {
+      const now = performance.now();
+      if (now - load.since > WINDOW.ms) load = { since: now, changes: 0, bytes: 0 };
+      load.bytes += event.value?.length ?? 0;
+      if (++load.changes > WINDOW.changes || load.bytes > WINDOW.bytes)
+        throw new Error("too much changes here; open a longer prefix");
+      const what =
+        event.type === "put"
+          ? `put, ${bytes(event.value.length)}`
+          : event.expired
+            ? "expired"
+            : "deleted";
+      this.#changes.unshift({ key: event.key, what: `${what} · ${event.version}` });
+      this.#changes.length = Math.min(this.#changes.length, CHANGES_MAX);
+      this.changed(event.key);
+    }
+  }
+
+  render(place: Place) {
+    const state = this.#watch ? "Following. Nothing has changed yet." : "Starting to follow…";
+    return html`<section class="card" id="changes">
+      <h2>Changes <small>the latest first</small></h2>
+      ${
+        this.error
+          ? html`<p class="harm" role="alert">The page no longer follows. ${this.error}</p>`
+          : this.#changes.length === 0
+            ? html`<p>${state}</p>`
+            : ""
+      }
+      <ul class="rows">
+        ${this.#changes.map(
+          ({ key, what }) =>
+            html`<li>
+              <a href=${addressOf({ ...place, key })}
+                >${name(key)} <span class="small muted">${what}</span></a
+              >
+            </li>`,
+        )}
+      </ul>
+    </section>`;
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * A key that the visitor reads, edits or deletes.
+ *
+ * **Invariant: every write names the version that the visitor has seen.**
+ */
+
+import { isConflict, whyNot, whyNotWritten } from "./client";
+import type { Bytes, Client, Entry } from "./client";
+import { Content, valueOf, type Draft, type Format } from "./content";
+
+export class OpenKey {
+  /** `null` if the key is absent, and `undefined` until the node has said. */
+  found: { entry: Entry; content: Content } | null | undefined;
+  format: Format = "text";
+  part = 0;
+  /** The part that shows. */
+  shown = "";
+  /** `base` is the entry that the draft was made from. */
+  edit: { base: Entry; draft: Draft; hasConflict: boolean } | undefined;
+  /** The entry whose deletion the visitor has yet to confirm. */
+  doomed: Entry | undefined;
+  notice: { text: string; isHarm: boolean } | undefined;
+  readError = "";
+  isWriting = false;
+  #loads = 0;
+
+  constructor(
+    private readonly client: Client,
+    readonly key: Bytes,
+    private readonly on: { update: () => void; written: () => void },
+  ) {}
+
+  /** Reads the key again, unless the visitor is deciding about what shows. */
+  async refresh() {
+    if (!this.edit && !this.doomed) await this.#load();
+  }
+
+  show(format: Format, part: number) {
+    const content = this.found?.content;
+    if (content) {
+      this.format = content.formats.includes(format) ? format : (content.formats[0] ?? "hex");
+      this.part = Math.max(0, Math.min(part, content.parts(this.format) - 1));
+      this.shown = content.show(this.format, this.part);
+    }
+    this.on.update();
+  }
+
+  beginEdit() {
+    if (!this.found) return;
+    // The indented form is not what the key holds.
+    if (this.format === "json") this.show("text", 0);
+    const draft = this.found.content.draft(this.format === "hex" ? "hex" : "text", this.part);
+    this.edit = draft && { base: this.found.entry, draft, hasConflict: false };
+    this.#tell(
+      draft ? "" : "This text has carriage returns, and also the sign ␍. Edit it as hex.",
+      true,
+    );
+  }
+
+  askToDelete() {
+    this.doomed = this.found?.entry;
+    this.#tell("");
+  }
+
+  cancel() {
+    this.edit = this.doomed = undefined;
+    this.#tell("");
+    void this.#load();
+  }
+
+  /** Writes the draft over `seen` and keeps its expiry. With `null`, the key must be absent. */
+  async save(seen: Entry | null) {
+    const { edit } = this;
+    if (!edit) return;
+    const options = seen
+      ? { ifVersion: seen.version, expiresAtMs: seen.expiresAtMs }
+      : { ifAbsent: true };
+    const conflicts = await this.#write(async () => {
+      const version = await this.client.put(this.key, valueOf(edit.draft), options);
+      this.edit = undefined;
+      return `Saved as version ${version}.`;
+    }, "The key has changed since you read it. Nothing was overwritten.");
+    if (conflicts) edit.hasConflict = true;
+    this.on.update();
+  }
+
+  async delete() {
+    const { doomed } = this;
+    if (!doomed) return;
+    await this.#write(async () => {
+      await this.client.delete(this.key, { ifVersion: doomed.version });
+      return `Deleted version ${doomed.version}.`;
+    }, `The key no longer has version ${doomed.version}. Nothing was deleted.`);
+    this.doomed = undefined;
+    this.on.update();
+  }
+
+  /** Returns whether the key had changed. What it holds now then shows. */
+  async #write(write: () => Promise<string>, conflict: string) {
+    if (this.isWriting) return false;
+    this.isWriting = true;
+    this.#tell("");
+    try {
+      this.#tell(await write());
+      this.on.written();
+      await this.#load();
+      return false;
+    } catch (error) {
+      this.#tell(isConflict(error) ? conflict : whyNotWritten(error), true);
+      return isConflict(error) && (await this.#load());
+    } finally {
+      this.isWriting = false;
+    }
+  }
+
+  /** Returns whether it has read the key. */
+  async #load() {
+    const load = ++this.#loads;
+    try {
+      const entry = await this.client.getEntry(this.key);
+      if (load !== this.#loads) return false;
+      const isFirst = !this.found;
+      if (!entry) this.found = null;
+      else if (entry.version !== this.found?.entry.version)
+        this.found = { entry, content: new Content(entry.value) };
+      this.readError = "";
+      this.show(isFirst ? "json" : this.format, this.part);
+      return true;
+    } catch (error) {
+      if (load !== this.#loads) return false;
+      this.readError = `The key cannot be read now. ${whyNot(error)}`;
+      this.on.update();
+      return false;
+    }
+  }
+
+  #tell(text: string, isHarm = false) {
+    this.notice = text ? { text, isHarm } : undefined;
+    this.on.update();
+  }
+}

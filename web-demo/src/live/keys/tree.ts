@@ -1,0 +1,126 @@
+/** The way to a folder, and its rows. */
+
+import { html } from "lit";
+import { keyed } from "lit/directives/keyed.js";
+
+import { number } from "../../kit/format";
+import { age } from "../words";
+import { encode, equal, toPercent } from "./bytes";
+import { concat, type Bytes, type ScanEntry } from "./client";
+import { PAGE_ROWS, type Listing } from "./listing";
+import { name } from "./name";
+import { addressOf, DELIMITERS, split, type Place } from "./place";
+
+/** The token's prefixes, in place of a folder that it may not list. */
+export const rootList = (place: Place, roots: Bytes[]) =>
+  html`<section class="card" id="tree">
+    <h2>The token's prefixes</h2>
+    <ul class="rows">
+      ${roots.map((key) => row({ key, folder: true }, place, 0, 0))}
+    </ul>
+  </section>`;
+
+export function tree(place: Place, root: Bytes, listing: Listing, now: number) {
+  const { ends, rest } = split(place, root);
+  const folder = place.prefix.slice(0, ends.at(-1));
+  const go = (change: Partial<Place>) => (location.hash = addressOf({ ...place, ...change }));
+  const find = (event: SubmitEvent) => {
+    event.preventDefault();
+    const text = (event.target as HTMLFormElement).querySelector("input")?.value ?? "";
+    const prefix = concat([folder, encode(text)]);
+    if (equal(prefix, place.prefix)) void listing.load();
+    else go({ prefix });
+  };
+  const crumb = (end: number, nth: number) =>
+    end === 0
+      ? ""
+      : html`<a href=${addressOf({ ...place, prefix: place.prefix.slice(0, end) })}
+          >${name(place.prefix.subarray(ends[nth - 1] ?? 0, end))}</a
+        >`;
+  return html`<section class="card" id="tree">
+    <div class="crumbs">
+      <a href=${addressOf({ ...place, prefix: encode("") })}
+        >${root.length ? "Prefixes" : "All keys"}</a
+      >
+      ${ends.map(crumb)}
+    </div>
+    <form class="row" @submit=${find}>
+      ${keyed(
+        toPercent(place.prefix),
+        html`<input
+          aria-label="Rows that begin with"
+          placeholder="begins with…"
+          spellcheck="false"
+          .value=${rest}
+        />`,
+      )}
+      <button>List</button>
+      <select
+        aria-label="Folders end with"
+        @change=${(event: Event) => go({ delimiter: (event.target as HTMLSelectElement).value })}
+      >
+        ${DELIMITERS.map(
+          (own) =>
+            html`<option value=${own} .selected=${own === place.delimiter}>
+              ${own ? `by ${own}` : "flat"}
+            </option>`,
+        )}
+      </select>
+    </form>
+    ${keyed(
+      `${toPercent(place.prefix)} ${listing.starts.length}`,
+      html`<ul class="rows">
+        ${listing.rows?.map((entry) => row(entry, place, folder.length, now))}
+      </ul>`,
+    )}
+    ${pager(listing)}
+  </section>`;
+}
+
+type Row = Pick<ScanEntry, "key" | "folder" | "expiresAtMs">;
+
+function row({ key, folder, expiresAtMs }: Row, place: Place, hidden: number, now: number) {
+  const target = folder ? { ...place, prefix: key } : { ...place, key };
+  const isOpen = !folder && place.key !== undefined && equal(key, place.key);
+  const left = expiresAtMs === undefined ? undefined : expiresAtMs - now;
+  const note = left === undefined ? "" : left > 0 ? `${age(left)} left` : "expired";
+  return html`<li>
+    <a href=${addressOf(target)} class=${folder ? "folder" : "key"} aria-current=${isOpen}>
+      ${name(key.length > hidden ? key.subarray(hidden) : key)}
+      <span class="small muted">${folder ? "folder ›" : note}</span>
+    </a>
+  </li>`;
+}
+
+function pager(listing: Listing) {
+  const { rows, error, starts, next } = listing;
+  const first = starts.length * PAGE_ROWS;
+  const range = rows?.length
+    ? `Rows ${number(first + 1)} to ${number(first + rows.length)}`
+    : `No ${first ? "further " : ""}key begins so.`;
+  return html`<div class="split">
+    ${
+      error
+        ? html`<p class="harm" role="alert">${error}</p>`
+        : html`<p id="range">${rows ? range : "Listing…"}</p>`
+    }
+    <div class="pager">
+      <button
+        class="icon"
+        aria-label="Previous page"
+        ?disabled=${first === 0}
+        @click=${() => listing.turn(-1)}
+      >
+        ‹
+      </button>
+      <button
+        class="icon"
+        aria-label="Next page"
+        ?disabled=${!next}
+        @click=${() => listing.turn(1)}
+      >
+        ›
+      </button>
+    </div>
+  </div>`;
+}

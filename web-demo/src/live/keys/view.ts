@@ -1,0 +1,162 @@
+/** The keys that the visitor's token allows: a tree, the open key, and the changes. */
+
+import { html } from "lit";
+
+import { count } from "../../kit/format";
+import { caption } from "../../kit/parts";
+import type { Session, View } from "../view";
+import { equal, fromPercent, toPercent } from "./bytes";
+import { card } from "./card";
+import { Client, type Bytes } from "./client";
+import { Follower } from "./follower";
+import { Listing } from "./listing";
+import { NewKey } from "./new-key";
+import { OpenKey } from "./open-key";
+import { addressOf, here, rootOf, split, type Place } from "./place";
+import { rootList, tree } from "./tree";
+
+/** The least time between two readings of what has changed. */
+const REFRESH_MS = 500;
+
+export class Keys implements View {
+  readonly #client: Client;
+  readonly #roots: Bytes[];
+  #place: Place;
+  #listing: Listing | undefined;
+  #open: OpenKey | undefined;
+  /** The keys with an unsaved edit. It waits while the visitor looks at others. */
+  readonly #edited = new Map<string, OpenKey>();
+  #newKey: NewKey | undefined;
+  #showsNewKey = false;
+  #follows = false;
+  #follower: Follower | undefined;
+  #stale = { listing: false, key: false };
+  #isRefreshing = false;
+
+  constructor(private readonly session: Session) {
+    this.#client = new Client(session.token);
+    this.#roots = session.identity.prefixes.map(fromPercent);
+    this.#place = here(this.#roots);
+  }
+
+  open() {
+    const { prefix, delimiter, key } = (this.#place = here(this.#roots));
+    const listing = this.#listing;
+    if (!listing || !equal(listing.prefix, prefix) || listing.delimiter !== delimiter) {
+      this.#listing =
+        rootOf(prefix, this.#roots) &&
+        new Listing(this.#client, prefix, delimiter, this.session.update);
+      void this.#listing?.load();
+      this.#follow(this.#follows);
+    }
+    if (!key || !this.#open || !equal(key, this.#open.key)) this.#openKey(key);
+  }
+
+  close() {
+    this.#listing = undefined;
+    this.#follow(this.#follows);
+    this.#openKey(undefined);
+  }
+
+  #openKey(key: Bytes | undefined) {
+    if (this.#open?.edit) this.#edited.set(toPercent(this.#open.key), this.#open);
+    this.#open = undefined;
+    if (!key) return;
+    const on = { update: this.session.update, written: () => void this.#listing?.load() };
+    this.#open = this.#edited.get(toPercent(key)) ?? new OpenKey(this.#client, key, on);
+    this.#edited.delete(toPercent(key));
+    this.#showsNewKey = false;
+    // On a phone the card lies below the tree.
+    void this.#open
+      .refresh()
+      .then(() => document.querySelector("#value")?.scrollIntoView({ block: "nearest" }));
+  }
+
+  #follow(follows: boolean) {
+    this.#follows = follows;
+    this.#follower?.close();
+    this.#follower =
+      follows && this.#listing
+        ? new Follower(this.#client, this.#listing.prefix, (key) => void this.#changed(key))
+        : undefined;
+    this.session.update();
+  }
+
+  /** Reads again what shows, one round at a time however many keys change. */
+  async #changed(key: Bytes | undefined) {
+    this.#stale.listing = true;
+    this.#stale.key ||= !key || (this.#open !== undefined && equal(key, this.#open.key));
+    if (this.#isRefreshing) return;
+    this.#isRefreshing = true;
+    while (this.#stale.listing) {
+      const stale = this.#stale;
+      this.#stale = { listing: false, key: false };
+      this.session.update();
+      await Promise.all([this.#listing?.load(), stale.key && this.#open?.refresh()]);
+      await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
+    }
+    this.#isRefreshing = false;
+  }
+
+  #beginNewKey() {
+    const { update } = this.session;
+    const done = (key?: Bytes) => {
+      [this.#newKey, this.#showsNewKey] = [undefined, false];
+      if (key) location.hash = addressOf({ ...this.#place, key });
+      void this.#listing?.load();
+      update();
+    };
+    this.#newKey ??= new NewKey(this.#client, { update, done });
+    this.#showsNewKey = true;
+    location.hash = addressOf({ ...this.#place, key: undefined });
+    update();
+  }
+
+  render() {
+    const [place, listing, root] = [
+      this.#place,
+      this.#listing,
+      rootOf(this.#place.prefix, this.#roots),
+    ];
+    const mayWrite = this.session.identity.scope !== "read";
+    const now = Date.now() + this.session.skewMs;
+    const isFollowing = this.#follows && !this.#follower?.error;
+    const newKey =
+      root && this.#showsNewKey
+        ? this.#newKey?.render(place.prefix.slice(0, split(place, root).ends.at(-1)))
+        : undefined;
+    return html`<div class="view keys">
+      <main>
+        <div class="top">
+          ${this.#caption(mayWrite)}
+          ${
+            root &&
+            html`<div class="do">
+              <button aria-pressed=${isFollowing} @click=${() => this.#follow(!isFollowing)}>
+                Follow changes
+              </button>
+              ${mayWrite ? html`<button class="main" @click=${() => this.#beginNewKey()}>New key</button>` : ""}
+            </div>`
+          }
+        </div>
+        ${root && listing ? tree(place, root, listing, now) : rootList(place, this.#roots)}
+        <aside aria-label="The open key">
+          ${newKey ?? (this.#open ? card(this.#open, mayWrite, now) : html`<p class="card muted">Choose a key to see its value.</p>`)}
+          ${this.#follower?.render(place)}
+        </aside>
+      </main>
+    </div>`;
+  }
+
+  #caption(mayWrite: boolean) {
+    const { name, scope } = this.session.identity;
+    const roots = this.#roots.length;
+    const keys = roots ? `the keys of ${count(roots, "prefix", "prefixes")}` : "all keys";
+    return caption(
+      `You may ${mayWrite ? "read and write" : "read"} ${keys}.`,
+      name === null
+        ? "This cluster needs no token."
+        : html`The token <bdi>${name}</bdi> has the scope ${scope}.`,
+    );
+  }
+}

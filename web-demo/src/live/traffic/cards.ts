@@ -1,0 +1,50 @@
+/** The busiest groups, and the nodes' recent events. */
+
+import { html } from "lit";
+
+import { capital, count, named } from "../../kit/format";
+import { age } from "../words";
+import type { Summary } from "./summary";
+import { clock, share } from "./words";
+
+export function busiest({ busiest: groups, group_requests }: Summary) {
+  const most = groups[0]?.requests ?? 1;
+  return html`<section class="card" id="busiest">
+    <h2>The busiest groups <small>in the last minute, without scans</small></h2>
+    ${groups.length === 0 ? html`<p>No request named a key.</p>` : ""}
+    <ul>
+      ${groups.map(
+        ({ group, requests }) =>
+          html`<li>
+            <a href="#group=${group}">Group ${group}</a>
+            <svg height="6" aria-hidden="true">
+              <rect class="solid" width="${(100 * requests) / most}%" height="6" rx="3" />
+            </svg>
+            <span class="small muted"
+              >${count(requests, "request")} · ${share(requests, group_requests)}</span
+            >
+          </li>`,
+      )}
+    </ul>
+  </section>`;
+}
+
+export function events({ events: all, now_ms }: Summary) {
+  const who = (nodes: number[]) =>
+    capital(nodes.length > 4 ? count(nodes.length, "node") : named("node", nodes));
+  // The time of day alone would make last week's event today's.
+  const when = (at: number) =>
+    now_ms - at < 12 * 3600_000 ? clock(at) : `${age(now_ms - at)} ago`;
+  return html`<section class="card list" id="events">
+    <h2>Events <small>the latest first</small></h2>
+    <ul>
+      ${all.map(
+        ({ at_ms, nodes, text, is_fault }) =>
+          html`<li>
+            <span class="small muted">${when(at_ms)}</span>
+            <span class=${is_fault ? "harm" : ""}>${who(nodes)} ${text}.</span>
+          </li>`,
+      )}
+    </ul>
+  </section>`;
+}

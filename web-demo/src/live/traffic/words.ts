@@ -1,0 +1,42 @@
+/** The traffic's figures, and the sentence about them. */
+
+import { html } from "lit";
+
+import { capital, named, number } from "../../kit/format";
+import { caption } from "../../kit/parts";
+import { harm } from "../words";
+import { latest, type Summary } from "./summary";
+
+export const rate = (value: number) => number(value < 10 ? +value.toFixed(1) : Math.round(value));
+
+export function latency(us: number) {
+  const [value, unit] = us < 1e6 ? [us / 1e3, "ms"] : [us / 1e6, "s"];
+  return `${number(+value.toPrecision(2))} ${unit}`;
+}
+
+export const share = (part: number, whole: number) =>
+  part * 100 < whole ? "under 1 %" : `${Math.floor((100 * part) / whole)} %`;
+
+export const clock = (ms: number) => new Date(ms).toLocaleTimeString("en-GB");
+
+export function sentence(summary: Summary) {
+  const { missing, interval_ms } = summary;
+  const seconds = interval_ms / 1000;
+  const lacking =
+    missing.length > 0
+      ? html`${harm(named("node", missing))} sent no report, so the requests there are not counted.`
+      : "";
+  const point = latest(summary);
+  if (!point)
+    return caption("Counting requests…", html`An interval takes ${seconds} s. ${lacking}`);
+  const requests = point.reads + point.writes;
+  if (requests === 0) return caption(`No requests in ${seconds} s.`, lacking);
+  const perSecond = rate(requests / seconds);
+  const total = `${perSecond} ${perSecond === "1" ? "request" : "requests"} a second`;
+  return caption(
+    point.errors > 0
+      ? html`${capital(total)}. ${harm(`${share(point.errors, requests)} fail`)}.`
+      : `${total}, and none fails.`,
+    html`${point.p99_us === null ? "" : `99 % end within ${latency(point.p99_us)}.`} ${lacking}`,
+  );
+}

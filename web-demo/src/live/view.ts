@@ -1,0 +1,58 @@
+/** What the page's views have in common. */
+
+import { html, type TemplateResult } from "lit";
+
+import { caption } from "../kit/parts";
+import type { Failure } from "./source";
+import { age, harm, prose } from "./words";
+
+/** The answer of `/meta/token`. */
+export interface Identity {
+  name: string | null;
+  scope: "read" | "write" | "admin" | "monitor";
+  /** Percent-encoded. */
+  prefixes: string[];
+}
+
+/** One visitor with one token. Its views end with it. */
+export interface Session {
+  token: string;
+  identity: Identity;
+  /** How far the node's clock is ahead of the browser's. */
+  skewMs: number;
+  /** Draws the page again. */
+  update: () => void;
+  /** Ends the session, since the node refuses its token. */
+  lock: (message: string) => void;
+}
+
+export interface View {
+  /** Called when the view appears, and whenever the address changes while it shows. */
+  open(): void;
+  close(): void;
+  render(): TemplateResult;
+  /** A note for the header. */
+  status?(): TemplateResult | undefined;
+}
+
+/** Says whose picture a view shows. `at` is when it came, by `performance.now()`. */
+export function seenBy(node: number, at: number, freshMs: number) {
+  const ago = performance.now() - at;
+  return html`as node ${node} ${ago < freshMs ? "sees it now" : `saw it ${age(ago)} ago`}`;
+}
+
+/** The page's own node gives no data. `node` is its number if an earlier answer is still shown. */
+export function cutOff(failure: Failure, node?: number, others: string[] = []) {
+  const who = harm(node === undefined ? "this node" : `node ${node}`);
+  if (failure.kind !== "silent")
+    return caption(html`${who} cannot show the cluster.`, prose(failure.message));
+  return caption(
+    html`${who}, which serves this page, does not answer.`,
+    html`${node === undefined ? "" : "Below is what it last saw."} The page keeps asking.
+    ${others.length ? `The cluster may still serve: try ${others.slice(0, 2).join(" or ")}.` : ""}`,
+  );
+}
+
+/** All that a view shows until its first answer. */
+export const waiting = (failure: Failure | undefined) =>
+  html`<main class="alone">${failure ? cutOff(failure) : caption("Asking the nodes…", "")}</main>`;
