@@ -138,6 +138,43 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     );
   });
 
+  await t.test("the way out of a conflict never undoes a change of another part", async () => {
+    const head = "a".repeat(64 << 10);
+    await other.put("parts", `${head}old tail`);
+    await open("parts");
+    await edit(() => "mine");
+    await other.put("parts", `${head}their tail`);
+    await press(page, "Save");
+    await shows(page, "#elsewhere", "Other parts have changed too");
+    assert.equal(await page.getByRole("button", { name: "Replace" }).count(), 0);
+    await press(page, "Discard the edit");
+  });
+
+  await t.test(
+    "a conflict with the same value is none, and a click reads the key again",
+    async () => {
+      await open("zebra");
+      await edit(() => "same");
+      await other.put("zebra", "same");
+      await press(page, "Save");
+      await shows(page, "#value [role=status]", "The key already holds your value");
+      await other.put("zebra", "v");
+      await page.locator("#tree [aria-current=true]").click();
+      await shows(page, "pre", "v");
+      assert.equal((await page.locator("#value [role=status]").textContent())?.trim(), "");
+    },
+  );
+
+  await t.test("a new key stays in its folder while the visitor looks at others", async () => {
+    await page.getByRole("link", { name: "cart: folder" }).click();
+    await press(page, "New key");
+    await page.getByLabel("Key", { exact: true }).fill("new");
+    await page.getByRole("link", { name: "All keys" }).click();
+    await shows(page, "#tree .key", "zebra");
+    await press(page, "Create");
+    await shows(page, "#value:has(#facts) h2", "cart:new");
+  });
+
   await t.test("creating needs an absent key, and markup stays text", async () => {
     await press(page, "New key");
     await page.getByLabel("Key", { exact: true }).fill("zebra");
@@ -210,6 +247,18 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await shows(page, "#range", "Rows 101 to 200");
   });
 
+  await t.test("a TTL follows the node's clock, and a revoked token ends the session", async () => {
+    const token = await cluster.token("brief", "--scope", "read");
+    await page.clock.setSystemTime(Date.now() + 3 * 3600_000);
+    await visit(token, "#keys?key=cart:7");
+    await shows(page, "#facts", /expires in 1\d\d min/);
+    await cluster.run("token", "revoke", token.split("_")[1] ?? "");
+    await press(page, "List");
+    await shows(page, "[role=alert]", "it may have expired or been revoked");
+    await enter(page, admin);
+    await shows(page, "h1", "You may read and write all keys.");
+  });
+
   await t.test("it follows changes, also while a node is killed", async () => {
     await page.evaluate(() => (location.hash = "keys?prefix=cart:&key=cart:8"));
     await press(page, "Follow changes");
@@ -222,5 +271,7 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await shows(page, "#tree .key", "10");
     await shows(page, "#changes li", /cart:9\s+expired/);
     await inspect(page, "ui-follow");
+    cluster.signal(1, "SIGSTOP");
+    await shows(page, "#changes [role=alert]", "The page no longer follows.");
   });
 });

@@ -46,6 +46,8 @@ struct Event {
     at_ms: u64,
     /// A sentence without its subject, which is the node.
     text: String,
+    /// The groups with which the sentence ends, in words.
+    groups: Option<String>,
     is_fault: bool,
 }
 

@@ -35,7 +35,9 @@ export class App extends LitElement {
 
   protected override firstUpdated() {
     addEventListener("hashchange", () => this.#route());
-    addEventListener("resize", () => this.requestUpdate());
+    addEventListener("beforeunload", (event) => {
+      if (this.#views.keys?.hasDraft?.()) event.preventDefault();
+    });
     // Ages grow while a request hangs.
     setInterval(() => this.requestUpdate(), PAUSE_MS);
     this.#signIn("");
@@ -46,7 +48,7 @@ export class App extends LitElement {
     const stop = poll<Identity>({ path: "meta/token", token, pauseMs: PAUSE_MS }, (answer) => {
       if (answer?.kind === "data") {
         stop();
-        this.#begin(token, answer.data, answer.date - Date.now());
+        this.#begin(token, answer.data);
       } else if (answer?.kind === "locked") {
         stop();
         this.#lock(token && answer.message);
@@ -58,12 +60,10 @@ export class App extends LitElement {
     this.requestUpdate();
   }
 
-  #begin(token: string, identity: Identity, skewMs: number) {
+  #begin(token: string, identity: Identity) {
     const session = {
       token,
       identity,
-      // The node's date is exact to a second.
-      skewMs: Math.abs(skewMs) > 2000 ? skewMs : 0,
       update: () => this.requestUpdate(),
       lock: (message: string) => this.#lock(token && message),
     };

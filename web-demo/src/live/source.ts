@@ -1,6 +1,6 @@
 /** Asks the node that served the page. */
 
-export type Answer<T> = { kind: "data"; data: T; date: number } | Failure;
+export type Answer<T> = { kind: "data"; data: T } | Failure;
 export type Failure = { kind: "locked" | "refused"; message: string } | { kind: "silent" };
 
 /** Longer than the node waits for its members. */
@@ -44,8 +44,7 @@ async function ask<T>(path: string, token: string): Promise<Answer<T>> {
       cache: "no-store",
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
-    const date = Date.parse(response.headers.get("date") ?? "");
-    if (response.ok) return { kind: "data", data: (await response.json()) as T, date };
+    if (response.ok) return { kind: "data", data: (await response.json()) as T };
     const { message = `status ${response.status}` } = (await response.json()) as {
       message?: string;
     };

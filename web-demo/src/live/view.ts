@@ -18,8 +18,6 @@ export interface Identity {
 export interface Session {
   token: string;
   identity: Identity;
-  /** How far the node's clock is ahead of the browser's. */
-  skewMs: number;
   /** Draws the page again. */
   update: () => void;
   /** Ends the session, since the node refuses its token. */
@@ -31,6 +29,8 @@ export interface View {
   open(): void;
   close(): void;
   render(): TemplateResult;
+  /** Whether the visitor has typed something that is not saved. */
+  hasDraft?(): boolean;
   /** A note for the header. */
   status?(): TemplateResult | undefined;
 }

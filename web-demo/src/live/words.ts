@@ -27,3 +27,5 @@ export const prose = (text: string) =>
     .map((part, nth) => (nth % 2 ? html`<code>${part}</code>` : part))}.`;
 
 export const harm = (text: string) => html`<span class="harm">${capital(text)}</span>`;
+
+export const clock = (ms: number) => new Date(ms).toLocaleTimeString("en-GB");

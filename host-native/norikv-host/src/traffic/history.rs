@@ -71,11 +71,8 @@ impl History {
 fn phrase(event: RecentEvent) -> Event {
     Event {
         at_ms: event.at.0,
-        text: if event.groups.is_empty() {
-            event.text
-        } else {
-            format!("{} {}", event.text, name_groups(event.groups))
-        },
+        text: event.text,
+        groups: (!event.groups.is_empty()).then(|| name_groups(event.groups)),
         is_fault: event.is_fault,
     }
 }

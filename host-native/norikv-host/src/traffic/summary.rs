@@ -135,14 +135,19 @@ fn merge_events(reports: &[(u64, &Report)]) -> Vec<SharedEvent> {
     for (node, event) in all {
         let latest = merged.iter_mut().rev();
         let mut latest = latest.take_while(|shared| event.at_ms - shared.at_ms < MERGE_MS);
-        match latest.find(|shared| shared.text == event.text) {
+        // Two nodes that lead a group one after the other did not do so together.
+        let text = match &event.groups {
+            Some(groups) => format!("{} {groups}", event.text),
+            None => event.text.clone(),
+        };
+        match latest.find(|shared| event.groups.is_none() && shared.text == text) {
             Some(shared) if !shared.nodes.contains(&node) => {
                 shared.nodes.insert(node);
             }
             _ => merged.push(SharedEvent {
                 at_ms: event.at_ms,
                 nodes: BTreeSet::from([node]),
-                text: event.text.clone(),
+                text,
                 is_fault: event.is_fault,
             }),
         }

@@ -112,6 +112,7 @@ fn nodes_share_an_event_but_a_repetition_is_one_of_its_own() {
         let event = |at_ms: &u64| Event {
             at_ms: *at_ms,
             text: "suspected node 3".to_owned(),
+            groups: None,
             is_fault: true,
         };
         Some(Report {
@@ -123,4 +124,21 @@ fn nodes_share_an_event_but_a_repetition_is_one_of_its_own() {
     let events = Summary::of(1, 9_000, &reports.into()).events.into_iter();
     let events = Vec::from_iter(events.map(|event| (event.at_ms, Vec::from_iter(event.nodes))));
     assert_eq!(events, [(1_900, vec![1]), (1_000, vec![1, 2])]);
+}
+
+#[test]
+fn successive_leaders_are_two_events() {
+    let report = |at_ms| Report {
+        events: vec![Event {
+            at_ms,
+            text: "became the leader of".to_owned(),
+            groups: Some("group 1".to_owned()),
+            is_fault: false,
+        }],
+        ..Report::default()
+    };
+    let reports = [(2, Some(report(1_000))), (3, Some(report(1_100)))];
+    let events = Summary::of(2, 9_000, &reports.into()).events;
+    let texts = Vec::from_iter(events.iter().map(|event| event.text.as_str()));
+    assert_eq!(texts, ["became the leader of group 1"; 2]);
 }

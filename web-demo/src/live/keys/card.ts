@@ -19,20 +19,22 @@ export const focus = (element: Element | undefined) =>
 
 export function card(open: OpenKey, mayWrite: boolean, now: number) {
   const { found, edit, notice, readError } = open;
-  const showsValue = !edit || edit.hasConflict;
+  const showsValue = !edit || edit.conflict !== undefined;
   return keyed(
     open,
     html`<section class="card" id="value">
       <h2>${name(open.key)}</h2>
-      <p role="status" class=${notice?.isHarm ? "harm" : "good"}>${notice?.text}</p>
+      <p role="status" class=${notice ? (notice.isHarm ? "harm" : "good") : ""}>
+        ${notice?.text ?? (open.isWriting ? "Writing…" : "")}
+      </p>
       ${readError && html`<p class="harm" role="alert">${readError}</p>`}
-      ${edit && editor(open, edit)}
-      ${edit?.hasConflict ? html`<h3>What the key holds now</h3>` : ""}
+      ${edit && editor(open, edit)} ${edit?.conflict ? html`<h3>What the key holds now</h3>` : ""}
       ${found === undefined && !readError ? html`<p>Reading…</p>` : ""}
       ${found === null && showsValue ? html`<p id="absent">There is no such key.</p>` : ""}
       ${found && showsValue ? [facts(found.entry, now), value(open, found.content)] : ""}
       ${mayWrite && found && !edit ? actions(open) : ""}
-      ${edit?.hasConflict ? replace(open, found?.entry ?? null) : ""}
+      ${edit?.conflict === "in_part" ? replace(open, found?.entry ?? null) : ""}
+      ${edit?.conflict === "elsewhere" ? html`<p id="elsewhere" class="row">Other parts have changed too, and your value would undo that. Copy your text, discard the edit, and begin again.</p>` : ""}
     </section>`,
   );
 }
@@ -88,11 +90,11 @@ function actions(open: OpenKey) {
   </div>`;
 }
 
-function editor(open: OpenKey, { base, draft, hasConflict }: NonNullable<OpenKey["edit"]>) {
+function editor(open: OpenKey, { base, draft, part, conflict }: NonNullable<OpenKey["edit"]>) {
   const others = draft.head.length + draft.tail.length;
   const notes = [
     `You edit version ${base.version} as ${draft.format}.`,
-    others > 0 && `The ${bytes(others)} of the other parts stay as they are.`,
+    others > 0 && `This is part ${part + 1}; the ${bytes(others)} of the others stay as they are.`,
     draft.hasReturns && "␍ stands for a carriage return.",
     base.expiresAtMs !== undefined && "The expiry stays.",
   ];
@@ -109,7 +111,7 @@ function editor(open: OpenKey, { base, draft, hasConflict }: NonNullable<OpenKey
     <div class="row">
       <button
         class="main"
-        ?disabled=${open.isWriting || hasConflict}
+        ?disabled=${open.isWriting || conflict !== undefined}
         @click=${() => void open.save(base)}
       >
         Save

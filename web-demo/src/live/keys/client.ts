@@ -17,10 +17,15 @@ export { concat } from "../../../../host-native/clients/typescript/src/wire.ts";
 
 /** The client's own entry takes only an origin. Behind a proxy's prefix, the token would reach another site there. */
 export class Client extends BaseClient {
-  constructor(token: string) {
+  /** `answered` sees the head of each response. */
+  constructor(token: string, timeoutMs: number, answered: (response: Response) => void) {
     const { origin } = location;
-    const besidePage: Fetch = (url, init) => fetch(`.${url.slice(origin.length)}`, init);
-    const options = { token: token || undefined, timeoutMs: 15_000, attemptTimeoutMs: 5000 };
+    const besidePage: Fetch = async (url, init) => {
+      const response = await fetch(`.${url.slice(origin.length)}`, init);
+      answered(response);
+      return response;
+    };
+    const options = { token: token || undefined, timeoutMs, attemptTimeoutMs: timeoutMs / 3 };
     // The token has travelled this way already, when the page asked for its scope.
     const transport = { fetch: besidePage, scheme: "https" } as const;
     super(new Cluster(origin, { ...options, allowPlaintextToken: true }, transport));
@@ -31,8 +36,12 @@ export const isConflict = (error: unknown) =>
   error instanceof NoriKVError && error.code === "precondition_failed";
 
 /** Why a read failed. */
-export const whyNot = (error: unknown) =>
-  `${capital(error instanceof NoriKVError ? error.reason : reason(error))}.`;
+export function whyNot(error: unknown) {
+  if (!(error instanceof NoriKVError)) return `${capital(reason(error))}.`;
+  if (error.code === "unreachable") return "The node that serves this page does not answer.";
+  if (error.code === "no_leader") return "A group has no leader; the health shows why.";
+  return `${capital(error.reason)}.`;
+}
 
 /** Why a write failed, and whether it was applied. */
 export function whyNotWritten(error: unknown) {

@@ -4,7 +4,7 @@
  * **Invariant: a draft that nobody changed gives back the same bytes.**
  */
 
-import { decode, encode, hex } from "./bytes";
+import { decode, encode, equal, hex, startsWith } from "./bytes";
 import { concat, type Bytes } from "./client";
 
 export type Format = "text" | "json" | "hex";
@@ -88,6 +88,14 @@ export function valueOf({ format, text, head, tail, hasReturns }: Draft): Bytes 
   const part =
     format === "hex" ? fromHex(text) : encode(hasReturns ? text.replaceAll("␍", "\r") : text);
   return concat([head, part, tail]);
+}
+
+/** Whether `value` differs from the draft only within the part that is edited. */
+export function hasSameOtherParts(value: Bytes, { format, head, tail }: Draft) {
+  const length = value.length - head.length - tail.length;
+  // A part may have three bytes more, so that it ends with a whole character.
+  const isOnePart = length >= 0 && length <= PART_BYTES[format] + 3;
+  return isOnePart && startsWith(value, head) && equal(value.subarray(head.length + length), tail);
 }
 
 export function fromHex(text: string): Bytes {

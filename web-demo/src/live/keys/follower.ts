@@ -2,7 +2,7 @@
 
 import { html } from "lit";
 
-import { bytes } from "../words";
+import { bytes, clock } from "../words";
 import { whyNot, type Bytes, type Client, type Watch } from "./client";
 import { name } from "./name";
 import { addressOf, type Place } from "./place";
@@ -17,14 +17,15 @@ export class Follower {
   #changes: { key: Bytes; what: string }[] = [];
   #watch: Watch | undefined;
   #isClosed = false;
+  readonly #since = clock(Date.now());
 
   /** `changed` gets each key that changes. Without a key, any may have. */
   constructor(
     client: Client,
-    prefix: Bytes,
+    private readonly prefix: Bytes,
     private readonly changed: (key?: Bytes) => void,
   ) {
-    this.#follow(client, prefix).catch((error: unknown) => {
+    this.#follow(client).catch((error: unknown) => {
       this.error = whyNot(error);
       if (!this.#isClosed) changed();
     });
@@ -35,8 +36,8 @@ export class Follower {
     this.#watch?.close();
   }
 
-  async #follow(client: Client, prefix: Bytes) {
-    const watch = (this.#watch = await client.watch(prefix, { expiries: true }));
+  async #follow(client: Client) {
+    const watch = (this.#watch = await client.watch(this.prefix, { expiries: true }));
     if (this.#isClosed) watch.close();
     // What shows was read before the watch began.
     else this.changed();
@@ -60,9 +61,14 @@ export class Follower {
   }
 
   render(place: Place) {
-    const state = this.#watch ? "Following. Nothing has changed yet." : "Starting to follow…";
+    const state = this.#watch
+      ? `Following. No change has arrived since ${this.#since}.`
+      : "Starting to follow…";
     return html`<section class="card" id="changes">
-      <h2>Changes <small>the latest first</small></h2>
+      <h2>
+        Changes ${this.prefix.length ? html`under ${name(this.prefix)}` : "of all keys"}
+        <small>the latest first</small>
+      </h2>
       ${
         this.error
           ? html`<p class="harm" role="alert">The page no longer follows. ${this.error}</p>`

@@ -17,12 +17,17 @@ export class NewKey {
 
   constructor(
     private readonly client: Client,
+    /** The key begins with it, wherever the visitor goes meanwhile. */
+    private readonly folder: Bytes,
     private readonly on: { update: () => void; done: (key?: Bytes) => void },
   ) {}
 
-  /** The key begins with `folder`. */
-  render(folder: Bytes) {
-    const fields = this.#fields;
+  hasText() {
+    return this.#fields.key !== "" || this.#fields.value !== "";
+  }
+
+  render() {
+    const [fields, folder] = [this.#fields, this.folder];
     const keep = (field: keyof typeof fields) => (event: Event) =>
       (fields[field] = (event.target as HTMLInputElement).value);
     const submit = (event: SubmitEvent) => {

@@ -4,9 +4,10 @@
  * **Invariant: every write names the version that the visitor has seen.**
  */
 
+import { equal } from "./bytes";
 import { isConflict, whyNot, whyNotWritten } from "./client";
 import type { Bytes, Client, Entry } from "./client";
-import { Content, valueOf, type Draft, type Format } from "./content";
+import { Content, hasSameOtherParts, valueOf, type Draft, type Format } from "./content";
 
 export class OpenKey {
   /** `null` if the key is absent, and `undefined` until the node has said. */
@@ -16,7 +17,7 @@ export class OpenKey {
   /** The part that shows. */
   shown = "";
   /** `base` is the entry that the draft was made from. */
-  edit: { base: Entry; draft: Draft; hasConflict: boolean } | undefined;
+  edit: { base: Entry; draft: Draft; part: number; conflict?: "in_part" | "elsewhere" } | undefined;
   /** The entry whose deletion the visitor has yet to confirm. */
   doomed: Entry | undefined;
   notice: { text: string; isHarm: boolean } | undefined;
@@ -32,7 +33,10 @@ export class OpenKey {
 
   /** Reads the key again, unless the visitor is deciding about what shows. */
   async refresh() {
-    if (!this.edit && !this.doomed) await this.#load();
+    if (this.edit || this.doomed || this.isWriting) return;
+    const before = this.found;
+    // The notice is about a version that no longer shows.
+    if ((await this.#load()) && this.found !== before) this.#tell("");
   }
 
   show(format: Format, part: number) {
@@ -50,7 +54,7 @@ export class OpenKey {
     // The indented form is not what the key holds.
     if (this.format === "json") this.show("text", 0);
     const draft = this.found.content.draft(this.format === "hex" ? "hex" : "text", this.part);
-    this.edit = draft && { base: this.found.entry, draft, hasConflict: false };
+    this.edit = draft && { base: this.found.entry, draft, part: this.part };
     this.#tell(
       draft ? "" : "This text has carriage returns, and also the sign ␍. Edit it as hex.",
       true,
@@ -80,7 +84,15 @@ export class OpenKey {
       this.edit = undefined;
       return `Saved as version ${version}.`;
     }, "The key has changed since you read it. Nothing was overwritten.");
-    if (conflicts) edit.hasConflict = true;
+    const theirs = this.found?.entry;
+    if (conflicts && theirs && equal(theirs.value, valueOf(edit.draft))) {
+      // An earlier attempt may have written it, and lost its answer.
+      this.edit = undefined;
+      this.#tell(`The key already holds your value, as version ${theirs.version}.`);
+    } else if (conflicts) {
+      const isInPart = !theirs || hasSameOtherParts(theirs.value, edit.draft);
+      edit.conflict = isInPart ? "in_part" : "elsewhere";
+    }
     this.on.update();
   }
 

@@ -16,32 +16,40 @@ export const rootList = (place: Place, roots: Bytes[]) =>
   html`<section class="card" id="tree">
     <h2>The token's prefixes</h2>
     <ul class="rows">
-      ${roots.map((key) => row({ key, folder: true }, place, 0, 0))}
+      ${roots.map((key) => row({ key, folder: true }, place, 0))}
     </ul>
   </section>`;
 
-export function tree(place: Place, root: Bytes, listing: Listing, now: number) {
+interface View {
+  now: number;
+  /** Reads the rows and the open key again. */
+  reload: () => void;
+}
+
+/** Going to another folder closes the key, since a watch there would not cover it. */
+const folderAt = (place: Place, prefix: Bytes) => addressOf({ ...place, prefix, key: undefined });
+
+export function tree(place: Place, root: Bytes, listing: Listing, view: View) {
   const { ends, rest } = split(place, root);
   const folder = place.prefix.slice(0, ends.at(-1));
-  const go = (change: Partial<Place>) => (location.hash = addressOf({ ...place, ...change }));
+  const regroup = (event: Event) =>
+    (location.hash = addressOf({ ...place, delimiter: (event.target as HTMLSelectElement).value }));
   const find = (event: SubmitEvent) => {
     event.preventDefault();
     const text = (event.target as HTMLFormElement).querySelector("input")?.value ?? "";
     const prefix = concat([folder, encode(text)]);
-    if (equal(prefix, place.prefix)) void listing.load();
-    else go({ prefix });
+    if (equal(prefix, place.prefix)) view.reload();
+    else location.hash = folderAt(place, prefix);
   };
   const crumb = (end: number, nth: number) =>
     end === 0
       ? ""
-      : html`<a href=${addressOf({ ...place, prefix: place.prefix.slice(0, end) })}
+      : html`<a href=${folderAt(place, place.prefix.slice(0, end))}
           >${name(place.prefix.subarray(ends[nth - 1] ?? 0, end))}</a
         >`;
   return html`<section class="card" id="tree">
     <div class="crumbs">
-      <a href=${addressOf({ ...place, prefix: encode("") })}
-        >${root.length ? "Prefixes" : "All keys"}</a
-      >
+      <a href=${folderAt(place, encode(""))}>${root.length ? "Prefixes" : "All keys"}</a>
       ${ends.map(crumb)}
     </div>
     <form class="row" @submit=${find}>
@@ -55,10 +63,7 @@ export function tree(place: Place, root: Bytes, listing: Listing, now: number) {
         />`,
       )}
       <button>List</button>
-      <select
-        aria-label="Folders end with"
-        @change=${(event: Event) => go({ delimiter: (event.target as HTMLSelectElement).value })}
-      >
+      <select aria-label="Folders end with" @change=${regroup}>
         ${DELIMITERS.map(
           (own) =>
             html`<option value=${own} .selected=${own === place.delimiter}>
@@ -70,7 +75,7 @@ export function tree(place: Place, root: Bytes, listing: Listing, now: number) {
     ${keyed(
       `${toPercent(place.prefix)} ${listing.starts.length}`,
       html`<ul class="rows">
-        ${listing.rows?.map((entry) => row(entry, place, folder.length, now))}
+        ${listing.rows?.map((entry) => row(entry, place, folder.length, view))}
       </ul>`,
     )}
     ${pager(listing)}
@@ -79,13 +84,18 @@ export function tree(place: Place, root: Bytes, listing: Listing, now: number) {
 
 type Row = Pick<ScanEntry, "key" | "folder" | "expiresAtMs">;
 
-function row({ key, folder, expiresAtMs }: Row, place: Place, hidden: number, now: number) {
-  const target = folder ? { ...place, prefix: key } : { ...place, key };
+function row({ key, folder, expiresAtMs }: Row, place: Place, hidden: number, view?: View) {
+  const target = folder ? folderAt(place, key) : addressOf({ ...place, key });
   const isOpen = !folder && place.key !== undefined && equal(key, place.key);
-  const left = expiresAtMs === undefined ? undefined : expiresAtMs - now;
+  const left = expiresAtMs === undefined || !view ? undefined : expiresAtMs - view.now;
   const note = left === undefined ? "" : left > 0 ? `${age(left)} left` : "expired";
   return html`<li>
-    <a href=${addressOf(target)} class=${folder ? "folder" : "key"} aria-current=${isOpen}>
+    <a
+      href=${target}
+      class=${folder ? "folder" : "key"}
+      aria-current=${isOpen}
+      @click=${isOpen ? view?.reload : undefined}
+    >
       ${name(key.length > hidden ? key.subarray(hidden) : key)}
       <span class="small muted">${folder ? "folder ›" : note}</span>
     </a>

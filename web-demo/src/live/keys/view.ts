@@ -17,9 +17,15 @@ import { rootList, tree } from "./tree";
 
 /** The least time between two readings of what has changed. */
 const REFRESH_MS = 500;
+const TIMEOUT_MS = 15_000;
+/** Until a watch gives up, it looks like one of keys that do not change. */
+const WATCH_TIMEOUT_MS = 3000;
 
 export class Keys implements View {
   readonly #client: Client;
+  readonly #watcher: Client;
+  /** How far the node's clock is ahead of the browser's. */
+  #skewMs = 0;
   readonly #roots: Bytes[];
   #place: Place;
   #listing: Listing | undefined;
@@ -34,7 +40,8 @@ export class Keys implements View {
   #isRefreshing = false;
 
   constructor(private readonly session: Session) {
-    this.#client = new Client(session.token);
+    this.#client = new Client(session.token, TIMEOUT_MS, (head) => this.#answered(head));
+    this.#watcher = new Client(session.token, WATCH_TIMEOUT_MS, (head) => this.#answered(head));
     this.#roots = session.identity.prefixes.map(fromPercent);
     this.#place = here(this.#roots);
   }
@@ -58,6 +65,21 @@ export class Keys implements View {
     this.#openKey(undefined);
   }
 
+  hasDraft() {
+    return Boolean(this.#open?.edit) || this.#edited.size > 0 || Boolean(this.#newKey?.hasText());
+  }
+
+  #answered({ status, headers }: Response) {
+    const skewMs = Date.parse(headers.get("date") ?? "") - Date.now();
+    // The node's date is exact to a second.
+    this.#skewMs = Math.abs(skewMs) > 2000 ? skewMs : 0;
+    // With a draft the refusal shows beside it, so that the visitor can copy the text.
+    if (status === 401 && this.#listing && !this.hasDraft())
+      this.session.lock(
+        "the cluster does not know this token; it may have expired or been revoked",
+      );
+  }
+
   #openKey(key: Bytes | undefined) {
     if (this.#open?.edit) this.#edited.set(toPercent(this.#open.key), this.#open);
     this.#open = undefined;
@@ -77,7 +99,7 @@ export class Keys implements View {
     this.#follower?.close();
     this.#follower =
       follows && this.#listing
-        ? new Follower(this.#client, this.#listing.prefix, (key) => void this.#changed(key))
+        ? new Follower(this.#watcher, this.#listing.prefix, (key) => void this.#changed(key))
         : undefined;
     this.session.update();
   }
@@ -98,7 +120,7 @@ export class Keys implements View {
     this.#isRefreshing = false;
   }
 
-  #beginNewKey() {
+  #beginNewKey(root: Bytes) {
     const { update } = this.session;
     const done = (key?: Bytes) => {
       [this.#newKey, this.#showsNewKey] = [undefined, false];
@@ -106,7 +128,8 @@ export class Keys implements View {
       void this.#listing?.load();
       update();
     };
-    this.#newKey ??= new NewKey(this.#client, { update, done });
+    const folder = this.#place.prefix.slice(0, split(this.#place, root).ends.at(-1));
+    if (!this.#newKey?.hasText()) this.#newKey = new NewKey(this.#client, folder, { update, done });
     this.#showsNewKey = true;
     location.hash = addressOf({ ...this.#place, key: undefined });
     update();
@@ -119,12 +142,10 @@ export class Keys implements View {
       rootOf(this.#place.prefix, this.#roots),
     ];
     const mayWrite = this.session.identity.scope !== "read";
-    const now = Date.now() + this.session.skewMs;
+    const now = Date.now() + this.#skewMs;
     const isFollowing = this.#follows && !this.#follower?.error;
-    const newKey =
-      root && this.#showsNewKey
-        ? this.#newKey?.render(place.prefix.slice(0, split(place, root).ends.at(-1)))
-        : undefined;
+    const newKey = this.#showsNewKey ? this.#newKey?.render() : undefined;
+    const reload = () => void this.#changed(undefined);
     return html`<div class="view keys">
       <main>
         <div class="top">
@@ -135,11 +156,11 @@ export class Keys implements View {
               <button aria-pressed=${isFollowing} @click=${() => this.#follow(!isFollowing)}>
                 Follow changes
               </button>
-              ${mayWrite ? html`<button class="main" @click=${() => this.#beginNewKey()}>New key</button>` : ""}
+              ${mayWrite ? html`<button class="main" @click=${() => this.#beginNewKey(root)}>New key</button>` : ""}
             </div>`
           }
         </div>
-        ${root && listing ? tree(place, root, listing, now) : rootList(place, this.#roots)}
+        ${root && listing ? tree(place, root, listing, { now, reload }) : rootList(place, this.#roots)}
         <aside aria-label="The open key">
           ${newKey ?? (this.#open ? card(this.#open, mayWrite, now) : html`<p class="card muted">Choose a key to see its value.</p>`)}
           ${this.#follower?.render(place)}

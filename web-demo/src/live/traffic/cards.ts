@@ -3,9 +3,9 @@
 import { html } from "lit";
 
 import { capital, count, named } from "../../kit/format";
-import { age } from "../words";
+import { age, clock } from "../words";
 import type { Summary } from "./summary";
-import { clock, share } from "./words";
+import { share } from "./words";
 
 export function busiest({ busiest: groups, group_requests }: Summary) {
   const most = groups[0]?.requests ?? 1;

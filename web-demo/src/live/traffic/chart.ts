@@ -2,8 +2,8 @@
 
 import { html, svg } from "lit";
 
+import { clock } from "../words";
 import { latest, type Point, type Summary } from "./summary";
-import { clock } from "./words";
 
 type Value = (point: Point) => number | null;
 

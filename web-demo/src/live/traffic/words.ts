@@ -17,8 +17,6 @@ export function latency(us: number) {
 export const share = (part: number, whole: number) =>
   part * 100 < whole ? "under 1 %" : `${Math.floor((100 * part) / whole)} %`;
 
-export const clock = (ms: number) => new Date(ms).toLocaleTimeString("en-GB");
-
 export function sentence(summary: Summary) {
   const { missing, interval_ms } = summary;
   const seconds = interval_ms / 1000;
