@@ -21,6 +21,7 @@ mod operator;
 mod outputs;
 mod packet;
 mod plan;
+mod planned;
 pub mod playback;
 mod report;
 mod simulation;

@@ -160,6 +160,8 @@ pub(crate) enum Caller {
     Probe(GroupId),
     /// A visitor of the demo page.
     Visitor,
+    /// A visitor who writes this value to a named key, or transfers this amount.
+    Named(u32),
 }
 
 /// A call in flight.
@@ -171,6 +173,8 @@ struct PendingCall {
     writes: Option<GroupId>,
     sent: Mono,
     arrives: Mono,
+    /// When the node answered, and when that answer arrives.
+    answer: Option<(Mono, Mono)>,
 }
 
 /// A scheduled client event.
@@ -438,8 +442,8 @@ impl Simulation {
     pub(crate) fn client(&mut self, event: ClientEvent) {
         match event {
             ClientEvent::Wake { client } => self.step_client(client),
-            ClientEvent::Watch { watcher } => self.poll_watcher(watcher),
-            ClientEvent::Task { id } => self.send_task_call(id),
+            ClientEvent::Watch { watcher } => (self.planned().poll_watcher)(self, watcher),
+            ClientEvent::Task { id } => (self.planned().send_task_call)(self, id),
             ClientEvent::Arrive {
                 host,
                 generation,
@@ -654,6 +658,7 @@ impl Simulation {
             writes,
             sent: self.now,
             arrives,
+            answer: None,
         });
         let arrive = ClientEvent::Arrive {
             host,
@@ -675,6 +680,11 @@ impl Simulation {
 
     fn schedule_result(&mut self, request: RequestId, call_result: CallResult) {
         let at = self.now + self.config.links.delay.draw(&mut self.clients.prng);
+        if let (CallResult::Answered(_), Some(call)) =
+            (&call_result, self.clients.pending.get_mut(&request))
+        {
+            call.answer = Some((self.now, at));
+        }
         let hear = ClientEvent::Receive {
             request,
             call_result,

@@ -32,6 +32,7 @@ use norikv_types::{GroupId, Mono, NodeId, Prng, WallMs};
 
 use crate::cluster::SimConfig;
 use crate::cluster::plan::Disk;
+use crate::cluster::playback::{RecentEntries, StoredValue};
 
 /// A machine. It outlives its processes.
 #[derive(Debug)]
@@ -87,6 +88,10 @@ pub(crate) struct Host {
     pub(crate) deadline: Option<Mono>,
     /// Peers to which the transport has a connection, each with the process to which it was made.
     pub(crate) connected: BTreeMap<NodeId, u64>,
+    /// Only a playback records them.
+    pub(crate) recent_entries: RecentEntries,
+    /// The named keys in the storage of its process.
+    pub(crate) values: Vec<StoredValue>,
 }
 
 /// A running node and its workers.
@@ -209,6 +214,8 @@ impl Host {
             disk_failing: false,
             deadline: None,
             connected: BTreeMap::new(),
+            recent_entries: RecentEntries::default(),
+            values: Vec::new(),
         }
     }
 
@@ -379,6 +386,15 @@ impl Host {
         self.clock.wall()
     }
 
+    /// How far its clocks have jumped, in all.
+    pub(crate) fn wall_offset_ms(&self) -> i128 {
+        let at_zero = self
+            .wall()
+            .0
+            .wrapping_sub(self.clock.now().as_nanos() / 1_000_000);
+        i128::from(at_zero) - i128::from(WALL_AT_START) + self.ahead.as_millis().cast_signed()
+    }
+
     /// The report of its free space. Most disks have no size until they are full for the first time.
     pub(crate) fn space(&self, now: Mono) -> Option<Input> {
         let free_bytes = match self.volume_bytes {
@@ -470,6 +486,7 @@ impl Host {
         self.hung = None;
         self.paused_until = Mono::ZERO;
         self.connected.clear();
+        self.values.clear();
     }
 }
 

@@ -441,6 +441,23 @@ impl Invariants {
             })
     }
 
+    /// The last index that any replica has applied.
+    pub(crate) fn last_applied(&self, group: GroupId) -> LogIndex {
+        let state = self.groups.get(&group);
+        state.map_or(LogIndex(0), |state| state.applied.last())
+    }
+
+    /// The term of the entry that the replicas apply at `index`, if one has.
+    pub(crate) fn applied_term(&self, group: GroupId, index: LogIndex) -> Option<Term> {
+        self.groups.get(&group)?.applied.term_at(index)
+    }
+
+    /// Whether the log of `node` has lost the entry at `index` to damage.
+    pub(crate) fn is_unreadable(&self, node: NodeId, group: GroupId, index: LogIndex) -> bool {
+        let replica = self.replicas.get(&(node, group));
+        replica.is_some_and(|replica| replica.issued.lost_term(index).is_some())
+    }
+
     /// Whether the disk of `node` holds the committed entry `version`.
     pub(crate) fn is_durable(&self, node: NodeId, group: GroupId, version: Version) -> bool {
         let replica = self.replicas.get(&(node, group));

@@ -4,7 +4,6 @@
 //! process notice when it stops.
 
 use alloc::string::ToString;
-use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_node::{PortError, PortErrorKind, ReplicatedLog as _};
@@ -61,13 +60,22 @@ impl Simulation {
                 let process = self.hosts[host].process.as_ref();
                 let report = process.map(|process| process.wal.report());
                 self.salvaged(id, &report.unwrap_or_default());
-                for found in if self.is_split { Vec::new() } else { found } {
-                    let checked = self.invariants.restarted(id, &found);
+                for found in if self.is_split { &[][..] } else { &found } {
+                    let checked = self.invariants.restarted(id, found);
                     self.check(checked);
                     self.nemesis.salvaged.doubted += u64::from(found.restored.amnesia);
                 }
                 self.events
                     .push(self.now, || Happened::Started { node: id });
+                for found in found.iter().filter(|found| found.exists) {
+                    self.events
+                        .push_for_playback(self.now, || Happened::Restored {
+                            node: id,
+                            group: found.group,
+                            term: found.restored.hard_state.term,
+                        });
+                }
+                self.read_named_keys(host);
                 self.drain(host);
                 self.connect(host);
             }

@@ -192,7 +192,7 @@ impl Simulation {
     }
 
     /// Applies a fault. Returns `false` if it had no effect.
-    pub(super) fn apply_fault(&mut self, host: usize, action: &Action) -> bool {
+    fn apply_fault(&mut self, host: usize, action: &Action) -> bool {
         let runs = self.hosts[host].process.is_some();
         match action {
             Action::Kill { for_ms, .. } => {
@@ -222,9 +222,8 @@ impl Simulation {
                 return runs;
             }
             Action::Pause { for_ms, .. } => {
-                let machine = &mut self.hosts[host];
                 if runs {
-                    machine.paused_until = machine.paused_until.max(self.now + ms(*for_ms));
+                    self.pause(host, *for_ms);
                 }
                 return runs;
             }
@@ -237,14 +236,7 @@ impl Simulation {
                 machine.cpu_slow_until = until;
                 self.nemesis_after(*for_ms, NemesisEvent::SlowCpuEnds { host });
             }
-            Action::JumpWall { by_ms, .. } => {
-                self.hosts[host].jump_wall(*by_ms);
-                if self.config.upgraded || self.config.nodes < 3 {
-                    self.invariants.jumps.unchecked(*by_ms);
-                } else {
-                    self.invariants.jumps.wall(host, *by_ms);
-                }
-            }
+            Action::JumpWall { by_ms, .. } => self.jump_wall(host, *by_ms),
             Action::JumpClock { by_ms, .. } => {
                 self.hosts[host].jump_clock(ms(*by_ms));
                 self.invariants
@@ -303,6 +295,20 @@ impl Simulation {
             _ => return self.inject_link_fault(action),
         }
         true
+    }
+
+    pub(super) fn pause(&mut self, host: usize, for_ms: u64) {
+        let machine = &mut self.hosts[host];
+        machine.paused_until = machine.paused_until.max(self.now + ms(for_ms));
+    }
+
+    pub(super) fn jump_wall(&mut self, host: usize, by_ms: i64) {
+        self.hosts[host].jump_wall(by_ms);
+        if self.config.upgraded || self.config.nodes < 3 {
+            self.invariants.jumps.unchecked(by_ms);
+        } else {
+            self.invariants.jumps.wall(host, by_ms);
+        }
     }
 
     /// Ends a disk-full fault. A running node simply continues, and a halted node is restarted.

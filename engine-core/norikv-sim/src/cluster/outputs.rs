@@ -172,6 +172,11 @@ impl Simulation {
 
     fn execute(&mut self, host: usize, output: Output) {
         let id = self.hosts[host].id;
+        if let (true, Output::Persist { group, persist }) = (self.events.is_playback, &output) {
+            for entry in persist.rewrites.iter().chain(&persist.entries) {
+                self.hosts[host].recent_entries.record(*group, entry);
+            }
+        }
         let task = route(output);
         match task {
             Task::Send { to, lane, frame } => match &mut self.backlog {
@@ -186,6 +191,15 @@ impl Simulation {
                 }
                 if let Event::Halted(error) = &event {
                     self.halted(host, error);
+                }
+                if let Event::Member(member) = &event {
+                    let heard_from = self.events.packet_from;
+                    self.events
+                        .push_for_playback(self.now, || Happened::Believed {
+                            node: id,
+                            member: member.clone(),
+                            heard_from,
+                        });
                 }
                 self.events
                     .push(self.now, || Happened::Node { node: id, event });

@@ -105,6 +105,7 @@ impl Simulation {
             }
             bytes = flipped.into();
         }
+        self.events.packet_from = lane.is_none().then_some(from);
         self.feed(
             host,
             match lane {
@@ -112,6 +113,7 @@ impl Simulation {
                 None => Input::Datagram { from, bytes },
             },
         );
+        self.events.packet_from = None;
     }
 
     pub(crate) fn send(&mut self, host: usize, to: NodeId, lane: Option<Lane>, bytes: Bytes) {

@@ -15,9 +15,14 @@
 mod act;
 mod address;
 mod camera;
+mod chart;
+mod entries;
 mod history;
+mod named;
 mod perform;
 mod scene;
+mod troubles;
+mod witness;
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -27,8 +32,14 @@ use norikv_types::Mono;
 use self::act::TimedAct;
 pub use self::address::Query;
 pub(crate) use self::camera::Camera;
+pub(crate) use self::chart::OtherChart;
+pub use self::chart::{Bar, Chart};
+pub(crate) use self::entries::RecentEntries;
+pub use self::entries::{Fate, LogEntry};
 pub use self::history::{KeyHistory, KeyOperation, Visit};
+pub use self::named::StoredValue;
 pub use self::scene::{ClientCall, Flight, Focus, Machine, Scene};
+pub use self::witness::Witness;
 use crate::cluster::{EventView, Happened, Simulation};
 
 /// A run that only moves forward. To go back, a host opens it again or restores its own memory.

@@ -22,7 +22,8 @@ use crate::cluster::invariant::{Convergence, Invariants, content};
 use crate::cluster::nemesis::{Nemesis, NemesisEvent};
 use crate::cluster::operator::Operator;
 use crate::cluster::packet::Packet;
-use crate::cluster::playback::Camera;
+use crate::cluster::planned::{PLANNED, Planned};
+use crate::cluster::playback::{Camera, OtherChart, Witness};
 use crate::cluster::view::EventLog;
 use crate::cluster::workload::Tags;
 use crate::cluster::{Action, SimConfig, Violation};
@@ -68,7 +69,12 @@ pub struct Simulation {
     pub(crate) operator: Operator,
     pub(crate) events: EventLog,
     pub(crate) camera: Option<Camera>,
+    pub(crate) planned: Option<&'static Planned>,
+    pub(crate) other_chart: Option<OtherChart>,
+    /// Whether the run has the named keys of the page's lessons.
+    pub(crate) has_named_keys: bool,
     pub(crate) violation: Option<Violation>,
+    pub(crate) witness: Option<Witness>,
     /// A key for which the linearizability checker hit its search limit.
     pub(crate) undecided_key: Option<u32>,
     /// When every fault of the plan has ended.
@@ -149,10 +155,14 @@ impl Simulation {
     #[must_use]
     pub fn new(config: SimConfig) -> Self {
         let recorder = config.recorded.then(|| Recorder::new(&config));
-        Self::with_recorder(config, recorder)
+        Self {
+            planned: Some(&PLANNED),
+            ..Self::with_recorder(config, recorder)
+        }
     }
 
     /// A recorder writes TOML. A program that only calls this without one links none of that.
+    /// The run can have no plan and no watchers until it gets [`PLANNED`].
     pub(crate) fn with_recorder(config: SimConfig, recorder: Option<Recorder>) -> Self {
         let mut prng = Prng::new(config.seed);
         let ids: Vec<NodeId> = (1..=u64::from(config.nodes)).map(NodeId).collect();
@@ -183,7 +193,11 @@ impl Simulation {
             operator: Operator::new(&config),
             events: EventLog::new(config.watched),
             camera: None,
+            planned: None,
+            other_chart: None,
+            has_named_keys: false,
             violation: None,
+            witness: None,
             undecided_key: None,
             faults_end: Mono::ZERO + Duration::from_millis(config.faults_end_ms()),
             delivered: 0,
@@ -446,7 +460,7 @@ impl Simulation {
             SimEvent::Deliver(message) => self.deliver(message),
             SimEvent::Connection { host, peer, up } => self.connection_changes(host, peer, up),
             SimEvent::Client(event) => self.client(event),
-            SimEvent::Entry(nth) => self.execute_entry(nth),
+            SimEvent::Entry(nth) => (self.planned().execute_entry)(self, nth),
             SimEvent::Nemesis(event) => self.nemesis(event),
         }
         (node, kind)
@@ -480,6 +494,9 @@ impl Simulation {
                 }
             }
             self.feed(host, input);
+        }
+        if matches!(worker, Worker::Apply | Worker::Snapshot) {
+            self.read_named_keys(host);
         }
         self.schedule_work(host);
     }
@@ -515,7 +532,7 @@ impl Simulation {
         self.check(checked);
     }
 
-    fn execute_entry(&mut self, nth: usize) {
+    pub(super) fn execute_entry(&mut self, nth: usize) {
         let action = self.config.plan[nth].action.clone();
         if let Action::Task { task, seed } = action {
             return self.begin_task(nth, task, seed);

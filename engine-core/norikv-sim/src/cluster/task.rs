@@ -152,10 +152,8 @@ impl Simulation {
     /// Returns whether the task goes on.
     fn task_answered(&mut self, running: &mut Running, answer: &Answer) -> bool {
         (self.invariants).raise_floor(&mut running.floor, running.step, &running.call);
-        self.check(
-            self.invariants
-                .answered(&running.call, &running.floor, answer),
-        );
+        let checked = (self.invariants).answered(&running.call, &running.floor, answer);
+        self.check_answer(self.invariants.group_of(&running.call), checked);
         if running.script.task == Task::Audit && across::total(answer) != Some(0) {
             let (call, answer) = ("an audit".into(), format!("{answer:?}"));
             self.record_violation(Violation::AnsweredWrong { call, answer });
@@ -187,10 +185,8 @@ impl Simulation {
 
     /// Returns whether the task goes on.
     fn task_failed(&mut self, running: &mut Running, failure: &Failure) -> bool {
-        self.check(
-            self.invariants
-                .failed(&running.call, running.maybe_applied, failure),
-        );
+        let checked = (self.invariants).failed(&running.call, running.maybe_applied, failure);
+        self.check_answer(self.invariants.group_of(&running.call), checked);
         if failure.applied == Applied::No && !running.maybe_applied {
             self.invariants.serial.note_request(&running.call, true);
         }

@@ -283,8 +283,15 @@ impl Simulation {
         match self.clients.histories.check_linearizable() {
             HistoryVerdict::Yes => {}
             HistoryVerdict::Unknown { key } => self.undecided_key = Some(key),
-            HistoryVerdict::No { key, text, .. } => {
-                self.record_violation(Violation::NotLinearizable { key, text });
+            HistoryVerdict::No {
+                space,
+                key,
+                at,
+                text,
+                ..
+            } => {
+                let violation = Violation::NotLinearizable { key, text };
+                self.record_in_history(violation, space.first_key() + key, at);
             }
         }
     }

@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 
 use norikv_node::compat::Frozen;
 use norikv_node::{Answer, Event, Failure, NodeStatus, RequestId};
+use norikv_protocol::Member;
 use norikv_testkit::{DiskCounters, SimDisk};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 use serde::Serialize;
@@ -194,6 +195,38 @@ pub enum Happened {
     Acknowledged(GroupId),
     /// An operation of the visitor ended.
     Visited(Visit),
+    /// An operation of the visitor got no answer, or a refusal.
+    VisitFailed {
+        /// Whether it may take effect nevertheless.
+        maybe_applied: bool,
+        /// The node's message, or what became of the connection.
+        reason: String,
+    },
+    /// The visitor's transfer between two accounts was answered.
+    Transferred {
+        /// The amount.
+        amount: u32,
+        /// Whether the account had that much.
+        succeeded: bool,
+    },
+    /// A process that has just started has found a replica on its disks.
+    Restored {
+        /// The node.
+        node: NodeId,
+        /// The group.
+        group: GroupId,
+        /// The replica's term.
+        term: Term,
+    },
+    /// A node's gossip changed its belief about a member.
+    Believed {
+        /// The node.
+        node: NodeId,
+        /// What it believes now.
+        member: Member,
+        /// The sender of the packet that said so. `None` if the node's own timer decided.
+        heard_from: Option<NodeId>,
+    },
 }
 
 /// Events that wait for the next view.
@@ -202,6 +235,8 @@ pub(crate) struct EventLog {
     kept: bool,
     /// A playback keeps more kinds of events, and drops none.
     pub(crate) is_playback: bool,
+    /// The sender of the gossip packet that a node is handling.
+    pub(crate) packet_from: Option<NodeId>,
     events: VecDeque<EventView>,
     dropped: u64,
 }
@@ -211,6 +246,7 @@ impl EventLog {
         Self {
             kept,
             is_playback: false,
+            packet_from: None,
             events: VecDeque::new(),
             dropped: 0,
         }

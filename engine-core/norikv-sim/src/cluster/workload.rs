@@ -557,6 +557,16 @@ fn number_bytes(key: u32) -> Bytes {
     Bytes::from(format!("n/{key:05}"))
 }
 
+/// The key of this number in `space`. For a tag, its first key.
+pub(crate) fn bytes_of_key(space: Space, key: u32, tags: &Tags) -> Bytes {
+    match space {
+        Space::Keys => key_bytes(key),
+        Space::Expiring => expiring_key_bytes(key),
+        Space::Numbers => number_bytes(key),
+        Space::Tags => tags.key(key, 0),
+    }
+}
+
 pub(crate) fn key_number(bytes: &[u8]) -> Option<u32> {
     let digits = bytes.strip_prefix(PREFIX)?;
     core::str::from_utf8(digits).ok()?.parse().ok()

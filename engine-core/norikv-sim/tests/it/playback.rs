@@ -1,6 +1,7 @@
 //! A run with a visitor's acts.
 
-use norikv_sim::playback::{Focus, Moment, Playback};
+use norikv_sim::Happened;
+use norikv_sim::playback::{Fate, Focus, Moment, Playback};
 use norikv_types::Prng;
 
 fn hash_at(playback: &mut Playback, goal: Moment, slice: u64) -> u64 {
@@ -61,4 +62,58 @@ fn a_seed_of_the_swarm_ends_with_its_own_hash() {
     let mut playback = Playback::open(&[("run", "swarm"), ("seed", "7")]).unwrap();
     let hash = hash_at(&mut playback, Moment::at_ms(u64::MAX), 100);
     assert_eq!(hash, norikv_sim::run_seed(7).hash);
+}
+
+#[test]
+fn entry_of_a_cut_off_leader_conflicts_once_another_is_committed() {
+    let acts = "2000.split.1_2000.set.1.0.99";
+    let mut playback = Playback::open(&[("run", "quiet"), ("acts", acts)]).unwrap();
+    let mut last_at = |ms| {
+        hash_at(&mut playback, Moment::at_ms(ms), u64::MAX);
+        let entry = playback.scene(Focus::default()).machines[0].entries.pop();
+        entry.map(|entry| (entry.content.unwrap(), entry.fate))
+    };
+    assert_eq!(last_at(2_100), Some(("x = 99".into(), Fate::Open)));
+    assert_eq!(last_at(4_000), Some(("x = 99".into(), Fate::Conflicting)));
+}
+
+#[test]
+fn transfer_changes_both_groups_whether_scenes_are_taken_or_not() {
+    let acts = "2000.set.1.1.100_2000.set.1.2.50_2500.pay.1.30_3000.pay.1.71";
+    let open = || Playback::open(&[("run", "bank"), ("acts", acts)]).unwrap();
+    let (mut watched, end) = (open(), Moment::at_ms(3_500));
+    for at in (2_000..3_500).step_by(25) {
+        hash_at(&mut watched, Moment::at_ms(at), u64::MAX);
+    }
+    assert_eq!(hash_at(&mut watched, end, 1), hash_at(&mut open(), end, 1));
+    for (group, balance) in [(0, ("ada", 70)), (1, ("bob", 80))] {
+        let mut focus = Focus::default();
+        focus.group = group;
+        let machines = watched.scene(focus).machines;
+        let values = machines.iter().flat_map(|machine| &machine.values);
+        let values = Vec::from_iter(values.map(|own| (own.key, own.value)));
+        assert_eq!(values, [balance; 5]);
+    }
+    let events = watched.take_events().into_iter();
+    let outcomes = events.filter_map(|event| match event.what {
+        Happened::Transferred { succeeded, .. } => Some(succeeded),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(outcomes), [true, false]);
+}
+
+#[test]
+fn named_keys_are_refused_where_there_are_none() {
+    for (run, acts) in [("groups", "100.pay.1.5"), ("quiet", "100.set.1.3.5")] {
+        let mut playback = Playback::open(&[("run", run), ("acts", acts)]).unwrap();
+        hash_at(&mut playback, Moment::at_ms(100), u64::MAX);
+        let last = playback.take_events().pop().unwrap().what;
+        assert!(matches!(
+            last,
+            Happened::Acted {
+                refusal: Some(_),
+                ..
+            }
+        ));
+    }
 }

@@ -1,9 +1,10 @@
 //! The events from which the page draws its timeline and tells its story.
 
 use nori_raft::Event as Raft;
-use norikv_node::{Event, MemberState};
+use norikv_node::{Event, Member, MemberState};
 use norikv_sim::playback::Visit;
 use norikv_sim::{EventView, Happened};
+use norikv_types::NodeId;
 use serde::Serialize;
 use tsify::Tsify;
 
@@ -42,14 +43,25 @@ enum Happening {
     Begun,
     Removed,
     Started,
+    /// The node has found a replica on its disks.
+    Restored {
+        term: u64,
+    },
+    /// The node reports on its disk.
+    Disk {
+        words: &'static str,
+    },
     Stopped {
         power_cut: bool,
     },
+    /// Here and below, `heard_from` is null if the node's own timer decided.
     Suspects {
         member: u64,
+        heard_from: Option<u64>,
     },
     Condemns {
         member: u64,
+        heard_from: Option<u64>,
     },
     Trusts {
         member: u64,
@@ -78,6 +90,11 @@ enum Happening {
     },
     Failed {
         maybe_applied: bool,
+        reason: String,
+    },
+    Transferred {
+        amount: u32,
+        succeeded: bool,
     },
 }
 
@@ -103,7 +120,32 @@ impl RunEvent {
             }
             Happened::Acted { act, refusal } => (0, (None, Happening::Acted { act, refusal })),
             Happened::Acknowledged(group) => (0, (Some(group.0), Happening::Acknowledged)),
-            Happened::Visited(visit) => (0, of_visit(visit)),
+            Happened::Visited(visit) => (0, of_visit(visit)?),
+            Happened::VisitFailed {
+                maybe_applied,
+                reason,
+            } => (
+                0,
+                (
+                    None,
+                    Happening::Failed {
+                        maybe_applied,
+                        reason,
+                    },
+                ),
+            ),
+            Happened::Transferred { amount, succeeded } => {
+                (0, (None, Happening::Transferred { amount, succeeded }))
+            }
+            Happened::Restored { node, group, term } => (
+                node.0,
+                (Some(group.0), Happening::Restored { term: term.0 }),
+            ),
+            Happened::Believed {
+                node,
+                member,
+                heard_from,
+            } => (node.0, (None, of_belief(&member, heard_from)?)),
             _ => return None,
         };
         Some(Self {
@@ -116,6 +158,7 @@ impl RunEvent {
 }
 
 fn of_node(event: Event) -> Option<(Option<u32>, Happening)> {
+    let disk = |words| (None, Happening::Disk { words });
     Some(match event {
         Event::Raft { group, event } => (Some(group.0), of_replica(event)?),
         Event::SnapshotInstalled { group, from, .. } => {
@@ -124,22 +167,26 @@ fn of_node(event: Event) -> Option<(Option<u32>, Happening)> {
         Event::ReplicaBegun { group } => (Some(group.0), Happening::Begun),
         Event::ReplicaRemoved { group } => (Some(group.0), Happening::Removed),
         Event::ClockOutvoted { ahead_ms } if ahead_ms != 0 => (None, Happening::ClockOutvoted),
-        Event::Member(belief) => {
-            let (member, incarnation) = (belief.node.0, belief.incarnation);
-            match belief.state {
-                MemberState::Alive => (
-                    None,
-                    Happening::Trusts {
-                        member,
-                        incarnation,
-                    },
-                ),
-                MemberState::Suspect => (None, Happening::Suspects { member }),
-                MemberState::Faulty => (None, Happening::Condemns { member }),
-                MemberState::Unknown | MemberState::Left => return None,
-            }
-        }
+        Event::Halted(_) => disk("halts, because its disk failed"),
+        Event::DiskStalled => disk("notices that its disk stalls"),
+        Event::DiskResumed => disk("notices that its disk answers again"),
+        Event::StorageDamaged(_) => disk("finds damage in its storage"),
+        Event::StorageRepaired => disk("has repaired its storage"),
         _ => return None,
+    })
+}
+
+fn of_belief(belief: &Member, heard_from: Option<NodeId>) -> Option<Happening> {
+    let (member, incarnation) = (belief.node.0, belief.incarnation);
+    let heard_from = heard_from.map(|node| node.0);
+    Some(match belief.state {
+        MemberState::Alive => Happening::Trusts {
+            member,
+            incarnation,
+        },
+        MemberState::Suspect => Happening::Suspects { member, heard_from },
+        MemberState::Faulty => Happening::Condemns { member, heard_from },
+        MemberState::Unknown | MemberState::Left => return None,
     })
 }
 
@@ -158,8 +205,8 @@ fn of_replica(event: Raft) -> Option<Happening> {
     })
 }
 
-fn of_visit(visit: Visit) -> (Option<u32>, Happening) {
-    match visit {
+fn of_visit(visit: Visit) -> Option<(Option<u32>, Happening)> {
+    Some(match visit {
         Visit::Written {
             value,
             group,
@@ -178,9 +225,7 @@ fn of_visit(visit: Visit) -> (Option<u32>, Happening) {
             )
         }
         Visit::Read(value) => (None, Happening::Read { value }),
-        failed => {
-            let maybe_applied = failed != Visit::Refused;
-            (None, Happening::Failed { maybe_applied })
-        }
-    }
+        // `VisitFailed` says the same, with the reason.
+        _ => return None,
+    })
 }

@@ -1,8 +1,6 @@
 //! The operations on one key, as the page draws them.
 
-use norikv_sim::playback::{KeyHistory, KeyOperation};
-use norikv_testkit::{Outcome, Verdict, VersionedInput, VersionedOutput};
-use norikv_types::Mono;
+use norikv_sim::playback::Chart;
 use serde::Serialize;
 use tsify::Tsify;
 
@@ -10,6 +8,9 @@ use super::ms;
 
 #[derive(Serialize, Tsify)]
 pub(super) struct ClientHistory {
+    /// Such as `key 3`.
+    name: String,
+    group: u32,
     /// Null if the checker gave up.
     linearizable: Option<bool>,
     clients: u32,
@@ -17,6 +18,8 @@ pub(super) struct ClientHistory {
     checked: usize,
     /// The last operations, or the last up to a violation.
     operations: Vec<ClientOperation>,
+    /// All that the key can have held when the unexplained operation began.
+    states: Vec<String>,
 }
 
 #[derive(Serialize, Tsify)]
@@ -25,6 +28,8 @@ struct ClientOperation {
     /// Counted from 1; the visitor is 0.
     client: u64,
     words: String,
+    /// The version in its answer.
+    version: Option<String>,
     invoked: f64,
     returned: Option<f64>,
     refused: bool,
@@ -36,83 +41,29 @@ struct ClientOperation {
 }
 
 impl ClientHistory {
-    pub(super) fn new(history: &KeyHistory) -> Self {
-        let all = &history.operations;
-        let position = |id| all.partition_point(|(own, _)| *own < id);
-        let (linearizable, window, unexplained) = match &history.verdict {
-            Verdict::Yes => (Some(true), &[][..], None),
-            Verdict::No(it) => (Some(false), &it.window[..], Some(it.unexplained)),
-            Verdict::Unknown { .. } => (None, &[][..], None),
-        };
-        let effects = effects(
-            history,
-            history.order.iter().map(|id| position(*id)).collect(),
-        );
-        let last = unexplained.map_or(all.len(), position);
-        let shown = all
-            .iter()
-            .enumerate()
-            .filter(|(nth, (id, _))| nth.abs_diff(last) < SHOWN_MAX || window.contains(id));
-        let operations = shown.map(|(nth, (id, operation))| ClientOperation {
-            id: id.0,
-            client: Some(operation.process + 1)
-                .filter(|client| *client <= history.clients.into())
+    pub(super) fn new(chart: Chart) -> Self {
+        let operations = chart.bars.into_iter().map(|bar| ClientOperation {
+            id: bar.id.0,
+            client: Some(bar.process + 1)
+                .filter(|client| *client <= chart.clients.into())
                 .unwrap_or(0),
-            words: words(operation),
-            invoked: ms(operation.invoked.at),
-            returned: returned(operation).map(ms),
-            refused: matches!(operation.outcome, Outcome::Refused),
-            effect: effects[nth],
-            conflicts: window.contains(id),
-            unexplained: unexplained == Some(*id),
+            words: bar.words,
+            version: bar.version.map(|version| version.to_string()),
+            invoked: ms(bar.invoked),
+            returned: bar.returned.map(ms),
+            refused: bar.is_refused,
+            effect: bar.effect.map(ms),
+            conflicts: bar.conflicts,
+            unexplained: bar.is_unexplained,
         });
         Self {
-            linearizable,
-            clients: history.clients,
-            checked: all.len(),
+            name: chart.name,
+            group: chart.group.0,
+            linearizable: chart.is_linearizable,
+            clients: chart.clients,
+            checked: chart.checked,
             operations: operations.collect(),
+            states: chart.states,
         }
     }
 }
-
-/// Places each operation of `order` midway between the earliest and the latest time that the order
-/// allows. Both bounds rise along the order, so the midpoints do too.
-fn effects(history: &KeyHistory, order: Vec<usize>) -> Vec<Option<f64>> {
-    let mut effects = vec![None; history.operations.len()];
-    let (mut earliest, mut latest) = (Mono::ZERO, Mono::MAX);
-    for &nth in &order {
-        earliest = earliest.max(history.operations[nth].1.invoked.at);
-        effects[nth] = Some(ms(earliest));
-    }
-    for nth in order.into_iter().rev() {
-        latest = latest.min(returned(&history.operations[nth].1).unwrap_or(Mono::MAX));
-        effects[nth] = effects[nth].map(|earliest| f64::midpoint(earliest, ms(latest)));
-    }
-    effects
-}
-
-const fn returned(operation: &KeyOperation) -> Option<Mono> {
-    match &operation.outcome {
-        Outcome::Returned { at, .. } => Some(at.at),
-        Outcome::Unknown | Outcome::Refused => None,
-    }
-}
-
-fn words(operation: &KeyOperation) -> String {
-    let asked = match &operation.input {
-        VersionedInput::Put { value, .. } => format!("put {}", value.0),
-        VersionedInput::Delete { .. } => "delete".into(),
-        VersionedInput::Get => "get".into(),
-    };
-    let Outcome::Returned { output, .. } = &operation.outcome else {
-        return asked;
-    };
-    match output {
-        VersionedOutput::Value(value, _) => format!("{asked} → {}", value.0),
-        VersionedOutput::Absent => format!("{asked} → nothing"),
-        VersionedOutput::Conflict(_) => format!("{asked} → conflict"),
-        VersionedOutput::Written(_) => asked,
-    }
-}
-
-const SHOWN_MAX: usize = 150;

@@ -3,6 +3,8 @@
 //! **Invariant: a kind is never drawn as another.** The match over Raft's messages has no catch-all,
 //! and what another crate adds later is `unknown`.
 
+mod paper;
+
 use nori_raft::{AppendOutcome, Body};
 use nori_swim::inspect::PacketKind;
 use nori_swim::{Member, MemberState};
@@ -25,6 +27,8 @@ pub(super) struct PeerMessage {
     /// The sender's term, if an item is Raft's.
     term: Option<u64>,
     items: Vec<MessageItem>,
+    /// Its items as the papers on Raft and SWIM name them, with their arguments.
+    names: Vec<String>,
     length: usize,
     /// Its first bytes.
     bytes: Vec<u8>,
@@ -97,7 +101,7 @@ enum MessageItem {
 impl PeerMessage {
     /// Returns `None` if all items belong to other groups than `shown`.
     pub(super) fn new(flight: &Flight, shown: GroupId) -> Option<Self> {
-        let mut term = None;
+        let (mut term, mut names) = (None, Vec::new());
         let of_frame = |item| {
             Some(match item {
                 FrameItem::Raft(group, _) | FrameItem::Call(group) if group != shown => {
@@ -105,6 +109,7 @@ impl PeerMessage {
                 }
                 FrameItem::Raft(_, message) => {
                     term = Some(message.term.0);
+                    names.extend(paper::of_raft(&message));
                     of_raft(&message.body)
                 }
                 FrameItem::Call(_) => MessageItem::Call,
@@ -115,7 +120,9 @@ impl PeerMessage {
             })
         };
         let items: Vec<_> = if flight.is_gossip {
-            of_gossip(&flight.bytes)
+            let items = of_gossip(&flight.bytes);
+            names.extend(items.iter().filter_map(paper::of_gossip));
+            items
         } else {
             inspect::frame(&flight.bytes)
                 .into_iter()
@@ -131,6 +138,7 @@ impl PeerMessage {
             held_until: ms(flight.held_until),
             term,
             items,
+            names,
             length: flight.bytes.len(),
             bytes: flight.bytes.iter().take(BYTES_SHOWN).copied().collect(),
         })

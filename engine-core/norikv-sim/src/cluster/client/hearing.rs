@@ -14,7 +14,7 @@ use norikv_types::{Applied, ErrorKind, Remedy, Version};
 use super::{CallResult, Caller, PendingCall};
 use crate::cluster::invariant::fresh;
 use crate::cluster::view::Happened;
-use crate::cluster::workload::{Op, PREFIX, key_number};
+use crate::cluster::workload::{Op, PREFIX, Space, key_number};
 use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
@@ -25,11 +25,11 @@ impl Simulation {
         call_result: CallResult,
     ) {
         if let Caller::Watcher(nth) = pending.caller {
-            self.on_watcher_result(nth, request, call_result);
+            (self.planned().on_watcher_result)(self, nth, request, call_result);
             return;
         }
         if let Caller::Task(id) = pending.caller {
-            self.on_task_result(id, call_result);
+            (self.planned().on_task_result)(self, id, call_result);
             return;
         }
         if let Caller::Operator(group, moves) = pending.caller {
@@ -45,6 +45,12 @@ impl Simulation {
                 self.clients.probed.insert(group);
             }
             return;
+        }
+        if self.is_visitor(pending.caller) {
+            self.report_failure(pending, &call_result);
+        }
+        if let Caller::Named(number) = pending.caller {
+            return self.end_named_visit(pending, number, &call_result);
         }
         let Caller::Client(client) = pending.caller else {
             let node = self.hosts[pending.host].id;
@@ -88,6 +94,14 @@ impl Simulation {
         };
         self.end_visit(client, &active, Some(answer));
         let value_bytes_max = self.config.clients.value_bytes_max;
+        // This comes first, so that the scene of a violation has the answer in its history.
+        let written = active.op.answered(
+            &mut self.clients.histories,
+            &active.operations,
+            answer,
+            value_bytes_max,
+            self.now,
+        );
         let seen: Vec<(Option<u32>, Version)> = match (answer, active.op) {
             (_, Op::Transact { .. }) => Vec::new(),
             (
@@ -114,7 +128,9 @@ impl Simulation {
         }
         for (key, version) in seen {
             if let Some(key) = key {
-                self.check(fresh::check(key, version, &active.floor));
+                if let Err(violation) = fresh::check(key, version, &active.floor) {
+                    self.record_in_history(violation, key, self.now);
+                }
                 self.clients.versions.insert(key, version);
             }
         }
@@ -130,19 +146,14 @@ impl Simulation {
                 }
             }
             (Answer::Value { .. }, Op::Look { key, .. }) if side.all_expired => {
-                self.record_violation(Violation::Outlived { key });
+                let key_number = Space::Expiring.first_key() + key;
+                self.record_in_history(Violation::Outlived { key }, key_number, self.now);
             }
             _ => {}
         }
-        let written = active.op.answered(
-            &mut self.clients.histories,
-            &active.operations,
-            answer,
-            value_bytes_max,
-            self.now,
-        );
         if let Err(unknown) = written {
-            self.record_violation(Violation::UnknownValue { key: unknown.key });
+            let group = active.op.key().map(|key| self.group_of_key(key));
+            self.check_answer(group, Err(Violation::UnknownValue { key: unknown.key }));
         }
         self.schedule_next_operation(client);
     }
@@ -156,14 +167,12 @@ impl Simulation {
         }
         match failure.kind {
             ErrorKind::PreconditionFailed => {
-                let maybe_applied = active.maybe_applied;
+                let (maybe_applied, mut stale) = (active.maybe_applied, None);
                 if let (Some(key), Some(actual)) = (active.op.key(), failure.actual) {
-                    let checked = fresh::check(key, actual, &active.floor);
-                    self.check(checked);
+                    stale = fresh::check(key, actual, &active.floor)
+                        .err()
+                        .zip(Some(key));
                 }
-                let Some(active) = &mut self.clients.clients[client].active else {
-                    return;
-                };
                 let operations = core::mem::take(&mut active.operations);
                 let op = active.op;
                 self.clients.clients[client].active = None;
@@ -174,6 +183,9 @@ impl Simulation {
                     self.clients.counters.answered += 1;
                     let histories = &mut self.clients.histories;
                     op.conflicted(histories, &operations, failure, self.now);
+                }
+                if let Some((violation, key)) = stale {
+                    self.record_in_history(violation, key, self.now);
                 }
                 self.schedule_next_operation(client);
             }

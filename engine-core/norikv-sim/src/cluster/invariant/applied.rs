@@ -56,8 +56,15 @@ impl AppliedHistory {
 
     /// Whether any node applied this entry.
     pub(super) fn is_applied(&self, version: Version) -> bool {
-        let known = nth(version.index).and_then(|nth| self.entries.get(nth));
-        known.is_some_and(|(term, _)| *term == version.term)
+        self.term_at(version.index) == Some(version.term)
+    }
+
+    pub(super) fn term_at(&self, index: LogIndex) -> Option<Term> {
+        self.entries.get(nth(index)?).map(|(term, _)| *term)
+    }
+
+    pub(super) const fn last(&self) -> LogIndex {
+        LogIndex(self.entries.len() as u64)
     }
 
     /// Checks a node's outcomes. Returns the first index for which no outcome was known before.
@@ -102,7 +109,7 @@ impl AppliedHistory {
         term: Term,
         log: &TermLog,
     ) -> Result<(), Violation> {
-        let index = LogIndex(self.entries.len() as u64);
+        let index = self.last();
         let Some((entry_term, _)) = self.entries.last() else {
             return Ok(());
         };

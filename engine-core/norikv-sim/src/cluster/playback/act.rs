@@ -43,6 +43,10 @@ pub(super) enum NodeAct {
     Replace,
     Put(u32),
     Get(u32, Consistency),
+    /// Writes a value to the named key of this number.
+    Set(u32, u32),
+    /// Transfers this amount between the two accounts.
+    Pay(u32),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,6 +87,8 @@ fn timed(text: &str) -> Option<TimedAct> {
         ("get", &[node, key]) => Act::Node(node, NodeAct::Get(key, Consistency::Linearizable)),
         ("lease", &[node, key]) => Act::Node(node, NodeAct::Get(key, Consistency::Lease)),
         ("follow", &[node, key]) => Act::Node(node, NodeAct::Get(key, Consistency::Follower)),
+        ("set", &[node, key, value]) => Act::Node(node, NodeAct::Set(key, value)),
+        ("pay", &[node, amount]) => Act::Node(node, NodeAct::Pay(amount)),
         ("hold", &[id]) => Act::Message(id, MessageAct::Hold),
         ("drop", &[id]) => Act::Message(id, MessageAct::Drop),
         ("double", &[id]) => Act::Message(id, MessageAct::Double),

@@ -5,10 +5,12 @@ use alloc::string::{String, ToString};
 use core::fmt::Display;
 use core::ops::RangeInclusive;
 use core::str::FromStr;
+use core::time::Duration;
 
 use norikv_protocol::Consistency;
 use norikv_types::Prng;
 
+use super::chart::other_chart;
 use super::{Moment, NODES_MAX, Playback};
 use crate::Scenario;
 use crate::cluster::{Action, SimConfig, Simulation, Wanted};
@@ -22,6 +24,12 @@ impl Playback {
     /// # Errors
     /// When a parameter is wrong. The message names it.
     pub fn open(query: &Query<'_>) -> Result<Self, String> {
+        let mut playback = Self::open_any(query)?;
+        playback.world.other_chart = Some(other_chart);
+        Ok(playback)
+    }
+
+    fn open_any(query: &Query<'_>) -> Result<Self, String> {
         let seed = number(query, "seed", 0..=u64::MAX)?;
         let nodes = number(query, "nodes", 1..=NODES_MAX)?;
         let mut config = match (text(query, "toml"), text(query, "run")) {
@@ -67,7 +75,21 @@ impl Playback {
                 playback.world.clients.draw = put_or_get;
                 playback
             }
-            Some(run) => return Err(format!("`run` is `groups` or `swarm`, not `{run}`")),
+            Some(run @ ("quiet" | "bank")) => {
+                config.groups = if run == "bank" { 2 } else { 1 };
+                (config.clients.count, config.clients.keys) = (0, 1);
+                // Messages that are sent together arrive almost together, which is easier to follow.
+                config.links.delay.min = Duration::from_millis(24);
+                config.links.delay.max = Duration::from_millis(36);
+                let mut playback = Self::new(Simulation::with_recorder(config, None), None);
+                playback.world.has_named_keys = true;
+                playback
+            }
+            Some(run) => {
+                return Err(format!(
+                    "`run` is `groups`, `quiet`, `bank` or `swarm`, not `{run}`"
+                ));
+            }
         };
         playback.set_acts(text(query, "acts").unwrap_or_default())?;
         Ok(playback)

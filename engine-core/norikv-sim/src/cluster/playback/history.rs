@@ -3,13 +3,14 @@
 use alloc::vec::Vec;
 
 use norikv_testkit::{
-    Limit, Model, Operation, OperationId, ValueId, Verdict, VersionedInput, VersionedKey,
-    VersionedOutput, linearize,
+    Model, Operation, OperationId, ValueId, Verdict, VersionedInput, VersionedKey, VersionedOutput,
 };
 use norikv_types::{GroupId, NodeId, Version};
 use serde::Serialize;
 
+use super::chart::{Chart, Checked};
 use crate::cluster::Simulation;
+use crate::cluster::workload::Space;
 
 /// An operation on a plain key.
 pub type KeyOperation =
@@ -53,19 +54,20 @@ pub enum Visit {
 }
 
 impl Simulation {
-    pub(super) fn key_history(&self, key: u32) -> KeyHistory {
-        let history = &self.clients.histories.keys;
-        let (verdict, order) = linearize(history, key, &VersionedKey::new(), LIMIT);
-        let all = (0..).map(OperationId).zip(history.operations());
-        let own = all.filter(|(_, operation)| operation.key == key);
-        KeyHistory {
-            operations: own.map(|(id, operation)| (id, operation.clone())).collect(),
-            clients: self.config.clients.count,
-            verdict,
-            order,
+    /// The chart of any key, and the whole history if it is a plain key.
+    pub(super) fn key_history(&self, key: u32) -> (Option<Chart>, Option<KeyHistory>) {
+        if Space::of(key).0 != Space::Keys {
+            return (self.other_chart.and_then(|chart| chart(self, key)), None);
         }
+        let checked = Checked::new(&self.clients.histories.keys, key, &VersionedKey::new());
+        let chart = checked.chart(self, key);
+        let operations = checked.operations.into_iter();
+        let history = KeyHistory {
+            operations: operations.map(|(id, own)| (id, own.clone())).collect(),
+            clients: self.config.clients.count,
+            verdict: checked.verdict,
+            order: checked.order,
+        };
+        (Some(chart), Some(history))
     }
 }
-
-/// Low enough to check between two frames of the page.
-const LIMIT: Limit = Limit { steps_max: 200_000 };

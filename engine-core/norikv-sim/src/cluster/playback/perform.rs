@@ -12,6 +12,7 @@ use norikv_types::{GroupId, NodeId, WallMs};
 
 use super::NODES_MAX;
 use super::act::{Act, MessageAct, NodeAct};
+use super::named::NAMES;
 use crate::cluster::client::Caller;
 use crate::cluster::invariant::Convergence;
 use crate::cluster::nemesis::NemesisEvent;
@@ -74,27 +75,17 @@ impl Simulation {
             }
             _ if self.hosts[host].process.is_none() => return Err("That node is down."),
             NodeAct::Kill => self.kill(id),
-            NodeAct::Pause => {
-                self.apply_fault(
-                    host,
-                    &Action::Pause {
-                        node,
-                        for_ms: PAUSE_MS,
-                    },
-                );
-            }
+            NodeAct::Pause => self.pause(host, PAUSE_MS),
             NodeAct::Skew => {
                 self.clients.accurate_wall_clocks = false;
-                self.apply_fault(
-                    host,
-                    &Action::JumpWall {
-                        node,
-                        by_ms: SKEW_MS,
-                    },
-                );
+                self.jump_wall(host, SKEW_MS);
             }
+            NodeAct::Set(..) | NodeAct::Pay(_) if !self.has_named_keys => return Err(NO_KEY),
+            NodeAct::Set(key, _) if key as usize >= NAMES.len() => return Err(NO_KEY),
+            NodeAct::Set(key, value) => self.set(host, key as usize, value),
+            NodeAct::Pay(amount) => self.pay(host, amount),
             NodeAct::Put(key) | NodeAct::Get(key, _) if key >= self.config.clients.keys => {
-                return Err("This run has no such key.");
+                return Err(NO_KEY);
             }
             NodeAct::Put(key) => self.begin_visit(
                 host,
@@ -164,6 +155,7 @@ impl Simulation {
 }
 
 const NO_NODE: &str = "There is no such node.";
+const NO_KEY: &str = "This run has no such key.";
 const HOLD: Duration = Duration::from_secs(1);
 const PAUSE_MS: u64 = 2_000;
 const REPLACE_MS: u64 = 500;

@@ -5,13 +5,12 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use nori_raft::{ElectionStatus, Status};
+use nori_raft::{Configuration, ElectionStatus, Status};
 use norikv_placement::NodeRole;
 use norikv_protocol::Member;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 
-use super::KeyHistory;
-use crate::cluster::host::Host;
+use super::{Chart, KeyHistory, LogEntry, StoredValue, Witness};
 use crate::cluster::workload::key_bytes;
 use crate::cluster::{Simulation, Violation};
 
@@ -21,7 +20,8 @@ use crate::cluster::{Simulation, Violation};
 pub struct Focus {
     /// The number of the group.
     pub group: u32,
-    /// The key whose history is checked.
+    /// The key whose history is checked. The keys that expire, the counters and the key sets of
+    /// transactions are numbered from 1, 2 and 3 times 2²⁴ on.
     pub key: Option<u32>,
 }
 
@@ -55,6 +55,17 @@ pub struct Scene {
     pub is_undecided: bool,
     /// The violation that ended the run.
     pub violation: Option<Violation>,
+    /// Where that violation can be seen, if the violation does not say so.
+    pub witness: Option<Witness>,
+    /// The history of the focused key in words, if the run records one.
+    pub chart: Option<Chart>,
+    /// The answers on their way to the visitor, each from the node [`to`](ClientCall::to).
+    pub answers: Vec<ClientCall>,
+    /// The highest index that any replica of the group has known to be committed.
+    pub commit_index: LogIndex,
+    /// The members of the group, as the most advanced replica has them. While none runs, the last
+    /// that were committed.
+    pub configuration: Option<Configuration>,
 }
 
 /// One machine, and its replica of the group.
@@ -79,6 +90,16 @@ pub struct Machine {
     pub durable_index: LogIndex,
     /// What its gossip believes.
     pub members: Vec<Member>,
+    /// The entries of [`log`](Self::log), with their content and their fate.
+    pub entries: Vec<LogEntry>,
+    /// Its lasting faults in words, such as `disk full`, the gravest first.
+    pub troubles: Vec<&'static str>,
+    /// Whether its process has stopped working because a disk failed.
+    pub is_halted: bool,
+    /// Whether its replica sleeps.
+    pub is_asleep: bool,
+    /// The group's named keys in its storage.
+    pub values: Vec<StoredValue>,
 }
 
 /// A frame or a gossip packet in flight.
@@ -132,30 +153,49 @@ impl Simulation {
         });
         let keys = 0..self.config.clients.keys.min(KEYS_MAX);
         let judged = focus.key.filter(|_| self.config.clients.judged);
+        let (chart, history) = judged.map(|key| self.key_history(key)).unwrap_or_default();
+        let hosts = 0..self.hosts.len();
+        let mut machines: Vec<_> = hosts
+            .clone()
+            .map(|host| self.machine(host, group))
+            .collect();
+        for host in hosts {
+            machines[host].entries = self.log_entries(group, &machines, host);
+        }
+        let replicas = machines.iter().filter_map(|own| own.replica.as_ref());
+        let newest = replicas
+            .filter(|own| own.configuration.is_some())
+            .max_by_key(|own| own.last)
+            .and_then(|own| own.configuration.as_ref());
         Scene {
+            configuration: newest
+                .or_else(|| self.invariants.configuration(group))
+                .cloned(),
+            commit_index: self.commit_index(group, &machines),
             at: self.now,
             steps: self.steps,
             hash: self.trace_hash(),
             seed: self.config.seed,
             groups: self.config.groups,
             keys: keys.map(|key| self.group_of(&key_bytes(key))).collect(),
-            machines: self
-                .hosts
-                .iter()
-                .map(|host| self.machine(host, group))
-                .collect(),
+            machines,
             flights: flights.take(FLIGHTS_MAX).collect(),
             calls: self.calls_in_flight(group),
             cuts: self.network.cuts().collect(),
-            history: judged.map(|key| self.key_history(key)),
+            history,
+            chart,
+            answers: self.answers_in_flight(),
+            witness: self.witness,
             is_undecided: self.undecided_key.is_some(),
             violation: self.violation.clone(),
         }
     }
 
-    fn machine(&self, host: &Host, group: GroupId) -> Machine {
+    fn machine(&self, nth: usize, group: GroupId) -> Machine {
+        let host = &self.hosts[nth];
         let node = host.process.as_ref().map(|process| &process.node);
         let replica = node.and_then(|node| node.replica(group));
+        let is_asleep = replica.is_some_and(|own| own.is_quiescent());
         let mut election = replica.map(|own| own.election_status()).unwrap_or_default();
         election.timer = election
             .timer
@@ -166,20 +206,32 @@ impl Simulation {
         });
         let member = self.newest_map().and_then(|map| map.member(host.id));
         let (mut log, durable_index) = self.invariants.log_tail(host.id, group, LOG_ENTRIES);
-        // The checks remember the log of a disk that is lost.
-        if !self.invariants.is_present(host.id, group) {
+        // The checks remember the log of a disk that is lost, and follow none after a recovery.
+        if self.is_split || !self.invariants.is_present(host.id, group) {
             log.clear();
         }
         Machine {
             id: host.id,
             is_running: node.is_some(),
-            paused_until: host.paused_until,
+            // A slow processor is busy after each input, which is no pause.
+            paused_until: if host.paused_until > self.now + host.input_cost {
+                host.paused_until
+            } else {
+                Mono::ZERO
+            },
             is_draining: member.is_some_and(|member| member.role == NodeRole::Draining),
             replica,
             election,
             log,
             durable_index,
             members: node.map(|node| node.status().members).unwrap_or_default(),
+            entries: Vec::new(),
+            troubles: self.troubles(nth, group),
+            is_halted: node.is_some() && host.halted,
+            is_asleep,
+            values: (host.values.iter().copied())
+                .filter(|own| own.group == group)
+                .collect(),
         }
     }
 }

@@ -9,10 +9,10 @@ use core::fmt::Debug;
 
 use norikv_testkit::{
     Counter, CounterInput, CounterOutput, History, Model, MortalInput, MortalKey, OperationId,
-    Transaction, TransactionOutput, Transactions, ValueId, Verdict, VersionedInput, VersionedKey,
-    VersionedOutput, describe, draw, linearizable,
+    Outcome, Transaction, TransactionOutput, Transactions, ValueId, Verdict, VersionedInput,
+    VersionedKey, VersionedOutput, describe, draw, linearizable,
 };
-use norikv_types::Version;
+use norikv_types::{Mono, Version};
 
 /// The kinds of keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,7 +48,10 @@ pub(crate) enum HistoryVerdict {
     },
     /// The history of this key is not linearizable.
     No {
+        space: Space,
         key: u32,
+        /// When the answer arrived that no order explains.
+        at: Mono,
         /// The operations of the counterexample, one per line.
         text: String,
         /// The counterexample as an SVG drawing.
@@ -78,12 +81,11 @@ impl Histories {
 
     /// Checks the histories, and stops at the first one that is not linearizable.
     pub(crate) fn check_linearizable(&self) -> HistoryVerdict {
-        let keys = check_linearizable(&self.keys, &VersionedKey::new(), "key");
-        let ends =
-            || check_linearizable(&self.expiring, &MortalKey::new(), "key for values that end");
+        let keys = check_linearizable(&self.keys, &VersionedKey::new(), Space::Keys);
+        let ends = || check_linearizable(&self.expiring, &MortalKey::new(), Space::Expiring);
         keys.or(ends)
-            .or(|| check_linearizable(&self.numbers, &Counter, "number"))
-            .or(|| check_linearizable(&self.tags, &Transactions::new(), "tag"))
+            .or(|| check_linearizable(&self.numbers, &Counter, Space::Numbers))
+            .or(|| check_linearizable(&self.tags, &Transactions::new(), Space::Tags))
     }
 }
 
@@ -106,12 +108,32 @@ impl Space {
     pub(crate) const fn first_key(self) -> u32 {
         (self as u32) << 24
     }
+
+    /// Splits a key number into its kind and its number within that kind.
+    pub(crate) const fn of(key: u32) -> (Self, u32) {
+        let space = match key >> 24 {
+            1 => Self::Expiring,
+            2 => Self::Numbers,
+            3 => Self::Tags,
+            _ => Self::Keys,
+        };
+        (space, key - space.first_key())
+    }
+
+    const fn noun(self) -> &'static str {
+        match self {
+            Self::Keys => "key",
+            Self::Expiring => "key for values that end",
+            Self::Numbers => "number",
+            Self::Tags => "tag",
+        }
+    }
 }
 
 fn check_linearizable<M>(
     history: &History<u32, M::Input, M::Output>,
     model: &M,
-    kind: &str,
+    space: Space,
 ) -> HistoryVerdict
 where
     M: Model,
@@ -122,8 +144,19 @@ where
         Verdict::Yes => HistoryVerdict::Yes,
         Verdict::Unknown { key } => HistoryVerdict::Unknown { key },
         Verdict::No(violation) => HistoryVerdict::No {
+            space,
             key: violation.key,
-            text: describe(&format!("{kind} {}", violation.key), history, &violation),
+            at: match &history.operation(violation.unexplained).outcome {
+                Outcome::Returned { at, .. } => at.at,
+                Outcome::Unknown | Outcome::Refused => {
+                    unreachable!("only an answer is unexplained")
+                }
+            },
+            text: describe(
+                &format!("{} {}", space.noun(), violation.key),
+                history,
+                &violation,
+            ),
             svg: draw(history, &violation),
         },
     }
