@@ -153,7 +153,8 @@ impl Simulation {
     fn task_answered(&mut self, running: &mut Running, answer: &Answer) -> bool {
         (self.invariants).raise_floor(&mut running.floor, running.step, &running.call);
         let checked = (self.invariants).answered(&running.call, &running.floor, answer);
-        self.check_answer(self.invariants.group_of(&running.call), checked);
+        let group = (self.invariants).group_of_answer(&running.call, &running.floor, answer);
+        self.check_answer(group, checked);
         if running.script.task == Task::Audit && across::total(answer) != Some(0) {
             let (call, answer) = ("an audit".into(), format!("{answer:?}"));
             self.record_violation(Violation::AnsweredWrong { call, answer });

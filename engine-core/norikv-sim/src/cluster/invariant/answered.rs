@@ -72,6 +72,23 @@ impl Invariants {
         verdict(is_right, call, answer)
     }
 
+    /// The group in which a wrong `answer` went wrong, if it is one group.
+    pub(crate) fn group_of_answer(
+        &self,
+        call: &Call,
+        floor: &Floor,
+        answer: &Answer,
+    ) -> Option<GroupId> {
+        match (call, answer) {
+            (Call::Scan(_), Answer::Page(page)) => {
+                let is_stale = |(group, read): &&(GroupId, LogIndex)| floor.get(group) > Some(read);
+                page.cursor.iter().find(is_stale).map(|(group, _)| *group)
+            }
+            (Call::Scan(_) | Call::Watch(_) | Call::Cut(_), _) => None,
+            _ => self.group_of(call),
+        }
+    }
+
     /// Checks the `failure` of a `call`. With `maybe_applied`, an earlier attempt may have run.
     pub(crate) fn failed(
         &self,

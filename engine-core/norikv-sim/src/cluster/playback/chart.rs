@@ -63,10 +63,12 @@ pub struct Bar {
     pub is_unexplained: bool,
 }
 
+type OperationOf<M> = Operation<u32, <M as Model>::Input, <M as Model>::Output>;
+
 /// The history of one key, checked against the model `M`.
 pub(super) struct Checked<'a, M: Model> {
     /// By ascending id.
-    pub(super) operations: Vec<(OperationId, &'a Operation<u32, M::Input, M::Output>)>,
+    pub(super) operations: Vec<(OperationId, &'a OperationOf<M>)>,
     pub(super) verdict: Verdict<u32, M::State>,
     pub(super) order: Vec<OperationId>,
 }

@@ -11,26 +11,30 @@ impl Simulation {
     /// The lasting faults of `host` and of its replica of `group`, the gravest first.
     pub(super) fn troubles(&self, host: usize, group: GroupId) -> Vec<&'static str> {
         let machine = &self.hosts[host];
+        if machine.gone || machine.retired {
+            return alloc::vec![if machine.gone {
+                "gone for good"
+            } else {
+                "disks unusable"
+            }];
+        }
         let node = machine.process.as_ref().map(|process| &process.node);
         let replica = node.and_then(|node| node.replica(group));
+        let is_in_doubt = replica.is_some_and(|own| own.is_in_doubt());
+        let is_damaged = replica.is_some_and(|own| own.is_damaged());
         let is_full = self.now < machine.full_until;
         let is_low = matches!(
             machine.space(self.now),
             Some(Input::Space { free_bytes, reserve_bytes }) if free_bytes < reserve_bytes
         );
         let all = [
-            (machine.gone, "gone for good"),
-            (machine.retired && !machine.gone, "disks unusable"),
             (is_full, "disk full"),
             (machine.hung.is_some(), "disk hangs"),
             (node.is_some() && machine.disk_failing, "disk failing"),
             (self.has_disk_damage(host), "disk damaged"),
             (machine.misconfigured, "misconfigured"),
-            (
-                replica.is_some_and(|own| own.is_in_doubt()),
-                "vote in doubt",
-            ),
-            (self.invariants.is_lacking(machine.id, group), "log damaged"),
+            (is_in_doubt, "vote in doubt"),
+            (is_damaged && !is_in_doubt, "log damaged"),
             (is_low && !is_full, "low on space"),
             (machine.disk_slowness > 1, "slow disk"),
             (!machine.input_cost.is_zero(), "slow processor"),
