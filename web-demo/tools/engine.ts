@@ -23,8 +23,9 @@ export function open(query: string) {
     at: number,
     acts = params.get("acts")?.split("_") ?? [],
     key: number | null = null,
+    group = 0,
   ) => {
-    const goal = { at, steps: NEVER, acts, group: 0, key: null, known: NEVER };
+    const goal = { at, steps: NEVER, acts, group, key: null, known: NEVER };
     while (!machine.seek(goal).arrived);
     return machine.seek({ ...goal, key, known: 0 }).frame;
   };

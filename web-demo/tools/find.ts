@@ -1,13 +1,14 @@
-/** `npm run find`: finds the runs of the tour and of the mutants anew, and writes `src/found.json`. */
+/** `npm run find`: finds the runs of the lessons, the tour and the mutants anew. The last two go into `src/found.json`. */
 
 import { writeFileSync } from "node:fs";
 
-import type { Mutant } from "../src/clients/rules";
+import { RULES, type Mutant } from "../src/clients/rules";
 import { story } from "../src/cluster/story";
 import { AWAITED, campaign } from "../src/run/events";
 import { OPENS_AT_MS as START } from "../src/run/goal";
 import type { RunEvent } from "../src/run/types";
 import { open } from "./engine";
+import "./find-lessons";
 
 /** The acts of a run, given its leader and a follower. */
 type Script = (leader: number, follower: number) => string[];
@@ -63,17 +64,22 @@ function step(
   });
 }
 
-/** A run that breaks a promise only without the rule. No act can be left out of it. */
+/** A run that breaks a promise only without the rule, and not in the map's group. No act can be left out of it. */
 function mutant(name: Mutant, script: Script) {
   return search(name, `&mutant=${name}`, script, (seed, acts, run) => {
-    const breaks = (acts: string[]) => run.frameAt(START + 3_000, acts).broken;
+    const breaks = (acts: string[]) => {
+      const { broken } = run.frameAt(START + 3_000, acts);
+      return broken?.group === 0 && broken.view === RULES[name].view ? broken : null;
+    };
     if (!breaks(acts)) return undefined;
     for (const act of acts) {
       const fewer = acts.filter((other) => other !== act);
       if (breaks(fewer)) acts = fewer;
     }
     const at = (breaks(acts)?.at ?? 0) / 1e6;
-    const found = query(seed, acts, Math.max(0, Math.min(START, Math.floor(at) - 1_000)));
+    // The cluster view plays slowly.
+    const lead = RULES[name].view === "cluster" ? 500 : 1_000;
+    const found = query(seed, acts, Math.max(0, Math.min(START, Math.floor(at) - lead)));
     return open(found).frameAt(10_000).broken ? undefined : found;
   });
 }

@@ -10,11 +10,16 @@ export function sizes(compress: (bytes: Buffer) => Buffer = gzipSync) {
     /\.(js|css)$/.test(name),
   );
   // The npm package has a budget of its own, and only the notes view loads it.
-  const scripts = assets.map((name) => read(`dist/assets/${name}`));
-  const own = scripts.filter((script) => !script.includes("NoriError"));
+  const total = (names: string[]) =>
+    names
+      .map((name) => read(`dist/assets/${name}`))
+      .filter((script) => !script.includes("NoriError"))
+      .reduce((sum, script) => sum + compress(script).length, 0);
+  const lessons = assets.filter((name) => name.startsWith("lessons-"));
   return {
     slim: compress(read("pkg/slim/norikv_web_bg.wasm")).length,
     full: compress(read("pkg/norikv_web_bg.wasm")).length,
-    scripts: own.reduce((sum, script) => sum + compress(script).length, 0),
+    scripts: total(assets.filter((name) => !lessons.includes(name))),
+    lessons: total(lessons),
   };
 }

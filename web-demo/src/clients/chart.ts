@@ -6,6 +6,11 @@ import type { Axis } from "../run/axis";
 import { deed, isFault, isHarm } from "../run/events";
 import type { ClientHistory, ClientOperation, RunEvent } from "../run/types";
 
+const ROWS_MAX = 4;
+
+/** Scenarios and the text of a violation count clients from 0. */
+export const caller = (client: number) => (client === 0 ? "You" : `Client ${client - 1}`);
+
 export function chart(history: ClientHistory, past: readonly RunEvent[], axis: Axis, now: number) {
   const end = ({ returned, refused, invoked }: ClientOperation) =>
     returned ?? (refused ? invoked : now);
@@ -15,7 +20,7 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
     end(first) <= next.invoked &&
     (next.client > 0 || axis.x(next.invoked) - axis.x(first.invoked) > 50);
   // Operations of one client overlap if it gave up on the earlier one, or if it is the visitor.
-  const rows = Array.from({ length: history.clients + 1 }, (_, client) => {
+  const all = Array.from({ length: history.clients + 1 }, (_, client) => {
     const own: ClientOperation[][] = [[]];
     for (const it of visible.filter((it) => it.client === client)) {
       const free = own.find((row) => row.every((other) => isClear(other, it)));
@@ -23,11 +28,14 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
       else own.push([it]);
     }
     return own.map((operations, nth) => ({
-      name: nth > 0 ? "" : client === 0 ? "You" : `Client ${client}`,
+      name: nth > 0 && history.linearizable !== false ? "" : caller(client),
       operations,
     }));
   }).flat();
-  const lane = Math.max(32, Math.min(68, 210 / rows.length));
+  // A violation must fit into the window, so the clients that have no part in it lose their lanes.
+  const involved = all.filter(({ operations }) => operations.some((it) => it.conflicts));
+  const rows = involved.length > 0 && all.length > ROWS_MAX ? involved : all;
+  const lane = Math.max(32, Math.min(68, (innerHeight > 780 ? 210 : 110) / rows.length));
   const bottom = 56 + rows.length * lane;
   const faults = past.filter((event) => isFault(event) && isHarm(event) && axis.has(event.at));
   const draw = (it: ClientOperation) => {

@@ -4,32 +4,51 @@ import { html, nothing } from "lit";
 
 import { Narrator } from "../cluster/narrator";
 import { entrance, suggestion } from "../cluster/situation";
-import { ending, latest, ofVisitor, recent, type Sentence } from "../cluster/story";
+import { ending, isOfVisitor, latest, recent } from "../cluster/story";
 import found from "../found.json";
-import { count } from "../kit/format";
+import { capital, count } from "../kit/format";
 import type { Verdict } from "../kit/view";
 import { natural } from "../run/address";
+import { seconds } from "../run/event-list";
+import { faultCard } from "../run/fault";
 import { actsUntil } from "../run/goal";
-import type { ClusterFrame, RunEvent } from "../run/types";
+import type { Sentence } from "../run/telling";
+import type { ClientHistory, ClusterFrame, RunEvent } from "../run/types";
 import { RunView } from "../run/view";
-import { chart } from "./chart";
+import { caller, chart } from "./chart";
 import { RULES, type Mutant } from "./rules";
 import "./style.css";
+
+/** From this number on, keys expire, count, or belong to transactions. */
+const OTHER_KEYS = 2 ** 24;
+
+/** A sentence has room for this many. The card of the violation lists all. */
+const STATES_MAX = 3;
 
 const value = (event: Event) => (event.target as HTMLSelectElement).value;
 
 export default class extends RunView {
+  protected override readonly name = "clients";
   readonly #narrator = new Narrator();
   /** The node that the visitor calls; 0 lets the page choose. */
   #node = 0;
   #read = "get";
 
-  protected override async opened({ broken, keys }: ClusterFrame) {
-    const suspect = broken?.key != null && broken.key < keys.length ? broken.key : undefined;
+  protected override async opened({ keys }: ClusterFrame) {
+    const { player } = this;
     const key =
-      natural(this.params, "key") ?? suspect ?? Math.max(0, keys.indexOf(this.player.group));
-    if (key >= keys.length) throw new Error(`this run has no key ${key}`);
-    await this.#show(key);
+      player.key ?? natural(this.params, "key") ?? Math.max(0, keys.indexOf(player.group));
+    if (key >= keys.length && key < OTHER_KEYS && player.key === null)
+      throw new Error(`this run has no key ${key}`);
+    if (key !== player.key) await this.#show(key);
+    this.faultShown();
+  }
+
+  /** Zooms to the operations that contradict each other. */
+  protected override faultShown() {
+    const { frame } = this.player;
+    const [first] = frame?.history ? conflicting(frame.history) : [];
+    if (frame && first) this.axis.fit(first.invoked, frame.at);
   }
 
   override address() {
@@ -52,7 +71,9 @@ export default class extends RunView {
   protected override main(frame: ClusterFrame) {
     const { branch, group, key } = this.player;
     const past = branch.of(group).events.filter(({ at }) => at <= frame.at);
-    const node = this.#node || entrance(frame)?.id;
+    const [broken, { history }] = [this.fault(frame), frame];
+    const isPlain = (key ?? 0) < OTHER_KEYS;
+    const node = isPlain ? this.#node || entrance(frame)?.id : undefined;
     const call = (name: string) => () => this.act(`${name}.${node ?? 0}.${key ?? 0}`);
     const [label, act] = suggestion(frame, actsUntil(branch.acts, frame.at)) ?? [
       "Kill the leader",
@@ -70,9 +91,11 @@ export default class extends RunView {
         <button ?disabled=${!act} @click=${() => this.act(act)}>${label}</button>
       </div>
       <div class="stage" tabindex="0">
-        ${frame.history ? chart(frame.history, past, this.axis, frame.at) : nothing}
+        ${history ? chart(history, past, this.axis, frame.at) : nothing}
       </div>
       <aside>
+        ${history?.linearizable === false ? contradiction(history) : nothing}
+        ${broken ? faultCard(broken) : nothing}
         <section class="card">
           <h2>Your calls</h2>
           <p>A bar lasts from a call to its answer. Each put writes a new number.</p>
@@ -95,6 +118,7 @@ export default class extends RunView {
               @change=${(event: Event) => this.#show(Number(value(event)))}
             >
               ${frame.keys.map((_, nth) => html`<option value=${nth} .selected=${nth === key}>Key ${nth}</option>`)}
+              ${isPlain ? nothing : html`<option value=${key ?? 0} selected>${capital(history?.name ?? "")}</option>`}
             </select>
           </div>
         </section>
@@ -108,7 +132,8 @@ export default class extends RunView {
     const names = Object.keys(RULES) as Mutant[];
     const chosen = names.find((name) => name === (off ?? this.params.get("rule")));
     const replay = (name: Mutant | "", as: "mutant" | "rule") => {
-      location.hash = name ? `clients?${found.mutants[name]}&${as}=${name}&play` : "clients";
+      const view = name && as === "mutant" ? RULES[name].view : "clients";
+      location.hash = name ? `${view}?${found.mutants[name]}&${as}=${name}&play` : view;
     };
     return html`<section class="card">
       <h2>
@@ -124,6 +149,7 @@ export default class extends RunView {
         >
           <option value="">All rules are on</option>
           ${names.map((name) => html`<option value=${name} .selected=${name === off}>${RULES[name].name}</option>`)}
+          ${off && !chosen ? html`<option value="" selected>${off}</option>` : nothing}
         </select>
         ${chosen ? html`<button @click=${() => replay(chosen, off ? "rule" : "mutant")}>Switch it ${off ? "on" : "off"}</button>` : nothing}
       </div>
@@ -131,25 +157,50 @@ export default class extends RunView {
   }
 
   #show(key: number) {
-    this.player.key = key;
-    this.player.group = this.player.frame?.keys[key] ?? 0;
-    return this.player.refresh();
+    const { player } = this;
+    player.key = key;
+    player.group = player.frame?.keys[key] ?? player.group;
+    return player.refresh();
   }
 }
+
+const conflicting = ({ operations }: ClientHistory) => operations.filter((it) => it.conflicts);
+
+const contradiction = (history: ClientHistory) =>
+  html`<section class="card contradiction" tabindex="0">
+    <h2>The contradiction<small>${history.name}, in group ${history.group}</small></h2>
+    <ol>
+      ${conflicting(history).map(
+        ({ client, words, version, invoked, returned, unexplained }) =>
+          html`<li>
+            <b class=${unexplained ? "harm" : ""}>${words}</b>
+            <p>
+              ${caller(client)}, from ${seconds(invoked)}
+              ${returned === null ? "on" : `to ${seconds(returned)}`}${version === null ? "" : `, version ${version}`}
+            </p>
+          </li>`,
+      )}
+    </ol>
+  </section>`;
 
 function sentence(frame: ClusterFrame, past: readonly RunEvent[]): Sentence {
   const { history } = frame;
   const wrong = history?.operations.find(({ unexplained }) => unexplained);
   if (history && wrong) {
-    const others = history.operations
-      .filter((it) => it.conflicts && it !== wrong)
+    const others = conflicting(history)
+      .filter((it) => it !== wrong)
       .map(({ words }) => `“${words}”`);
+    const { states } = history;
+    const held =
+      states.length > 0 && states.length <= STATES_MAX
+        ? `When it began, ${history.name} held ${states.join(" or ")}. `
+        : "";
     return [
       `No order explains “${wrong.words}”.`,
-      `It contradicts ${others.join(" and ") || "what was acknowledged before it began"}. A single copy of the key could not have answered so.`,
+      `${held}It contradicts ${others.join(" and ") || "the earlier answers"}. A single copy could not have answered so.`,
     ];
   }
-  const news = ending(frame) ?? latest(recent(frame, past), ofVisitor);
+  const news = ending(frame) ?? latest(recent(frame, past), isOfVisitor);
   if (news) return news;
   if (!history)
     return ["This run records no history.", "Set `judged = true` for the clients of its scenario."];

@@ -6,16 +6,16 @@ import { duration } from "../kit/format";
 import { hue } from "../kit/shapes";
 import type { ClusterFrame, ClusterNode, NodeRole, PeerMessage } from "../run/types";
 import { glyph } from "./messages";
-import { ROLES } from "./ring";
-import { crossOver, cutOff, isCut, situation } from "./situation";
+import { ROLES, troublesOf } from "./ring";
+import { crossOver, cutOff, isAwake, isCut, situation } from "./situation";
 import { chief, wording } from "./wording";
 
 export type Button = (label: string, act: string, style?: string) => unknown;
 
 const DUTIES: Record<NodeRole, string> = {
-  down: "Only its disk is left.",
-  spare: "It holds no replica of this group, and forwards calls.",
-  learner: "It copies the log, and does not vote yet.",
+  down: "No process runs on it.",
+  spare: "It holds no replica of this group.",
+  learner: "It holds a replica, but is not a voter.",
   follower: "It campaigns if its timer runs out before it hears a leader.",
   pre_candidate: "Its timer ran out. It asks whether it could win.",
   candidate: "It leads once a majority has voted for it.",
@@ -33,27 +33,40 @@ export function card(frame: ClusterFrame, selected: string, key: number, button:
   return undefined;
 }
 
-function nodeCard(
-  frame: ClusterFrame,
-  { id, role, draining, voted_for, term }: ClusterNode,
-  key: number,
-  button: Button,
-) {
+/** A node's state, under the names of figure 2 of the Raft paper. */
+export function nodeFacts(node: ClusterNode) {
+  const { id, role, peers } = node;
+  const troubles = troublesOf(node);
+  const isSound = role === "down" || (isAwake(node) && troubles.length === 0);
+  const ofPeers = (nth: 1 | 2) =>
+    peers.length > 0 ? peers.map((peer) => `${peer[0]}→${peer[nth]}`).join(", ") : undefined;
+  const state = {
+    currentTerm: node.term,
+    votedFor: node.voted_for ?? "none",
+    commitIndex: node.commit,
+    lastApplied: node.applied,
+    nextIndex: ofPeers(1),
+    matchIndex: ofPeers(2),
+  };
+  const known = role === "down" || role === "spare" ? [] : Object.entries(state);
+  return html`<h2>Node ${id}: ${ROLES[role]} <span class="harm">${troubles.join(", ")}</span></h2>
+    <p>${node.asleep ? "It sleeps until there is work." : isSound ? DUTIES[role] : ""}</p>
+    <p class="facts">
+      ${known.map(([name, value]) => (value === undefined ? nothing : html`<span data-fact=${name}><code>${name}</code> <b>${value}</b></span>`))}
+    </p>`;
+}
+
+function nodeCard(frame: ClusterFrame, node: ClusterNode, key: number, button: Button) {
+  const { id, role, draining } = node;
   const isDown = role === "down";
   // The map refuses a drain that leaves fewer nodes than replicas.
-  const hasRoom =
-    frame.nodes.filter((node) => !node.draining).length > situation(frame).voters.length;
-  return html`<h2>
-      Node ${id}: ${ROLES[role]}<small
-        >${voted_for === null ? "" : `voted for ${voted_for} in term ${term}`}</small
-      >
-    </h2>
-    <p>${DUTIES[role]} ${hasRoom || draining ? "" : "To drain it, add a node first."}</p>
+  const hasRoom = frame.nodes.filter((it) => !it.draining).length > situation(frame).voters.length;
+  return html`${nodeFacts(node)}
     <div class="row">
       ${isDown ? button("Restart", `restart.${id}`) : button("Kill", `kill.${id}`, "harm")}
       ${isDown ? nothing : [button("Pull its plug", `unplug.${id}`, "harm"), button("Pause it", `pause.${id}`), button("Skew its clock", `skew.${id}`)]}
       ${button(cutOff(frame).includes(id) ? "Reconnect" : "Cut it off", crossOver(frame, id))}
-      ${draining ? button("Restore", `restore.${id}`) : button("Drain", hasRoom ? `drain.${id}` : "")}
+      ${draining ? button("Restore", `restore.${id}`) : html`<span title=${hasRoom ? "" : "To drain it, add a node first."}>${button("Drain", hasRoom ? `drain.${id}` : "")}</span>`}
       ${button("Replace", `replace.${id}`)}
       ${isDown || key < 0 ? nothing : button("Write here", `put.${id}.${key}`)}
     </div>`;
@@ -69,11 +82,7 @@ function linkCard(frame: ClusterFrame, one: number, two: number, button: Button)
     <div class="row">${cut(one, two)} ${cut(two, one)}</div>`;
 }
 
-function messageCard(
-  { id, from, to, arrives, term, items, bytes, length }: PeerMessage,
-  now: number,
-  button: Button,
-) {
+export function messageFacts({ from, to, arrives, term, items, names }: PeerMessage, now: number) {
   const colour = term === null ? "" : hue(term);
   return html`<h2>
       <svg width="18" height="18" viewBox="-10 -10 20 20" class=${colour} aria-hidden="true">
@@ -84,6 +93,12 @@ function messageCard(
       >
     </h2>
     ${items.map(wording).map(({ tag, why }) => html`<p><b class=${colour}>“${tag}”</b> ${why}</p>`)}
+    <p class="facts">${names.map((name) => html`<code>${name}</code>`)}</p>`;
+}
+
+function messageCard(message: PeerMessage, now: number, button: Button) {
+  const { id, bytes, length } = message;
+  return html`${messageFacts(message, now)}
     <div class="row">
       ${button("Hold", `hold.${id}`)} ${button("Drop", `drop.${id}`, "harm")}
       ${button("Send twice", `double.${id}`)}

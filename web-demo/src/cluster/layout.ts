@@ -8,7 +8,9 @@ export interface Point {
 export const VIEW_BOX = "-400 -228 800 466";
 export const RADIUS = 32;
 
+/** The clients have the id 0, and stand in the middle. */
 export function place(id: number, all: readonly number[], apart: readonly number[]): Point {
+  if (id === 0) return { x: 0, y: 10 };
   if (apart.length === 0) {
     const angle = (2 * Math.PI * all.indexOf(id)) / all.length;
     return { x: 204 * Math.sin(angle), y: (all.length % 2) * 12 - 182 * Math.cos(angle) };

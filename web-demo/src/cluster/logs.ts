@@ -1,71 +1,121 @@
 /** The ends of the logs, one row for each node. */
 
-import { html, svg } from "lit";
+import { html, nothing, svg } from "lit";
 
-import { hue } from "../kit/shapes";
+import { cross, hue } from "../kit/shapes";
 import type { ClusterFrame, ClusterNode, RunEvent } from "../run/types";
 import { body, colour } from "./ring";
 
-const COLUMNS = 12;
-const CELL = 33;
-const LEFT = 53;
+export type LogEntry = ClusterNode["log"][number];
 
-export function logs({ nodes }: ClusterFrame, past: readonly RunEvent[]) {
-  const commit = Math.max(...nodes.map((node) => node.commit));
-  const indexes = columns(nodes, commit);
+export interface Table {
+  readonly indexes: readonly number[];
+  /** The width of the column of each index. */
+  readonly widths: readonly number[];
+  /** What a cell says, around the origin. */
+  readonly label: (entry: LogEntry) => unknown;
+  /** The visitor's writes, as `index.term`. */
+  readonly own?: readonly string[];
+  readonly hidesCommits?: boolean;
+}
+
+const COLUMNS = 12;
+const ROW = 33;
+const TOP = 38;
+const LEFT = 36.5;
+
+export function logs(frame: ClusterFrame, past: readonly RunEvent[]) {
   const own = past.flatMap(({ what }) =>
     what.kind === "written" ? [`${what.index}.${what.term}`] : [],
   );
-  const line = LEFT + (indexes.filter((index) => index <= commit).length - 0.5) * CELL;
-  const bottom = 44 + nodes.length * CELL;
-  const cell = (node: ClusterNode, index: number, x: number) => {
-    const term = node.log.find((entry) => entry[0] === index)?.[1];
-    if (term === undefined)
-      return index <= node.commit
-        ? svg`<text x=${x} y="2" class="note">…</text>`
-        : svg`<circle cx=${x} r="1.5" class="void" />`;
-    const state =
-      index <= node.commit ? "committed" : index <= node.durable ? "durable" : "volatile";
-    return svg`<g class="cell ${state} ${node.role === "down" ? "muted" : hue(term)} ${own.includes(`${index}.${term}`) ? "own" : ""}" data-index=${index}>
-      <rect x=${x - 13.5} y="-13.5" width="27" height="27" rx="6" /><text x=${x} y="4.3">${term}</text>
-    </g>`;
-  };
+  const label = ([, term]: LogEntry) => svg`<text y="4.3">${term}</text>`;
+  const indexes = columns(frame);
   return html`<section class="card logs">
     <h2>The logs<small>A square is an entry, with its term.</small></h2>
-    <svg
-      viewBox="0 0 438 ${bottom}"
-      role="img"
-      aria-label="The logs are committed up to entry ${commit}"
-    >
-      ${indexes.map(
-        (
-          index,
-          nth,
-        ) => svg`<text x=${LEFT + nth * CELL} y="12" class=${index === commit ? "strong" : "axis"}>${index > 9999 ? `…${index % 100}` : index}</text>
-        <path d=${nth > 0 && indexes[nth - 1] !== index - 1 ? `M${LEFT + (nth - 0.5) * CELL} 0V${bottom - 20}` : ""} class="downline" />`,
-      )}
-      ${nodes.map(
-        (node, row) => svg`<g transform="translate(0 ${38 + row * CELL})" data-log=${node.id}>
-        <g transform="translate(15 0)" class=${colour(node)}>${body(node, 11)}</g>
-        ${indexes.map((index, nth) => cell(node, index, LEFT + nth * CELL))}
-      </g>`,
-      )}
-      <path d="M${line} 19V${bottom - 2}" class="rule" />
-      <text x=${line - 9} y=${bottom - 5} class="end strong">
-        ${line > 140 ? "committed: never lost" : ""}
-      </text>
-      <text x=${line + 9} y=${bottom - 5} class="start note">
-        ${commit > 0 ? "not yet promised" : "no running node knows what is committed"}
-      </text>
-    </svg>
+    ${table(frame, { indexes, widths: indexes.map(() => ROW), label, own })}
   </section>`;
 }
 
-/** The entries around the commit line. The end of a log that lags stays in view, for it may conflict. */
-function columns(nodes: readonly ClusterNode[], commit: number) {
+/** A band lies behind the entries of each row that the group has committed. */
+export function table(frame: ClusterFrame, { indexes, widths, label, own, hidesCommits }: Table) {
+  const { nodes, commit, broken } = frame;
+  const edge = (nth: number) => widths.slice(0, nth).reduce((sum, width) => sum + width, LEFT);
+  const middle = (nth: number) => (edge(nth) + edge(nth + 1)) / 2;
+  const bottom = TOP + (nodes.length - 0.5) * ROW;
+  const cell = (node: ClusterNode, index: number, nth: number) => {
+    const entry = node.log.find(([own]) => own === index);
+    if (!entry)
+      return index <= Math.max(node.commit, node.log[0]?.[0] ?? 0)
+        ? svg`<text x=${middle(nth)} y="2" class="note">…</text>`
+        : svg`<circle cx=${middle(nth)} r="1.5" class="void" />`;
+    const [, term, fate, content] = entry;
+    const state =
+      index <= node.commit ? "committed" : index <= node.durable ? "durable" : "volatile";
+    const isLost = fate === "conflicting" || fate === "unreadable";
+    const half = (widths[nth] ?? ROW) / 2 - 3;
+    return svg`<g transform="translate(${middle(nth)} 0)"><title>Entry ${index}${content === null ? "" : `: ${content}`}${isLost ? ` (${fate})` : ""}</title>
+      <g class="cell ${state} ${isLost ? fate : ""} ${node.role === "down" ? "muted" : hue(term)} ${own?.includes(`${index}.${term}`) ? "own" : ""}" data-index=${index}>
+        <rect x=${-half} y="-13.5" width=${2 * half} height="27" rx="6" />${label(entry)}
+        ${isLost ? svg`<g transform="translate(${half - 2} -11)">${cross(6)}</g>` : nothing}
+      </g></g>`;
+  };
+  const band = (node: ClusterNode) => {
+    const last = node.log.findLast(([, , fate]) => fate === "committed")?.[0] ?? node.commit;
+    const end = edge(indexes.filter((index) => index <= last).length);
+    return end > LEFT && !hidesCommits
+      ? svg`<rect x=${LEFT} y=${-ROW / 2} width=${end - LEFT} height=${ROW} class="band" /><path d="M${end} ${-ROW / 2}v${ROW}" class="rule" />`
+      : nothing;
+  };
+  const heading = (index: number, nth: number) =>
+    svg`<text x=${middle(nth)} y="12" class=${broken?.entries.includes(index) ? "bad" : index === commit && !hidesCommits ? "strong" : "axis"}>${index > 9999 ? `…${index % 100}` : index}</text>
+    ${nth > 0 && indexes[nth - 1] !== index - 1 ? svg`<path d="M${edge(nth)} 0V${bottom}" class="downline" />` : nothing}
+    ${broken?.entries.includes(index) ? svg`<rect x=${edge(nth)} y="-3" width=${edge(nth + 1) - edge(nth)} height=${bottom + 4} rx="6" class="severed" />` : nothing}`;
+  return html`<svg
+    viewBox="0 0 438 ${bottom + (hidesCommits ? 0 : 24)}"
+    role="img"
+    aria-label=${hidesCommits ? "The entries" : `The logs are committed up to entry ${commit}`}
+  >
+    ${nodes.map(
+      (node, row) => svg`<g transform="translate(0 ${TOP + row * ROW})" data-log=${node.id}>
+      <g transform="translate(15 0)" class=${colour(node)}>${body(node, 11)}</g>
+      ${band(node)}${indexes.map((index, nth) => cell(node, index, nth))}
+    </g>`,
+    )}
+    ${indexes.map(heading)} ${hidesCommits ? nothing : key(frame, indexes, bottom + 15)}
+  </svg>`;
+}
+
+function key({ nodes, broken }: ClusterFrame, indexes: readonly number[], y: number) {
+  const has = (wanted: LogEntry[2]) =>
+    nodes.some(({ log }) =>
+      log.some(([index, , fate]) => fate === wanted && indexes.includes(index)),
+    );
+  const harm = has("conflicting")
+    ? "conflicts: will be dropped"
+    : has("unreadable") && "lost on this disk";
+  return svg`<g transform="translate(${LEFT} ${y})">
+    <rect y="-7" width="18" height="14" class="band" /><path d="M18-7v14" class="rule" />
+    <text x="26" y="4" class="start strong">committed${broken ? "" : ": never lost"}</text>
+    ${
+      harm
+        ? svg`<g transform="translate(206 0)">${cross(6)}</g><text x="218" y="4" class="start bad">${harm}</text>`
+        : svg`<text x="396" y="4" class="end note">the rest: not yet promised</text>`
+    }
+  </g>`;
+}
+
+/**
+ * Eight entries around the commit index or a violation. Four more show what matters further back:
+ * the violation, a conflict, or the end of a log that lags.
+ */
+function columns({ nodes, commit, broken }: ClusterFrame) {
   const ends = nodes.flatMap(({ log }) => log.at(-1)?.[0] ?? []);
-  const last = Math.max(COLUMNS, (commit || Math.max(0, ...ends)) + 3);
-  const lagging = Math.max(4, Math.min(last, ...ends));
+  const conflicts = nodes.flatMap(({ log }) => log.filter(([, , fate]) => fate === "conflicting"));
+  const marked = broken?.entries.length ? broken.entries : undefined;
+  const centre = marked ? Math.max(...marked) : commit || Math.max(0, ...ends);
+  const last = Math.max(COLUMNS, centre + 3);
+  const earlier = (marked ?? conflicts.map(([index]) => index)).map((index) => index + 2);
+  const lagging = Math.max(4, Math.min(last, ...(earlier.length > 0 ? earlier : ends)));
   return Array.from({ length: COLUMNS }, (_, nth) => {
     const index = last - COLUMNS + 1 + nth;
     return nth < 4 ? Math.min(index, lagging - 3 + nth) : index;

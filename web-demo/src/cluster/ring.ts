@@ -7,7 +7,7 @@ import { cross, hue, replica } from "../kit/shapes";
 import type { ClusterFrame, ClusterNode, NodeRole } from "../run/types";
 import { along, at, heading, place, RADIUS, VIEW_BOX, type Point } from "./layout";
 import { messages } from "./messages";
-import { cutOff, isCampaigning, isCut, majority, situation } from "./situation";
+import { cutOff, isAwake, isCampaigning, isCut, isQuorum, majority, situation } from "./situation";
 
 export const ROLES: Record<NodeRole, string> = {
   down: "down",
@@ -31,33 +31,41 @@ export const colour = ({ role, term }: ClusterNode) =>
 export function ring(frame: ClusterFrame, selected: string, showsGossip: boolean) {
   const [all, apart] = [frame.nodes.map(({ id }) => id), cutOff(frame)];
   const places = (id: number) => place(id, all, apart);
-  const links = frame.nodes.flatMap((one) =>
-    frame.nodes
-      .filter(({ id }) => id > one.id && apart.includes(id) === apart.includes(one.id))
-      .map((other) => link(frame, one, other, places, selected)),
-  );
   return html`<svg
     class="ring"
     viewBox=${VIEW_BOX}
     role="group"
     aria-label="The nodes, their links and their messages"
   >
-    ${apart.length > 0 ? gap(frame, apart) : nothing}
-    ${frame.nodes.map((it) => node(frame, it, places(it.id), selected, showsGossip))} ${links}
-    ${messages(frame, places, selected, showsGossip)}
+    ${gap(frame)} ${frame.nodes.map((it) => node(frame, it, places(it.id), selected, showsGossip))}
+    ${links(frame, places, selected)} ${messages(frame, places, selected, showsGossip)}
   </svg>`;
 }
 
-function gap(frame: ClusterFrame, apart: readonly number[]) {
-  const { voters } = situation(frame);
+export function gap(frame: ClusterFrame) {
+  const [apart, { voters }] = [cutOff(frame), situation(frame)];
+  if (apart.length === 0) return nothing;
   const side = (isApart: boolean) => {
-    const size = frame.nodes.filter(
-      ({ id, role }) => voters.includes(id) && role !== "down" && apart.includes(id) === isApart,
-    ).length;
-    const isEnough = size >= majority(voters);
+    const own = frame.nodes.filter(
+      (it) =>
+        voters.includes(it.id) &&
+        isAwake(it) &&
+        it.role !== "spare" &&
+        apart.includes(it.id) === isApart,
+    );
+    const [size, isEnough] = [own.length, isQuorum(frame, own)];
     return svg`<text x=${isApart ? 16 : -16} y="228" class="side ${isApart ? "start" : "end"} ${isEnough ? "note" : "bad"}">${size} of ${voters.length}: ${isEnough ? "a majority" : "cannot commit"}</text>`;
   };
   return svg`<path d="M0-220V232" class="severed" />${side(false)}${side(true)}`;
+}
+
+export function links(frame: ClusterFrame, places: (id: number) => Point, selected: string) {
+  const apart = cutOff(frame);
+  return frame.nodes.flatMap((one) =>
+    frame.nodes
+      .filter(({ id }) => id > one.id && apart.includes(id) === apart.includes(one.id))
+      .map((other) => link(frame, one, other, places, selected)),
+  );
 }
 
 function link(
@@ -100,26 +108,33 @@ function node(
   ];
   const isConcerned = frame.broken?.nodes.includes(id);
   const doubt = showsGossip ? doubts(frame, id) : "";
+  const troubles = troublesOf(it);
+  const [trouble = ""] = troubles;
   return svg`<g class="node ${colour(it)}" transform=${at(point)} data-pick=${pick}>
     <circle r=${RADIUS + 17} class=${isConcerned ? "severed" : pick === selected ? "chosen" : "target"} role="button" tabindex="0"
-      aria-label="Node ${id}: ${ROLES[role]}${hasReplica ? `, term ${term}` : ""}" />
-    ${
-      hasReplica
-        ? svg`<circle r=${RADIUS + 10} class="track" />
-      <circle r=${RADIUS + 10} class="timer" pathLength="1" stroke-dasharray="${timeLeft(it, frame.at).toFixed(3)} 2" />`
-        : nothing
-    }
+      aria-label="Node ${id}: ${ROLES[role]}${hasReplica ? `, term ${term}` : ""}${troubles.map((words) => `, ${words}`).join("")}" />
+    ${hasReplica && !it.halted ? arc(it, frame.at) : nothing}
     ${body(it, RADIUS)}
-    ${role === "down" ? svg`<g transform="translate(25 -25)">${cross(11)}</g>` : nothing}
+    ${role === "down" || trouble ? svg`<g transform="translate(25 -25)">${cross(11)}</g>` : nothing}
     <g class="label ${isLeft ? "left" : ""}" transform="translate(${isLeft ? -58 : 58} -4)">
       <text class=${role === "down" ? "bad" : "strong"}>${ROLES[role]}${hasReplica ? svg` · <tspan class="hue">term ${term}</tspan>` : nothing}</text>
-      <text y="19" class=${it.paused ? "bad" : "note"}>${remark(it, frame.at)}</text>
-      <text y="-19" class="note">${doubt}</text>
+      <text y="19" class="note">${remark(it, frame.at)}</text>
+      <text y="-19" class=${trouble ? "bad" : "note"}>${trouble ? troubles.slice(0, 2).join(", ") : doubt}</text>
+      <text y="-38" class="note">${trouble && doubt}</text>
     </g>
     ${isCampaigning(it) ? pips(it, isLeft) : nothing}
-    <text y="-52" class="brief strong hue">${it.paused ? "paused" : hasReplica ? `term ${term}` : ""}</text>
+    <text y="-52" class="brief ${trouble ? "bad" : "strong hue"}">${trouble || (hasReplica ? `term ${term}` : "")}</text>
   </g>`;
 }
+
+export const troublesOf = ({ halted, paused, troubles }: ClusterNode) => [
+  ...troubles,
+  ...(halted ? ["halted"] : paused ? ["paused"] : []),
+];
+
+export const arc = (node: ClusterNode, now: number) =>
+  svg`<circle r=${RADIUS + 10} class="track" />
+  <circle r=${RADIUS + 10} class="timer" pathLength="1" stroke-dasharray="${timeLeft(node, now).toFixed(3)} 2" />`;
 
 function timeLeft({ timer, lease_until }: ClusterNode, now: number) {
   const share = timer
@@ -129,7 +144,8 @@ function timeLeft({ timer, lease_until }: ClusterNode, now: number) {
 }
 
 function remark(node: ClusterNode, now: number) {
-  if (node.paused) return "paused";
+  if (!isAwake(node)) return "";
+  if (node.asleep) return "asleep";
   if (node.draining) return node.role === "spare" ? "drained" : "draining";
   if (isCampaigning(node))
     return `${count(node.granted.length, "vote")}, needs ${majority(node.voters)}`;
@@ -139,7 +155,7 @@ function remark(node: ClusterNode, now: number) {
   return node.timer ? `timer: ${duration(node.timer[1] - now)} left` : "";
 }
 
-function doubts({ nodes }: ClusterFrame, id: number) {
+export function doubts({ nodes }: ClusterFrame, id: number) {
   const by = (list: "suspects" | "faulty") =>
     nodes.filter((node) => node[list].includes(id)).map((node) => node.id);
   const who = (ids: number[]) => (ids.length > 1 ? count(ids.length, "node") : named("node", ids));
@@ -148,7 +164,7 @@ function doubts({ nodes }: ClusterFrame, id: number) {
 }
 
 /** One pip for each voter, and a bar after the majority. */
-function pips({ voters, granted, refused }: ClusterNode, isLeft: boolean) {
+export function pips({ voters, granted, refused }: ClusterNode, isLeft: boolean) {
   const needed = majority(voters);
   const style = (nth: number) =>
     nth < granted.length ? "granted" : nth >= voters.length - refused.length ? "refused" : "";

@@ -5,28 +5,38 @@ import type { ClusterFrame, ClusterNode } from "../run/types";
 export const isCut = ({ cuts }: ClusterFrame, from: number, to: number) =>
   cuts.some((cut) => cut[0] === from && cut[1] === to);
 
-export const isAwake = (node: ClusterNode) => node.role !== "down" && !node.paused;
+export const isAwake = (node: ClusterNode) => node.role !== "down" && !node.paused && !node.halted;
 
 export const isCampaigning = ({ role }: ClusterNode) =>
   role === "candidate" || role === "pre_candidate";
 
 export const majority = (voters: readonly number[]) => Math.floor(voters.length / 2) + 1;
 
+/** While the voters change, it takes a majority of the old and of the new ones. */
+export const isQuorum = ({ voters }: ClusterFrame, nodes: readonly ClusterNode[]) =>
+  voters.length > 0 &&
+  voters.every((set) => nodes.filter(({ id }) => set.includes(id)).length >= majority(set));
+
+/** Such as "3 of 5 nodes". */
+export const quorum = ({ voters }: ClusterFrame) =>
+  `${voters.map((set) => `${majority(set)} of ${set.length}`).join(" new and ")}${voters.length > 1 ? " old" : ""} nodes`;
+
 export function situation(frame: ClusterFrame) {
   const byTerm = frame.nodes.toSorted(
     (a, b) => b.term - a.term || b.granted.length - a.granted.length || b.commit - a.commit,
   );
-  const voters =
-    byTerm.find((node) => node.voters.length > 0)?.voters ?? frame.nodes.map(({ id }) => id);
+  const voters = [...new Set(frame.voters.flat())];
   const reaches = (one: ClusterNode, other: ClusterNode) =>
     isAwake(one) &&
     isAwake(other) &&
     other.role !== "spare" &&
-    voters.includes(other.id) &&
     !isCut(frame, one.id, other.id) &&
     !isCut(frame, other.id, one.id);
-  const connected = byTerm.filter(
-    (one) => byTerm.filter((other) => reaches(one, other)).length >= majority(voters),
+  const connected = byTerm.filter((one) =>
+    isQuorum(
+      frame,
+      byTerm.filter((other) => reaches(one, other)),
+    ),
   );
   return {
     voters,

@@ -2,8 +2,10 @@
 
 import { html, nothing } from "lit";
 
+import { manual } from "../kit/manual";
 import { MAP_GROUP } from "../run/address";
 import { Engine } from "../run/engine";
+import { faultCard } from "../run/fault";
 import { actsUntil } from "../run/goal";
 import type { ClusterFrame, RunEvent } from "../run/types";
 import { RunView } from "../run/view";
@@ -20,6 +22,7 @@ const DRAG_MIN = 70;
 const LAG_MS_MAX = 100;
 
 export default class extends RunView {
+  protected override readonly name = "cluster";
   readonly #narrator = new Narrator();
   #selected = "";
   #showsGossip = false;
@@ -28,13 +31,11 @@ export default class extends RunView {
   #twin:
     | { engine: Engine; work: Promise<unknown> | null; beside?: ClusterFrame; frame?: ClusterFrame }
     | undefined;
-  #lastBroken: number | undefined;
 
-  protected override async opened({ broken }: ClusterFrame) {
+  protected override opened() {
     this.#selected = this.params.get("select") ?? "";
     this.#showsGossip = this.params.has("gossip");
-    this.#lastBroken = broken?.steps;
-    if (broken?.group != null && !this.params.has("group")) await this.#show(broken.group);
+    return undefined;
   }
 
   override disconnectedCallback() {
@@ -75,10 +76,7 @@ export default class extends RunView {
   }
 
   protected override updated() {
-    const broken = this.player.frame?.broken;
-    if (broken?.group != null && broken.steps !== this.#lastBroken && !this.params.has("group"))
-      void this.#show(broken.group);
-    this.#lastBroken = broken?.steps ?? this.#lastBroken;
+    super.updated();
     this.#followTwin();
   }
 
@@ -94,13 +92,14 @@ export default class extends RunView {
       "Kill the leader",
       "",
     ];
+    const broken = this.fault(frame);
     const selection = card(frame, this.#selected, key, this.#button);
     return html`<main class=${this.#twin ? "twins" : ""}>
       ${this.#narrator.tell(story(frame, past, this.#showsGossip), frame, this.isPlaying)}
       <div class="do">
         ${frame.broken ? html`<button class="main" @click=${() => this.seek(at, Math.max(0, frame.steps - 100))}>Look 100 steps back</button>` : this.#button(label, act, "main")}
         ${this.#button("Write", node && key >= 0 ? `put.${node.id}.${key}` : "")}
-        ${this.#twin ? html`<button @click=${this.#compare}>Show one future</button>` : html`<button @click=${() => (location.hash = "tour?step=1")}>Show me</button>`}
+        ${this.#twin ? html`<button @click=${this.#compare}>Show one future</button>` : html`<button @click=${() => (location.hash = "learn")}>Learn Raft</button>`}
       </div>
       <div
         class="stage"
@@ -117,7 +116,7 @@ export default class extends RunView {
               ${this.#twin.frame && ring(this.#twin.frame, "", this.#showsGossip)}
             </div>`
           : html`<aside>
-              ${logs(frame, past)}
+              ${logs(frame, past)} ${broken ? faultCard(broken) : nothing}
               <section class="card ${selection ? "selection" : ""}">
                 ${selection ?? this.#overview(frame)}
                 ${selection ? html`<button class="icon close" aria-label="Close the card" @click=${() => this.#select("")}>✕</button>` : nothing}
@@ -136,8 +135,12 @@ export default class extends RunView {
       this.requestUpdate();
     };
     return html`<h2>The cluster<small>Press ? for the keys.</small></h2>
-      <p>Click a node, a link or a message to act on it. Drag a node away to cut it off.</p>
+      <p>
+        ${manual("Raft")} keeps the logs equal, and ${manual("SWIM")} gossips about who is alive.
+        Click a node, a link or a message to act on it. Drag a node away to cut it off.
+      </p>
       <div class="row">
+        <button @click=${() => (location.hash = "tour?step=1")}>Show me</button>
         ${this.#button("Add a node", "add")}
         <button @click=${toggleGossip}>${this.#showsGossip ? "Hide" : "Show"} gossip</button>
         <select
@@ -163,6 +166,8 @@ export default class extends RunView {
         role,
         term,
         paused: false,
+        halted: false,
+        troubles: [],
         timer: null,
         lease_until: null,
         voted_for: null,
@@ -178,6 +183,7 @@ export default class extends RunView {
       cuts: links?.kind === "links" ? links.cuts : [],
       messages: [],
       calls: [],
+      answers: [],
       broken: null,
       end: null,
     };

@@ -43,12 +43,12 @@ export function wording(item: MessageItem): Wording {
         ? answer(
             "diamond",
             "yes",
-            "The sender had no vote yet in this term, and the candidate’s log is not behind its own. It wrote the vote to disk before it answered.",
+            "The sender has voted for no other node in this term, and the candidate’s log is not behind its own. It wrote the vote to disk before it answered.",
           )
         : refusal(
             "diamond",
             "no",
-            "A node gives one vote in a term, and none to a candidate whose log or term is behind.",
+            "The sender has voted for another node, knows a leader, or has a newer log or term.",
           );
     case "take_over":
       return request(
@@ -108,13 +108,13 @@ export function wording(item: MessageItem): Wording {
       return answer(
         "triangle",
         "for the client",
-        "The answer returns through the node that the client called.",
+        "The answer to a forwarded call, of this group or another.",
       );
     case "snapshot":
       return request(
         "bars",
         item.name,
-        "A replica that is too far behind gets the data itself instead of the log.",
+        "A step of copying the data of this group or another, instead of its log. The paper has InstallSnapshot for this.",
       );
     case "notice":
       return request("spark", item.name, "A notice between nodes, outside any group’s log.");
@@ -122,10 +122,10 @@ export function wording(item: MessageItem): Wording {
       return request(
         "spark",
         "are you there?",
-        "A probe. Each node probes one other in each round.",
+        "A probe: the sender’s own, or one that another node asked for.",
       );
     case "ack":
-      return answer("spark", "here", "The answer to a probe.");
+      return answer("spark", "here", "The answer to a probe, direct or passed on.");
     case "ping_req":
       return request(
         "spark",

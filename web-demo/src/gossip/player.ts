@@ -7,6 +7,7 @@
 
 import type { GossipActKind, GossipRun } from "../../pkg/slim/norikv_web.js";
 import { Session, type Listener } from "../kit/session";
+import { startWorker } from "../kit/worker";
 import { Recording } from "./recording";
 import { Scene } from "./scene";
 import type { EventName } from "./story";
@@ -35,7 +36,7 @@ export class Player extends Session<Engine> {
   private until: EventName | undefined;
 
   constructor(protected override readonly listener: SceneListener) {
-    super(new Worker(new URL("./worker.ts", import.meta.url), { type: "module" }), listener);
+    super(startWorker("gossip"), listener);
   }
 
   /** Whether the picture is about to change although the run is paused. */

@@ -6,6 +6,7 @@ import { html, nothing } from "lit";
 
 import type { GossipActKind } from "../../pkg/slim/norikv_web.js";
 import { count, reason } from "../kit/format";
+import { manual } from "../kit/manual";
 import { caption } from "../kit/parts";
 import { View } from "../kit/view";
 import { format, parse } from "./address";
@@ -172,6 +173,10 @@ export default class extends View {
         <div class="stage">${grid(scene, layout, looks, controls)}${sliders(scene, controls)}</div>
         <aside>
           ${this.charts.render(scene, this.size("#curves h2")[0])}${memberCard(scene, controls)}
+          <p class="muted">
+            This protocol is ${manual("SWIM")}.
+            <a href="#learn?lesson=swim">Learn it step by step.</a>
+          </p>
         </aside>
       </main>
       <footer>

@@ -1,7 +1,5 @@
 /** Runs the members off the page's thread. */
 
-import { expose } from "comlink";
-
 import init, {
   Gossip,
   type GossipAct,
@@ -20,7 +18,7 @@ export interface Tick extends GossipTick {
 
 let gossip: Gossip | undefined;
 
-const engine = {
+export const engine = {
   async open(run: GossipRun) {
     await init();
     // Two large worlds may not fit into memory together.
@@ -50,5 +48,3 @@ const engine = {
 };
 
 export type Engine = typeof engine;
-
-expose(engine);

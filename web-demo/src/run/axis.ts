@@ -29,21 +29,32 @@ export class Axis {
     return to >= this.from && from <= this.to;
   }
 
+  /** Takes the width of `view`, less the footer's padding. */
+  measure(view: Element) {
+    this.width = Math.max(2 * GUTTER, view.clientWidth - (innerWidth > 900 ? 64 : 32));
+  }
+
   follow(at: number, isPlaying: boolean) {
     if (!this.has(at) || (isPlaying && at > this.from + this.span * LEAD))
       this.from = Math.max(0, at - this.span * LEAD);
   }
 
   zoom(factor: number, around: number) {
-    const span = Math.max(200, Math.min(120_000, this.span * factor));
+    const span = Math.max(20, Math.min(120_000, this.span * factor));
     this.from = Math.max(0, around - ((around - this.from) * span) / this.span);
     this.span = span;
+  }
+
+  /** Shows the time from `from` to `to`, with room on both sides. */
+  fit(from: number, to: number) {
+    this.span = Math.max(20, Math.min(120_000, (to - from) * 1.6));
+    this.from = Math.max(0, to - this.span * 0.8);
   }
 
   /** Lines at round times. A label gives way where `isFree` says so. */
   grid(bottom: number, isFree: (x: number) => boolean = () => true) {
     const least = (this.span * 100) / this.width;
-    const step = [100, 500, 1_000, 5_000, 20_000].find((ms) => ms >= least) ?? 60_000;
+    const step = [10, 50, 100, 500, 1_000, 5_000, 20_000].find((ms) => ms >= least) ?? 60_000;
     const times = Array.from(
       { length: this.span / step + 2 },
       (_, nth) => (Math.ceil(this.from / step) + nth) * step,
@@ -53,7 +64,7 @@ export class Axis {
       .map((at) => {
         const x = this.x(at);
         return svg`<path d="M${x} 24V${bottom}" class="grid" />
-        <text x=${x} y="15" class="axis">${isFree(x) && x < this.width - 20 ? `${(at / 1000).toFixed(1)} s` : ""}</text>`;
+        <text x=${x} y="15" class="axis">${isFree(x) && x < this.width - 20 ? `${(at / 1000).toFixed(step < 100 ? 2 : 1)} s` : ""}</text>`;
       });
   }
 }

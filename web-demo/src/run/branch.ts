@@ -1,7 +1,7 @@
 /** One future of a run: its acts, and the events that the engine has reported of it. */
 
 import { actsUntil } from "./goal";
-import type { ClusterFrame, NodeRole, RunEvent } from "./types";
+import type { Broken, ClusterFrame, NodeRole, RunEvent } from "./types";
 
 /** A time in which a node kept its role and its term. */
 export interface Span {
@@ -15,6 +15,10 @@ export class Branch {
   /** How far the engine has run it. */
   reached = 0;
   end: number | null = null;
+  /** The promise that it breaks, once a frame has had it. */
+  broken: Broken | null = null;
+  /** Whether the page has gone to that fault. It does so once by itself. */
+  isFaultShown = false;
   #cache:
     { count: number; group: number; events: RunEvent[]; lanes: Map<number, Span[]> } | undefined;
 
@@ -27,6 +31,7 @@ export class Branch {
   record(frame: ClusterFrame, known: number) {
     for (const event of frame.events.slice(this.events.length - known)) this.events.push(event);
     this.end ??= frame.end;
+    this.broken ??= frame.broken;
     this.reached = this.end ?? Math.max(this.reached, frame.at);
   }
 
@@ -79,7 +84,8 @@ function change({ what }: RunEvent, last: Span | undefined): Partial<Span> | und
   if (what.kind === "role") return { role: what.role, term: what.term };
   if (what.kind === "term")
     return last?.role === "spare" ? { role: "follower", term: what.term } : { term: what.term };
-  if (what.kind === "started") return { role: last?.term ? "follower" : "spare" };
+  if (what.kind === "started") return { role: "spare" };
+  if (what.kind === "restored") return { role: "follower", term: what.term };
   if (what.kind === "stopped") return { role: "down" };
   if (what.kind === "begun") return { role: "follower" };
   if (what.kind === "removed") return { role: "spare", term: 0 };

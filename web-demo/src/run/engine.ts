@@ -2,6 +2,7 @@
 
 import { wrap } from "comlink";
 
+import { startWorker } from "../kit/worker";
 import type { Goal } from "./goal";
 import { load } from "./modules";
 import type { Api } from "./worker";
@@ -9,7 +10,7 @@ import type { Api } from "./worker";
 const FILE_BYTES_MAX = 64 << 20;
 
 export class Engine {
-  readonly #worker = new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });
+  readonly #worker = startWorker("cluster");
   readonly #api = wrap<Api>(this.#worker);
 
   async open(query: URLSearchParams) {

@@ -13,8 +13,9 @@ export const isTurningPoint = (event: RunEvent) =>
   isFault(event) || (event.what.kind === "role" && event.what.role === "leader");
 
 export const isHarm = ({ what }: RunEvent) =>
-  what.kind !== "acted" ||
-  !/^(put|get|lease|follow|restart|heal|mend|add|drain|restore)/.test(what.act);
+  what.kind === "acted"
+    ? !/^(put|set|pay|get|lease|follow|restart|heal|mend|add|drain|restore)/.test(what.act)
+    : what.kind === "fault" && !/^(Transfer|ChangeReplicas|Drain|Join)$/.test(what.name);
 
 /** The events that `until` can name in an address. */
 export const AWAITED = new Map<string, (event: RunEvent, all: readonly RunEvent[]) => boolean>([
@@ -46,10 +47,7 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
   const [name = "", ...rest] = what.kind === "acted" ? what.act.split(".") : [];
   const [one = 0, two = 0] = rest.map(Number);
   const deeds: Record<string, readonly [string, string]> = {
-    kill: [
-      `You killed node ${one}`,
-      "Its disk keeps what it wrote. The others can only notice its silence.",
-    ],
+    kill: [`You killed node ${one}`, "Its disk keeps what it wrote. Its memory is gone."],
     unplug: [`You pulled the plug of node ${one}`, "What it had not synced is lost or torn."],
     restart: [
       `You restarted node ${one}`,
@@ -67,9 +65,11 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
     restore: [`You asked to restore node ${one}`, "It may hold replicas again."],
     replace: [
       `You gave node ${one} an empty disk`,
-      "It has forgotten its votes, so it returns as a learner.",
+      "It has forgotten its votes, so it may return only as a learner.",
     ],
     put: [`You sent a write to node ${one}`, "The leader answers once a majority has it on disk."],
+    set: [`You sent a write to node ${one}`, "The leader answers once a majority has it on disk."],
+    pay: [`You sent a transfer to node ${one}`, "Both accounts change, or neither."],
     get: [
       `You sent a read to node ${one}`,
       "The leader first asks a majority whether it still leads.",
@@ -94,7 +94,10 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
       `You cut off ${named("node", rest.map(Number))}`,
       "Only a side with a majority can commit.",
     ],
-    heal: ["You healed the network", "The nodes find each other, and the highest term wins."],
+    heal: [
+      "You healed the network",
+      "The nodes connect again. A leader of an older term must step down.",
+    ],
     add: ["You invited a node", "It joins empty, and gets replicas when the map moves some to it."],
   };
   return deeds[name] ?? [`You did “${name}”`, ""];

@@ -28,7 +28,7 @@ export class Player {
   #lookaheads = 0;
   #following: Promise<void> | null = null;
 
-  constructor(private readonly changed: () => void) {}
+  constructor(public changed: () => void) {}
 
   get isBusy() {
     return this.#following !== null || this.#lookaheads > 0;

@@ -5,7 +5,9 @@ import { html, nothing, svg } from "lit";
 import { cross, hue } from "../kit/shapes";
 import { GUTTER, type Axis } from "./axis";
 import type { Branch, Span } from "./branch";
+import { seconds } from "./event-list";
 import { deed, isFault, isHarm } from "./events";
+import { seenAt } from "./fault";
 import type { Player } from "./player";
 import type { RunEvent } from "./types";
 
@@ -31,7 +33,8 @@ export function timeline(
   const flags = faultFlags(visible.filter(isFault), axis, head);
   const isFree = (x: number) =>
     Math.abs(x - head) > 56 && flags.every((flag) => x < flag.x - 28 || x > flag.end + 20);
-  const concerned = visible.filter(({ node }) => player.frame?.broken?.nodes.includes(node));
+  const broken = branch.broken && axis.has(seenAt(branch.broken)) ? branch.broken : null;
+  const hasRoom = broken && axis.x(seenAt(broken)) < axis.width - 120;
   const drag = (event: PointerEvent) => {
     const target = event.currentTarget as SVGSVGElement;
     if (event.type === "pointerdown") target.setPointerCapture(event.pointerId);
@@ -57,7 +60,6 @@ export function timeline(
       ([node, spans], nth) => svg`<g transform="translate(0 ${TOP + nth * LANE})" data-lane=${node}>
       <text y="4" class="axis start">Node ${node}</text>
       ${spans.filter((span) => axis.has(span.from, span.to)).map((span) => band(span, axis, branch.reached, at))}
-      ${concerned.filter((event) => event.node === node).map((event) => svg`<circle cx=${axis.x(event.at)} r="3" class="badge" />`)}
     </g>`,
     )}
     <g transform="translate(0 ${writesY})">${writes(events, axis, branch.reached)}</g>
@@ -75,9 +77,15 @@ export function timeline(
     </g>`,
     )}
     <path d="M${head} 20V${bottom}" class="rule" />
+    ${
+      broken
+        ? svg`<g transform="translate(${axis.x(seenAt(broken))} ${writesY})">${cross(7)}
+      <text x=${hasRoom ? 12 : -12} y="4" class="${hasRoom ? "start" : "end"} bad halo">promise broken</text></g>`
+        : nothing
+    }
     <g transform="translate(${Math.min(head, axis.width - 36)} 0)">
       <rect x="-36" width="72" height="22" rx="11" class="solid" />
-      <text id="time" y="15.5" class="inverse">${(Math.floor(at) / 1000).toFixed(3)} s</text>
+      <text id="time" y="15.5" class="inverse">${seconds(at)}</text>
     </g>
   </svg>`;
 }
@@ -124,7 +132,7 @@ function writes(events: readonly RunEvent[], axis: Axis, reached: number) {
       ({ at, what }) => at > from && at < to && what.kind === "role" && what.role !== "follower",
     );
     return hasElection
-      ? [svg`<text x=${(axis.x(from) + axis.x(to)) / 2} y="4" class="bad">writes wait</text>`]
+      ? [svg`<text x=${(axis.x(from) + axis.x(to)) / 2} y="4" class="bad halo">no writes</text>`]
       : [];
   });
   return svg`<text y="4" class="axis start">Writes</text><path d=${ticks.join("")} class="acks" />${waits}`;

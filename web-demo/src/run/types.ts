@@ -1,6 +1,7 @@
 /** The types that the build generates from `norikv-web`. */
 
 export type {
+  Broken,
   ClientHistory,
   ClientOperation,
   ClusterFrame,

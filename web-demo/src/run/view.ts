@@ -8,12 +8,14 @@ import { caption, iconButton } from "../kit/parts";
 import { View, type Verdict } from "../kit/view";
 import * as address from "./address";
 import { Axis } from "./axis";
+import { EventList } from "./event-list";
 import { AWAITED, isGossip, isTurningPoint } from "./events";
+import { isFoundLater, seenAt } from "./fault";
 import { NEVER, OPENS_AT_MS, timeOf } from "./goal";
 import "./menu";
 import { Player } from "./player";
 import { timeline } from "./timeline";
-import type { ClusterFrame, RunEvent } from "./types";
+import type { Broken, ClusterFrame, RunEvent } from "./types";
 
 const SPEEDS = new Map([
   [0.05, "Twenty times slower"],
@@ -24,8 +26,15 @@ const SPEEDS = new Map([
 /** A tab that was hidden or busy does not make up for the lost time. */
 const FRAME_MS_MAX = 100;
 
+/** An address with one of these is obeyed, even at a fault. The page's own addresses have a hash. */
+const DIRECTIONS = ["hash", "group", "key"];
+
+/** The player that a view has left to the view of this address, which then need not replay the run. */
+let handover: { hash: string; player: Player } | undefined;
+
 export abstract class RunView extends View {
-  protected readonly player = new Player(() => this.requestUpdate());
+  protected readonly player =
+    handover?.hash === location.hash ? handover.player : new Player(() => undefined);
   protected readonly axis = new Axis();
   /** The query that the engine reads. */
   protected query = new URLSearchParams();
@@ -37,21 +46,36 @@ export abstract class RunView extends View {
   #refusal: string | undefined;
   #awaited: (() => RunEvent | undefined) | undefined;
   #isLooping = false;
+  #hasHandedOver = false;
+  readonly #events = new EventList(
+    (at) => this.seek(at),
+    () => {
+      this.requestUpdate();
+      return this.updateComplete;
+    },
+  );
   readonly #resizes = new ResizeObserver(() => {
-    this.axis.width = this.clientWidth - (innerWidth > 900 ? 64 : 32);
+    this.axis.measure(this);
     this.requestUpdate();
   });
+
+  protected abstract readonly name: Broken["view"];
 
   protected abstract main(frame: ClusterFrame): TemplateResult;
 
   protected abstract automaticSpeed(frame: ClusterFrame): number;
 
   /** Reads the view's own parameters, once the engine stands at the playhead. */
-  protected abstract opened(frame: ClusterFrame): Promise<void>;
+  protected abstract opened(frame: ClusterFrame): Promise<void> | undefined;
+
+  /** Called when the playhead has gone to the fault. */
+  protected faultShown?(): void;
 
   override connectedCallback() {
     super.connectedCallback();
     this.classList.add("run");
+    this.player.changed = () => this.requestUpdate();
+    handover = undefined;
     this.#resizes.observe(this);
     this.#open().catch((error: unknown) => {
       this.#refusal = reason(error);
@@ -63,7 +87,7 @@ export abstract class RunView extends View {
     super.disconnectedCallback();
     this.isPlaying = false;
     this.#resizes.disconnect();
-    this.player.engine.close();
+    if (!this.#hasHandedOver) this.player.engine.close();
   }
 
   override address() {
@@ -114,7 +138,18 @@ export abstract class RunView extends View {
     return !isGossip(event);
   }
 
-  protected verdict({ broken, undecided, at }: ClusterFrame): Verdict {
+  /** The promise that is broken at the time of `frame`, even if a check finds that only later. */
+  protected fault(frame: ClusterFrame) {
+    const { broken } = this.player.branch;
+    return broken && isFoundLater(broken) && frame.at >= seenAt(broken) ? broken : frame.broken;
+  }
+
+  protected override updated() {
+    if (this.#isOpen && this.#meetsFault && !this.player.isBusy) void this.#showFault();
+  }
+
+  protected verdict(frame: ClusterFrame): Verdict {
+    const [broken, { undecided, at }] = [this.fault(frame), frame];
     if (broken) return { kind: "broken", title: "A promise was broken:", detail: broken.invariant };
     if (undecided) return { kind: "undecided", title: "Undecided:", detail: "the checker gave up" };
     const writes = this.player.branch.events.filter(
@@ -129,8 +164,9 @@ export abstract class RunView extends View {
 
   override render() {
     const { frame, branch, at, failure, isBusy } = this.player;
+    const isLeaving = this.#meetsFault || this.#hasHandedOver;
     this.ariaBusy = String(
-      this.#refusal === undefined && (!this.#isOpen || (isBusy && !this.isPlaying)),
+      this.#refusal === undefined && (!this.#isOpen || isLeaving || (isBusy && !this.isPlaying)),
     );
     if (this.#refusal !== undefined) {
       return html`<main>
@@ -189,7 +225,14 @@ export abstract class RunView extends View {
             <code id="hash">${frame.hash}</code></span
           ></span
         >
-        ${frame.checks_at === null ? nothing : html`<button @click=${() => this.seek(NEVER)}>To the end</button>`}
+        <button popovertarget="events">Events</button>
+        ${
+          player.branch.broken
+            ? html`<button class="harm" @click=${this.#showFault}>To the fault</button>`
+            : frame.checks_at === null
+              ? nothing
+              : html`<button @click=${() => this.seek(NEVER)}>To the end</button>`
+        }
         ${player.other ? html`<button @click=${() => player.switchBranch()}>Other future</button>` : nothing}
         <button class="wide" @click=${() => this.act()}>Fork from here</button>
       </div>
@@ -200,6 +243,7 @@ export abstract class RunView extends View {
         () => this.requestUpdate(),
       )}
       <nori-menu id="menu" class="card" popover></nori-menu>
+      ${this.#events.render(player)}
     </footer>`;
   }
 
@@ -207,8 +251,13 @@ export abstract class RunView extends View {
     const { player } = this;
     const { query, comparison } = await address.resolve(this.params);
     this.query = query;
-    const warning = (await address.open(player, query)) ?? comparison;
+    const isHandedOver = player.frame !== null;
+    const warning = (isHandedOver ? undefined : await address.open(player, query)) ?? comparison;
     if (warning) this.warn(warning);
+    const isDirected = DIRECTIONS.some((name) => this.params.has(name));
+    if (isHandedOver || (this.#meetsFault && !isDirected)) await this.#showFault();
+    if (this.#hasHandedOver) return;
+    player.branch.isFaultShown ||= this.#meetsFault;
     if (player.frame) await this.opened(player.frame);
     const until = query.get("until");
     if (until !== null) {
@@ -221,7 +270,39 @@ export abstract class RunView extends View {
     }
     this.#isOpen = true;
     const isPlaced = ["at", "step", "paused"].some((name) => query.has(name));
-    if (!isPlaced || until !== null || query.has("play")) this.#toggle();
+    const plays = !isPlaced || until !== null || query.has("play");
+    if (plays && !player.branch.isFaultShown) this.#toggle();
+    this.requestUpdate();
+  }
+
+  get #meetsFault() {
+    const { frame, branch } = this.player;
+    return frame?.broken != null && branch.broken !== null && !branch.isFaultShown;
+  }
+
+  /** Goes to the view, the group and the time of the broken promise. */
+  async #showFault() {
+    const { player } = this;
+    const { broken } = player.branch;
+    if (!broken) return;
+    player.branch.isFaultShown = true;
+    this.pause();
+    if (broken.view !== this.name) {
+      this.#hasHandedOver = true;
+      const query = address.write(player, this.params);
+      for (const name of DIRECTIONS) query.delete(name);
+      location.replace(`#${broken.view}?${query.toString()}`);
+      handover = { hash: location.hash, player };
+      return;
+    }
+    const group = broken.group ?? player.group;
+    const key = broken.view === "clients" ? broken.key : null;
+    const isLater = isFoundLater(broken);
+    if (isLater || !player.frame?.broken || group !== player.group || key !== player.key) {
+      [player.group, player.key] = [group, key];
+      await player.seek(isLater ? Math.ceil(seenAt(broken)) : NEVER);
+    }
+    this.faultShown?.();
     this.requestUpdate();
   }
 

@@ -1,7 +1,5 @@
 /** Runs the engine beside the page's thread. */
 
-import { expose } from "comlink";
-
 import * as slim from "../../pkg/slim/norikv_web.js";
 import type { Goal } from "./goal";
 import { Machine } from "./machine";
@@ -21,7 +19,7 @@ async function full(module: WebAssembly.Module) {
   return bindings;
 }
 
-const api = {
+export const api = {
   async open(module: WebAssembly.Module, isFull: boolean, query: string[][]) {
     machine = new Machine(isFull ? await full(module) : slim, module, query);
   },
@@ -35,5 +33,3 @@ const api = {
 };
 
 export type Api = typeof api;
-
-expose(api);

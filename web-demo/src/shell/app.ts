@@ -2,6 +2,7 @@
 
 import { html, LitElement, nothing } from "lit";
 
+import { isOffered, RULES } from "../clients/rules";
 import Cluster from "../cluster/view";
 import { reason } from "../kit/format";
 import { logo } from "../kit/shapes";
@@ -14,6 +15,7 @@ import { STEPS, tourBar } from "./tour";
 
 const VIEWS = new Map<string, { title: string; load: () => Promise<{ default: new () => View }> }>([
   ["cluster", { title: "Cluster", load: () => Promise.resolve({ default: Cluster }) }],
+  ["learn", { title: "Learn", load: () => import("../lessons/lessons") }],
   ["storage", { title: "Storage", load: () => import("../storage/view") }],
   ["gossip", { title: "Gossip", load: () => import("../gossip/view") }],
   ["clients", { title: "Clients", load: () => import("../clients/view") }],
@@ -108,13 +110,14 @@ export class App extends LitElement {
   #mutant() {
     const off = this.#view?.params.get("mutant");
     if (!off || this.#name !== "cluster") return nothing;
+    const rule = isOffered(off) ? `“${RULES[off].rule}”` : `${off}.`;
     const switchOn = () => {
       const { view, query } = parse(this.#moment());
       for (const name of ["mutant", "hash"]) query.delete(name);
       location.hash = spell({ view, query });
     };
     return html`<div class="strip">
-      <p><b class="harm">A rule of the engine is off</b> in this run: ${off}.</p>
+      <p><b class="harm">A rule of the engine is off</b> in this run: ${rule}</p>
       <button @click=${switchOn}>Switch it on</button>
     </div>`;
   }

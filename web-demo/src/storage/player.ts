@@ -2,8 +2,9 @@
 
 import type { StoreEvent, StoreFrame } from "../../pkg/slim/norikv_web.js";
 import { Session, type Listener } from "../kit/session";
-import type { Engine } from "./engine.worker";
+import { startWorker } from "../kit/worker";
 import { isNotable } from "./moment";
+import type { Engine } from "./worker";
 
 export const TICK_MS = 50;
 /** An address with `until` and no time opens this long before its event. */
@@ -26,7 +27,7 @@ export class Player extends Session<Engine> {
   #awaited = "";
 
   constructor(listener: Listener) {
-    super(new Worker(new URL("./engine.worker.ts", import.meta.url), { type: "module" }), listener);
+    super(startWorker("storage"), listener);
   }
 
   get now() {

@@ -1,13 +1,10 @@
 /** The store, off the page's thread. It goes back in time by repeating the run. */
 
-import { expose } from "comlink";
-
 import init, { StorageWorld, type StoreEvent, type StoreFrame } from "../../pkg/slim/norikv_web.js";
 
 /** How far ahead an event is looked for. */
 const SEARCH_MS = 120_000;
 
-const ready = init();
 let seed: string;
 let opened: StorageWorld | undefined;
 
@@ -22,10 +19,10 @@ function world() {
   return opened;
 }
 
-const engine = {
+export const engine = {
   /** Returns the keys by rank. */
   async open(ownSeed: string, acts: string) {
-    await ready;
+    await init();
     seed = ownSeed;
     return JSON.parse(open(acts).keys()) as string[];
   },
@@ -49,4 +46,3 @@ const engine = {
 };
 
 export type Engine = typeof engine;
-expose(engine);

@@ -1,0 +1,47 @@
+/** Compares what the page draws with a frame of the engine. */
+
+import assert from "node:assert/strict";
+
+import type { Locator } from "playwright-core";
+
+import type { ClusterFrame } from "../../src/run/types";
+
+/** Each cell is an entry of its node, and lies on the band exactly if the group has committed it. */
+export async function assertLogs(
+  card: Locator,
+  frame: ClusterFrame,
+  { hasContent = false, hasBands = true } = {},
+) {
+  const cells = await card.locator("[data-log] .cell").evaluateAll((cells) =>
+    cells.map((cell) => {
+      const row = cell.closest<SVGElement>("[data-log]");
+      const { left, right } = cell.getBoundingClientRect();
+      return {
+        node: Number(row?.dataset.log),
+        index: Number((cell as SVGElement).dataset.index),
+        text: cell.textContent.replace(/\s/g, ""),
+        isOnBand:
+          (left + right) / 2 < (row?.querySelector(".band")?.getBoundingClientRect().right ?? 0),
+        isCrossed: cell.querySelector(".cross") !== null,
+        isFilled: cell.matches(".committed"),
+      };
+    }),
+  );
+  for (const { id, log, commit } of frame.nodes) {
+    const own = cells.filter(({ node }) => node === id);
+    assert.equal(own.at(-1)?.index, log.at(-1)?.[0], `the end of log ${id}`);
+    for (const { index, text, ...marks } of own) {
+      const [, term, fate, content] = log.find((entry) => entry[0] === index) ?? [];
+      assert.ok(
+        text.includes(hasContent ? String(content?.replace(/\s/g, "")) : String(term)),
+        text,
+      );
+      assert.deepEqual(marks, {
+        node: id,
+        isOnBand: hasBands && fate === "committed",
+        isCrossed: fate === "conflicting",
+        isFilled: index <= commit,
+      });
+    }
+  }
+}
