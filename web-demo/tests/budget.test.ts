@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { sizes } from "../tools/sizes";
 import { withRun } from "./support/run";
 
-const REACHED = { slim: 993546, full: 1421280, scripts: 79944, lessons: 11500 };
+const REACHED = { slim: 993546, full: 1421280, scripts: 79944, lessons: 11637 };
 
 test("the modules and the scripts stay within their bytes", () => {
   const now = sizes();

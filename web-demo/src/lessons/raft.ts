@@ -57,7 +57,7 @@ export const raft: Lesson = {
       ...clips.log,
       name: "A log",
       title: "Every change first goes into a log.",
-      why: "The *log* is a list on disk. Each change is one *entry*, and the value is what the entries add up to. The first entry only names the nodes.",
+      why: "The *log* is a list on disk. Each change is one *entry*, and the node carries them out in order. The first entry only names the nodes.",
       fact: ({ frame }) =>
         `The log has ${count(node(frame, 1).log.length, "entry", "entries")}. ${values(frame)}.`,
     },

@@ -120,9 +120,10 @@ function figure(
           ? [ROLES[it.role], ...(known.includes("term") ? [`term ${it.term}`] : [])]
           : replicas.map(({ role }, group) => `group ${group}: ${ROLES[role]}`);
   const led = replicas.flatMap(({ role }, group) => (role === "leader" ? [group] : []));
+  // A phone has room for one short line.
   const brief =
     isRaft || lines.length < 2
-      ? lines.join(" · ")
+      ? lines.slice(it.role === "follower" ? -1 : 0).join(" · ")
       : led.map((group) => `leads ${group}`).join(", ");
   const pills =
     lesson.id !== "swim"

@@ -54,7 +54,7 @@ export const transfer: Lesson = {
       ...clips.decision,
       name: "The decision",
       title: "One entry decides for both groups.",
-      why: "The coordinator works out both new balances, and writes them into the log of group 0. This entry is the *decision*: once it is committed, the transfer has happened.",
+      why: "The coordinator works out both new balances, and writes them into the log of group 0. This entry, “commit”, is the *decision*: once it is committed, the transfer has happened.",
       fact: decision,
       shows: (item) => item.kind === "entries" || item.kind === "answer",
     },
