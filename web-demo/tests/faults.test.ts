@@ -1,6 +1,8 @@
 /** A broken promise opens at its time, in its group and in the view that shows it. */
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 
 import type { Page } from "playwright-core";
@@ -8,7 +10,10 @@ import type { Page } from "playwright-core";
 import { RULES, type Mutant } from "../src/clients/rules";
 import found from "../src/found.json";
 import type { Player } from "../src/run/player";
+import { BREACHES } from "../src/run/promises";
+import { root } from "./serve.js";
 import { inspect } from "./support/browser";
+import { assertCardBesideLogs } from "./support/picture";
 import { click, go, idle, says, withRun } from "./support/run";
 
 /** Mutants that the swarm's seed 1 catches, with the invariant that does. */
@@ -87,6 +92,65 @@ test("failing seeds of the swarm open in sight", () =>
       await go(page, `cluster?run=swarm&seed=1&mutant=${name}&at=end`);
       assert.equal((await assertFaultInSight(page)).invariant, invariant);
     }
+  }));
+
+const swarm = (mutant: string, seed = 1) =>
+  `cluster?run=swarm&seed=${seed}&mutant=${mutant}&at=end`;
+const LAPTOP = { viewport: { width: 1280, height: 720 } };
+
+test("each violation has a headline", () => {
+  const path = join(root, "../engine-core/norikv-sim/src/cluster/violation/name.rs");
+  const names = [...readFileSync(path, "utf8").matchAll(/^ +\w+: "(.+)",$/gm)].map((it) => it[1]);
+  assert.deepEqual(Object.keys(BREACHES).sort(), names.sort());
+});
+
+test("a lost entry is drawn as lost, in its group alone, and no card covers it", () =>
+  withRun(
+    `#${swarm("CommitUnsynced")}`,
+    async (page) => {
+      await says(page, /Node 3 had everything up to entry 54 on disk.*ends at entry 53/);
+      const lost = page.locator('[data-log="3"] .cell.unreadable');
+      assert.equal(await lost.getAttribute("data-index"), "54");
+      const [cell, band] = await Promise.all(
+        [lost, page.locator('[data-log="3"] .band')].map((it) => it.boundingBox()),
+      );
+      assert.ok(cell && band && band.x + band.width <= cell.x + 1);
+      await page.getByText("lost on this disk", { exact: true }).waitFor();
+      await page.keyboard.press("3");
+      await assertCardBesideLogs(page);
+      await page.keyboard.press("Escape");
+      await page.getByLabel("Group", { exact: true }).selectOption("1");
+      await idle(page);
+      assert.equal(await page.locator(".logs :is(.unreadable, .severed)").count(), 0);
+    },
+    LAPTOP,
+  ));
+
+test("a verdict says in words what the picture cannot show", () =>
+  withRun(`#${swarm("OneSegmentReplayed", 2)}`, async (page) => {
+    await says(
+      page,
+      /gave up its replica in term 3. It came back in term 1 with a vote for node 1/,
+    );
+    await go(page, swarm("GetIgnoresLock"));
+    await says(page, /“get e\/\{rek\}”. The answer was that the key is absent.*none is marked/);
+    await go(page, swarm("NeverStepsBack"));
+    await says(page, /no leader commits[^]*Node 3 leads term 9, but has committed nothing/);
+  }));
+
+test("an entry that was applied in error is no harmless conflict", () =>
+  withRun(`#${swarm("CommitsUnverified")}`, async (page) => {
+    const cell = page.locator('[data-log="1"] .cell.misapplied');
+    assert.equal(await cell.getAttribute("data-index"), "413");
+    assert.doesNotMatch((await page.locator(".logs").textContent()) ?? "", /will be dropped/);
+  }));
+
+test("a fault has one time in the events, the check's card and the timeline", () =>
+  withRun(`#${swarm("VotesTwice")}`, async (page) => {
+    await click(page, "Events");
+    const time = await page.locator("#events time").last().innerText();
+    for (const place of ["#events p", ".fault h2", "#time"])
+      assert.ok((await page.locator(place).textContent())?.includes(time), place);
   }));
 
 test("a history that fails the final check opens at its compare-and-set", () => {

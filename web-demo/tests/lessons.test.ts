@@ -11,7 +11,7 @@ import { PAGES } from "../src/kit/manual";
 import { COURSE, type Page } from "../src/lessons/course";
 import found from "../src/lessons/found.json";
 import { explained } from "../src/lessons/step";
-import type { ClusterFrame } from "../src/run/types";
+import type { ClusterFrame, PeerMessage } from "../src/run/types";
 import { open } from "../tools/engine";
 import { root } from "./serve.js";
 import { inspect } from "./support/browser";
@@ -38,6 +38,13 @@ const JARGON: [RegExp, string][] = [
   [/\bsuspicion/i, "suspect"],
 ];
 
+/** What a step's last picture must have, and how often. */
+const ENDINGS: Partial<Record<string, [selector: string, count: number]>> = {
+  "A majority": ['.you:has-text("done")', 1],
+  "A pre-vote": [".pips .granted", 3],
+  "A conflict": [`.caption:has-text("Node ${found.raft.heir} has heard from no majority")`, 1],
+};
+
 function framesAt({ step }: Page, at: number) {
   const { frameAt } = open(step.run);
   const frame = frameAt(at);
@@ -48,10 +55,12 @@ function evidence(page: Page): Evidence {
   const { run, from, to } = page.step;
   const { frameAt } = open(run);
   const start = frameAt(from);
-  const messages = [];
-  for (let at = from; at <= to && page.step.shows; at += 12) messages.push(...frameAt(at).messages);
+  const frames = [];
+  const stride = to - from < 50 ? 1 : 12;
+  for (let at = from; at <= to && page.step.shows; at += stride) frames.push(frameAt(at));
+  const messages = frames.flatMap((frame) => frame.messages);
   const [end = start, other = start] = framesAt(page, to);
-  return { start, end, other, messages, news: end.events.filter(({ at }) => at > from) };
+  return { start, end, other, frames, messages, news: end.events.filter(({ at }) => at > from) };
 }
 
 async function seek(tab: Tab, { step }: Page, at: number) {
@@ -147,6 +156,8 @@ test("each step draws the engine's state, and uses no word before it is explaine
       assert.ok(shows ?? drawn === 0, `${name} draws messages`);
       await assertPicture(tab, page, framesAt(page, to));
       assert.equal(await tab.locator(".fact").innerText(), CLAIMS[name]?.fact(evidence(page)));
+      const shown = ENDINGS[name];
+      if (shown) assert.equal(await tab.locator(shown[0]).count(), shown[1], name);
       assert.deepEqual(await tab.locator("dfn").allInnerTexts(), explained(page.step));
     }
   }));
@@ -164,6 +175,41 @@ test("a step plays to its end, has an address, and leads into the cluster view",
     await tab.evaluate(() => (location.hash = "learn?step=99"));
     await warns(tab, "no step 99");
   }));
+
+test("the coordinator's request is told as the lock that it is", () => {
+  const { run, from, to } = found.transfer.clips.locks;
+  const { frameAt } = open(run);
+  const other = (at: number) => frameAt(at, undefined, null, 1);
+  const calls = new Map<number, PeerMessage>();
+  for (let at = from; at <= to; at += 12)
+    for (const it of [frameAt(at), other(at)].flatMap(({ messages }) => messages))
+      if (it.items.some(({ kind }) => kind === "call")) calls.set(it.id, it);
+  const [call] = calls.values();
+  assert.ok(call && calls.size === 1 && call.from === found.transfer.coordinator);
+  const last = (at: number) => other(at).nodes[call.to - 1]?.log.at(-1)?.[3];
+  assert.deepEqual([last(call.arrives - 1), last(call.arrives + 1)], ["bob = 50", "lock bob"]);
+  return withRun("#learn?lesson=transfer&step=3", async (tab) => {
+    await tab.getByLabel("Playhead").fill(String(Math.ceil(call.sent) + 8));
+    await idle(tab);
+    await tab.locator(`[data-pick="message.${call.id}"] [role=button]`).press("Enter");
+    assert.match(await tab.locator(".selection").innerText(), /to lock Bob’s account[^]*no name/);
+  });
+});
+
+test("on a phone, the next step begins at its sentence", () =>
+  withRun(
+    "#learn?step=13",
+    async (tab) => {
+      await tab.locator(".logs").waitFor();
+      await tab.locator(".timeline").scrollIntoViewIfNeeded();
+      const top = async () => (await tab.locator("h1").boundingBox())?.y ?? NaN;
+      assert.ok((await top()) < 0);
+      await button(tab, "Next").click();
+      await says(tab, "The other side elects");
+      assert.ok((await top()) >= 0);
+    },
+    { viewport: { width: 390, height: 760 } },
+  ));
 
 test("the lessons pass axe in every look", async () => {
   for (const [lesson, step] of [

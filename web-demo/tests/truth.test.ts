@@ -12,7 +12,7 @@ import { tell } from "../src/run/telling";
 import { open } from "../tools/engine";
 import { root } from "./serve.js";
 import { inspect } from "./support/browser";
-import { assertLogs } from "./support/picture";
+import { assertCardBesideLogs, assertLogs } from "./support/picture";
 import { button, click, idle, says, withRun } from "./support/run";
 
 const PARTITION = found.tour.partition.replace(/^cluster\?|&at=.*/g, "");
@@ -125,14 +125,15 @@ test("the list of events filters, and jumps to an event", () =>
     await says(page, `Node ${won.at(-1)?.node ?? 0} has won`);
   }));
 
-test("a window of 720 px shows the timeline", async () => {
-  for (const address of ["#cluster?at=2000", "#clients?at=2000", "#learn?step=17"])
+test("a window of 720 px shows the timeline, and a node's card beside the logs", async () => {
+  for (const address of ["#cluster?at=2000&select=node.1", "#clients?at=2000", "#learn?step=17"])
     await withRun(
       address,
       async (page) => {
         const box = await page.locator(".timeline").boundingBox();
         assert.ok(box && box.y + box.height <= 720, address);
         assert.ok(await page.evaluate(() => document.documentElement.scrollHeight <= innerHeight));
+        if (!address.startsWith("#clients")) await assertCardBesideLogs(page);
       },
       { viewport: { width: 1280, height: 720 } },
     );

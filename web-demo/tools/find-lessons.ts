@@ -105,7 +105,8 @@ function raft(seed: number) {
   require(!take.frame().nodes.some(has(30)));
   take.cut("copies").until(100, (it) => has(30)(node(it, first)));
   require(node(take.frame(), first).peers.filter(([, , matched]) => matched === 4).length === 2);
-  take.cut("majority").until(200, (it) => it.nodes.every(has(30)) && answered(30)(it));
+  require(ids(take.until(100, answered(30)).frame(), has(30)).length === 1);
+  take.cut("majority").until(200, (it) => it.nodes.every(has(30)));
   // It spans two heartbeats, in a run in which the leader lives on.
   const timer = { ...take.cut("heartbeat").clips.heartbeat, from: take.at, to: take.at + 330 };
   take.wait(130).cut().cut("term");
@@ -114,7 +115,7 @@ function raft(seed: number) {
   take.cut("silence").wait(1);
   const [heir = 0] = inRole(take.frame(), "pre_candidate");
   const isAlone = (it: ClusterFrame) => require(inRole(it, "follower").length === 3);
-  take.until(100, (it) => (isAlone(it), inRole(it, "candidate").length), { before: 1 });
+  take.until(100, (it) => (isAlone(it), inRole(it, "candidate").length));
   take.cut("preVote").until(100, (it) => (isAlone(it), node(it, heir).role === "leader"));
   take.cut("election").act(`restart.${first}`);
   take.until(600, (it) => it.nodes.every((own) => own.commit === 5 && has(30)(own)));
@@ -137,6 +138,7 @@ function partition(take: Take, heir: number, partner: number) {
   require(node(take.frame(), heir).role === "leader");
   take.cut("rival").act(`set.${third}.0.50`);
   take.until(300, (it) => ids(it, has(50)).length === 3 && answered(50)(it));
+  require(node(take.frame(), heir).role === "follower");
   take.cut("conflict").act("heal");
   take
     .until(1_000, (it) => it.nodes.every(has(50)))

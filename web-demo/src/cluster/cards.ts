@@ -82,7 +82,13 @@ function linkCard(frame: ClusterFrame, one: number, two: number, button: Button)
     <div class="row">${cut(one, two)} ${cut(two, one)}</div>`;
 }
 
-export function messageFacts({ from, to, arrives, term, items, names }: PeerMessage, now: number) {
+export function messageFacts(
+  { from, to, arrives, term, items, names }: PeerMessage,
+  now: number,
+  words = wording,
+) {
+  // The words of a snapshot's step have the paper's name.
+  const isNamed = names.length > 0 || items.some(({ kind }) => kind === "snapshot");
   const colour = term === null ? "" : hue(term);
   return html`<h2>
       <svg width="18" height="18" viewBox="-10 -10 20 20" class=${colour} aria-hidden="true">
@@ -92,8 +98,10 @@ export function messageFacts({ from, to, arrives, term, items, names }: PeerMess
         >arrives in ${duration(arrives - now)}</small
       >
     </h2>
-    ${items.map(wording).map(({ tag, why }) => html`<p><b class=${colour}>“${tag}”</b> ${why}</p>`)}
-    <p class="facts">${names.map((name) => html`<code>${name}</code>`)}</p>`;
+    ${items.map(words).map(({ tag, why }) => html`<p><b class=${colour}>“${tag}”</b> ${why}</p>`)}
+    <p class="facts">
+      ${isNamed ? names.map((name) => html`<code>${name}</code>`) : "The papers have no name for this message."}
+    </p>`;
 }
 
 function messageCard(message: PeerMessage, now: number, button: Button) {

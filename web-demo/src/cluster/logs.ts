@@ -19,6 +19,13 @@ export interface Table {
   readonly hidesCommits?: boolean;
 }
 
+/** What can be wrong with an entry, the gravest first. */
+const HARMS = {
+  misapplied: "applied in error",
+  unreadable: "lost on this disk",
+  conflicting: "conflicts",
+};
+
 const COLUMNS = 12;
 const ROW = 33;
 const TOP = 38;
@@ -48,15 +55,15 @@ export function table(frame: ClusterFrame, { indexes, widths, label, own, hidesC
       return index <= Math.max(node.commit, node.log[0]?.[0] ?? 0)
         ? svg`<text x=${middle(nth)} y="2" class="note">…</text>`
         : svg`<circle cx=${middle(nth)} r="1.5" class="void" />`;
-    const [, term, fate, content] = entry;
+    const [, term, , content] = entry;
     const state =
       index <= node.commit ? "committed" : index <= node.durable ? "durable" : "volatile";
-    const isLost = fate === "conflicting" || fate === "unreadable";
+    const harm = harmOf(frame, node, entry);
     const half = (widths[nth] ?? ROW) / 2 - 3;
-    return svg`<g transform="translate(${middle(nth)} 0)"><title>Entry ${index}${content === null ? "" : `: ${content}`}${isLost ? ` (${fate})` : ""}</title>
-      <g class="cell ${state} ${isLost ? fate : ""} ${node.role === "down" ? "muted" : hue(term)} ${own?.includes(`${index}.${term}`) ? "own" : ""}" data-index=${index}>
+    return svg`<g transform="translate(${middle(nth)} 0)"><title>Entry ${index}${content === null ? "" : `: ${content}`}${harm ? ` (${HARMS[harm]})` : ""}</title>
+      <g class="cell ${state} ${harm ?? ""} ${node.role === "down" ? "muted" : hue(term)} ${own?.includes(`${index}.${term}`) ? "own" : ""}" data-index=${index}>
         <rect x=${-half} y="-13.5" width=${2 * half} height="27" rx="6" />${label(entry)}
-        ${isLost ? svg`<g transform="translate(${half - 2} -11)">${cross(6)}</g>` : nothing}
+        ${harm ? svg`<g transform="translate(${half - 2} -11)">${cross(6)}</g>` : nothing}
       </g></g>`;
   };
   const band = (node: ClusterNode) => {
@@ -85,20 +92,27 @@ export function table(frame: ClusterFrame, { indexes, widths, label, own, hidesC
   </svg>`;
 }
 
-function key({ nodes, broken }: ClusterFrame, indexes: readonly number[], y: number) {
-  const has = (wanted: LogEntry[2]) =>
-    nodes.some(({ log }) =>
-      log.some(([index, , fate]) => fate === wanted && indexes.includes(index)),
-    );
-  const harm = has("conflicting")
-    ? "conflicts: will be dropped"
-    : has("unreadable") && "lost on this disk";
+function harmOf({ broken }: ClusterFrame, { id }: ClusterNode, [index, , fate]: LogEntry) {
+  const isAccused = broken?.nodes.includes(id) && broken.entries.includes(index);
+  if (isAccused && broken?.invariant === "applied-another") return "misapplied";
+  return fate === "conflicting" || fate === "unreadable" ? fate : undefined;
+}
+
+function key(frame: ClusterFrame, indexes: readonly number[], y: number) {
+  const { nodes, broken } = frame;
+  const shown = nodes.flatMap((node) =>
+    node.log.filter(([index]) => indexes.includes(index)).map((it) => harmOf(frame, node, it)),
+  );
+  const [kind, words] =
+    Object.entries(HARMS).find(([kind]) => shown.some((own) => own === kind)) ?? [];
+  // Once a promise is broken, the protocol foretells nothing.
+  const harm = kind === "conflicting" && !broken ? "conflicts: will be dropped" : words;
   return svg`<g transform="translate(${LEFT} ${y})">
     <rect y="-7" width="18" height="14" class="band" /><path d="M18-7v14" class="rule" />
     <text x="26" y="4" class="start strong">committed${broken ? "" : ": never lost"}</text>
     ${
       harm
-        ? svg`<g transform="translate(206 0)">${cross(6)}</g><text x="218" y="4" class="start bad">${harm}</text>`
+        ? svg`<g transform="translate(206 0)">${kind === "misapplied" ? svg`<rect x="-7" y="-7" width="14" height="14" rx="3" class="badge" />` : cross(6)}</g><text x="218" y="4" class="start bad">${harm}</text>`
         : svg`<text x="396" y="4" class="end note">the rest: not yet promised</text>`
     }
   </g>`;

@@ -2,6 +2,7 @@
 
 import { capital, count, duration, named } from "../kit/format";
 import { deed, isFault, isGossip, isHarm } from "../run/events";
+import { accusation } from "../run/promises";
 import { tell, type Sentence } from "../run/telling";
 import type { ClusterFrame, RunEvent } from "../run/types";
 import { isAwake, isCut, majority, quorum, situation } from "./situation";
@@ -40,12 +41,7 @@ export function ending({
   at,
   end,
 }: ClusterFrame): Sentence | undefined {
-  if (broken)
-    return [
-      `A promise was broken: ${broken.invariant.replaceAll("-", " ")}.`,
-      // The card of the violation has the rest.
-      `${capital(broken.text.split("\n")[0] ?? "")}.`.replace(/(.{160}).+/, "$1…"),
-    ];
+  if (broken) return accusation(broken);
   if (at !== end) return undefined;
   if (undecided)
     return [

@@ -10,6 +10,7 @@ import { actsUntil } from "../run/goal";
 import type { ClusterFrame, RunEvent } from "../run/types";
 import { RunView } from "../run/view";
 import { card, type Button } from "./cards";
+import { corrected, explanation } from "./evidence";
 import { logs } from "./logs";
 import { Narrator } from "./narrator";
 import { ring } from "./ring";
@@ -85,7 +86,7 @@ export default class extends RunView {
     const frame =
       isBusy && !this.isPlaying && Math.abs(engineFrame.at - at) > LAG_MS_MAX
         ? this.#sketch(engineFrame)
-        : engineFrame;
+        : corrected(engineFrame, group);
     const past = branch.of(group).events.filter((event) => event.at <= frame.at);
     const [key, node] = [frame.keys.indexOf(group), entrance(frame)];
     const [label, act] = suggestion(frame, actsUntil(branch.acts, frame.at)) ?? [
@@ -94,8 +95,11 @@ export default class extends RunView {
     ];
     const broken = this.fault(frame);
     const selection = card(frame, this.#selected, key, this.#button);
+    const sentence = frame.broken
+      ? explanation(frame, frame.broken, group, past)
+      : story(frame, past, this.#showsGossip);
     return html`<main class=${this.#twin ? "twins" : ""}>
-      ${this.#narrator.tell(story(frame, past, this.#showsGossip), frame, this.isPlaying)}
+      ${this.#narrator.tell(sentence, frame, this.isPlaying)}
       <div class="do">
         ${frame.broken ? html`<button class="main" @click=${() => this.seek(at, Math.max(0, frame.steps - 100))}>Look 100 steps back</button>` : this.#button(label, act, "main")}
         ${this.#button("Write", node && key >= 0 ? `put.${node.id}.${key}` : "")}

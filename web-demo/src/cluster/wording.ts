@@ -103,12 +103,16 @@ export function wording(item: MessageItem): Wording {
     case "repair_reply":
       return answer("square", "here they are", "These entries repair the receiver’s log.");
     case "call":
-      return request("triangle", "for the leader", "A node forwards a client’s call.");
+      return request(
+        "triangle",
+        "for the leader",
+        "A request to this group: a client’s call that the sender passes on, or the sender’s own, such as a step of a transaction.",
+      );
     case "answer":
       return answer(
         "triangle",
-        "for the client",
-        "The answer to a forwarded call, of this group or another.",
+        "answer",
+        "The answer to the receiver’s request, to this group or another.",
       );
     case "snapshot":
       return request(

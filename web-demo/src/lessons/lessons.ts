@@ -8,12 +8,13 @@ import { manual } from "../kit/manual";
 import { caption, iconButton } from "../kit/parts";
 import { View } from "../kit/view";
 import { Axis } from "../run/axis";
+import { breach } from "../run/promises";
 import { timeline } from "../run/timeline";
 import type { ClusterFrame } from "../run/types";
 import { boards } from "./boards";
 import { COURSE, LESSONS, type Page } from "./course";
 import { Projector } from "./projector";
-import { shownMessages, stage } from "./stage";
+import { shownMessages, stage, wordingIn } from "./stage";
 import { node, type Scene } from "./step";
 import "./style.css";
 
@@ -78,7 +79,7 @@ export default class extends View {
     const { step } = page;
     this.judge(
       frame.broken
-        ? { kind: "broken", title: "A promise was broken:", detail: frame.broken.invariant }
+        ? { kind: "broken", title: "A promise was broken:", detail: breach(frame.broken) }
         : { kind: "kept", title: "No promise broken", detail: "" },
     );
     const why = step.why.split("*").map((text, nth) => (nth % 2 ? html`<dfn>${text}</dfn>` : text));
@@ -107,7 +108,7 @@ export default class extends View {
     </div>`;
   }
 
-  #card({ lesson }: Page, { frame, frames }: Scene) {
+  #card({ lesson, step }: Page, { frame, frames }: Scene) {
     const message = frames
       .flatMap(({ messages }) => messages)
       .find(({ id }) => `message.${id}` === this.#selected);
@@ -116,13 +117,13 @@ export default class extends View {
       html`${frames.length > 1 ? html`<p>In group ${group}</p>` : nothing}
       ${nodeFacts(node(frame, id))}`;
     const facts = message
-      ? messageFacts(message, frame.at)
+      ? messageFacts(message, frame.at, wordingIn(step))
       : id && lesson.id !== "swim" && frames.map(replica);
     if (facts) return html`<section class="card selection">${facts}</section>`;
     return html`<p class="muted hint">
-      This is the real engine, slowed down. A step draws only its own messages; click one to see its
-      name in the paper. The arrow keys turn the page. ${manual(lesson.topic, "The manual")} has
-      more.
+      This is the real engine, slowed down. A step draws only its own messages; click one to see
+      what it says, and its name in the paper if it has one. The arrow keys turn the page.
+      ${manual(lesson.topic, "The manual")} has more.
     </p>`;
   }
 
@@ -177,6 +178,9 @@ export default class extends View {
   #open(page: Page | undefined) {
     if (!page) return;
     this.#selected = page.step.card ? `node.${page.step.card}` : "";
+    // On a phone the buttons are a screen below the sentence.
+    scrollTo(0, 0);
+    this.querySelector("aside")?.scrollTo(0, 0);
     void this.#play(page, page.step.from);
   }
 

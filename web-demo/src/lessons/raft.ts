@@ -1,5 +1,6 @@
 /** The first lesson: from one value to the repair of a log. */
 
+import { majority } from "../cluster/situation";
 import { capital, count, duration } from "../kit/format";
 import type { ClusterFrame } from "../run/types";
 import found from "./found.json";
@@ -85,7 +86,9 @@ export const raft: Lesson = {
       fact: ({ frame }) => {
         const { peers, log, commit } = node(frame, first);
         const known = 1 + peers.filter(([, , matched]) => matched >= log.length).length;
-        return `The leader knows of ${count(known, "copy", "copies")}, so “x = 30” is ${commit >= log.length ? "" : "not yet "}committed.`;
+        const verdict =
+          commit >= log.length ? "Three were enough: “x = 30” is" : "“x = 30” is not yet";
+        return `The leader knows of ${count(known, "copy", "copies")}. ${verdict} committed.`;
       },
       shows: isReceipt,
     },
@@ -124,16 +127,20 @@ export const raft: Lesson = {
       ...clips.preVote,
       name: "A pre-vote",
       title: `Node ${heir} asks whether the others miss the leader too.`,
-      why: "It needs the support of a majority to take over, one *vote* from each. First it only asks, in a *pre-vote*. So a node with a bad cable cannot unseat a healthy leader.",
-      fact: ({ frame }) =>
-        `${capital(who(node(frame, heir).granted.toSorted()))} would vote for node ${heir}.`,
+      why: "It needs the support of a majority to take over, one *vote* from each. First it only asks, in a *pre-vote*. So a node with a bad cable cannot unseat a healthy leader. Once a majority agrees, it starts the next term as a *candidate*.",
+      fact: ({ frame }) => {
+        const { role, granted, voters } = node(frame, heir);
+        return role === "candidate"
+          ? `${majority(voters)} of ${voters.length} would vote for node ${heir}: a majority. It is now a candidate.`
+          : `${capital(who(granted.toSorted()))} would vote for node ${heir}.`;
+      },
       shows: kinds("pre_vote", "pre_vote_reply"),
     },
     {
       ...clips.election,
       name: "An election",
-      title: `Node ${heir} starts term 2, and wins it.`,
-      why: "In this *election* it is the *candidate*. A node votes once in a term, so only one candidate can get a majority. The winner opens its term with an empty entry, a *no-op*.",
+      title: `Node ${heir} wins term 2.`,
+      why: "In the *election* the candidate asks again, now for real votes. A node votes once in a term, so only one candidate can get a majority. The winner opens its term with an empty entry, a *no-op*.",
       fact: (scene) =>
         `${capital(who(ids(scene.frame, (it) => it.term === 2 && it.voted_for === heir)))} voted for node ${heir}. ${leaders(scene)}`,
       shows: kinds("vote", "vote_reply"),
@@ -169,7 +176,7 @@ export const raft: Lesson = {
       ...clips.conflict,
       name: "A conflict",
       title: "Now two logs disagree.",
-      why: `You send x = 50 to node ${third}, which commits it. Its no-op has taken the place at which the small side holds x = 99. That is a *conflict*: x = 99 can never be committed.`,
+      why: `You send x = 50 to node ${third}, which commits it. Its no-op has taken the place at which the small side holds x = 99. That is a *conflict*: x = 99 can never be committed. Node ${heir} has heard from no majority for as long as a timer runs, so it stops leading.`,
       fact: conflicts,
       shows: (item, message, frame) => message.term === 3 && replication(item, message, frame),
     },

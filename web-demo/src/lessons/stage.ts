@@ -5,10 +5,10 @@ import { html, nothing, svg } from "lit";
 import { at, place, RADIUS, VIEW_BOX, type Point } from "../cluster/layout";
 import { messages } from "../cluster/messages";
 import { arc, colour, gap, links, pips, ROLES } from "../cluster/ring";
-import { cutOff, isCampaigning } from "../cluster/situation";
+import { cutOff, isCampaigning, majority } from "../cluster/situation";
 import { chief, wording } from "../cluster/wording";
 import { cross, replica } from "../kit/shapes";
-import type { ClusterNode, PeerMessage } from "../run/types";
+import type { ClusterNode, MessageItem, PeerMessage } from "../run/types";
 import type { Page } from "./course";
 import { node, type Scene, type Step } from "./step";
 
@@ -35,7 +35,7 @@ export function stage(page: Page, scene: Scene, selected: string) {
   const shown = shownMessages(page.step, scene);
   const calls = frame.calls.map((call) => ({ ...call, visitor: false }));
   const tagOf = (message: PeerMessage) =>
-    tag(message, shown.find(({ id }) => id === message.id)?.log);
+    tag(page.step, message, shown.find(({ id }) => id === message.id)?.log);
   return html`<svg
     class="ring"
     viewBox=${all.length === 1 && innerWidth > 900 ? CLOSE_UP : VIEW_BOX}
@@ -51,7 +51,14 @@ export function stage(page: Page, scene: Scene, selected: string) {
   </svg>`;
 }
 
-function tag({ items }: PeerMessage, log: ClusterNode["log"] = []) {
+export const wordingIn =
+  ({ request }: Step) =>
+  (item: MessageItem) => ({
+    ...wording(item),
+    ...(item.kind === "call" && request),
+  });
+
+function tag({ request }: Step, { items }: PeerMessage, log: ClusterNode["log"] = []) {
   const item = chief(items);
   switch (item.kind) {
     case "entries":
@@ -67,7 +74,7 @@ function tag({ items }: PeerMessage, log: ClusterNode["log"] = []) {
     case "ping_req":
       return `ping ${item.target} for me`;
     case "call":
-      return "request";
+      return request?.tag ?? "request";
     default:
       return wording(item).tag;
   }
@@ -145,10 +152,19 @@ function figure(
       ${lines.map((line, nth) => svg`<text y=${nth * 19} class=${isHarmed ? "bad" : line.endsWith("leader") || (isRaft && nth === 0) ? "strong" : isRaft ? "hue" : "note"}>${line}</text>`)}
     </g>
     <text y="-50" class="brief ${isHarmed ? "bad" : "strong"}">${brief}</text>
-    ${isRaft && isCampaigning(it) ? pips(it, isLeft) : nothing}
+    ${isRaft && isCampaigning(it) ? pips(tally(it, known), isLeft) : nothing}
     ${pills.map(pill)}
   </g>`;
 }
+
+/**
+ * The answer that completes a pre-vote's majority also starts the election, and a new count. Until
+ * the election is explained, the count stays that of the pre-vote.
+ */
+const tally = (it: ClusterNode, known: readonly string[]) =>
+  it.role === "candidate" && !known.includes("election")
+    ? { ...it, granted: it.voters.slice(0, majority(it.voters)) }
+    : it;
 
 const PADLOCK = "M-5-1h10v7H-5zM-3-1v-2.5a3 3 0 0 1 6 0V-1";
 

@@ -1,5 +1,6 @@
 /** What a step of a lesson consists of. `npm run find` chooses its run and its times. */
 
+import type { Wording } from "../cluster/wording";
 import { named } from "../kit/format";
 import type { PAGES } from "../kit/manual";
 import type { ClusterFrame, ClusterNode, MessageItem, PeerMessage, RunEvent } from "../run/types";
@@ -32,6 +33,8 @@ export interface Step extends Clip {
   readonly fact: (scene: Scene) => string;
   /** The messages that belong to the idea. The others are not drawn. */
   readonly shows?: Filter;
+  /** What the step's requests between nodes ask for. A frame does not say. */
+  readonly request?: Pick<Wording, "tag" | "why">;
   /** The node whose card is open. */
   readonly card?: number;
 }

@@ -47,6 +47,10 @@ export const transfer: Lesson = {
       name: "Locks",
       title: "First it locks both accounts.",
       why: "A *lock* is an entry like any other, so it survives a crash. Until it is released, other reads and writes of that account wait.",
+      request: {
+        tag: "lock bob",
+        why: "The coordinator asks the leader of group 1 to lock Bob’s account.",
+      },
       fact: accounts,
       shows: work,
     },

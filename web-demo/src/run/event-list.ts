@@ -24,7 +24,8 @@ const TOPICS: Record<string, (event: RunEvent) => boolean> = {
 /** The list has this many events on each side of the playhead. */
 const REACH = 100;
 
-export const seconds = (ms: number) => `${(Math.floor(ms) / 1000).toFixed(3)} s`;
+/** Rounds up, to the first millisecond whose frame shows what happened at `ms`. */
+export const seconds = (ms: number) => `${(Math.ceil(ms) / 1000).toFixed(3)} s`;
 
 export class EventList {
   #isOpen = false;
@@ -75,7 +76,7 @@ export class EventList {
     const item = (event: RunEvent) =>
       html`<li>
         <button aria-current=${event === all[last]} @click=${() => this.seek(Math.ceil(event.at))}>
-          <time>${seconds(Math.ceil(event.at))}</time> ${tell(event)[0]}
+          <time>${seconds(event.at)}</time> ${tell(event)[0]}
         </button>
       </li>`;
     return html`<ol>

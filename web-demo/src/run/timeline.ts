@@ -85,7 +85,9 @@ export function timeline(
     }
     <g transform="translate(${Math.min(head, axis.width - 36)} 0)">
       <rect x="-36" width="72" height="22" rx="11" class="solid" />
-      <text id="time" y="15.5" class="inverse">${seconds(at)}</text>
+      <text id="time" y="15.5" class="inverse">
+        ${seconds(at === branch.end ? at : Math.floor(at))}
+      </text>
     </g>
   </svg>`;
 }

@@ -14,6 +14,7 @@ import { isFoundLater, seenAt } from "./fault";
 import { NEVER, OPENS_AT_MS, timeOf } from "./goal";
 import "./menu";
 import { Player } from "./player";
+import { breach } from "./promises";
 import { timeline } from "./timeline";
 import type { Broken, ClusterFrame, RunEvent } from "./types";
 
@@ -150,7 +151,7 @@ export abstract class RunView extends View {
 
   protected verdict(frame: ClusterFrame): Verdict {
     const [broken, { undecided, at }] = [this.fault(frame), frame];
-    if (broken) return { kind: "broken", title: "A promise was broken:", detail: broken.invariant };
+    if (broken) return { kind: "broken", title: "A promise was broken:", detail: breach(broken) };
     if (undecided) return { kind: "undecided", title: "Undecided:", detail: "the checker gave up" };
     const writes = this.player.branch.events.filter(
       (event) => event.at <= at && event.what.kind === "acknowledged",

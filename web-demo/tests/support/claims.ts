@@ -17,6 +17,8 @@ export interface Evidence {
   readonly end: ClusterFrame;
   /** Group 1 at the end. */
   readonly other: ClusterFrame;
+  /** Group 0 during a step that draws messages. */
+  readonly frames: readonly ClusterFrame[];
   /** The messages of group 0 and of gossip during the step. */
   readonly messages: readonly PeerMessage[];
   readonly news: readonly RunEvent[];
@@ -56,6 +58,10 @@ const suspicions = ({ news }: Evidence) =>
   news.flatMap(({ node, what }) =>
     what.kind === "suspects" && what.member === target ? [{ node, ...what }] : [],
   );
+
+/** Of entry 4, as far as the first leader knows. */
+const copies = (frame?: ClusterFrame) =>
+  1 + (frame?.nodes[first - 1]?.peers.filter((peer) => peer[2] === 4).length ?? 0);
 
 function leastTimer({ end }: Evidence) {
   const expiry = ({ timer }: ClusterNode) => timer?.[1] ?? Infinity;
@@ -111,12 +117,14 @@ export const CLAIMS: Partial<Record<string, Claim>> = {
     fact: () => `“x = 30” is in 5 of 5 logs. x = 20 on ${on(FIVE)}.`,
   },
   "A majority": {
-    holds({ end }) {
+    holds(seen) {
+      const { end, frames } = seen;
       same([logging(end, /x = 30/, "committed"), storing(end, 30)], [FIVE, [first]]);
-      same(end.nodes[first - 1]?.peers.filter((peer) => peer[2] === 4).length, 2);
-      same(end.answers.length, 1);
+      same(copies(frames.find(({ commit }) => commit === 4)), 3);
+      same(happened(seen, "written").length, 1);
     },
-    fact: () => "The leader knows of 3 copies, so “x = 30” is committed.",
+    fact: ({ end }) =>
+      `The leader knows of ${copies(end)} copies. Three were enough: “x = 30” is committed.`,
   },
   Heartbeats: {
     holds({ end, messages }) {
@@ -161,13 +169,18 @@ export const CLAIMS: Partial<Record<string, Claim>> = {
   "A pre-vote": {
     holds(seen) {
       same(
-        those(seen.end, ({ role, term }) => role === "pre_candidate" && term === 1),
+        those(seen.end, ({ role, term }) => role === "candidate" && term === 2),
         [heir],
       );
-      ok(routes(seen, "pre_vote_reply").some((route) => route.endsWith(`>${heir}`)));
+      const consents = seen.messages.filter(
+        ({ to, arrives, items }) =>
+          to === heir &&
+          arrives <= seen.end.at &&
+          items.some((it) => it.kind === "pre_vote_reply" && it.granted),
+      );
+      ok(new Set(consents.map(({ from }) => from)).size >= 2);
     },
-    fact: ({ end }) =>
-      `N${on(end.nodes[heir - 1]?.granted.toSorted() ?? []).slice(1)} would vote for node ${heir}.`,
+    fact: () => `3 of 5 would vote for node ${heir}: a majority. It is now a candidate.`,
   },
   "An election": {
     holds({ end }) {
@@ -199,7 +212,15 @@ export const CLAIMS: Partial<Record<string, Claim>> = {
     fact: () => [`Node ${heir} leads term 2.`, `Node ${third} leads term 3.`].sort().join(" "),
   },
   "A conflict": {
-    holds({ end }) {
+    holds({ start, end }) {
+      // It stays in its term, so no newer leader has deposed it.
+      same(
+        [start, end].map(({ nodes }) => [nodes[heir - 1]?.role, nodes[heir - 1]?.term]),
+        [
+          ["leader", 2],
+          ["follower", 2],
+        ],
+      );
       same(logging(end, /x = 99/, "conflicting"), SMALL);
       same(logging(end, /x = 50/, "committed"), without(FIVE, ...SMALL));
       same(

@@ -2,9 +2,26 @@
 
 import assert from "node:assert/strict";
 
-import type { Locator } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 
 import type { ClusterFrame } from "../../src/run/types";
+
+/** The logs and the selection's card are both whole in the window, and apart. */
+export async function assertCardBesideLogs(page: Page) {
+  const [logs, card, aside] = await Promise.all(
+    [".logs", ".selection", ".view aside"].map((it) => page.locator(it).boundingBox()),
+  );
+  assert.ok(logs && card && aside);
+  assert.ok(
+    logs.x + logs.width <= card.x || logs.y + logs.height <= card.y,
+    "the card covers the logs",
+  );
+  for (const label of await page.locator(".node .label").all()) {
+    const box = await label.boundingBox();
+    assert.ok(!box || (box.x >= 0 && box.x + box.width <= logs.x), "a node's label is cut off");
+  }
+  for (const { y, height } of [logs, card]) assert.ok(y + height <= aside.y + aside.height + 1);
+}
 
 /** Each cell is an entry of its node, and lies on the band exactly if the group has committed it. */
 export async function assertLogs(
