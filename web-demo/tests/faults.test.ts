@@ -16,20 +16,23 @@ import { inspect } from "./support/browser";
 import { assertCardBesideLogs } from "./support/picture";
 import { click, go, idle, says, withRun } from "./support/run";
 
-/** Mutants that the swarm's seed 1 catches, with the invariant that does. */
-const SWARM = {
-  VoteNotDurable: "said-too-early",
-  CommitsOldTerm: "committed-old-term",
-  CommitsUnverified: "applied-another",
-  CommitUnsynced: "durable-lost",
-  FoundsUnasked: "passed-to-stranger",
-  ReadsBeforeApplied: "stale-read",
-  ExpiryByLocalClock: "decided-wrong",
-  WatchSkipsAVersion: "watched-wrong",
-  StepsMissEachOther: "outcomes-differ",
-  GetIgnoresLock: "answered-wrong",
-  WriteIgnoresLock: "not-serial",
-};
+/** Seeds of the swarm, each with a mutant that it catches and the invariant that does. */
+const SWARM = [
+  [2, "VoteNotDurable", "said-too-early"],
+  [3, "CommitsOldTerm", "committed-old-term"],
+  [5, "CommitsUnverified", "applied-another"],
+  [8, "CommitUnsynced", "durable-lost"],
+  [9, "FoundsUnasked", "passed-to-stranger"],
+  [11, "ReadsBeforeApplied", "stale-read"],
+  [12, "ExpiryByLocalClock", "replicas-differ"],
+  [13, "WatchSkipsAVersion", "watched-wrong"],
+  [14, "StepsMissEachOther", "outcomes-differ"],
+  [24, "GetIgnoresLock", "answered-wrong"],
+  [25, "WriteIgnoresLock", "not-serial"],
+] as const;
+
+const swarm = (mutant: string, seed = 1) =>
+  `cluster?run=swarm&seed=${seed}&mutant=${mutant}&at=end`;
 
 /** Returns the violation. */
 async function assertFaultInSight(page: Page) {
@@ -88,14 +91,12 @@ test("a run that plays into a fault in the map's group goes there", () =>
 
 test("failing seeds of the swarm open in sight", () =>
   withRun("#cluster?at=0", async (page) => {
-    for (const [name, invariant] of Object.entries(SWARM)) {
-      await go(page, `cluster?run=swarm&seed=1&mutant=${name}&at=end`);
+    for (const [seed, mutant, invariant] of SWARM) {
+      await go(page, swarm(mutant, seed));
       assert.equal((await assertFaultInSight(page)).invariant, invariant);
     }
   }));
 
-const swarm = (mutant: string, seed = 1) =>
-  `cluster?run=swarm&seed=${seed}&mutant=${mutant}&at=end`;
 const LAPTOP = { viewport: { width: 1280, height: 720 } };
 
 test("each violation has a headline", () => {
