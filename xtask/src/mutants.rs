@@ -3,28 +3,38 @@
 //! **Invariant: a mutant that survives makes this fail.** The hunt itself is the example `mutants`
 //! of `norikv-sim`; this only calls it.
 
-use anyhow::Result;
-use xshell::{Cmd, Shell, cmd};
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+use xshell::{Shell, cmd};
 
 use crate::artifacts::{self, Part};
 
 /// Hunts the mutants called `names`, or all if there are none, and prints the table. Also puts
 /// the table into `page`.
 pub(crate) fn run(shell: &Shell, names: &[String], max: u64, page: Option<&str>) -> Result<()> {
-    let write = page.into_iter().flat_map(|page| ["--write", page]);
-    let hunt = hunt(shell)?.args(names).args(["--max", &max.to_string()]);
-    Ok(hunt.args(write).run()?)
-}
-
-/// Hunts all mutants and compares the number of seeds with the limits.
-pub(crate) fn check(shell: &Shell) -> Result<()> {
-    Ok(hunt(shell)?.arg("--limits").run()?)
-}
-
-fn hunt(shell: &Shell) -> Result<Cmd<'_>> {
     Part::Core.build_programs(shell)?;
-    let example = artifacts::programs(shell).join("examples/mutants");
-    Ok(cmd!(shell, "{example}"))
+    let (hunt, max) = (hunt(shell), max.to_string());
+    let write = page.into_iter().flat_map(|page| ["--write", page]);
+    Ok(cmd!(shell, "{hunt} {names...} --max {max} {write...}").run()?)
+}
+
+/// Hunts all mutants and compares the number of seeds with the limits. The programs of
+/// [`Part::Core`] must be built.
+///
+/// It runs at the lowest priority and without output, so that tests can run meanwhile.
+pub(crate) fn check(shell: &Shell) -> Result<()> {
+    let hunt = hunt(shell);
+    let hunt = cmd!(shell, "nice -n 19 {hunt} --limits");
+    let output = hunt.ignore_status().output()?;
+    let said = [output.stdout, output.stderr].concat();
+    let said = String::from_utf8_lossy(&said);
+    ensure!(output.status.success(), "the hunt failed:\n{said}");
+    Ok(())
+}
+
+fn hunt(shell: &Shell) -> PathBuf {
+    artifacts::programs(shell).join("examples/mutants")
 }
 
 #[test]

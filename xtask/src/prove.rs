@@ -58,6 +58,7 @@ struct Run<'a> {
     page: Background,
     extras: Background,
     manual_builds: Background,
+    mutants: Background,
 }
 
 pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
@@ -70,6 +71,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
         page: Background::new(|| page::build(&tools::at_root()?)),
         extras: Background::new(|| Part::Extras.prebuild(&tools::at_root()?)),
         manual_builds: Background::new(|| manual::builds::run(&tools::at_root()?)),
+        mutants: Background::new(|| mutants::check(&tools::at_root()?)),
     };
     // Taken first: a file that changes during the run has not passed.
     let snapshot = Snapshot::take(shell);
@@ -249,9 +251,6 @@ impl Run<'_> {
             .add("README examples", || outside::examples(shell))
             .needs(&[GIT])
             .for_releases();
-        steps
-            .add("mutants", || mutants::check(shell))
-            .for_releases();
         let site = || {
             self.page.finish()?;
             site::build(shell, Some(site::DEMO.as_ref())).map(drop)
@@ -261,6 +260,11 @@ impl Run<'_> {
             .needs(&[GIT, NODE])
             .uses(&[setup::MDBOOK])
             .for_releases();
+        let mutants = || {
+            Part::Core.build_programs(shell)?;
+            self.mutants.finish()
+        };
+        steps.add("mutants", mutants).for_releases();
     }
 
     /// The steps that a change of `files` calls for.
@@ -349,9 +353,10 @@ impl Run<'_> {
             Scope::Rest => Ok(()),
             _ => suite::doctests(shell, part),
         };
-        // Tests of real processes often wait, which leaves processor time for the next build.
+        // Tests of real processes often wait, which leaves processor time for later steps.
         if part == Part::Core && self.runs_all() {
             self.extras.start();
+            self.mutants.start();
         }
         let missing = self.missing();
         let tests = Suite { missing, scope }.run(shell, &binaries);
