@@ -152,7 +152,8 @@ export function hex(byte: number): string {
   return byte.toString(16).padStart(2, "0");
 }
 
-function latin1(data: Uint8Array): string {
+/** One character for each byte. */
+export function latin1(data: Uint8Array): string {
   let chars = "";
   // A function takes only so many arguments.
   for (let at = 0; at < data.length; at += 8192) {

@@ -1,6 +1,6 @@
 /** Keys and values are bytes. These conversions lose none. */
 
-import { concat, type Bytes } from "./client";
+import { concat, hex, latin1, type Bytes } from "./client";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -20,11 +20,6 @@ export const startsWith = (bytes: Uint8Array, prefix: Uint8Array) =>
   prefix.every((byte, at) => bytes[at] === byte);
 
 export const equal = (a: Uint8Array, b: Uint8Array) => a.length === b.length && startsWith(a, b);
-
-export const hex = (byte: number) => byte.toString(16).padStart(2, "0");
-
-/** One character for each byte. Only for as many bytes as a key has. */
-export const latin1 = (bytes: Uint8Array) => String.fromCharCode(...bytes);
 
 export const toPercent = (bytes: Uint8Array) =>
   latin1(bytes).replace(/[^\w.~:/-]/g, (char) => `%${hex(char.charCodeAt(0))}`);

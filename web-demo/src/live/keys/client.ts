@@ -13,7 +13,7 @@ export type {
   Version,
   Watch,
 } from "../../../../host-native/clients/typescript/src/api.ts";
-export { concat } from "../../../../host-native/clients/typescript/src/wire.ts";
+export { concat, hex, latin1 } from "../../../../host-native/clients/typescript/src/wire.ts";
 
 /** The client's own entry takes only an origin. Behind a proxy's prefix, the token would reach another site there. */
 export class Client extends BaseClient {

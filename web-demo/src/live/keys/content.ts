@@ -4,8 +4,8 @@
  * **Invariant: a draft that nobody changed gives back the same bytes.**
  */
 
-import { decode, encode, equal, hex, startsWith } from "./bytes";
-import { concat, type Bytes } from "./client";
+import { decode, encode, equal, startsWith } from "./bytes";
+import { concat, hex, type Bytes } from "./client";
 
 export type Format = "text" | "json" | "hex";
 

@@ -47,7 +47,7 @@ export class Follower {
       if (now - load.since > WINDOW.ms) load = { since: now, changes: 0, bytes: 0 };
       load.bytes += event.value?.length ?? 0;
       if (++load.changes > WINDOW.changes || load.bytes > WINDOW.bytes)
-        throw new Error("too much changes here; open a longer prefix");
+        throw new Error("the keys change too fast; open a longer prefix");
       const what =
         event.type === "put"
           ? `put, ${bytes(event.value.length)}`

@@ -2,7 +2,8 @@
 
 import { html } from "lit";
 
-import { decode, encode, hex, latin1 } from "./bytes";
+import { decode, encode } from "./bytes";
+import { hex, latin1 } from "./client";
 
 const HIDDEN = /((?:[\p{C}\p{Default_Ignorable_Code_Point}]|[^\S ]|^ | $)+)/u;
 const NOT_ASCII = /((?:[^ -~]|^ | $)+)/;
