@@ -22,7 +22,8 @@ pub(crate) fn run(shell: &Shell, names: &[String], max: u64, page: Option<&str>)
 /// Hunts all mutants and compares the number of seeds with the limits. The programs of
 /// [`Part::Core`] must be built.
 ///
-/// It runs at the lowest priority and without output, so that tests can run meanwhile.
+/// It runs at the lowest priority, so that tests can run meanwhile. If it passes, it prints only the
+/// seeds that fail without a mutant: each may be a real fault.
 pub(crate) fn check(shell: &Shell) -> Result<()> {
     let hunt = hunt(shell);
     let hunt = cmd!(shell, "nice -n 19 {hunt} --limits");
@@ -30,6 +31,9 @@ pub(crate) fn check(shell: &Shell) -> Result<()> {
     let said = [output.stdout, output.stderr].concat();
     let said = String::from_utf8_lossy(&said);
     ensure!(output.status.success(), "the hunt failed:\n{said}");
+    for line in said.lines().filter(|it| it.contains("without a mutant")) {
+        println!("mutants: {line}");
+    }
     Ok(())
 }
 
