@@ -8,6 +8,7 @@ import type { Bytes } from "./arguments.ts";
 import type { Cluster } from "./cluster.ts";
 import { NoriKVError, hasCode, isTransient, uncertain } from "./error.ts";
 import { Exchange, type FetchResponse } from "./exchange.ts";
+import type { Queue } from "./queue.ts";
 import { backoffMs, sleep, stopwatch } from "./time.ts";
 import { type Query, hex, queryString } from "./wire.ts";
 
@@ -36,21 +37,33 @@ export interface Request<T> {
   unfinished?: (result: T) => NoriKVError | undefined;
 }
 
-export function call<T>(cluster: Cluster, request: Request<T>): Promise<T> {
+interface Limits {
+  queue?: Queue;
+  /** The time that the caller has left. */
+  leftMs?: () => number;
+  attemptTimeoutMs?: number;
+}
+
+export function call<T>(cluster: Cluster, request: Request<T>, limits: Limits = {}): Promise<T> {
+  const { queue = cluster.queue, leftMs = () => Infinity, attemptTimeoutMs } = limits;
+  const { idempotency } = request;
   const queuedMs = stopwatch();
-  return cluster.queue.run(() => {
+  return queue.run(() => {
     // The queue uses up a call's time only while no node serves.
-    const timeoutMs = cluster.timeoutMs - Math.min(queuedMs(), cluster.sinceServedMs());
+    const usedMs = Math.min(queuedMs(), cluster.sinceServedMs());
+    const timeoutMs = Math.min(cluster.timeoutMs - usedMs, leftMs());
     if (timeoutMs <= 0) {
       const reason = "the call was queued behind calls that got no result";
-      throw new NoriKVError("unreachable", reason, "no", "check that the nodes run, and try again");
+      const next = "check that the nodes run, and try again";
+      throw outcome(new NoriKVError("unreachable", reason, "no", next), idempotency);
     }
-    if (request.idempotency) request.idempotency.ageMs = stopwatch();
-    return retry(cluster, request, timeoutMs);
+    // A lock repeats an unanswered put in a new call. Its age still counts from the first.
+    if (idempotency && !idempotency.maybeApplied) idempotency.ageMs = stopwatch();
+    return retry(cluster, request, timeoutMs, attemptTimeoutMs);
   });
 }
 
-/** Like `call`, with other time limits, and ahead of the calls that queue. */
+/** Like `call`, ahead of the calls that queue. */
 export async function retry<T>(
   cluster: Cluster,
   request: Request<T>,

@@ -38,6 +38,10 @@ export class Cluster {
   /** Adds the token. Only this closure has it, so printing the client cannot show it. */
   readonly fetch: Fetch;
   readonly queue = new Queue();
+  /** The calls that take a lock or wait for it. A burst of other calls must not use up their wait. */
+  readonly lockQueue = new Queue();
+  /** How many waiters for a lock have a watch. */
+  lockWatches = 0;
   /** The time since a call last got a result. */
   sinceServedMs = () => Infinity;
   readonly #avoidedUntil = new Map<string, number>();

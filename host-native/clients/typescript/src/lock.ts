@@ -8,7 +8,7 @@
 
 import { type Bytes, DELAY_MS_MAX, type Data, type Version } from "./arguments.ts";
 import { bytes, only, optionalBytes, whole } from "./arguments.ts";
-import { IdempotencyKey, retry } from "./call.ts";
+import { IdempotencyKey, call, retry } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import { NoriKVError, hasCode, isTransient, unless } from "./error.ts";
 import * as keys from "./keys.ts";
@@ -44,6 +44,9 @@ interface Claim {
 /** The longest time between a waiter's reads. Its watch may stall or be forbidden. */
 const READ_INTERVAL_MS = 1_000;
 
+/** Each watch takes a connection. Further waiters only read. */
+const WATCHES_MAX = 32;
+
 const REMOVED = "the lock has expired, or another client removed it";
 
 export async function lock(cluster: Cluster, key: Data, options: LockOptions) {
@@ -65,7 +68,7 @@ export async function lock(cluster: Cluster, key: Data, options: LockOptions) {
     // A new key would wait for the lock that an unanswered attempt has taken.
     const idempotency = (unanswered ??= new IdempotencyKey());
     try {
-      const version = await store(claim, { ifAbsent: true }, idempotency);
+      const version = await take(claim, idempotency);
       [unanswered, mayWait, failures] = [undefined, true, 0];
       if (!version) {
         if (await waitUntilFree(claim, leftMs)) continue;
@@ -87,28 +90,17 @@ export async function lock(cluster: Cluster, key: Data, options: LockOptions) {
 }
 
 /** Returns false if the time ends first. Reads decide; the watch only shortens their interval. */
-async function waitUntilFree({ cluster, key }: Claim, leftMs: () => number): Promise<boolean> {
+async function waitUntilFree(claim: Claim, leftMs: () => number): Promise<boolean> {
   if (leftMs() <= 0) return false;
+  const { cluster, key } = claim;
   const stop = new AbortController();
   let hint = new AbortController();
-  void (async () => {
-    let hasBegun = false;
-    for await (const page of pages(
-      cluster,
-      { prefix: key, cursor: "", expiries: false },
-      stop.signal,
-    )) {
-      const isRemoved = page.events.some((it) => !it.value && it.key.length === key.length);
-      // The key may have gone between the first read and the start of the watch.
-      if (isRemoved || !hasBegun) hint.abort();
-      hasBegun = true;
-    }
-  })().catch(() => undefined);
+  watchRemovals(claim, stop.signal, () => hint.abort()).catch(() => undefined);
   try {
     while (leftMs() > 0) {
       hint = new AbortController();
-      const timeoutMs = Math.min(cluster.timeoutMs, leftMs());
-      const held = await unless("not_found", retry(cluster, keys.get(key), timeoutMs));
+      const read = call(cluster, keys.get(key), { queue: cluster.lockQueue, leftMs });
+      const held = await unless("not_found", read);
       if (!held) return true;
       await sleep(Math.min(held.ttlMs + 10, READ_INTERVAL_MS, leftMs()), hint.signal);
     }
@@ -118,6 +110,23 @@ async function waitUntilFree({ cluster, key }: Claim, leftMs: () => number): Pro
     throw error;
   } finally {
     stop.abort();
+  }
+}
+
+/** Calls `onHint` whenever the key may have gone. */
+async function watchRemovals({ cluster, key }: Claim, stop: AbortSignal, onHint: () => void) {
+  if (cluster.lockWatches >= WATCHES_MAX) return;
+  cluster.lockWatches++;
+  try {
+    let hasBegun = false;
+    for await (const page of pages(cluster, { prefix: key, cursor: "", expiries: false }, stop)) {
+      const isRemoved = page.events.some((it) => !it.value && it.key.length === key.length);
+      // The key may have gone between the first read and the start of the watch.
+      if (isRemoved || !hasBegun) onHint();
+      hasBegun = true;
+    }
+  } finally {
+    cluster.lockWatches--;
   }
 }
 
@@ -150,8 +159,7 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
     const idempotency = new IdempotencyKey();
     for (let failures = 0; isHeld() && leftMs() > 0; failures++) {
       try {
-        const timeoutMs = Math.min(claim.cluster.timeoutMs, leftMs());
-        const renewed = await store(claim, { ifVersion: version }, idempotency, timeoutMs);
+        const renewed = await extend(claim, version, idempotency, leftMs());
         if (renewed) [version, ageMs] = [renewed, idempotency.ageMs];
         else lose(REMOVED);
         schedule();
@@ -183,17 +191,25 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
   };
 }
 
-/** Returns `undefined` if the condition fails. */
-function store(
-  { cluster, key, owner, ttlMs }: Claim,
-  condition: keys.PutOptions,
-  idempotency: IdempotencyKey,
-  timeoutMs = cluster.timeoutMs,
-): Promise<Version | undefined> {
-  // A renewal must get past a frozen node well within the TTL.
-  const attemptTimeoutMs = Math.min(Math.max(ttlMs / 9, 500), cluster.attemptTimeoutMs);
-  const put = { ...keys.put(key, owner, { ...condition, ttlMs }), idempotency };
-  return unless("precondition_failed", retry(cluster, put, timeoutMs, attemptTimeoutMs));
+/** Returns `undefined` if the lock is held. */
+function take(claim: Claim, idempotency: IdempotencyKey): Promise<Version | undefined> {
+  const { cluster, key, owner, ttlMs } = claim;
+  const put = { ...keys.put(key, owner, { ifAbsent: true, ttlMs }), idempotency };
+  const limits = { queue: cluster.lockQueue, attemptTimeoutMs: attemptTimeoutMs(claim) };
+  return unless("precondition_failed", call(cluster, put, limits));
+}
+
+/** Returns `undefined` if the lock has changed. It does not queue, since the lock could expire. */
+function extend(claim: Claim, ifVersion: Version, idempotency: IdempotencyKey, leftMs: number) {
+  const { cluster, key, owner, ttlMs } = claim;
+  const put = { ...keys.put(key, owner, { ifVersion, ttlMs }), idempotency };
+  const timeoutMs = Math.min(cluster.timeoutMs, leftMs);
+  return unless("precondition_failed", retry(cluster, put, timeoutMs, attemptTimeoutMs(claim)));
+}
+
+/** A put must get past a frozen node well within the TTL. */
+function attemptTimeoutMs({ cluster, ttlMs }: Claim): number {
+  return Math.min(Math.max(ttlMs / 9, 500), cluster.attemptTimeoutMs);
 }
 
 function remove({ cluster, key }: Claim, ifVersion: Version): Promise<boolean | undefined> {

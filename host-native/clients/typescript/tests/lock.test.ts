@@ -52,6 +52,8 @@ test("a waiter repeats an unanswered attempt under its key", async (t) => {
   const options = { ttlMs: 60_000, waitMs: 60_000 };
   assert.ok(await new Client(endpoint, { timeoutMs: 500 }).lock("k", options));
   assert.equal(new Set(header(seen, "idempotency-key")).size, 1);
+  // The last call has not started the age anew.
+  assert.ok(Number(header(seen, "idempotency-key-age").at(-1)) > 590);
 });
 
 test("a waiter takes the lock once a read finds it free, even without a watch", async (t) => {

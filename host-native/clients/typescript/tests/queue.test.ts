@@ -4,10 +4,12 @@ import { setImmediate } from "node:timers/promises";
 
 import { Client } from "../src/core.ts";
 import { type Reply, hangUp, header, json, node, refuse, skipTime, version } from "./mock.ts";
-import { written } from "./mock.ts";
+import { freeze, written } from "./mock.ts";
 
 const options = { attemptTimeoutMs: 20_000 };
 const burst = (db: Client, length: number) => Array.from({ length }, () => db.put("k", "v"));
+const lockMany = (db: Client, length: number) =>
+  Promise.all(Array.from({ length }, (_, index) => db.lock(`k${index}`, { ttlMs: 1_500_000 })));
 
 /** Answers 32 requests at a time. Each wave takes `ms`. */
 function waves(t: TestContext, ms: number, reply: Reply): Reply {
@@ -55,4 +57,39 @@ test("queued calls fail together if no node serves", async (t) => {
   for (const put of puts.slice(32))
     await assert.rejects(put, { code: "unreachable", applied: "no" });
   assert.equal(seen.length, 32);
+});
+
+test("32 locks are taken at once, and the queue does not count against their TTL", async (t) => {
+  const { endpoint, seen } = await node(t, waves(t, 400_000, written(1)));
+  const fetched = t.mock.method(globalThis, "fetch");
+  const db = new Client(endpoint, { ...options, timeoutMs: 10_000_000 });
+  // The last of four waves ends after more than the TTL.
+  const locks = lockMany(db, 4 * 32);
+  await setImmediate();
+  assert.equal(fetched.mock.callCount(), 32);
+  assert.equal((await locks).at(-1)?.signal.aborted, false);
+  assert.equal(seen.length, 4 * 32);
+});
+
+test("only 32 waiters have a watch, and the others still get their locks", async (t) => {
+  const watches: AbortSignal[] = [];
+  let openMax = 0;
+  const { fetch } = globalThis;
+  t.mock.method(globalThis, "fetch", (url: string, init: { signal: AbortSignal }) => {
+    if (url.includes("/watch")) watches.push(init.signal);
+    openMax = Math.max(openMax, watches.filter(({ aborted }) => !aborted).length);
+    return fetch(url, init);
+  });
+  const waiters = new Set<string | null>();
+  const held = json("other", 200, { etag: '"1-1"', "norikv-ttl-ms": "1" });
+  const { endpoint } = await node(t, (response, request) => {
+    // The keys are free once every waiter has read its key.
+    if (request.method === "GET" && request.query.has("key")) waiters.add(request.query.get("key"));
+    const [read, put] =
+      waiters.size < 40 ? [held, refuse("precondition_failed")] : [refuse("not_found"), written(2)];
+    const reply = request.url.startsWith("/watch") ? freeze : request.method === "GET" ? read : put;
+    reply(response, request);
+  });
+  await lockMany(new Client(endpoint, options), 40);
+  assert.equal(openMax, 32);
 });

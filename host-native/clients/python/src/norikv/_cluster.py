@@ -17,7 +17,7 @@ import httpx
 
 from ._errors import Applied, Error, Unavailable, from_body, invalid, uncertain
 from ._request import Request, Stopwatch
-from ._runtime import Runtime, Stream
+from ._runtime import Queue, Runtime, Stream
 from ._settings import Settings
 
 T = TypeVar("T")
@@ -71,14 +71,21 @@ class Cluster:
         self._served_at = -math.inf
         self._is_closed = False
 
-    async def call(self, request: Request, parse: Callable[[Reply], T]) -> T:
+    async def call(
+        self,
+        request: Request,
+        parse: Callable[[Reply], T],
+        queue: Queue = "calls",
+        attempt_timeout: float | None = None,
+    ) -> T:
         """Sends `request` until `parse` accepts a reply. `Unavailable` from it causes a retry."""
         called_at = time.monotonic()
-        async with self.runtime.turn():
-            attempts = Attempts(self, self.timeout, self.attempt_timeout)
+        async with self.runtime.turn(queue):
+            attempts = Attempts(self, self.timeout, attempt_timeout or self.attempt_timeout)
             # The queue uses up a call's time only while no node serves.
             attempts.deadline = max(called_at, self._served_at) + self.timeout
-            if request.idempotency is not None:
+            # A lock repeats an unanswered put in a new call. Its age still counts from the first.
+            if request.idempotency is not None and not request.idempotency.maybe_applied:
                 request.idempotency.age = Stopwatch()
             return await self.retry(request, parse, attempts)
 

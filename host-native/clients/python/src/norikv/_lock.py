@@ -13,7 +13,7 @@ import os
 import socket
 import time
 
-from ._cluster import Attempts, Cluster, backoff
+from ._cluster import Attempts, Cluster, Reply, backoff
 from ._errors import Error, LockHeld, LockLost, PreconditionFailed, Unavailable, invalid
 from ._keys import get, precondition
 from ._request import Idempotency, Request, Stopwatch
@@ -31,6 +31,10 @@ class AsyncLock:
         self._key = key
         self._ttl_ms = to_ms("ttl", ttl)
         self._ttl = self._ttl_ms / 1000
+        # A put must get past a frozen node well within the TTL.
+        self._attempt_timeout = min(
+            max(self._ttl / 9, _ATTEMPT_TIMEOUT_MIN), cluster.attempt_timeout
+        )
         self._wait = math.inf if wait is None else to_seconds("wait", wait, allow_zero=True)
         self._token: Version | None = None
         # The version of the last write, and the time since it was first sent.
@@ -107,8 +111,7 @@ class AsyncLock:
                 if is_due or await get(self._cluster, self._key) is None:
                     # An unanswered put is repeated. A new one would wait for its lock to expire.
                     write = write if write.maybe_applied else Idempotency()
-                    await self._put(precondition(if_absent=True), write, self._cluster.timeout)
-                    self._is_lost = False
+                    await self._take(write)
                     if not self.lost:
                         return True
                     await self._remove()
@@ -138,13 +141,13 @@ class AsyncLock:
     async def _keep(self, pause: Pause) -> None:
         """Renews the lock after each third of its TTL, until it is released or lost."""
         while await pause(max(0, self._ttl / 3 - self._renewed.elapsed())):
-            write, condition = Idempotency(), precondition(self._version)
+            write = Idempotency()
             while True:
                 if self.lost:
                     return
                 remaining = min(self._ttl - self._renewed.elapsed(), self._cluster.timeout)
                 try:
-                    await self._put(condition, write, remaining)
+                    await self._renew(write, remaining)
                     break
                 except PreconditionFailed:
                     self._is_lost = True
@@ -152,13 +155,21 @@ class AsyncLock:
                     if not await pause(backoff(4)):
                         return
 
-    async def _put(self, condition: dict[str, str], write: Idempotency, timeout: float) -> None:
-        owner = f"{socket.gethostname()}, process {os.getpid()}".encode(errors="replace")
-        query = {"key": self._key, "ttl": f"{self._ttl_ms}ms".encode()}
-        version = await self._send(Request("PUT", "/kv/", query, owner, condition, write), timeout)
+    async def _take(self, write: Idempotency) -> None:
+        put = self._put(precondition(if_absent=True), write)
+        version = await self._cluster.call(put, _version, "locks", self._attempt_timeout)
+        self._version, self._renewed, self._is_lost = version, write.age, False
+
+    async def _renew(self, write: Idempotency, timeout: float) -> None:
+        version = await self._send(self._put(precondition(self._version), write), timeout)
         # An answer that comes after the TTL does not bring the lock back.
         self._is_lost = self.lost
         self._version, self._renewed = version, write.age
+
+    def _put(self, condition: dict[str, str], write: Idempotency) -> Request:
+        owner = f"{socket.gethostname()}, process {os.getpid()}".encode(errors="replace")
+        query = {"key": self._key, "ttl": f"{self._ttl_ms}ms".encode()}
+        return Request("PUT", "/kv/", query, owner, condition, write)
 
     async def _remove(self) -> bool:
         condition = precondition(self._version)
@@ -170,11 +181,14 @@ class AsyncLock:
         return True
 
     async def _send(self, request: Request, timeout: float) -> Version:
-        # A renewal must get past a frozen node well within the TTL.
-        attempt = min(max(self._ttl / 9, _ATTEMPT_TIMEOUT_MIN), self._cluster.attempt_timeout)
-        attempts = Attempts(self._cluster, timeout, attempt)
-        return await self._cluster.retry(request, lambda reply: version_in(reply.json()), attempts)
+        """A holder's request does not queue, since the lock could expire meanwhile."""
+        attempts = Attempts(self._cluster, timeout, self._attempt_timeout)
+        return await self._cluster.retry(request, _version, attempts)
 
     def _lost_error(self, what: str) -> LockLost:
         message = f"the lock {self._key!r} {what}"
         return LockLost("lock_lost", message, "unknown", "check the work, or use a longer ttl")
+
+
+def _version(reply: Reply) -> Version:
+    return version_in(reply.json())

@@ -15,7 +15,7 @@ import threading
 import time
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeVar
+from typing import Any, Literal, Protocol, TypeVar, get_args
 
 import httpx
 
@@ -25,6 +25,8 @@ T = TypeVar("T")
 Pause = Callable[[float], Awaitable[bool]]
 Work = Callable[[Pause], Coroutine[Any, Any, None]]
 Stop = Callable[[], Awaitable[None]]
+# The puts that take locks have their own queue. A burst of other calls must not use up their wait.
+Queue = Literal["calls", "locks"]
 
 # A node closes a connection after 120 idle seconds. A watch keeps one, so there is no maximum.
 _LIMITS = httpx.Limits(max_connections=None, max_keepalive_connections=None, keepalive_expiry=60)
@@ -44,8 +46,8 @@ class Stream:
 class Runtime(Protocol):
     def __init__(self, tls: ssl.SSLContext) -> None: ...
 
-    def turn(self) -> contextlib.AbstractAsyncContextManager[None]:
-        """Bounds the calls in progress."""
+    def turn(self, queue: Queue) -> contextlib.AbstractAsyncContextManager[None]:
+        """Bounds the calls of `queue` that are in progress."""
 
     async def send(self, request: httpx.Request) -> Stream: ...
 
@@ -79,7 +81,7 @@ class Blocking:
             self._pools.setdefault(pid, httpx.HTTPTransport(verify=self._tls, limits=_LIMITS))
         return self._pools[pid]
 
-    def turn(self) -> contextlib.AbstractAsyncContextManager[None]:
+    def turn(self, queue: Queue) -> contextlib.AbstractAsyncContextManager[None]:
         return contextlib.nullcontext()
 
     async def send(self, request: httpx.Request) -> Stream:
@@ -126,11 +128,13 @@ class Asyncio:
         if owner != self._owner:
             self._owner = owner
             self._pool = httpx.AsyncHTTPTransport(verify=self._tls, limits=_LIMITS)
-            self._turns = asyncio.Semaphore(_CONCURRENT_CALLS_MAX)
+            self._turns = {
+                name: asyncio.Semaphore(_CONCURRENT_CALLS_MAX) for name in get_args(Queue)
+            }
 
-    def turn(self) -> contextlib.AbstractAsyncContextManager[None]:
+    def turn(self, queue: Queue) -> contextlib.AbstractAsyncContextManager[None]:
         self._bind()
-        return self._turns
+        return self._turns[queue]
 
     async def send(self, request: httpx.Request) -> Stream:
         self._bind()
