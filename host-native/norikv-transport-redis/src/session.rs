@@ -158,6 +158,14 @@ impl<S: Service> Session<S> {
         }
         match command {
             Command::Auth(_) | Command::Hello(_) | Command::Reset | Command::Quit => {}
+            // The access rules may arrive at any moment. If a node without them refused `MULTI`,
+            // the commands pipelined after it could run outside a transaction.
+            Command::Multi | Command::Exec | Command::Discard => {
+                match self.check(&self.node).await {
+                    Err(failure) if failure.kind == ErrorKind::NoLeader => {}
+                    checked => checked?,
+                }
+            }
             _ => self.check(&self.node).await?,
         }
         Ok(command)

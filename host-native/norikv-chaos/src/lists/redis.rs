@@ -60,13 +60,24 @@ impl Connection {
         self.0.write_all(request.as_bytes()).await?;
 
         let unexpected = |line| Ok(Exec::Unexpected(format!("MULTI {steps:?} got {line:?}")));
+        let mut refusal = None;
         for nth in 0..=steps.len() {
             let line = self.line().await?;
-            if line != if nth == 0 { "+OK" } else { "+QUEUED" } {
+            // A node that has just started may refuse a command, but never `MULTI`.
+            if nth > 0 && line.starts_with("-TRYAGAIN") {
+                refusal = Some(line);
+            } else if line != if nth == 0 { "+OK" } else { "+QUEUED" } {
                 return unexpected(line);
             }
         }
         let head = self.line().await?;
+        if let Some(refusal) = refusal {
+            return if head.starts_with("-EXECABORT") {
+                Ok(Exec::Refused(refusal))
+            } else {
+                unexpected(head)
+            };
+        }
         if head.starts_with("-TRYAGAIN") || head.starts_with("-OOM") {
             return Ok(Exec::Refused(head));
         } else if head.starts_with("-ERR it is unknown") {

@@ -83,6 +83,35 @@ async fn commands_in_a_transaction_are_authorised() {
     assert_eq!(store.value("order:1"), None);
 }
 
+/// A client that sends `early` before the node has the access rules, and `late` after that.
+/// Returns all answers, and the store that `late` went to.
+async fn while_rules_arrive(early: &[&str], late: &[&str]) -> (String, Arc<Store>) {
+    let mut starting = Store::open();
+    starting.access = Arc::new(KnownAccess::Unknown);
+    let mut client = client(&Arc::new(starting));
+    let early = ask(&mut client, early).await;
+    let store = Arc::new(Store::open());
+    client.service = Arc::clone(&store);
+    client.node = Guarded::new(Arc::clone(&store), Caller::Anybody);
+    (format!("{early} {}", ask(&mut client, late).await), store)
+}
+
+#[tokio::test]
+async fn a_transaction_stays_atomic_while_the_access_rules_arrive() {
+    let (answers, store) = while_rules_arrive(&["MULTI", "SET a 1"], &["SET b 1", "EXEC"]).await;
+    assert_eq!(store.value("b"), None, "{answers}");
+    assert!(answers.starts_with("+OK -TRYAGAIN "), "{answers}");
+    assert!(answers.contains("-EXECABORT "), "{answers}");
+}
+
+#[tokio::test]
+async fn a_transaction_ends_before_the_access_rules_arrive() {
+    for end in ["EXEC", "DISCARD"] {
+        let (answers, store) = while_rules_arrive(&["MULTI", "SET a 1", end], &["SET b 1"]).await;
+        assert!(store.value("b").is_some(), "{answers}");
+    }
+}
+
 #[tokio::test]
 async fn plaintext_connection_is_denied_when_tokens_are_required() {
     let (store, token) = closed();
