@@ -44,7 +44,7 @@ interface Claim {
 /** The longest time between a waiter's reads. Its watch may stall or be forbidden. */
 const READ_INTERVAL_MS = 1_000;
 
-/** Each watch takes a connection. Further waiters only read. */
+/** Each watch takes a connection. Further waiters only read until one is free. */
 const WATCHES_MAX = 32;
 
 const REMOVED = "the lock has expired, or another client removed it";
@@ -95,9 +95,11 @@ async function waitUntilFree(claim: Claim, leftMs: () => number): Promise<boolea
   const { cluster, key } = claim;
   const stop = new AbortController();
   let hint = new AbortController();
-  watchRemovals(claim, stop.signal, () => hint.abort()).catch(() => undefined);
+  let watch: Promise<void> | undefined;
   try {
     while (leftMs() > 0) {
+      if (cluster.lockWatches < WATCHES_MAX)
+        watch ??= watchRemovals(claim, stop.signal, () => hint.abort()).catch(() => undefined);
       hint = new AbortController();
       const read = call(cluster, keys.get(key), { queue: cluster.lockQueue, leftMs });
       const held = await unless("not_found", read);
@@ -115,7 +117,6 @@ async function waitUntilFree(claim: Claim, leftMs: () => number): Promise<boolea
 
 /** Calls `onHint` whenever the key may have gone. */
 async function watchRemovals({ cluster, key }: Claim, stop: AbortSignal, onHint: () => void) {
-  if (cluster.lockWatches >= WATCHES_MAX) return;
   cluster.lockWatches++;
   try {
     let hasBegun = false;

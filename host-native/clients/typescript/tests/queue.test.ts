@@ -93,3 +93,28 @@ test("only 32 waiters have a watch, and the others still get their locks", async
   await lockMany(new Client(endpoint, options), 40);
   assert.equal(openMax, 32);
 });
+
+test("a waiter starts its watch once another waiter's has ended", async (t) => {
+  const watched = new Set<string | null>();
+  const { fetch } = globalThis;
+  t.mock.method(globalThis, "fetch", (url: string, init: RequestInit) => {
+    if (url.includes("/watch")) watched.add(new URL(url).searchParams.get("prefix"));
+    return fetch(url, init);
+  });
+  const reads = new Map<string | null, number>();
+  const held = json("other", 200, { etag: '"1-1"', "norikv-ttl-ms": "1" });
+  const { endpoint } = await node(t, (response, request) => {
+    const key = request.query.get("key");
+    if (key && request.method === "GET") reads.set(key, (reads.get(key) ?? 0) + 1);
+    // The last waiter gets its lock long after the 32 that have a watch.
+    const wasEarly = [...watched].slice(0, 32).includes(key);
+    const isFree = reads.size > 32 && (wasEarly || (reads.get(key) ?? 0) > 20);
+    const [read, put] = isFree
+      ? [refuse("not_found"), written(2)]
+      : [held, refuse("precondition_failed")];
+    const reply = request.url.startsWith("/watch") ? freeze : request.method === "GET" ? read : put;
+    reply(response, request);
+  });
+  await lockMany(new Client(endpoint, options), 33);
+  assert.equal(watched.size, 33);
+});
