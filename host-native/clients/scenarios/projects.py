@@ -18,8 +18,8 @@ TYPESCRIPT_PAGE = Path(f"{ROOT}/docs/develop/typescript.md")
 @dataclass
 class Project:
     folder: Path
-    #: By page of the manual, the command that runs its program.
-    pages: dict[Path, list[str]]
+    #: The command that runs each program, by its source: a page of the manual or a saved program.
+    programs: dict[Path, list[str]]
     #: By name, the commands that start its drivers.
     drivers: dict[str, list[str]]
 
@@ -34,7 +34,8 @@ def python(folder: Path, wheel: Path) -> Project:
     driver = [interpreter, "driver.py"]
     drivers = {"python": driver, "asyncio": [*driver, "--asyncio"]}
     pages = {page: [interpreter, "-c", program(page, "python")] for page in (README, PYTHON_PAGE)}
-    project = Project(folder, pages, drivers)
+    released = {path: [interpreter, str(path)] for path in released_programs("python")}
+    project = Project(folder, pages | released, drivers)
     # Installing pip into each environment would take longer than the scenarios.
     project.run(sys.executable, "-m", "venv", "--without-pip", "venv")
     project.run(sys.executable, "-m", "pip", "--python", interpreter, "install", "-q", str(wheel))
@@ -50,12 +51,26 @@ def typescript(folder: Path, tarball: Path) -> Project:
     project.run("npm", "install", "--silent", "--prefer-offline", "--no-audit", str(tarball))
     shutil.copy(CLIENTS / "typescript/tests/driver.ts", folder)
     (folder / "page.ts").write_text(program(TYPESCRIPT_PAGE, "ts"))
+    sources = ["page.ts", "driver.ts"]
+    for path in released_programs("typescript"):
+        shutil.copy(path, folder)
+        sources.append(path.name)
+        project.programs[path] = ["node", f"{path.stem}.js"]
     # The compiler writes JavaScript, so that Node itself resolves the package.
     tools = CLIENTS / "typescript/node_modules"
     language = ["--strict", "--skipLibCheck", "--target", "es2022", "--module", "nodenext"]
     types = ["--lib", "esnext,dom", "--types", "node", "--typeRoots", str(tools / "@types")]
-    project.run(str(tools / ".bin/tsc"), *language, *types, "page.ts", "driver.ts")
+    project.run(str(tools / ".bin/tsc"), *language, *types, *sources)
     return project
+
+
+def released_programs(client: str) -> list[Path]:
+    """The programs that were saved for the releases of `client`."""
+    directory = CLIENTS / client / "tests/released"
+    paths = sorted(directory.glob("program*"))
+    if not paths:
+        raise RuntimeError(f"{directory} has no program")
+    return paths
 
 
 def program(page: Path, language: str) -> str:

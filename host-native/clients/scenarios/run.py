@@ -1,4 +1,4 @@
-"""Runs the manual's pages and the scenarios with all clients, on a cluster made by `init`."""
+"""Runs the manual's pages, the saved programs and the scenarios on a cluster made by `init`."""
 
 import argparse
 import json
@@ -31,9 +31,9 @@ def main() -> None:
         cluster = stack.enter_context(Cluster(options.norikv, folder / "cluster"))
         variables = cluster.start()
         for project in outside:
-            for page, command in project.pages.items():
+            for source, command in project.programs.items():
                 project.run(*command, variables=variables)
-                print(f"ok  the program of {page.name}", flush=True)
+                print(f"ok  {source.relative_to(projects.ROOT)}", flush=True)
                 cluster.clear()
 
         def start_drivers(scope: ExitStack) -> list[Driver]:
