@@ -25,6 +25,8 @@ class Seen:
     headers: dict[str, str]
     body: bytes
     port: int
+    # A test can write here to continue a response that hangs.
+    connection: socket.socket
 
     @property
     def key(self) -> str:
@@ -120,7 +122,8 @@ class Handler(BaseHTTPRequestHandler):
         query = dict(parse_qsl(url.query, keep_blank_values=True, encoding="latin-1"))
         headers = {name.lower(): text for name, text in self.headers.items()}
         body = self.rfile.read(int(headers.get("content-length", 0)))
-        seen = Seen(self.command, url.path, query, headers, body, self.client_address[1])
+        port = self.client_address[1]
+        seen = Seen(self.command, url.path, query, headers, body, port, self.connection)
         with node.changed:
             node.seen.append(seen)
             node.changed.notify_all()

@@ -81,3 +81,14 @@ def test_cancellation_loses_no_event(node: MakeNode) -> None:
 
     asyncio.run(main())
     assert store.seen[1].query["cursor"] == "c0"
+
+
+def test_closing_the_client_disconnects_its_watches(connect: Connect, node: MakeNode) -> None:
+    store = node(lines(cursor("c0"), hangs=True))
+    db = connect(store)
+    with db.watch("") as watch:
+        db.close()
+        store.seen[0].connection.settimeout(30)
+        assert store.seen[0].connection.recv(1) == b""
+        with pytest.raises(norikv.Invalid, match="the client is closed"):
+            next(watch)

@@ -102,7 +102,7 @@ class Lock(_Wrapper[AsyncLock]):
 
     @property
     def lost(self) -> bool:
-        """Whether the lock is not held: it may have expired, or was removed or released."""
+        """Whether the lock may have expired, was removed or released, or is a parent process's."""
         return self._inner.lost
 
     def __enter__(self) -> "Lock":

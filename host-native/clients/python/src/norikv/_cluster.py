@@ -160,7 +160,7 @@ class Cluster:
             request.method, url, headers=headers, content=request.body, extensions=extensions
         )
         with self.receiving(node, tls_name=node.tls_name):
-            stream = await self.runtime.send(sent)
+            stream = await self.runtime.send(sent, is_endless=idle_timeout is not None)
         status = stream.head.status_code
         if status == 200:
             # httpx looks the timeout up again when it begins the body.

@@ -5,9 +5,11 @@ of the holder's last write.
 
 Invariant: the holder considers a lock lost before it expires in the cluster, provided that their
 clocks run at the same rate. It starts the TTL before the first attempt of a write.
+Invariant: only the process that called `acquire` holds, renews or releases the lock.
 """
 
 import contextlib
+import functools
 import math
 import os
 import socket
@@ -41,9 +43,9 @@ class AsyncLock:
         self._version = Version(0, 0)
         self._renewed = Stopwatch()
         self._is_lost = True
-        self._is_in_use = False
+        # The process that is acquiring, holding or releasing the lock.
+        self._owner_pid: int | None = None
         self._stop: Stop | None = None
-        self._pid = os.getpid()
 
     @property
     def token(self) -> Version:
@@ -54,10 +56,14 @@ class AsyncLock:
 
     @property
     def lost(self) -> bool:
-        """Whether the lock is not held: it may have expired, or was removed or released."""
+        """Whether the lock may have expired, was removed or released, or is a parent process's."""
         if self._renewed.elapsed() >= self._ttl:
             self._is_lost = True
-        return self._is_lost
+        return self._is_lost or not self._is_owner
+
+    @property
+    def _is_owner(self) -> bool:
+        return self._owner_pid == os.getpid()
 
     async def __aenter__(self) -> "AsyncLock":
         if not await self.acquire():
@@ -70,26 +76,29 @@ class AsyncLock:
             # The block's own exception matters more, and the lock expires by itself.
             with contextlib.suppress(Error):
                 await self.release()
-        elif self._stop is not None and self._pid == os.getpid() and not await self.release():
+        elif self._stop is not None and self._is_owner and not await self.release():
             raise self._lost_error("was lost before the block ended")
 
     async def acquire(self) -> bool:
         """Takes the lock, and returns `False` if it stayed taken for the whole wait."""
-        if self._is_in_use:
+        if self._is_owner:
             raise invalid("this lock is already in use", "call `lock` for each holder")
-        self._is_in_use = True
+        pid = os.getpid()
+        # A forked child discards its parent's state, and competes like any other client.
+        self._is_lost, self._stop, self._owner_pid = True, None, pid
         try:
             if await self._wait_and_take():
-                self._token, self._pid = self._version, os.getpid()
-                self._stop = self._cluster.runtime.spawn(self._keep)
+                self._token = self._version
+                self._stop = self._cluster.runtime.spawn(functools.partial(self._keep, pid))
         finally:
-            self._is_in_use = self._stop is not None
-        return self._is_in_use
+            if self._stop is None:
+                self._owner_pid = None
+        return self._stop is not None
 
     async def release(self) -> bool:
         """Releases the lock, and returns whether it was held until now."""
         # The lock of a forked child's parent stays the parent's.
-        if self._stop is None or self._pid != os.getpid():
+        if self._stop is None or not self._is_owner:
             return False
         stop, self._stop = self._stop, None
         was_held = not self.lost
@@ -97,7 +106,7 @@ class AsyncLock:
             await stop()
             return was_held and await self._remove()
         finally:
-            self._is_lost, self._is_in_use = True, False
+            self._is_lost, self._owner_pid = True, None
 
     async def _wait_and_take(self) -> bool:
         deadline = time.monotonic() + self._wait
@@ -138,12 +147,13 @@ class AsyncLock:
             await self._cluster.runtime.sleep(min(backoff(retries), remaining))
             retries += 1
 
-    async def _keep(self, pause: Pause) -> None:
+    async def _keep(self, holder_pid: int, pause: Pause) -> None:
         """Renews the lock after each third of its TTL, until it is released or lost."""
         while await pause(max(0, self._ttl / 3 - self._renewed.elapsed())):
             write = Idempotency()
             while True:
-                if self.lost:
+                # Unlike a thread, a task survives a fork if the child runs the inherited loop.
+                if self.lost or os.getpid() != holder_pid:
                     return
                 remaining = min(self._ttl - self._renewed.elapsed(), self._cluster.timeout)
                 try:
@@ -156,6 +166,7 @@ class AsyncLock:
                         return
 
     async def _take(self, write: Idempotency) -> None:
+        self._check_owner()
         put = self._put(precondition(if_absent=True), write)
         version = await self._cluster.call(put, _version, "locks", self._attempt_timeout)
         self._version, self._renewed, self._is_lost = version, write.age, False
@@ -182,8 +193,15 @@ class AsyncLock:
 
     async def _send(self, request: Request, timeout: float) -> Version:
         """A holder's request does not queue, since the lock could expire meanwhile."""
+        self._check_owner()
         attempts = Attempts(self._cluster, timeout, self._attempt_timeout)
         return await self._cluster.retry(request, _version, attempts)
+
+    def _check_owner(self) -> None:
+        """Stops a child from continuing an `acquire` or `release` that began before the fork."""
+        if not self._is_owner:
+            message = f"the lock {self._key!r} belongs to the parent process"
+            raise invalid(message, "call `lock` again in the child")
 
     def _lost_error(self, what: str) -> LockLost:
         message = f"the lock {self._key!r} {what}"

@@ -5,6 +5,9 @@ suspending, so `finish` runs any such logic to its end in one step, without an e
 
 Both runtimes use httpx's transports, not its clients. So they follow no redirect, keep no cookie,
 and take no proxy from the environment: a token goes only to an endpoint.
+
+Invariant: only the process that opened a connection uses it. A fork is detected by the process id,
+since servers that fork from C, such as uWSGI, may skip the hooks of `os.register_at_fork`.
 """
 
 import asyncio
@@ -13,8 +16,9 @@ import os
 import ssl
 import threading
 import time
+import weakref
 from collections.abc import Awaitable, Callable, Coroutine
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol, TypeVar, get_args
 
 import httpx
@@ -41,6 +45,16 @@ class Stream:
     head: httpx.Response
     read: Callable[[], Awaitable[bytes]]
     close: Callable[[], Awaitable[None]]
+    _pid: int = field(default_factory=os.getpid)
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether a parent process opened the stream. If so, drop it without `read` or `close`.
+
+        A read would take bytes from the parent. Under asyncio, a close would also act on the socket
+        and the selector that the parent still uses.
+        """
+        return self._pid != os.getpid()
 
 
 class Runtime(Protocol):
@@ -49,7 +63,8 @@ class Runtime(Protocol):
     def turn(self, queue: Queue) -> contextlib.AbstractAsyncContextManager[None]:
         """Bounds the calls of `queue` that are in progress."""
 
-    async def send(self, request: httpx.Request) -> Stream: ...
+    async def send(self, request: httpx.Request, *, is_endless: bool) -> Stream:
+        """Returns once the head has arrived. An endless response outlives its call."""
 
     async def sleep(self, seconds: float) -> None: ...
 
@@ -69,23 +84,49 @@ def finish(coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a blocking call was suspended")
 
 
+class _Pools:
+    """The blocking connections of one process."""
+
+    def __init__(self, tls: ssl.SSLContext) -> None:
+        self._tls = tls
+        self.shared = httpx.HTTPTransport(verify=tls, limits=_LIMITS)
+        self._dedicated: weakref.WeakSet[httpx.HTTPTransport] = weakref.WeakSet()
+
+    def new_dedicated(self) -> httpx.HTTPTransport:
+        """A pool for one endless response, which must keep a reference to it.
+
+        A response takes its pool's mutex when it is garbage-collected. Another thread may hold the
+        shared pool's mutex during a fork, and then it stays locked forever in the child.
+        """
+        pool = httpx.HTTPTransport(verify=self._tls, limits=_LIMITS)
+        self._dedicated.add(pool)
+        return pool
+
+    def close(self) -> None:
+        self.shared.close()
+        # Unlike iteration, `pop` is safe while other threads add pools.
+        with contextlib.suppress(KeyError):
+            while True:
+                self._dedicated.pop().close()
+
+
 class Blocking:
     def __init__(self, tls: ssl.SSLContext) -> None:
         self._tls = tls
-        self._pools = {os.getpid(): httpx.HTTPTransport(verify=tls, limits=_LIMITS)}
+        self._pools_by_pid = {os.getpid(): _Pools(tls)}
 
-    def _pool(self) -> httpx.HTTPTransport:
-        # A forked child must not read its parent's answers.
+    def _pools(self) -> _Pools:
         pid = os.getpid()
-        if pid not in self._pools:
-            self._pools.setdefault(pid, httpx.HTTPTransport(verify=self._tls, limits=_LIMITS))
-        return self._pools[pid]
+        if pid not in self._pools_by_pid:
+            self._pools_by_pid.setdefault(pid, _Pools(self._tls))
+        return self._pools_by_pid[pid]
 
     def turn(self, queue: Queue) -> contextlib.AbstractAsyncContextManager[None]:
         return contextlib.nullcontext()
 
-    async def send(self, request: httpx.Request) -> Stream:
-        response = self._pool().handle_request(request)
+    async def send(self, request: httpx.Request, *, is_endless: bool) -> Stream:
+        pool = self._pools().new_dedicated() if is_endless else self._pools().shared
+        response = pool.handle_request(request)
         chunks = response.iter_raw()
 
         async def read() -> bytes:
@@ -93,6 +134,8 @@ class Blocking:
 
         async def close() -> None:
             response.close()
+            if is_endless:
+                pool.close()
 
         return Stream(response, read, close)
 
@@ -114,7 +157,7 @@ class Blocking:
         return stop
 
     async def close(self) -> None:
-        self._pool().close()
+        self._pools().close()
 
 
 class Asyncio:
@@ -136,7 +179,7 @@ class Asyncio:
         self._bind()
         return self._turns[queue]
 
-    async def send(self, request: httpx.Request) -> Stream:
+    async def send(self, request: httpx.Request, *, is_endless: bool) -> Stream:
         self._bind()
         response = await self._pool.handle_async_request(request)
         chunks = response.aiter_raw()

@@ -1,16 +1,18 @@
 """A watch, which resumes at another node.
 
 Invariant: an event is returned only after the cursor that covers it has arrived. A new connection
-begins at that cursor, so it repeats no event and misses none.
+begins at that cursor, so it repeats no event and misses none. A forked child treats the inherited
+connection as lost, so each process receives every event.
 """
 
 import json
+import os
 from collections import deque
 from dataclasses import dataclass
 
 from ._cluster import Attempts, Cluster, NoAnswer, Node, expecting_norikv
 from ._errors import Compacted, Denied, Error, Invalid, from_body, invalid
-from ._request import Request
+from ._request import Query, Request
 from ._runtime import Stream
 from ._values import Version, bytes_in, key_in, version_in
 
@@ -29,6 +31,15 @@ class Event:
     version: Version
 
 
+@dataclass(frozen=True, slots=True)
+class _Page:
+    """The events between two cursors that the watch has yet to return."""
+
+    before: str | None
+    events: deque[Event]
+    after: str | None
+
+
 class AsyncWatch:
     """The changes under a prefix. After an error or a cancellation, the iteration can go on."""
 
@@ -37,20 +48,20 @@ class AsyncWatch:
             raise invalid("cursor must be the `cursor` of a scan or a watch, or None")
         self._cluster = cluster
         self._prefix = prefix
-        # The cursors before and after the events of `_page`.
-        self._before = self._after = cursor
-        self._page: deque[Event] = deque()
+        self._page = _Page(cursor, deque(), cursor)
         self._stream: Stream | None = None
         self._node = cluster.nodes[0]
         self._lines: deque[bytes] = deque()
         self._partial = bytearray()
-        self._is_reading = False
+        # The process whose task or thread is reading. A parent's reader does not block a child.
+        self._reader_pid: int | None = None
         self._is_closed = False
 
     @property
     def cursor(self) -> str:
         """A watch from here misses no event that this one has yet to return. It may repeat some."""
-        cursor = self._before if self._page else self._after
+        page = self._page
+        cursor = page.before if page.events else page.after
         if cursor is None:
             raise invalid("the watch has not begun", "enter it with `async with`")
         return cursor
@@ -58,7 +69,7 @@ class AsyncWatch:
     async def __aenter__(self) -> "AsyncWatch":
         if self._stream is None:
             # With a cursor, the node's consent is enough: its first line may take seconds.
-            await self._advance(only_connect=self._after is not None)
+            await self._advance(only_connect=self._page.after is not None)
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -69,26 +80,28 @@ class AsyncWatch:
 
     async def __anext__(self) -> Event:
         while not self._is_closed:
-            if self._page:
-                return self._page.popleft()
+            if self._page.events:
+                return self._page.events.popleft()
             await self._advance()
         raise StopAsyncIteration
 
     async def aclose(self) -> None:
         """Ends the watch. Another task or thread that waits for an event ends within seconds."""
         self._is_closed = True
-        if not self._is_reading:
+        if self._reader_pid != os.getpid():
             await self._disconnect()
 
     async def _advance(self, only_connect: bool = False) -> None:
         """Reads up to the next cursor, at any node."""
-        if self._is_reading:
+        if self._reader_pid == os.getpid():
             raise invalid("another task or thread is reading this watch")
-        self._is_reading = True
+        self._reader_pid = os.getpid()
         try:
+            if self._stream is not None and self._stream.is_inherited:
+                await self._disconnect()
             await self._read_at_any_node(only_connect)
         finally:
-            self._is_reading = False
+            self._reader_pid = None
             if self._is_closed:
                 await self._disconnect()
 
@@ -120,10 +133,11 @@ class AsyncWatch:
                     raise compacted
 
     async def _read_page(self, connect_timeout: float | None, only_connect: bool) -> None:
-        events: list[Event] = []
+        events: deque[Event] = deque()
         try:
             if connect_timeout is not None:
-                request = Request("GET", "/watch", {"prefix": self._prefix, "cursor": self._after})
+                query: Query = {"prefix": self._prefix, "cursor": self._page.after}
+                request = Request("GET", "/watch", query)
                 self._stream = await self._cluster.open(
                     self._node, request, connect_timeout, idle_timeout=_IDLE_TIMEOUT
                 )
@@ -134,8 +148,8 @@ class AsyncWatch:
                     if body["event"] == "error":
                         raise from_body(body)
                     if body["event"] == "cursor":
-                        self._before, self._after = self._after, body["cursor"]
-                        self._page.extend(events)
+                        # One assignment, so that a fork never copies a cursor without its events.
+                        self._page = _Page(self._page.after, events, body["cursor"])
                         return
                     events.append(Event(key_in(body), bytes_in(body, "value"), version_in(body)))
         except BaseException:
@@ -156,8 +170,9 @@ class AsyncWatch:
         return self._lines.popleft()
 
     async def _disconnect(self) -> None:
-        stream, self._stream = self._stream, None
+        # The buffers go first, so that a fork never copies them without their stream.
         self._lines.clear()
         self._partial.clear()
-        if stream is not None:
+        stream, self._stream = self._stream, None
+        if stream is not None and not stream.is_inherited:
             await stream.close()
