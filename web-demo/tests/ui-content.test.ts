@@ -18,7 +18,7 @@ function pick<T>(seed: number, count: number, items: readonly T[]) {
 const BYTES = Array.from({ length: 256 }, (_, byte) => byte);
 const PIECES = ["a", " ", "\r", "\n", "\r\n", "\0", "\ufeff", "é", "€", "😀"];
 
-test("an untouched draft of any part gives back the value", () => {
+test("an untouched draft gives back a value of several parts", () => {
   for (let seed = 1; seed <= 6; seed++) {
     const value =
       seed % 2
@@ -28,19 +28,26 @@ test("an untouched draft of any part gives back the value", () => {
     assert.deepEqual(content.formats, seed % 2 ? ["text", "hex"] : ["hex"]);
     for (const format of content.formats as ("text" | "hex")[]) {
       assert.ok(content.parts(format) > 1);
-      for (let part = 0; part < content.parts(format); part++) {
-        const draft = content.draft(format, part);
-        // An editor changes every carriage return.
-        assert.ok(draft && !draft.text.includes("\r"));
-        assert.ok(Buffer.from(valueOf(draft)).equals(value), `seed ${seed}, ${format} ${part}`);
-      }
+      const draft = content.draft(format);
+      // An editor changes every carriage return.
+      assert.ok(draft && !draft.text.includes("\r"));
+      assert.ok(Buffer.from(valueOf(draft)).equals(value), `seed ${seed}, ${format}`);
     }
   }
 });
 
+test("the parts of a text split no character", () => {
+  const text = pick(1, 200_000, ["a", "é", "€", "😀"]).join("");
+  const content = new Content(encode(text));
+  const parts = Array.from({ length: content.parts("text") }, (_, part) =>
+    content.show("text", part),
+  );
+  assert.ok(parts.length > 1 && parts.join("") === text);
+});
+
 test("a text with a carriage return and its sign has no draft as text", () => {
-  assert.equal(new Content(encode("\r␍")).draft("text", 0), undefined);
-  const draft = new Content(encode("␍")).draft("text", 0);
+  assert.equal(new Content(encode("\r␍")).draft("text"), undefined);
+  const draft = new Content(encode("␍")).draft("text");
   assert.equal(draft && decode(valueOf(draft)), "␍");
 });
 

@@ -123,19 +123,36 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     assert.deepEqual(await other.get("binary"), Buffer.of(0xff, 0, 0x42));
   });
 
-  await t.test("a value of 1 MiB shows in parts, and an edit changes one", async () => {
+  await t.test("a value of 1 MiB shows in parts, and is edited whole", async () => {
     const value = "€".repeat(349_000);
     await other.put("large", value);
     await open("large");
     await page.getByLabel("Part").fill("2");
     await page.keyboard.press("Enter");
-    await edit((text) => `!${text}`);
-    assert.ok((await editor.inputValue()).length < 22_000);
+    assert.ok((await page.locator("pre").innerText()).length < 22_000);
+    await edit((text) => `<${text}>`);
     await save();
-    assert.equal(
-      (await other.get("large"))?.toString(),
-      `${value.slice(0, 21_845)}!${value.slice(21_845)}`,
-    );
+    assert.ok((await other.get("large"))?.equals(Buffer.from(`<${value}>`)));
+  });
+
+  await t.test("selecting all and pasting replaces the whole of a large value", async () => {
+    const flags = Array.from({ length: 3000 }, (_, nth) => ({ flag: `f${nth}`, on: true }));
+    for (const { key, value, part, pasted } of [
+      { key: "paste-json", value: JSON.stringify(flags), part: "1", pasted: "[]" },
+      { key: "paste-text", value: "line\r".repeat(30_000), part: "2", pasted: "[]" },
+      { key: "paste-hex", value: Buffer.alloc(20_000, 0xff), part: "2", pasted: "5b 5d" },
+    ]) {
+      await other.put(key, value);
+      await open(key);
+      await page.getByLabel("Part").fill(part);
+      await page.keyboard.press("Enter");
+      await press(page, "Edit");
+      await editor.press("ControlOrMeta+a");
+      await page.keyboard.insertText(pasted);
+      await save();
+      const stored = await other.get(key);
+      assert.ok(stored?.equals(Buffer.from("[]")), `${key} holds ${stored?.length ?? 0} bytes`);
+    }
   });
 
   await t.test("the way out of a conflict never undoes a change of another part", async () => {
@@ -145,7 +162,7 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await edit(() => "mine");
     await other.put("parts", `${head}their tail`);
     await press(page, "Save");
-    await shows(page, "#elsewhere", "Other parts have changed too");
+    await shows(page, "#elsewhere", "could undo changes in parts that are not shown");
     assert.equal(await page.getByRole("button", { name: "Replace" }).count(), 0);
     await press(page, "Discard the edit");
   });

@@ -33,8 +33,8 @@ export function card(open: OpenKey, mayWrite: boolean, now: number) {
       ${found === null && showsValue ? html`<p id="absent">There is no such key.</p>` : ""}
       ${found && showsValue ? [facts(found.entry, now), value(open, found.content)] : ""}
       ${mayWrite && found && !edit ? actions(open) : ""}
-      ${edit?.conflict === "in_part" ? replace(open, found?.entry ?? null) : ""}
-      ${edit?.conflict === "elsewhere" ? html`<p id="elsewhere" class="row">Other parts have changed too, and your value would undo that. Copy your text, discard the edit, and begin again.</p>` : ""}
+      ${edit?.conflict === "shown_whole" ? replace(open, found?.entry ?? null) : ""}
+      ${edit?.conflict === "shown_in_parts" ? html`<p id="elsewhere" class="row">Your value could undo changes in parts that are not shown. Copy your text, discard the edit, and begin again.</p>` : ""}
     </section>`,
   );
 }
@@ -90,11 +90,9 @@ function actions(open: OpenKey) {
   </div>`;
 }
 
-function editor(open: OpenKey, { base, draft, part, conflict }: NonNullable<OpenKey["edit"]>) {
-  const others = draft.head.length + draft.tail.length;
+function editor(open: OpenKey, { base, draft, conflict }: NonNullable<OpenKey["edit"]>) {
   const notes = [
     `You edit version ${base.version} as ${draft.format}.`,
-    others > 0 && `This is part ${part + 1}; the ${bytes(others)} of the others stay as they are.`,
     draft.hasReturns && "␍ stands for a carriage return.",
     base.expiresAtMs !== undefined && "The expiry stays.",
   ];

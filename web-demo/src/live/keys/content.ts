@@ -1,21 +1,19 @@
 /**
- * A value as text, JSON or hex, in parts that a browser lays out at once.
+ * A value as text, JSON or hex. It is shown in parts, which a browser lays out quickly, but edited
+ * whole: selecting all and pasting must replace all of it.
  *
  * **Invariant: a draft that nobody changed gives back the same bytes.**
  */
 
-import { decode, encode, equal, startsWith } from "./bytes";
-import { concat, hex, type Bytes } from "./client";
+import { decode, encode } from "./bytes";
+import { hex, type Bytes } from "./client";
 
 export type Format = "text" | "json" | "hex";
 
-/** One part of a value in an editor. */
+/** A whole value in an editor. */
 export interface Draft {
   format: "text" | "hex";
   text: string;
-  /** The bytes around the part. */
-  head: Uint8Array;
-  tail: Uint8Array;
   /** An editor would turn each carriage return into a line feed, so they stand in it as `␍`. */
   hasReturns: boolean;
 }
@@ -50,19 +48,11 @@ export class Content {
     });
   }
 
-  /** `undefined` if the part has both a carriage return and the sign for one. */
-  draft(format: Draft["format"], part: number): Draft | undefined {
-    const [from, to] = this.#bounds(format, part);
-    const bytes = this.value.subarray(from, to);
-    const text = format === "hex" ? lines(bytes, pairs) : decode(bytes);
+  /** `undefined` if the text has both a carriage return and the sign for one. */
+  draft(format: Draft["format"]): Draft | undefined {
+    const text = format === "hex" ? lines(this.value, pairs) : decode(this.value);
     if (text === undefined || (text.includes("\r") && text.includes("␍"))) return undefined;
-    return {
-      format,
-      text: text.replaceAll("\r", "␍"),
-      head: this.value.subarray(0, from),
-      tail: this.value.subarray(to),
-      hasReturns: text.includes("\r"),
-    };
+    return { format, text: text.replaceAll("\r", "␍"), hasReturns: text.includes("\r") };
   }
 
   #bytes(format: Format) {
@@ -83,19 +73,9 @@ export class Content {
   }
 }
 
-/** The whole value of a draft. Throws if its hex is malformed. */
-export function valueOf({ format, text, head, tail, hasReturns }: Draft): Bytes {
-  const part =
-    format === "hex" ? fromHex(text) : encode(hasReturns ? text.replaceAll("␍", "\r") : text);
-  return concat([head, part, tail]);
-}
-
-/** Whether `value` differs from the draft only within the part that is edited. */
-export function hasSameOtherParts(value: Bytes, { format, head, tail }: Draft) {
-  const length = value.length - head.length - tail.length;
-  // A part may have three bytes more, so that it ends with a whole character.
-  const isOnePart = length >= 0 && length <= PART_BYTES[format] + 3;
-  return isOnePart && startsWith(value, head) && equal(value.subarray(head.length + length), tail);
+/** The bytes of a draft. Throws if its hex is malformed. */
+export function valueOf({ format, text, hasReturns }: Draft): Bytes {
+  return format === "hex" ? fromHex(text) : encode(hasReturns ? text.replaceAll("␍", "\r") : text);
 }
 
 export function fromHex(text: string): Bytes {

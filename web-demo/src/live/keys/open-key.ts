@@ -7,7 +7,13 @@
 import { equal } from "./bytes";
 import { isConflict, whyNot, whyNotWritten } from "./client";
 import type { Bytes, Client, Entry } from "./client";
-import { Content, hasSameOtherParts, valueOf, type Draft, type Format } from "./content";
+import { Content, valueOf, type Draft, type Format } from "./content";
+
+/**
+ * The key changed during an edit. The draft may replace the new value only if that value is shown
+ * whole. Otherwise the user could undo a change without having seen it.
+ */
+type Conflict = "shown_whole" | "shown_in_parts";
 
 export class OpenKey {
   /** `null` if the key is absent, and `undefined` until the node has said. */
@@ -17,7 +23,7 @@ export class OpenKey {
   /** The part that shows. */
   shown = "";
   /** `base` is the entry that the draft was made from. */
-  edit: { base: Entry; draft: Draft; part: number; conflict?: "in_part" | "elsewhere" } | undefined;
+  edit: { base: Entry; draft: Draft; conflict?: Conflict } | undefined;
   /** The entry whose deletion the visitor has yet to confirm. */
   doomed: Entry | undefined;
   notice: { text: string; isHarm: boolean } | undefined;
@@ -53,8 +59,8 @@ export class OpenKey {
     if (!this.found) return;
     // The indented form is not what the key holds.
     if (this.format === "json") this.show("text", 0);
-    const draft = this.found.content.draft(this.format === "hex" ? "hex" : "text", this.part);
-    this.edit = draft && { base: this.found.entry, draft, part: this.part };
+    const draft = this.found.content.draft(this.format === "hex" ? "hex" : "text");
+    this.edit = draft && { base: this.found.entry, draft };
     this.#tell(
       draft ? "" : "This text has carriage returns, and also the sign ␍. Edit it as hex.",
       true,
@@ -90,8 +96,8 @@ export class OpenKey {
       this.edit = undefined;
       this.#tell(`The key already holds your value, as version ${theirs.version}.`);
     } else if (conflicts) {
-      const isInPart = !theirs || hasSameOtherParts(theirs.value, edit.draft);
-      edit.conflict = isInPart ? "in_part" : "elsewhere";
+      const parts = this.found?.content.parts(this.format) ?? 1;
+      edit.conflict = parts === 1 ? "shown_whole" : "shown_in_parts";
     }
     this.on.update();
   }
