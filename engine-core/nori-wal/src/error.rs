@@ -125,6 +125,12 @@ impl fmt::Display for CorruptRange {
             }
             Damage::Header => write!(f, "the header of {object} does not verify, before {lsns}"),
             Damage::Frame => write!(f, "bytes {start}..{end} of {object} ({lsns}) do not verify"),
+            // Segment numbers begin at 1; 0 stands for an unknown segment.
+            Damage::Missing if object.number == 0 => write!(
+                f,
+                "the segment that held {} is missing; put the *.log files back, or restore a backup",
+                lsns.start
+            ),
             Damage::Missing => write!(f, "{object}, which held {lsns}, is missing"),
         }
     }

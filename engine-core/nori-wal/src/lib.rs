@@ -46,7 +46,7 @@ pub use iter::Iter;
 pub use lsn::{Lsn, LsnRange};
 pub use options::{OpenMode, Options, SyncPolicy, WalConfig};
 pub use record::LogId;
-pub use recovery::{Recovery, Replayed};
+pub use recovery::{LogEnd, Recovery, Replayed};
 pub use segment::SegmentInfo;
 pub use wal::Wal;
 

@@ -16,6 +16,7 @@
 //! On a full disk the last two steps wait for the first write.
 
 mod bridge;
+mod end;
 mod inventory;
 mod merge;
 #[cfg(feature = "mutants")]
@@ -33,6 +34,7 @@ use crate::state::State;
 use crate::{CorruptRange, Damage, Error, LogId, Lsn, LsnRange, OpenMode, Options};
 
 pub(crate) use bridge::{Bridge, Bridged};
+pub use end::LogEnd;
 use inventory::Inventory;
 pub(crate) use inventory::{read_header, read_header_at};
 use replay::Replay;
@@ -120,34 +122,49 @@ pub enum Replayed<'a> {
     },
 }
 
-pub(crate) fn open(
+fn open<E: From<Error>>(
     store: &Arc<dyn BlockStore>,
     entropy: &dyn Entropy,
     options: &Options,
     replay: &mut dyn FnMut(Replayed<'_>),
-) -> Result<(State, Recovery), Error> {
+    check: &mut dyn FnMut(LogEnd) -> Result<(), E>,
+) -> Result<(State, Recovery), E> {
     let owner = options.owner.unwrap_or_else(|| Owner(entropy.draw()));
-    store.acquire(owner)?;
+    store.acquire(owner).map_err(Error::Io)?;
     let inventory = Inventory::take(store.as_ref())?;
     let newest = inventory.newest()?;
     let chain = inventory.chain(newest)?;
     let mut found = Replay::new(&inventory, options.mode, inventory.watermark(newest)?);
     found.run(chain, replay)?;
-    let first = found.first();
-    match missing_range(first, found.at, options.from) {
-        Some(range) if options.mode == OpenMode::Strict => return Err(Error::Corrupt(range)),
+    match missing_range(found.first(), found.at, options.from) {
+        Some(range) if options.mode == OpenMode::Strict => return Err(Error::Corrupt(range).into()),
         missing_range => found.corrupt.extend(missing_range),
     }
     let mut table = Vec::new();
     replay(Replayed::End { table: &mut table });
+    check(found.end())?;
+    Ok(continue_log(
+        store, entropy, options, &inventory, found, table,
+    )?)
+}
 
+/// Steps 3 and 4, the only ones that write.
+fn continue_log(
+    store: &Arc<dyn BlockStore>,
+    entropy: &dyn Entropy,
+    options: &Options,
+    inventory: &Inventory,
+    mut found: Replay<'_>,
+    table: Vec<u8>,
+) -> Result<(State, Recovery), Error> {
+    let first = found.first();
     // A host that supplies a table relies on it being durable when opening returns.
     let can_wait = table.is_empty()
         && found
             .pieces
             .last()
             .is_some_and(|last| last.end() == found.at);
-    let bridge = Bridge::plan(&inventory, &mut found, options, table)?;
+    let bridge = Bridge::plan(inventory, &mut found, options, table)?;
     let sizing = Sizing::new(store.as_ref(), options, found.at);
     let mut state = State::new(found.pieces.into(), found.at, sizing);
     for range in &found.corrupt {
@@ -193,13 +210,21 @@ pub(crate) fn read_all(
     mode: OpenMode,
     replay: &mut dyn FnMut(Replayed<'_>),
 ) -> Result<Recovery, Error> {
+    read_to_end(store, mode, replay).map(|(recovery, _)| recovery)
+}
+
+fn read_to_end(
+    store: &dyn BlockStore,
+    mode: OpenMode,
+    replay: &mut dyn FnMut(Replayed<'_>),
+) -> Result<(Recovery, LogEnd), Error> {
     let inventory = Inventory::take(store)?;
     let newest = inventory.newest()?;
     let chain = inventory.chain(newest)?;
     let mut found = Replay::new(&inventory, mode, inventory.watermark(newest)?);
     found.run(chain, replay)?;
-    let first = found.first();
-    Ok(Recovery {
+    let (first, end) = (found.first(), found.end());
+    let recovery = Recovery {
         uncertain: found.uncertain,
         clean: found.clean,
         records: found.records,
@@ -207,7 +232,8 @@ pub(crate) fn read_all(
         first: Lsn(first),
         end: Lsn(found.at),
         corrupt: found.corrupt,
-    })
+    };
+    Ok((recovery, end))
 }
 
 pub(crate) fn logs(store: &dyn BlockStore) -> Result<Vec<ObjectId>, Error> {

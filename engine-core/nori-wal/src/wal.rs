@@ -80,16 +80,7 @@ impl Wal {
         options: Options,
         replay: &mut dyn FnMut(Replayed<'_>),
     ) -> Result<(Self, Recovery), Error> {
-        let drawn_owner = options.owner.is_none().then(|| Owner(entropy.draw()));
-        let options = Options {
-            owner: options.owner.or(drawn_owner),
-            ..options
-        };
-        let (state, recovery) = crate::recovery::open(&store, entropy.as_ref(), &options, replay)?;
-        Ok((
-            Self::new(store, entropy, options, drawn_owner, state),
-            recovery,
-        ))
+        Self::open_checked(store, entropy, options, replay, &mut |_| Ok(()))
     }
 
     /// Replays the log in `store`, as [`open`](Self::open) does, without opening it: takes no lock
@@ -106,7 +97,7 @@ impl Wal {
         crate::recovery::read_all(store, mode, replay)
     }
 
-    fn new(
+    pub(crate) fn new(
         store: Arc<dyn BlockStore>,
         entropy: Arc<dyn Entropy>,
         options: Options,

@@ -9,8 +9,8 @@ use crate::segment::Segment;
 use crate::walker::Walker;
 use crate::{CorruptRange, Damage, Error, Lsn, LsnRange, OpenMode};
 
-use super::Replayed;
 use super::inventory::{Inventory, Item, Piece};
+use super::{LogEnd, Replayed};
 
 /// What the walk over the chain found.
 #[derive(Debug)]
@@ -37,6 +37,8 @@ pub(super) struct Replay<'a> {
     link: Option<SegmentName>,
     /// The end of the log was found; everything after it is ignored.
     ended: bool,
+    /// The number of the last piece walked, if it is missing, truncated or without a valid part.
+    lost: Option<u64>,
 }
 
 impl<'a> Replay<'a> {
@@ -56,6 +58,7 @@ impl<'a> Replay<'a> {
             pieces: Vec::new(),
             link: None,
             ended: false,
+            lost: None,
         }
     }
 
@@ -167,6 +170,17 @@ impl<'a> Replay<'a> {
             .unwrap_or(self.watermark)
     }
 
+    pub(super) const fn end(&self) -> LogEnd {
+        match (self.lost, self.last) {
+            (Some(segment), _) => LogEnd::Lost { segment },
+            (None, Some(last)) => LogEnd::Present {
+                segment: last.number,
+                lsn: Lsn(self.at),
+            },
+            (None, None) => LogEnd::Absent,
+        }
+    }
+
     fn piece(
         &mut self,
         piece: &Piece<'a>,
@@ -176,6 +190,7 @@ impl<'a> Replay<'a> {
     ) -> Result<(), Error> {
         let linked = self.link.take();
         let Some(item) = piece.item else {
+            self.lost = Some(piece.name.number);
             let object = nori_env::ObjectId::log(piece.name.number);
             let end = limit.unwrap_or(self.at + UNKNOWN_EXTENT);
             return self.report(object, 0, 0, end, Damage::Missing);
@@ -306,6 +321,8 @@ impl<'a> Replay<'a> {
             offset = frame.offset + u64::from(frame.header.len);
             self.at = end;
         }
+        let is_truncated = header.is_some_and(|header| walker.extent() < header.reserve);
+        self.lost = (segment.is_none() || is_truncated).then_some(name.number);
         self.pieces.extend(segment.map(Arc::new));
         Ok(())
     }

@@ -1,0 +1,69 @@
+//! Lets a host check where the log ends, before opening changes anything.
+//!
+//! Nothing inside a log points to the segments that an opening adds. Without them, the rest looks
+//! like a complete, older log, and an emptied store looks like a new one. Only a host that keeps a
+//! record outside the log can tell the difference.
+
+use alloc::sync::Arc;
+
+use nori_env::{BlockStore, Entropy, Owner};
+
+use crate::{Error, Lsn, OpenMode, Options, Recovery, Replayed, Wal};
+
+/// The segment in which a log ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum LogEnd {
+    /// The store has no valid segment: the log is new, or all of it was removed.
+    Absent,
+    /// The log ends in this segment, possibly with a torn tail or corrupt frames.
+    #[non_exhaustive]
+    Present {
+        /// The segment's number. It never decreases during the life of a log.
+        segment: u64,
+        /// The position after the last frame.
+        lsn: Lsn,
+    },
+    /// The log continued in a segment that was deleted, truncated or overwritten. A crash never
+    /// causes this. Strict mode reports it as [`Error::Corrupt`] instead.
+    #[non_exhaustive]
+    Lost {
+        /// The segment's number.
+        segment: u64,
+    },
+}
+
+impl Wal {
+    /// As [`open`](Self::open), but calls `check` after the replay and before the first write.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open), or the error of `check`. The log is then unchanged, so missing
+    /// segments can still be put back.
+    pub fn open_checked<E: From<Error>>(
+        store: Arc<dyn BlockStore>,
+        entropy: Arc<dyn Entropy>,
+        options: Options,
+        replay: &mut dyn FnMut(Replayed<'_>),
+        check: &mut dyn FnMut(LogEnd) -> Result<(), E>,
+    ) -> Result<(Self, Recovery), E> {
+        let drawn_owner = options.owner.is_none().then(|| Owner(entropy.draw()));
+        let options = Options {
+            owner: options.owner.or(drawn_owner),
+            ..options
+        };
+        let (state, recovery) = super::open(&store, entropy.as_ref(), &options, replay, check)?;
+        let wal = Self::new(store, entropy, options, drawn_owner, state);
+        Ok((wal, recovery))
+    }
+
+    /// As [`replay`](Self::replay) in salvage mode, but returns where the log ends.
+    ///
+    /// # Errors
+    /// `Corrupt` if the store has data but no valid header, `Version`, `Io`.
+    pub fn find_end(
+        store: &dyn BlockStore,
+        replay: &mut dyn FnMut(Replayed<'_>),
+    ) -> Result<LogEnd, Error> {
+        super::read_to_end(store, OpenMode::Salvage, replay).map(|(_, end)| end)
+    }
+}
