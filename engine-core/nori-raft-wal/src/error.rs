@@ -35,6 +35,8 @@ pub enum PortErrorKind {
     BadSnapshot,
     /// Anything else.
     Other,
+    /// Files of the log were deleted or truncated, so votes and acknowledged entries may be lost.
+    LogMissing,
 }
 
 impl PortError {
@@ -51,7 +53,7 @@ impl PortError {
     #[must_use]
     pub const fn error_kind(&self) -> ErrorKind {
         match self.kind {
-            PortErrorKind::Corrupt => ErrorKind::Corrupt,
+            PortErrorKind::Corrupt | PortErrorKind::LogMissing => ErrorKind::Corrupt,
             PortErrorKind::NoSpace => ErrorKind::NoSpace,
             PortErrorKind::Fenced
             | PortErrorKind::SyncFailed
@@ -70,6 +72,7 @@ impl fmt::Display for PortError {
             PortErrorKind::SyncFailed => "a sync failed",
             PortErrorKind::BadSnapshot => "malformed snapshot",
             PortErrorKind::Other => "storage failed",
+            PortErrorKind::LogMissing => "the log is missing or incomplete",
         };
         write!(f, "{kind}: {}", self.detail)
     }

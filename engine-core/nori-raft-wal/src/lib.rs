@@ -14,7 +14,7 @@ mod wal_log;
 pub use error::{PortError, PortErrorKind};
 pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};
 pub use restore::restore;
-pub use wal_log::WalLog;
+pub use wal_log::{LogEvidence, WalLog};
 
 // The types of other crates that appear in this crate's signatures.
 pub use nori_wal::Options;

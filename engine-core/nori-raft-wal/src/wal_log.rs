@@ -11,6 +11,7 @@
 
 mod fetch;
 mod group;
+mod guard;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod record;
@@ -25,6 +26,7 @@ use alloc::format;
 use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::cell::RefCell;
 
 use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Entropy, IoErrorKind};
@@ -35,6 +37,7 @@ use smallvec::SmallVec;
 
 use crate::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 use group::{GroupState, Place};
+pub use guard::LogEvidence;
 use record::WalRecordRef;
 use replay::Replay;
 
@@ -91,7 +94,8 @@ const SLACK_BYTES: u64 = 16 << 10;
 const QUIET_DIVISOR: u64 = 4;
 
 impl WalLog {
-    /// Opens the log in `store` and replays its contents.
+    /// Opens the log in `store` and replays its contents. An empty store becomes a new log;
+    /// [`open_guarded`](Self::open_guarded) also notices if a log was removed.
     ///
     /// # Errors
     /// `Corrupt`, naming the segment and the range, where acknowledged records fail their checks;
@@ -101,17 +105,37 @@ impl WalLog {
         entropy: Arc<dyn Entropy>,
         options: nori_wal::Options,
     ) -> Result<Self, PortError> {
+        Self::open_with(store, entropy, options, None)
+    }
+
+    fn open_with(
+        store: Arc<dyn BlockStore>,
+        entropy: Arc<dyn Entropy>,
+        options: nori_wal::Options,
+        evidence: Option<LogEvidence>,
+    ) -> Result<Self, PortError> {
         let segment_bytes = options.segment_bytes;
         let smallest = segment_bytes.min(options.first_segment_bytes);
         let batch_bytes = (smallest / BATCH_DIVISOR).min(BATCH_BYTES_MAX);
-        let mut replay = Replay::default();
-        let (wal, recovery) = Wal::open(store, entropy, options, &mut |replayed| {
-            replay.take(replayed);
-        })
-        .map_err(port_error)?;
+        let replay = RefCell::new(Replay::default());
+        let (wal, recovery) = Wal::open_checked(
+            store,
+            entropy,
+            options,
+            &mut |replayed| replay.borrow_mut().take(replayed),
+            &mut |end| {
+                let replay = replay.borrow();
+                if let Some(evidence) = evidence {
+                    evidence.check(end, &replay).map_err(OpenError)?;
+                }
+                replay.check().map_err(OpenError)
+            },
+        )
+        .map_err(|OpenError(error)| error)?;
+        let replay = replay.into_inner();
         let is_partial = replay.is_partial;
         let (mut groups, mut restored) = (BTreeMap::new(), BTreeMap::new());
-        for (group, (group_state, log)) in replay.finish(&wal.segments())? {
+        for (group, (group_state, log)) in replay.finish(&wal.segments()) {
             groups.insert(group, group_state);
             restored.insert(group, log);
         }
@@ -169,10 +193,7 @@ impl WalLog {
         options: nori_wal::Options,
         replication: u32,
     ) -> Result<Self, PortError> {
-        let mode = match replication {
-            0 | 1 => nori_wal::OpenMode::Strict,
-            _ => nori_wal::OpenMode::Salvage,
-        };
+        let mode = open_mode(replication);
         Self::open(store, entropy, nori_wal::Options { mode, ..options })
     }
 
@@ -494,6 +515,22 @@ impl ReplicatedLog for WalLog {
 
     fn shrink(&self) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
         self.empty_all()
+    }
+}
+
+const fn open_mode(replication: u32) -> nori_wal::OpenMode {
+    match replication {
+        0 | 1 => nori_wal::OpenMode::Strict,
+        _ => nori_wal::OpenMode::Salvage,
+    }
+}
+
+/// Gives [`Wal::open_checked`] its conversion without adding one to the public [`PortError`].
+struct OpenError(PortError);
+
+impl From<nori_wal::Error> for OpenError {
+    fn from(error: nori_wal::Error) -> Self {
+        Self(port_error(error))
     }
 }
 

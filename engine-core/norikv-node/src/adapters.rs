@@ -8,6 +8,6 @@ mod placement_router;
 mod swim_membership;
 
 pub use lsm_storage::LsmStorage;
-pub use nori_raft_wal::WalLog;
+pub use nori_raft_wal::{LogEvidence, WalLog};
 pub use placement_router::PlacementRouter;
 pub use swim_membership::SwimMembership;

@@ -40,6 +40,8 @@ pub(super) struct Replay {
     damage: Vec<Lsn>,
     /// Damage may have destroyed the records of groups that are not known here.
     pub(super) is_partial: bool,
+    /// A table of all groups was replayed.
+    has_table: bool,
 }
 
 #[derive(Debug, Default)]
@@ -81,27 +83,21 @@ impl Replay {
                 self.groups
                     .values_mut()
                     .for_each(ReplayedGroup::drop_suspects);
-                // A log that will be refused gets no new table: that would hide the evidence.
-                if self.check().is_ok() {
-                    let rows = self
-                        .groups
-                        .iter()
-                        .map(|(&group, replayed_group)| replayed_group.row(group));
-                    *table = table::encode(rows, self.is_partial);
-                }
+                let rows = self
+                    .groups
+                    .iter()
+                    .map(|(&group, replayed_group)| replayed_group.row(group));
+                *table = table::encode(rows, self.is_partial);
             }
         }
     }
 
     /// The state and the log of every group; `segments` is used to find each entry's segment.
-    ///
-    /// # Errors
-    /// `Corrupt` when a record is malformed, or entries are missing though nothing is damaged.
+    /// The replay must have passed [`check`](Self::check).
     pub(super) fn finish(
         self,
         segments: &[SegmentInfo],
-    ) -> Result<BTreeMap<GroupId, (GroupState, GroupLog)>, PortError> {
-        self.check()?;
+    ) -> BTreeMap<GroupId, (GroupState, GroupLog)> {
         let mut groups = BTreeMap::new();
         for (group, replayed_group) in self.groups {
             let damaged = replayed_group.damaged();
@@ -145,10 +141,18 @@ impl Replay {
             };
             groups.insert(group, (state, log));
         }
-        Ok(groups)
+        groups
     }
 
-    fn check(&self) -> Result<(), PortError> {
+    /// Whether needed records are absent although no byte is corrupt. The log itself deletes a
+    /// segment only if it has no live entry and a table follows.
+    pub(super) fn lacks_beginning(&self) -> bool {
+        let is_intact = self.damage.is_empty() && self.malformed.is_none();
+        is_intact && (!self.has_table || self.check().is_err())
+    }
+
+    /// Fails with `Corrupt` if a record is malformed, or entries are missing without any damage.
+    pub(super) fn check(&self) -> Result<(), PortError> {
         if let Some(malformed) = &self.malformed {
             return Err(malformed.clone());
         }
@@ -162,6 +166,7 @@ impl Replay {
 
     /// Applies a table of all groups.
     fn state(&mut self, table: &Table) {
+        self.has_table = true;
         self.is_partial = table.is_partial;
         for row in &table.rows {
             let replayed_group = self.groups.entry(row.group).or_default();

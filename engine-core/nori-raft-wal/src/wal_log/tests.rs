@@ -1,4 +1,5 @@
 mod damage;
+mod missing;
 mod shrink;
 
 use alloc::vec;
