@@ -108,6 +108,7 @@ impl Engine {
         let live = LiveSet {
             // None of it is in the log.
             log_from: Lsn(0),
+            log_reached: Lsn(0),
             ..manifest.live().clone()
         };
         Ok((live, Arc::clone(&self.current.view().levels)))

@@ -102,7 +102,7 @@ pub(crate) fn open(
     #[cfg(feature = "mutants")]
     mutants::reuse_table_numbers(live);
     let (mut last, flushed) = (live.last_seqno, live.flushed_seqno);
-    let log_from = live.log_from;
+    let (log_from, log_reached) = (live.log_from, live.log_reached);
     let orphans: Vec<ObjectId> = stored.into_iter().filter(|id| !live.names(*id)).collect();
 
     let rules = Rules::new(&live.numbers, &live.dropped_keyspaces, &options.keyspaces);
@@ -123,13 +123,22 @@ pub(crate) fn open(
             recovered,
             options.manifest_bytes,
         )?;
-        let wal =
-            log.map(|log| replay::open_log(log, entropy, options, (owner, log_from), replayed));
+        let wal = log.map(|log| {
+            replay::open_log(
+                log,
+                entropy,
+                options,
+                owner,
+                (log_from, log_reached),
+                replayed,
+            )
+        });
         (manifest, wal.transpose()?)
     } else {
         if let Some(log) = log {
             let found = Wal::replay(&*log, nori_wal::OpenMode::Strict, replayed)?;
             found.holds_from(log_from)?;
+            replay::check_reached(found.end, log_reached)?;
         }
         (
             Manifest::read_only(Arc::clone(&store), Arc::clone(entropy), recovered)?,
@@ -156,6 +165,11 @@ pub(crate) fn open(
             Some(Err(error)) if error.is_no_space() && needed > log_from => {}
             committed => committed.unwrap_or(Ok(()))?,
         }
+    }
+    if let Some(wal) = &wal {
+        // No older segment links to those that this opening has added, so only the manifest can
+        // show that they existed.
+        manifest.record_log_reached(wal.active_segment().base.min(wal.durable_lsn()))?;
     }
     let is_unproven = writable && manifest.is_inherited() && !is_sealed;
     if let Some(wal) = &wal

@@ -16,6 +16,7 @@ use crate::tree::manifest;
 use crate::tree::table_file;
 use crate::tree::value_file::pointer_in;
 use crate::tree::version_edit::{LiveSet, LiveTable};
+use crate::write::replay::check_reached;
 use crate::{Damage, Error, Lsm};
 
 /// The result of a verification.
@@ -115,7 +116,7 @@ pub fn verify_store(
             verification.verify_unlisted(store, *id)?;
         }
         if let Some(log) = log.filter(|_| has_log) {
-            verification.verify_segments(log, Lsn(0))?;
+            verification.verify_segments(log, &LiveSet::default())?;
         }
         return Ok(verification.verified);
     };
@@ -123,7 +124,7 @@ pub fn verify_store(
     verification.verify_files(store, &named)?;
     verification.verified.orphans = data.filter(|id| !named.names(**id)).count() as u64;
     if let Some(log) = log {
-        verification.verify_segments(log, named.log_from)?;
+        verification.verify_segments(log, &named)?;
     }
     Ok(verification.verified)
 }
@@ -142,7 +143,7 @@ pub fn verify_log(
         return Err(Error::NoStore);
     }
     let mut verification = Verification::new(progress);
-    verification.verify_segments(log, Lsn(0))?;
+    verification.verify_segments(log, &LiveSet::default())?;
     Ok(verification.verified)
 }
 
@@ -278,7 +279,7 @@ impl<'a> Verification<'a> {
         self.record_result(id, checked)
     }
 
-    fn verify_segments(&mut self, log: &dyn BlockStore, from: Lsn) -> Result<(), Error> {
+    fn verify_segments(&mut self, log: &dyn BlockStore, live: &LiveSet) -> Result<(), Error> {
         let found = match Wal::verify(log) {
             Ok(found) => found,
             Err(error) => return self.record_damage(ObjectId::log(0), error.into()),
@@ -317,7 +318,9 @@ impl<'a> Verification<'a> {
         }
         // The start and end of a damaged log are unknown.
         let is_intact = found.recovery.corrupt.is_empty();
-        if let Err(missing) = found.recovery.holds_from(from)
+        let held = found.recovery.holds_from(live.log_from);
+        if let Err(missing) =
+            held.and_then(|()| check_reached(found.recovery.end, live.log_reached))
             && is_intact
         {
             self.record_damage(ObjectId::log(0), missing.into())?;

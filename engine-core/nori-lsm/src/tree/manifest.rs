@@ -20,6 +20,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_env::{BlockObject, BlockStore, Entropy, IoError, IoErrorKind, ObjectId, ObjectKind};
+use nori_wal::Lsn;
 
 use self::record::{HEAD_BYTES, Head, Kind, Successor, align_up};
 #[cfg(feature = "mutants")]
@@ -215,6 +216,27 @@ impl Manifest {
         Ok(())
     }
 
+    /// Durably records that the log has reached `lsn`. On a full disk this is left to the next edit.
+    ///
+    /// # Errors
+    /// As [`commit`](Self::commit), except for `NoSpace`.
+    pub(crate) fn record_log_reached(&mut self, lsn: Lsn) -> Result<(), Error> {
+        if lsn <= self.live.log_from.max(self.live.log_reached) {
+            return Ok(());
+        }
+        if self.failed {
+            return Err(Error::Failed);
+        }
+        self.live.log_reached = lsn;
+        if self.is_inherited {
+            return Ok(());
+        }
+        match self.seal() {
+            Err(error) if error.is_no_space() && !self.failed => Ok(()),
+            sealed => sealed,
+        }
+    }
+
     /// Frees the numbers of dropped keyspaces, by a rollover to a base that does not list them.
     ///
     /// # Errors
@@ -357,7 +379,10 @@ impl Manifest {
     }
 
     fn seal(&mut self) -> Result<(), Error> {
-        self.append_synced(Kind::Seal, &[])
+        match self.live.log_reached {
+            Lsn(0) => self.append_synced(Kind::Seal, &[]),
+            Lsn(reached) => self.append_synced(Kind::Seal, &reached.to_le_bytes()),
+        }
     }
 }
 

@@ -83,6 +83,9 @@ pub(crate) struct LiveSet {
     pub(crate) guards: BTreeMap<Bytes, u8>,
     /// The log has to hold everything from this LSN on; 0: there may be no log.
     pub(crate) log_from: Lsn,
+    /// Where the segment of the last opening begins; 0 if `log_from` implies as much. Seals store
+    /// it, because older releases ignore their payload but reject unknown fields of an edit.
+    pub(crate) log_reached: Lsn,
     /// When a backup was taken; `None` in a store.
     pub(crate) taken: Option<WallMs>,
     /// Names by number; the default keyspace is not among them.
@@ -362,6 +365,9 @@ impl LiveSet {
         self.last_seqno = edit.last_seqno;
         self.flushed_seqno = edit.flushed_seqno;
         self.log_from = edit.log_from.unwrap_or(self.log_from);
+        if self.log_from == Lsn(0) || self.log_from >= self.log_reached {
+            self.log_reached = Lsn(0);
+        }
         self.taken = edit.taken.or(self.taken);
         Ok(())
     }

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use nori_env::{BlockStore, Entropy, ObjectId, Owner};
 use nori_sstable::SeqNo;
-use nori_wal::{Lsn, Replayed, Wal};
+use nori_wal::{CorruptRange, LogEnd, Lsn, LsnRange, Replayed, Wal};
 
 use crate::base::options::Options;
 use crate::memory::batch;
@@ -74,12 +74,13 @@ impl Replay {
     }
 }
 
-/// Opens the log for writing; it has to hold everything from `from` on.
+/// Opens the log for writing; it has to hold everything from `from` on, and reach `reached`.
 pub(crate) fn open_log(
     log: Arc<dyn BlockStore>,
     entropy: &Arc<dyn Entropy>,
     options: &Options,
-    (owner, from): (Owner, Lsn),
+    owner: Owner,
+    (from, reached): (Lsn, Lsn),
     replayed: &mut dyn FnMut(Replayed<'_>),
 ) -> Result<Wal, Error> {
     let wal_options = nori_wal::Options {
@@ -93,6 +94,27 @@ pub(crate) fn open_log(
         from,
         ..nori_wal::Options::default()
     };
-    let (wal, _) = Wal::open(log, Arc::clone(entropy), wal_options, replayed)?;
+    let check = &mut |end| match end {
+        LogEnd::Present { lsn, .. } => check_reached(lsn, reached),
+        _ => check_reached(Lsn(0), reached),
+    };
+    let (wal, _) = Wal::open_checked(log, Arc::clone(entropy), wal_options, replayed, check)?;
     Ok(wal)
+}
+
+/// Rejects a log that ends before a position that it had reached: its newest segments were removed.
+pub(crate) fn check_reached(end: Lsn, reached: Lsn) -> Result<(), nori_wal::Error> {
+    if end >= reached {
+        return Ok(());
+    }
+    Err(nori_wal::Error::Corrupt(CorruptRange {
+        object: ObjectId::log(0),
+        start: 0,
+        end: 0,
+        lsns: LsnRange {
+            start: end,
+            end: reached,
+        },
+        damage: nori_wal::Damage::Missing,
+    }))
 }

@@ -25,6 +25,7 @@ mod keyspaces;
 mod layout;
 mod limits;
 mod merging;
+mod missing_log;
 mod model;
 mod open;
 mod pressure;

@@ -11,6 +11,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use nori_env::{BlockObject, BlockStore, IoErrorKind, ObjectId, ObjectKind};
+use nori_wal::Lsn;
 
 use super::record::{self, HEAD_BYTES, Head, HeadError, Kind, Successor, align_up};
 use super::{Predecessor, manifests};
@@ -220,7 +221,11 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
                     .map_err(|what| Unreadable::Failed(corrupt(id, at, what)))?;
                 contents.edits += u32::from(record.kind == Kind::Edit);
             }
-            Kind::Seal => {}
+            Kind::Seal => {
+                if let Some(reached) = record.payload.first_chunk() {
+                    contents.live.log_reached = Lsn(u64::from_le_bytes(*reached));
+                }
+            }
             Kind::Superseded => {
                 contents.successor = Some(Successor::decode(record.payload).ok_or_else(malformed)?);
             }
