@@ -1,10 +1,12 @@
 //! A member's directory: its identity, its log and its last snapshot.
 //!
 //! **Invariant: the log has a record before the identity is written.** So the loss of the log is
-//! never taken for a first start.
+//! never taken for a first start. Each start also records the newest segment, which shows the loss
+//! of only the newest files.
 
 pub(crate) mod checked_file;
 pub(crate) mod identity;
+mod last_segment;
 pub(crate) mod snapshot;
 
 use std::fs;
@@ -13,7 +15,9 @@ use std::sync::Arc;
 
 use nori_env::{DirStore, OsEntropy};
 use nori_raft::{HardState, Restored, Version};
-use nori_raft_wal::{GroupId, Options, PersistRef, PortError, ReplicatedLog, WalLog};
+use nori_raft_wal::{
+    GroupId, LogEvidence, Options, PersistRef, PortError, PortErrorKind, ReplicatedLog, WalLog,
+};
 
 use crate::{Config, Error, ErrorKind, StateMachine};
 use identity::Identity;
@@ -32,17 +36,25 @@ pub(crate) struct Stored {
 /// Opens or creates the directory, and restores `machine` from its snapshot.
 pub(crate) fn open(config: &Config, machine: &mut impl StateMachine) -> Result<Stored, Error> {
     let dir = &*config.dir;
-    if Identity::load(config)?.is_none() {
+    let has_identity = Identity::load(config)?.is_some();
+    if !has_identity {
         check_unused(dir)?;
     }
-    let failed = |error: PortError| Error::io(dir, error);
+    let failed = |error: PortError| match error.kind {
+        PortErrorKind::LogMissing => Error::log_missing(config.id, &dir.join(LOG), error),
+        _ => Error::io(dir, error),
+    };
     let store = DirStore::open(dir.join(LOG)).map_err(|error| Error::io(dir, error))?;
     let options = Options {
         segment_bytes: 16 << 20,
         spares_max: 1,
         ..Options::default()
     };
-    let log = WalLog::open(Arc::new(store), Arc::new(OsEntropy), options).map_err(failed)?;
+    let evidence = LogEvidence::new(last_segment::load(dir)?, has_identity);
+    // A member does not repair its log from peers, so it opens it as a single replica would.
+    let (log, newest_segment) =
+        WalLog::open_guarded(Arc::new(store), Arc::new(OsEntropy), options, 1, evidence)
+            .map_err(failed)?;
     let is_log_empty = log
         .restore(GROUP)
         .map_err(failed)?
@@ -68,6 +80,8 @@ pub(crate) fn open(config: &Config, machine: &mut impl StateMachine) -> Result<S
             (identity, raft.map_err(failed)?, header)
         }
     };
+    // After the identity: without one, older releases reject a directory with an unknown file.
+    last_segment::store(dir, newest_segment)?;
     Ok(Stored {
         identity,
         log: Arc::new(log),
@@ -76,7 +90,8 @@ pub(crate) fn open(config: &Config, machine: &mut impl StateMachine) -> Result<S
     })
 }
 
-/// Allows only what a new file system or an interrupted first start leaves.
+/// Allows only what a new file system or an interrupted first start leaves, and the record of the
+/// last segment, which opening the log checks.
 fn check_unused(dir: &Path) -> Result<(), Error> {
     // If the directory cannot be read, opening the log reports that.
     let mut names = fs::read_dir(dir)
@@ -84,7 +99,7 @@ fn check_unused(dir: &Path) -> Result<(), Error> {
         .flatten()
         .flatten()
         .map(|entry| entry.file_name());
-    let allowed = [LOG, identity::UNFINISHED, "lost+found"];
+    let allowed = [LOG, identity::UNFINISHED, last_segment::NAME, "lost+found"];
     let Some(name) = names.find(|name| allowed.iter().all(|it| name != it)) else {
         return Ok(());
     };

@@ -29,7 +29,8 @@ pub enum ErrorKind {
     Stopped,
     /// The member was removed from its group. Its directory can be deleted.
     Removed,
-    /// The directory was emptied or is an old copy. Replace the member under a new id.
+    /// The directory was emptied, lacks log files, or is an old copy. Replace the member under a
+    /// new id.
     LostState,
     /// The directory or a peer belongs to somebody else. Correct the settings.
     Foreign,
@@ -75,6 +76,15 @@ impl Error {
         let detail = format!(
             "the directory of {id} is new or an old copy, so it may have forgotten votes; \
              remove {id} from the group, and join with a new id and an empty directory"
+        );
+        Self::new(ErrorKind::LostState, detail)
+    }
+
+    pub(crate) fn log_missing(id: NodeId, path: &Path, cause: impl Display) -> Self {
+        let detail = format!(
+            "{}: {cause}. Nothing was erased; put the files back, or remove {id} from the group, \
+             and join with a new id and an empty directory",
+            path.display()
         );
         Self::new(ErrorKind::LostState, detail)
     }

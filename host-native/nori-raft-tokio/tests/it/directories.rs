@@ -144,6 +144,56 @@ async fn a_foreign_locked_or_damaged_directory_is_refused() {
     }
 }
 
+#[tokio::test]
+async fn every_subset_of_the_log_starts_in_full_or_is_rejected() {
+    let group = Group::new(1);
+    // The first commands are too large for the second start to merge their segments.
+    let large = "x".repeat(600 << 10);
+    for commands in [[&*large, &*large], ["a", "b"]] {
+        let members = group.found(|_| {}).await;
+        for command in commands {
+            members[0].propose(command.into()).await.unwrap();
+        }
+        stop(&members).await;
+    }
+    let (dir, intact) = (group.dir(0), group.dir(9));
+    copy(&dir, &intact);
+    let list = || {
+        let entries = fs::read_dir(dir.join("raft-log")).unwrap();
+        let mut paths = Vec::from_iter(entries.map(|entry| entry.unwrap().path()));
+        paths.retain(|path| !path.ends_with("lock"));
+        paths.sort();
+        paths
+    };
+    let segments = list().last_chunk::<4>().unwrap().clone();
+    for (subset, is_emptied) in (0..16).flat_map(|subset| [(subset, false), (subset, true)]) {
+        let case = format!("subset {subset:04b}, emptied: {is_emptied}");
+        fs::remove_dir_all(&dir).unwrap();
+        copy(&intact, &dir);
+        for bit in (0..4).filter(|bit| subset >> bit & 1 == 1) {
+            fs::remove_file(&segments[bit]).unwrap();
+            if is_emptied {
+                fs::write(&segments[bit], []).unwrap();
+            }
+        }
+        let before = list();
+        match start(group.config(0)).await {
+            Ok(member) => {
+                assert_eq!(text(&member).await.len(), 2 * large.len() + 2, "{case}");
+                member.shutdown().await.unwrap();
+            }
+            Err(error) => {
+                assert_ne!(subset, 0, "{error}");
+                assert!(
+                    subset < 0b1000 || error.kind == ErrorKind::LostState,
+                    "{case}: {error}"
+                );
+                assert_eq!(list(), before, "{case}");
+            }
+        }
+    }
+}
+
 /// `member`, and `snapshot` in the current and in the first format.
 pub(crate) fn documented_files() -> [Vec<u8>; 3] {
     let page = include_str!("../../../../docs/formats/raft-member.md");
