@@ -10,6 +10,7 @@
 //! last heard from a leader, so it grants no vote for one minimum election timeout. A campaign
 //! begins with a pre-vote (dissertation §9.6).
 
+mod epoch;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod survivor;
@@ -17,6 +18,8 @@ mod timer;
 mod transfer;
 mod vote;
 
+pub(crate) use self::epoch::needs_all_votes;
+pub use self::epoch::term_after_log_loss;
 pub(crate) use self::survivor::Survivor;
 pub(crate) use self::timer::{ElectionTimer, VoteGuard};
 pub(crate) use self::transfer::LeadershipTransfer;

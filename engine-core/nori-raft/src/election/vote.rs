@@ -94,6 +94,18 @@ impl Tally {
         let configuration = self.alone.as_deref().unwrap_or(current);
         configuration.quorum().vote_result(|voter| self.vote(voter))
     }
+
+    /// As [`result`](Self::result), for a candidate that needs the vote of every voter.
+    pub(crate) fn unanimous_result(&self, current: &Configuration) -> VoteResult {
+        let voters = self.alone.as_deref().unwrap_or(current).all_voters();
+        if voters.iter().any(|voter| self.refused.contains(voter)) {
+            VoteResult::Lost
+        } else if voters.iter().all(|voter| self.granted.contains(voter)) {
+            self.result(current)
+        } else {
+            VoteResult::Pending
+        }
+    }
 }
 
 /// Whether a candidate's log, which ends at `last`, is not behind `log`. Raft §5.4.1: the log with

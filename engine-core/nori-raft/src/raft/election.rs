@@ -8,7 +8,7 @@ use super::Raft;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::role::RoleState;
-use crate::election::{Ballot, Tally, is_up_to_date};
+use crate::election::{Ballot, Tally, is_up_to_date, needs_all_votes};
 use crate::protocol::{Body, Configuration, ElectionStatus, Event, TERM_MAX, VoteResult};
 
 impl Raft {
@@ -175,7 +175,12 @@ impl Raft {
         let (RoleState::PreCandidate(tally) | RoleState::Candidate(tally)) = &self.role else {
             return;
         };
-        match tally.result(self.membership.current()) {
+        let result = if needs_all_votes(self.term, self.log.last().term) {
+            tally.unanimous_result(self.membership.current())
+        } else {
+            tally.result(self.membership.current())
+        };
+        match result {
             VoteResult::Pending => {}
             VoteResult::Lost => self.become_follower(self.term, None),
             VoteResult::Won => match &self.role {
