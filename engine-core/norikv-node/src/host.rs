@@ -8,6 +8,7 @@
 mod apply_worker;
 mod begin;
 mod job_worker;
+mod log_loss;
 mod log_worker;
 mod read_worker;
 mod reclaimer;
@@ -18,6 +19,7 @@ mod task;
 pub use apply_worker::ApplyWorker;
 pub use begin::begin;
 pub use job_worker::JobWorker;
+pub use log_loss::continue_without_log;
 pub use log_worker::LogWorker;
 pub use read_worker::ReadWorker;
 pub use reclaimer::Reclaimer;

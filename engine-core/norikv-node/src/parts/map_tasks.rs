@@ -211,7 +211,19 @@ impl MapTasks {
                 match ClusterMap::try_decode_with(&value) {
                     Ok((stored, leaders)) => {
                         task.leaders.clone_from(&leaders);
-                        TaskStep::Apply(stored, leaders, Expect::Version(version))
+                        // The group is behind this node's copy if its logs were discarded. Nobody
+                        // would adopt a change of that older map. If the copy is newer only because
+                        // of a concurrent change, the condition fails and the task reads again.
+                        let newest = match map.get() {
+                            Some(copy)
+                                if copy.revision > stored.revision
+                                    && task.goal != MapGoal::Lookup =>
+                            {
+                                copy.clone()
+                            }
+                            _ => stored,
+                        };
+                        TaskStep::Apply(newest, leaders, Expect::Version(version))
                     }
                     Err(error) => fail(error.to_string()),
                 }
@@ -221,9 +233,9 @@ impl MapTasks {
                     let first = first.clone();
                     TaskStep::Request(propose_map(cx, id, task, first, Expect::Absent))
                 }
-                // The map's group lost every replica and is empty now. This node's copy becomes the
-                // map.
-                (MapGoal::Change(MapChange::GiveUp(_)), Some(copy)) => {
+                // The map's group lost every replica, or every log, and is empty now. This node's
+                // copy becomes the map.
+                (MapGoal::Change(_) | MapGoal::Prefer(_) | MapGoal::Plan, Some(copy)) => {
                     TaskStep::Apply(copy.clone(), task.leaders.clone(), Expect::Absent)
                 }
                 _ => TaskStep::End(Err(no_map(cx, founding))),
