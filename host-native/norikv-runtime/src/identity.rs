@@ -100,6 +100,17 @@ impl Identity {
         own.write(path)
     }
 
+    /// The stored part of the configuration of the node in `path`; `None` without an identity.
+    pub(crate) fn read_config(path: &Path) -> Result<Option<NodeConfig>, Error> {
+        Ok(Self::read(path)?.map(|stored| {
+            let mut config = NodeConfig::new(stored.node, stored.nodes, stored.cluster);
+            config.groups = stored.groups;
+            config.replication = stored.replication;
+            config.directory = stored.directory;
+            config
+        }))
+    }
+
     fn read(directory: &Path) -> Result<Option<Self>, Error> {
         let path = directory.join(FILE);
         match fs::read(&path) {
@@ -298,20 +309,26 @@ fn count(len: usize) -> u32 {
 
 /// Whether one of the stores has been written to.
 fn holds_objects(directory: &Path) -> io::Result<bool> {
-    for store in [LOG, DATA] {
-        match fs::read_dir(directory.join(store)) {
-            Ok(mut entries) => {
-                if entries.any(|entry| entry.is_ok_and(|entry| entry.file_name() != "lock")) {
-                    return Ok(true);
-                }
-            }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(error),
+    Ok(holds_files(&directory.join(LOG))? || holds_files(&directory.join(DATA))?)
+}
+
+/// Whether the directory `store` exists, and has more than its lock and what a new file system has.
+pub(crate) fn holds_files(store: &Path) -> io::Result<bool> {
+    let entries = match fs::read_dir(store) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
+        entries => entries?,
+    };
+    for entry in entries {
+        let name = entry?.file_name();
+        if name != "lock" && name != LOST_AND_FOUND {
+            return Ok(true);
         }
     }
     Ok(false)
 }
 
+/// The directory that `mkfs` creates at the root of a volume.
+pub(crate) const LOST_AND_FOUND: &str = "lost+found";
 /// The folder of the replicated log.
 pub(crate) const LOG: &str = "log";
 /// The folder of the storage.

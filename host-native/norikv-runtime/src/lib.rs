@@ -22,6 +22,9 @@ mod handle;
 mod identity;
 mod inbox;
 mod kept_map;
+mod last_segment;
+mod log_discard;
+mod log_guard;
 mod metrics;
 mod peer_reports;
 mod peers;
@@ -48,6 +51,12 @@ pub use recent::RecentEvent;
 pub use runtime::Runtime;
 pub use shared::Notice;
 pub use traces::{Step, StepKind, Traces};
+
+// The binary `norikv` shares these. They are not part of the API, and change with it.
+#[doc(hidden)]
+pub use log_discard::LogDiscard;
+#[doc(hidden)]
+pub use log_guard::{find_log_loss, log_loss_remedy};
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/embed/norikv-runtime.md")]

@@ -4,12 +4,13 @@
 //! belong to this node.**
 //!
 //! ```text
-//! <data_dir>/lock       held while the node runs
-//! <data_dir>/identity   the node and cluster that own the data
-//! <data_dir>/map        the node's latest copy of the cluster map
-//! <data_dir>/ballast    takes space that the node frees on a full disk
-//! <data_dir>/log/       the replicated log of all groups
-//! <data_dir>/data/      the storage
+//! <data_dir>/lock           held while the node runs
+//! <data_dir>/identity       the node and cluster that own the data
+//! <data_dir>/last-segment   how far the log had come at the last start
+//! <data_dir>/map            the node's latest copy of the cluster map
+//! <data_dir>/ballast        takes space that the node frees on a full disk
+//! <data_dir>/log/           the replicated log of all groups
+//! <data_dir>/data/          the storage
 //! ```
 
 use std::fs::{self, Permissions};
@@ -29,7 +30,8 @@ use norikv_types::GroupId;
 use parking_lot::Mutex;
 
 use crate::disk_calls::{DiskCalls, TimedStore};
-use crate::identity::{DATA, Identity, LOG};
+use crate::identity::{DATA, Identity, LOG, LOST_AND_FOUND};
+use crate::log_guard::LogGuard;
 use crate::volume::Volume;
 use crate::{Error, Settings, kept_map, supplied};
 
@@ -103,7 +105,11 @@ impl Stores {
         supplied::check(&directory.join(DATA), storage.is_some())?;
         let new_id = DirectoryId(OsEntropy.draw());
         let identity = Identity::claim(directory, &config.node, new_id)?;
-        check_log_is_there(directory)?;
+        let guard = LogGuard::read(directory, &identity)?;
+        // This also keeps a supplied log from taking the place of a standard one that was removed.
+        guard
+            .check_directory()
+            .map_err(|source| guard.explain(source))?;
         let map = kept_map::read(directory).map_err(|source| Error::Io {
             path: directory.to_path_buf(),
             source,
@@ -122,7 +128,7 @@ impl Stores {
                 (log, None)
             }
             None => {
-                let wal = Arc::new(Self::open_log(config, disk)?);
+                let wal = Arc::new(Self::open_log(config, disk, &guard)?);
                 (Arc::clone(&wal) as Arc<dyn ReplicatedLog>, Some(wal))
             }
         };
@@ -147,7 +153,7 @@ impl Stores {
         })
     }
 
-    fn open_log(config: &Settings, disk: Disk<'_>) -> Result<WalLog, Error> {
+    fn open_log(config: &Settings, disk: Disk<'_>, guard: &LogGuard<'_>) -> Result<WalLog, Error> {
         let path = config.data_dir.join(LOG);
         let store = disk.open(&path)?;
         let segment_bytes = config.storage.segment_bytes;
@@ -162,12 +168,11 @@ impl Stores {
         if let Some(volume) = disk.volume {
             volume.fit_log(&mut options, config.node.limits.value_bytes_max);
         }
-        let wal =
-            WalLog::open_replica(store, Arc::new(OsEntropy), options, config.node.replication)
-                .map_err(|source| Error::Stored {
-                    path: path.clone(),
-                    source,
-                })?;
+        let (entropy, replication) = (Arc::new(OsEntropy), config.node.replication);
+        let (wal, last_segment) =
+            WalLog::open_guarded(store, entropy, options, replication, guard.evidence)
+                .map_err(|source| guard.explain(source))?;
+        guard.record(last_segment)?;
         let report = wal.report();
         for (object, start, end) in &report.ranges {
             let path = path.display();
@@ -266,33 +271,18 @@ impl Stores {
     }
 }
 
-/// Refuses a storage without its log. The log is created first, so somebody has removed it.
-fn check_log_is_there(directory: &Path) -> Result<(), Error> {
-    let is_empty = |name| match directory.join(name).read_dir() {
-        Ok(mut entries) => entries.next().is_none(),
-        Err(why) => why.kind() == std::io::ErrorKind::NotFound,
-    };
-    if is_empty(LOG) && !is_empty(DATA) {
-        return Err(Error::Config(format!(
-            "{} is missing or empty, and held this node's votes and newest writes; put it back, or \
-             remove all of {} to fill the node from its peers",
-            directory.join(LOG).display(),
-            directory.display()
-        )));
-    }
-    Ok(())
-}
-
 /// Closes an empty directory to other users. One with data keeps the mode that its owner gave it.
 fn make_private_if_new(path: &Path) {
-    let is_new = path.read_dir().is_ok_and(|mut all| all.next().is_none());
+    let is_new = path.read_dir().is_ok_and(|mut entries| {
+        entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == LOST_AND_FOUND))
+    });
     // A mount point may belong to another user, and some file systems have no modes.
     if is_new && let Err(error) = fs::set_permissions(path, Permissions::from_mode(0o700)) {
         tracing::warn!(path = %path.display(), %error, "cannot make the directory private");
     }
 }
 
-fn open_locked(path: &Path, owner: Owner) -> Result<DirStore, Error> {
+pub(crate) fn open_locked(path: &Path, owner: Owner) -> Result<DirStore, Error> {
     let failed = |source| Error::Store {
         path: path.to_path_buf(),
         source,

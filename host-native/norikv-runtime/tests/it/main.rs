@@ -2,6 +2,7 @@
 
 mod cluster;
 mod directory;
+mod missing_log;
 mod one_node;
 mod ports;
 mod released;
