@@ -229,6 +229,19 @@ Exit code 1: something is damaged; each finding names the file and the bytes.")]
         #[arg(long)]
         json: bool,
     },
+    /// Let a stopped node whose Raft log is lost continue from its tables. Only explains the loss,
+    /// unless --yes is given.
+    #[command(after_help = "Example:
+  norikv discard-log /var/lib/norikv --yes
+
+If a majority of the nodes is healthy, move the node's store aside instead: that loses nothing.")]
+    DiscardLog {
+        /// The directory of the node, or its store.
+        dir: PathBuf,
+        /// Accept the loss of acknowledged writes that were not flushed to tables.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Drop deleted and expired data now, on one node after another.
     #[command(after_help = "Examples:
   norikv compact             every node of the cluster

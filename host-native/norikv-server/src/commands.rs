@@ -7,6 +7,7 @@ mod compact;
 mod config;
 mod del;
 mod dev;
+mod discard_log;
 mod doctor;
 mod export;
 mod import;
@@ -130,6 +131,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         }
         Command::Inspect(what) => inspect::run(&what, output),
         Command::Verify { dir, json } => verify::run(&dir, output.or_json(json)),
+        Command::DiscardLog { dir, yes } => discard_log::run(&dir, yes),
         Command::Compact { node } => compact::run(&client(&target)?, node, output).await,
         Command::Doctor(args) => doctor::run(target, &args, output).await,
         Command::Bench(bench) => {

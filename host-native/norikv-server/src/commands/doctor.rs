@@ -9,6 +9,7 @@ mod configuration;
 mod disk;
 mod open_files;
 mod permissions;
+mod raft_log;
 mod report;
 mod sync;
 
@@ -36,6 +37,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
         findings.push(configuration::check(path));
         findings.extend(certificates::check(&folder.join("tls")));
         findings.extend(permissions::check_store(folder));
+        findings.extend(raft_log::check(folder));
         // An operator's folder has copies of the nodes' folders, without their data.
         if files.len() == 1 || folder.join("store").exists() {
             findings.extend(disk::check(folder));

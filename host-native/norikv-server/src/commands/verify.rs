@@ -10,6 +10,8 @@ use anyhow::{Context, Result, bail, ensure};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use nori_env::{BlockStore, DirStore, Entropy, IoErrorKind, OsEntropy, Owner};
 use nori_lsm::{Error, Progress, Verified, verify_log, verify_store};
+use norikv_node::PortErrorKind;
+use norikv_runtime::{find_log_loss, log_loss_remedy};
 use serde::Serialize;
 
 use crate::config::{self, FILE_NAME};
@@ -58,10 +60,14 @@ pub(super) fn run(dir: &Path, output: Output) -> Result<ExitCode> {
     let bar = bar();
     for part in parts(dir)? {
         let path = part.path();
+        let _lock = part.lock()?;
+        let is_log_missing = matches!(part, Part::Log(_)) && report.add_missing_log(path)?;
+        if is_log_missing && !path.exists() {
+            continue;
+        }
         fs::read_dir(path).with_context(|| format!("reading {}", path.display()))?;
         let store = DirStore::open_read_only(path)
             .with_context(|| format!("opening {}", path.display()))?;
-        let _lock = part.lock()?;
         let progress = &mut |progress: Progress| {
             bar.set_length(progress.total);
             bar.set_position(progress.done);
@@ -74,6 +80,7 @@ pub(super) fn run(dir: &Path, output: Output) -> Result<ExitCode> {
         };
         match found {
             Ok(found) => report.add(path, found),
+            Err(Error::NoStore) if is_log_missing => {}
             // A node creates its log before its data, so data without a log means that the log was
             // lost.
             Err(Error::NoStore) if matches!(part, Part::Log(_)) && report.objects > 0 => {
@@ -144,7 +151,7 @@ fn parts_of_node(store: &Path) -> [Part; 2] {
 }
 
 fn is_node_store(dir: &Path) -> bool {
-    dir.join(LOG).is_dir() && dir.join(DATA).is_dir()
+    dir.join(DATA).is_dir() && (dir.join(LOG).is_dir() || dir.join("identity").is_file())
 }
 
 impl Part {
@@ -199,6 +206,32 @@ impl Report {
                 end: finding.end,
                 what: finding.reason(),
             }));
+    }
+
+    /// Compares a node's log with the files beside it. Returns whether the log is missing.
+    fn add_missing_log(&mut self, log: &Path) -> Result<bool> {
+        // Symbolic links are not resolved: the log may be a link to another volume.
+        let mut store = std::path::absolute(log)?;
+        store.pop();
+        let (what, is_missing) = match find_log_loss(&store) {
+            Ok(Some(loss)) if loss.kind == PortErrorKind::LogMissing => {
+                let (detail, remedy) = (loss.detail, log_loss_remedy(&store));
+                (
+                    format!("the log of the node is missing or incomplete: {detail}; {remedy}"),
+                    true,
+                )
+            }
+            // Corrupt bytes are reported segment by segment.
+            Ok(_) => return Ok(false),
+            Err(error) => (error.to_string(), false),
+        };
+        self.findings.push(Finding {
+            file: log.display().to_string(),
+            start: 0,
+            end: None,
+            what,
+        });
+        Ok(is_missing)
     }
 
     fn text(&self) -> String {

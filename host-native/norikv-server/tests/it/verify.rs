@@ -84,3 +84,44 @@ fn a_damaged_log_and_a_missing_one_are_found() {
         "{output_text}"
     );
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn cleaned_logs_are_reported_and_can_be_discarded() {
+    let cluster = filled();
+    assert!(cluster.run(&["compact"]).status.success());
+    let folder = cluster.stop();
+    for name in ["node-1", "node-2", "node-3"] {
+        let node = folder.path().join(name);
+        for entry in fs::read_dir(node.join("store/log")).unwrap() {
+            fs::write(entry.unwrap().path(), []).unwrap();
+        }
+        let expect = |args: &[&str], path: &Path, code, words| {
+            let output = norikv().args(args).arg(path).output().unwrap();
+            let text = output_text(&output);
+            assert!(
+                output.status.code() == Some(code) && text.contains(words),
+                "{args:?}: {text}"
+            );
+        };
+        expect(&["discard-log"], &node, 0, "nothing was changed");
+        expect(&["verify"], &node, 1, "discard-log");
+        expect(
+            &["doctor", "--timeout", "1", "--data-dir"],
+            &node,
+            1,
+            "discard-log",
+        );
+        expect(
+            &["start", "--until-stdin-ends", "--config"],
+            &node.join("norikv.toml"),
+            1,
+            "discard-log",
+        );
+        expect(&["discard-log", "--yes"], &node, 0, "discarded-1");
+        expect(&["discard-log", "--yes"], &node, 1, "intact");
+    }
+    expect_sound(folder.path());
+    let get = Cluster::start_with(folder, &[]).run(&["get", "key-29"]);
+    assert!(get.status.success(), "{}", output_text(&get));
+}
