@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
 use norikv_placement::{ClusterMap, MapChange};
-use norikv_protocol::{Answer, Call};
+use norikv_protocol::{Answer, Call, Consistency, Get};
 use norikv_runtime::{LogDiscard, RuntimeHandle, find_log_loss};
 use norikv_types::WallMs;
 
@@ -47,6 +48,13 @@ async fn write(cluster: &Cluster, ids: &[u64], keys: &[&str], value: &str) {
     for key in keys {
         until(nodes[0].handle(), "written", async |node| {
             put(node, key, value).await.is_ok()
+        })
+        .await;
+        // A follower responds before it has applied a write, and flushes only what it has applied.
+        let local_read = Get::new(Bytes::copy_from_slice(key.as_bytes()), Consistency::StaleOk);
+        until(nodes[0].handle(), "applied", async |node| {
+            let found = node.execute(Call::Get(local_read.clone()), TIMEOUT).await;
+            matches!(found, Ok(Answer::Value { value: stored, .. }) if stored == value.as_bytes())
         })
         .await;
     }
