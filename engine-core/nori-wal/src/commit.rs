@@ -7,14 +7,12 @@
 //! continue to write.
 
 use alloc::sync::Arc;
-use alloc::vec::Vec;
 
 use nori_env::sync::MutexGuard;
 use nori_env::{BlockObject, IoError, IoErrorKind};
 
-use crate::format::{FRAME_HEADER_LEN, FrameBuf, Kind, aligned};
+use crate::format::{FrameBuf, Kind};
 use crate::state::{Health, State};
-use crate::wal::LINK_LEN;
 use crate::{Error, Lsn, Wal};
 
 /// The exclusive right to write, or to sync concurrently with the writer. If a panic drops this
@@ -165,9 +163,9 @@ impl Wal {
         self.write(state, frame)
     }
 
-    /// Appends one frame to the active segment, outside the lock, and syncs it. The policy may
-    /// defer the sync of a group.
-    pub(crate) fn write<'a>(
+    /// Appends one group to the active segment, outside the lock, and syncs it. The policy may
+    /// defer the sync.
+    fn write<'a>(
         &'a self,
         mut state: MutexGuard<'a, State>,
         mut frame: FrameBuf,
@@ -181,13 +179,13 @@ impl Wal {
         let offset = segment.offset(frame.lsn);
         frame.finish(segment.uid, offset, watermark, self.align);
         let written = append(segment.object.as_ref(), offset, frame.bytes());
-        let durable = frame.kind != Kind::Group || self.options.sync.is_durable();
+        let durable = self.options.sync.is_durable();
         let written = written.and_then(|()| {
             if !durable {
                 return Ok(());
             }
             #[cfg(feature = "mutants")]
-            if crate::mutants::fakes_sync(&segment, frame.kind) {
+            if crate::mutants::fakes_sync(&segment) {
                 return Ok(());
             }
             segment.object.sync()
@@ -209,16 +207,16 @@ impl Wal {
                     let end = state.durable;
                     state.events.synced(end);
                 }
-                state.sealed = matches!(frame.kind, Kind::Seal | Kind::Close);
+                state.sealed = false;
                 state.keep_buffer(frame);
                 Ok(())
             }
             Err(error) => {
                 state.events.failed(&error);
-                if error.kind != IoErrorKind::NoSpace {
-                    state.health = Health::Poisoned;
-                } else if frame.kind == Kind::Group {
+                if error.kind == IoErrorKind::NoSpace {
                     state.refused = Some(frame);
+                } else {
+                    state.health = Health::Poisoned;
                 }
                 Err(error.into())
             }
@@ -227,28 +225,6 @@ impl Wal {
         self.park.wake();
         result?;
         Ok(self.state.lock())
-    }
-
-    /// Writes a mark (a seal or a close) at the end of the log. Staging must be stopped.
-    pub(crate) fn mark<'a>(
-        &'a self,
-        state: MutexGuard<'a, State>,
-        kind: Kind,
-    ) -> Result<MutexGuard<'a, State>, Error> {
-        let frame = FrameBuf::new(kind, state.written, Vec::new());
-        let mut state = self.write(state, frame)?;
-        state.open.lsn = state.written;
-        Ok(state)
-    }
-
-    /// Whether a seal or a close, and then a link, fit into the active segment.
-    pub(crate) fn mark_fits(&self, state: &State) -> bool {
-        let active = state.active();
-        let end = aligned(
-            active.offset(state.durable) + FRAME_HEADER_LEN as u64,
-            self.align,
-        );
-        end + aligned(LINK_LEN, self.align) <= active.capacity
     }
 
     /// Becomes the leader.

@@ -21,6 +21,7 @@ pub mod fuzz;
 mod inspect;
 mod iter;
 mod lsn;
+mod mark;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod options;

@@ -3,7 +3,6 @@
 use norikv_types::{Mutant, breaks};
 
 use crate::Wal;
-use crate::format::Kind;
 use crate::segment::Segment;
 
 /// A watermark that proves nothing in `segment` durable.
@@ -11,13 +10,13 @@ pub(crate) fn stale_watermark(segment: &Segment) -> Option<u64> {
     breaks(Mutant::WatermarkNotCarried).then_some(segment.base)
 }
 
-/// Whether a frame of `kind` counts as synced although its sync was skipped or may have failed.
-pub(crate) fn fakes_sync(segment: &Segment, kind: Kind) -> bool {
+/// Whether a group counts as synced although its sync was skipped or may have failed.
+pub(crate) fn fakes_sync(segment: &Segment) -> bool {
     if breaks(Mutant::SyncErrorSwallowed) {
         drop(segment.object.sync());
         return true;
     }
-    breaks(Mutant::CommitUnsynced) && kind == Kind::Group
+    breaks(Mutant::CommitUnsynced)
 }
 
 /// Whether a rotation leaves the link to the next segment unsynced.
@@ -32,4 +31,9 @@ pub(crate) fn releases_without_barrier(wal: &Wal) -> bool {
         wal.state.lock().segments.pop_front();
     }
     is_planted
+}
+
+/// Whether a seal or a close directly follows the records, in the same unit.
+pub(crate) fn skips_padding() -> bool {
+    breaks(Mutant::SealSharesSector)
 }

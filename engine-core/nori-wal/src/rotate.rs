@@ -16,7 +16,7 @@ use crate::format::{
 use crate::prepare::Spare;
 use crate::segment::Segment;
 use crate::sizing::{Size, preallocates};
-use crate::state::{Health, State};
+use crate::state::Health;
 use crate::wal::{LINK_LEN, frame_align};
 use crate::{Error, Lsn, Options, Wal};
 
@@ -159,46 +159,6 @@ impl Wal {
                     // it.
                     drop(self.store.delete(ObjectId::log(name.number)));
                 }
-                Err(error)
-            }
-        }
-    }
-
-    /// Writes a frame that proves that all earlier commits are durable.
-    pub(crate) fn write_durability_proof(&self) -> Result<(), Error> {
-        let state = self.stop_staging()?;
-        if state.sealed && state.rooted {
-            self.reopen_staging(state);
-            return Ok(());
-        }
-        self.mark_and_reopen(state, Kind::Seal)
-    }
-
-    /// Writes a seal or a close while staging is stopped, then resumes staging.
-    pub(crate) fn mark_and_reopen(
-        &self,
-        state: nori_env::sync::MutexGuard<'_, State>,
-        kind: Kind,
-    ) -> Result<(), Error> {
-        if !self.mark_fits(&state) {
-            self.reopen_staging(state);
-            self.roll(&[], Cause::Full(0))?;
-            return match kind {
-                Kind::Close => self.mark_closed(),
-                _ => self.write_durability_proof(),
-            };
-        }
-        match self.mark(state, kind) {
-            Ok(mut state) => {
-                if kind == Kind::Close {
-                    state.health = Health::Closed;
-                    state.events.push(Event::Closed);
-                }
-                self.reopen_staging(state);
-                Ok(())
-            }
-            Err(error) => {
-                self.reopen_staging(self.state.lock());
                 Err(error)
             }
         }

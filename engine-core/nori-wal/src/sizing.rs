@@ -10,8 +10,9 @@ use nori_env::BlockStore;
 
 use crate::Options;
 use crate::format::{FRAME_HEADER_LEN, aligned};
+use crate::mark::tail_reserve;
 use crate::rotate::data_start;
-use crate::wal::{frame_align, tail_reserve};
+use crate::wal::frame_align;
 
 /// Chooses the sizes of a running log's segments.
 #[derive(Debug)]
@@ -27,6 +28,7 @@ pub(crate) struct Sizing {
     /// The least size of a later segment.
     floor_bytes: u64,
     data_start: u64,
+    tail_reserve: u64,
     align: u32,
 }
 
@@ -55,6 +57,7 @@ impl Sizing {
             grows: preallocates(store, options) && first_bytes < options.segment_bytes,
             floor_bytes: first_bytes,
             data_start: u64::from(data_start(store)),
+            tail_reserve: tail_reserve(store),
             align,
         }
     }
@@ -113,7 +116,7 @@ impl Sizing {
         };
         let frame = |body: u64| aligned(FRAME_HEADER_LEN as u64 + body, self.align);
         let bytes_min =
-            self.data_start + frame(table.len() as u64) + frame(batch) + tail_reserve(self.align);
+            self.data_start + frame(table.len() as u64) + frame(batch) + self.tail_reserve;
         Size {
             bytes: aligned(bytes.max(bytes_min), self.align),
             bytes_min,

@@ -37,7 +37,7 @@ pub(crate) struct State {
     pub durable: u64,
     /// When [`Wal::sync_due`] last synced.
     pub synced_at: Mono,
-    /// The last frame's watermark proves all records durable, or the segment is empty.
+    /// A mark follows the active segment's table and records, or the segment has neither.
     pub sealed: bool,
     /// The active segment holds a durable frame that was written after its predecessor linked to
     /// it.

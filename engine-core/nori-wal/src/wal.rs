@@ -16,6 +16,7 @@ use norikv_types::Mono;
 
 use crate::event::Event;
 use crate::format::{FRAME_HEADER_LEN, Kind, LINK_BODY_LEN, RECORD_HEADER_LEN, STEP, aligned};
+use crate::mark::tail_reserve;
 use crate::record::{LogId, Outgoing};
 use crate::recovery::{Recovery, Replayed};
 use crate::rotate::Cause;
@@ -33,6 +34,8 @@ pub struct Wal {
     drawn_owner: Option<Owner>,
     /// Frames start at multiples of this.
     pub(crate) align: u32,
+    /// Bytes at the end of a segment that records must leave free.
+    tail_reserve: u64,
     pub(crate) state: Mutex<State>,
     pub(crate) park: Park,
     /// For each log, the position below which its records were released.
@@ -105,12 +108,14 @@ impl Wal {
         state: State,
     ) -> Self {
         let align = frame_align(store.as_ref());
+        let tail_reserve = tail_reserve(store.as_ref());
         Self {
             store,
             entropy,
             options,
             drawn_owner,
             align,
+            tail_reserve,
             state: Mutex::new(state),
             park: Park::new(),
             released: Mutex::default(),
@@ -284,8 +289,9 @@ impl Wal {
     }
 
     /// Commits, then writes a frame that proves that the last group is durable. Call this when the
-    /// log becomes idle: without a later frame, damage to the last group looks like a torn tail.
-    /// Does nothing if nothing was committed since the last seal.
+    /// log becomes idle: until then, corruption of the log's last sector looks like a torn tail. The
+    /// frame goes into the next sector, so a seal takes up to a sector of space. Does nothing if
+    /// nothing was committed since the last seal.
     ///
     /// # Errors
     /// As [`commit`](Self::commit).
@@ -364,7 +370,7 @@ impl Wal {
     /// Bytes that can be staged before the active segment is full.
     pub fn segment_remaining(&self) -> u64 {
         let state = self.state.lock();
-        let used = self.frame_end(&state, 0) + self.tail_reserve();
+        let used = self.frame_end(&state, 0) + self.tail_reserve;
         state.active().capacity.saturating_sub(used)
     }
 
@@ -441,17 +447,8 @@ impl Wal {
     }
 
     pub(crate) fn fits(&self, state: &State, add: u64) -> bool {
-        self.frame_end(state, add) + self.tail_reserve() <= state.active().capacity
+        self.frame_end(state, add) + self.tail_reserve <= state.active().capacity
     }
-
-    fn tail_reserve(&self) -> u64 {
-        tail_reserve(self.align)
-    }
-}
-
-/// Room that every segment keeps for its last frames: a seal and a link, or a close.
-pub(crate) fn tail_reserve(align: u32) -> u64 {
-    aligned(FRAME_HEADER_LEN as u64, align) + aligned(LINK_LEN, align)
 }
 
 /// The alignment of frames in `store`. Without power-safe overwrite, a frame must not share a unit

@@ -513,6 +513,8 @@ mutants! {
     SealedWithoutRecords: "norikv-node", Cluster, "flushes a memtable without the records of its groups";
     /// The receiver then applies entries again that the snapshot already has.
     ExportsOlderRecord: "norikv-node", Cluster, "exports a group with the record of its last flush";
+    /// One bad sector then destroys the records and their proof, which looks like a torn tail.
+    SealSharesSector: "nori-wal", Cluster, "writes a seal into the sector of the records that it proves";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -56,7 +56,8 @@ pub(crate) struct Bridged {
     pub next_number: u64,
     /// The new segment ends with a seal.
     pub rooted: bool,
-    /// The new segment has no table, or a seal after it.
+    /// The new segment has no table. The seal of an opening does not count: it shares the
+    /// table's unit.
     pub sealed: bool,
 }
 
@@ -151,7 +152,7 @@ impl Bridge {
             spares: VecDeque::new(),
             next_number: self.number + 2,
             rooted,
-            sealed: rooted || self.table.is_empty(),
+            sealed: self.table.is_empty(),
         };
         self.free_others(store, options, &mut bridged)?;
         Ok(bridged)

@@ -430,7 +430,7 @@ fn random_damage_never_panics_or_invents_records() {
 #[test]
 fn unreadable_unit_is_reported_as_corruption_with_its_range() {
     let (image, intact, _) = log(true, End::Sealed);
-    let (mut refused, mut lost) = (0, 0);
+    let mut refused = 0;
     for (id, bytes) in &image {
         for start in (0..bytes.len() as u64).step_by(64) {
             let disk = CrashDisk::new(64, true, true);
@@ -449,14 +449,7 @@ fn unreadable_unit_is_reported_as_corruption_with_its_range() {
             let (_, recovery, seen) = open(store(), &Seeded::new(46), &salvage).unwrap();
             only_reported_records_are_missing(&intact, &seen, &recovery, &what);
             match open(store(), &Seeded::new(46), &options()) {
-                Ok((_, recovery, seen)) if seen != intact => {
-                    // The unit held the last group and the seal behind it.
-                    let without = intact.records.len() - 2;
-                    assert_eq!(seen.records, intact.records[..without], "{what}");
-                    assert!(recovery.uncertain.is_some(), "{what}");
-                    lost += 1;
-                }
-                Ok(_) => {}
+                Ok((_, _, seen)) => assert_eq!(seen, intact, "{what}"),
                 Err(Error::Corrupt(range)) => {
                     refused += 1;
                     assert_eq!(range.object, *id, "{what}");
@@ -467,7 +460,7 @@ fn unreadable_unit_is_reported_as_corruption_with_its_range() {
             }
         }
     }
-    assert!(refused > 10 && lost <= 1, "{refused} refused, {lost} lost");
+    assert!(refused > 10, "{refused} refused");
 }
 
 /// Where the copy of the header stands.

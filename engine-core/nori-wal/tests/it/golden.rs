@@ -1,7 +1,6 @@
 //! Files of each format version that were written once and must be read for ever.
 //!
-//! `NORI_WAL_GOLDEN=write` in the environment writes the files of version 2 anew. Use it only while
-//! that version has not been released.
+//! `NORI_WAL_GOLDEN=write` in the environment writes the sets of files that do not exist yet.
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
 use std::collections::BTreeMap;
@@ -98,7 +97,7 @@ fn folder(name: &str) -> PathBuf {
 fn golden(name: &str, now: &MemStore) -> (Image, String) {
     let folder = folder(name);
     let writes = std::env::var_os("NORI_WAL_GOLDEN").is_some_and(|value| value == "write");
-    if writes && name.starts_with("v2") {
+    if writes && !folder.exists() {
         fs::create_dir_all(&folder).unwrap();
         for (id, bytes) in image(now) {
             fs::write(folder.join(id), bytes).unwrap();
@@ -134,7 +133,7 @@ fn load(files: &Image, unit: u32, psow: bool) -> MemStore {
 
 #[test]
 fn version_2_golden_files_are_read_and_written_identically() {
-    for (name, unit, psow) in [("v2-power-safe", 128, true), ("v2-aligned", 64, false)] {
+    for (name, unit, psow) in [("v2-padded", 128, true), ("v2-aligned", 64, false)] {
         let now = written(unit, psow, None);
         let (files, records) = golden(name, &now);
         assert!(files.len() > 3, "{name}");
@@ -145,6 +144,16 @@ fn version_2_golden_files_are_read_and_written_identically() {
         assert!(opened.unwrap().1.clean, "{name}");
         assert!(image(&now) == files, "{name}: other bytes are written now");
     }
+}
+
+#[test]
+fn files_of_version_2_with_unpadded_seals_are_read() {
+    let (files, records) = golden("v2-power-safe", &MemStore::new());
+    let disk = load(&files, 128, true);
+    assert_eq!(lines(&disk), records);
+    assert!(Wal::verify(&disk).unwrap().is_sound());
+    let opened = open(Arc::new(disk), &Seeded::new(1), &options(None));
+    assert!(opened.unwrap().1.clean);
 }
 
 #[test]

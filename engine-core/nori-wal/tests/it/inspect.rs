@@ -75,8 +75,9 @@ fn inspect_lists_frames_and_damaged_ranges_in_order() {
         "7: two",
         "Group of 1 at 680",
         "0: three",
-        "Close of 0 at 736",
-        "Zeros from 776",
+        "Seal of 0 at 736",
+        "Close of 0 at 1024",
+        "Zeros from 1064",
     ];
     assert_eq!(segment_parts(&disk, ObjectId::log(2)), intact);
 
@@ -109,10 +110,10 @@ fn inspect_lists_frames_and_damaged_ranges_in_order() {
     let nothing = ["bad Header 0..96", "Torn from 0"];
     assert_eq!(segment_parts(&disk, ObjectId::log(2)), nothing);
 
-    let disk = changed(&bytes, &[752]);
+    let disk = changed(&bytes, &[1040]);
     assert_eq!(
         segment_parts(&disk, ObjectId::log(2)).last().unwrap(),
-        "Torn from 736"
+        "Torn from 1024"
     );
 }
 

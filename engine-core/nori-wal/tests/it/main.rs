@@ -18,6 +18,7 @@ mod read_only;
 mod released;
 mod reopen;
 mod roundtrip;
+mod seal;
 mod support;
 mod threads;
 mod watch;

@@ -213,21 +213,24 @@ fn burst(disk: &CrashDisk, policy: SyncPolicy, progress: &mut Burst) -> Result<(
             }
             9 => {
                 progress.released = progress.durable;
-                wal.release_before(wal.durable_lsn())?;
+                // A release seals a segment that has no synced frame yet.
+                progress.mark(disk, || wal.release_before(wal.durable_lsn()))?;
             }
-            11 => wal.seal()?,
+            11 => progress.mark(disk, || wal.seal())?,
             _ => {}
         }
         progress.note(&wal);
     }
     progress.submitted = 14;
-    wal.close()?;
+    progress.mark(disk, || wal.close())?;
     progress.note(&wal);
     Ok(())
 }
 
 #[derive(Debug, Default)]
 struct Burst {
+    /// The fault struck a seal or a close, which succeeded nevertheless.
+    mark_survived_fault: bool,
     submitted: u8,
     /// Batches whose append returned.
     returned: u8,
@@ -238,6 +241,17 @@ struct Burst {
 }
 
 impl Burst {
+    fn mark(
+        &mut self,
+        disk: &CrashDisk,
+        write: impl Fn() -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let was_armed = disk.armed();
+        write()?;
+        self.mark_survived_fault |= was_armed && !disk.armed();
+        Ok(())
+    }
+
     fn note(&mut self, wal: &Wal) {
         self.ends
             .resize(usize::from(self.submitted), wal.end_lsn().0);
@@ -323,8 +337,10 @@ fn full_disk_or_failed_sync_at_any_operation_loses_no_durable_record() {
                     continue;
                 }
                 happened += 1;
+                // A seal or a close without space for its padding is written without it.
+                let is_unpadded = fault == Fault::NoSpace && progress.mark_survived_fault;
                 assert!(
-                    matches!(result, Err(Error::Io(_) | Error::Uncommitted { .. })),
+                    is_unpadded || matches!(result, Err(Error::Io(_) | Error::Uncommitted { .. })),
                     "{context}: {result:?}"
                 );
                 // Batches whose append returned. After a failed sync caches promise nothing.
