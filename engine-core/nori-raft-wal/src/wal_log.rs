@@ -391,6 +391,13 @@ impl WalLog {
         }
         drop(state);
         self.wal.commit().map_err(port_error)?;
+        // The end of the log may now hold the only copy of relocated entries and of hard states. A
+        // host seals only after its own appends, and on an idle node none may follow.
+        match self.wal.seal().map_err(port_error) {
+            // Only the release can make space.
+            Err(error) if error.kind == PortErrorKind::NoSpace => {}
+            sealed => sealed?,
+        }
         self.wal.release_before(keep_from).map_err(port_error)?;
         let oldest = self
             .wal

@@ -378,3 +378,62 @@ fn relocation_moves_intact_entries_and_reports_damaged_ones() {
     assert_eq!(until(false), []);
     assert_eq!(read(1).unwrap().len(), 4);
 }
+
+/// Breaks each of the last three used sectors in turn. `group` must keep `entries`, or know that it
+/// may have lost some.
+fn assert_bad_last_sectors_are_noticed(
+    disk: &SimDisk,
+    log: &WalLog,
+    group: GroupId,
+    entries: &[Entry],
+) {
+    let segment = ObjectId::log(log.wal.active_segment().number);
+    let mut end = 0;
+    Wal::inspect(disk, segment, &mut |inspected| {
+        if let nori_wal::Inspected::Frame(frame) = inspected {
+            end = frame.offset + u64::from(frame.len);
+        }
+    })
+    .unwrap();
+    for sector in (0..end.div_ceil(4_096)).rev().take(3) {
+        let disk = disk.fork();
+        assert!(disk.break_sector(segment, sector * 4_096));
+        for seed in 2..4 {
+            let read = salvaged(&disk, seed).restore(group).unwrap().unwrap();
+            let is_noticed = read.is_doubtful || !read.damaged.is_empty();
+            assert!(is_noticed || read.entries == entries, "sector {sector}");
+        }
+    }
+}
+
+#[test]
+fn bad_sector_at_the_end_of_a_sealed_or_closed_log_is_noticed() {
+    for mark in [WalLog::seal, WalLog::close] {
+        let disk = SimDisk::new(DiskOptions::default());
+        let log = open(&disk, 1);
+        let entries = Vec::from_iter((1..=60).map(|index| entry(1, index, 100)));
+        for batch in entries.chunks(1) {
+            append(&log, GroupId(1), batch);
+        }
+        mark(&log).unwrap();
+        assert_bad_last_sectors_are_noticed(&disk, &log, GroupId(1), &entries);
+    }
+}
+
+#[test]
+fn bad_sector_with_relocated_entries_is_noticed() {
+    let disk = SimDisk::new(DiskOptions::default());
+    let log = open(&disk, 1);
+    let (idle, entries) = (GroupId(1), [entry(1, 1, 100)]);
+    append(&log, idle, &entries);
+    let first = log.wal.active_segment().number;
+    let mut index = 0;
+    while log.wal.active_segment().number == first {
+        index += 1;
+        append(&log, GroupId(2), &[entry(1, index, 500)]);
+    }
+    log.release(GroupId(2), LogIndex(index)).unwrap();
+    log.shrink().unwrap();
+    assert_eq!(log.segments().len(), 1);
+    assert_bad_last_sectors_are_noticed(&disk, &log, idle, &entries);
+}
