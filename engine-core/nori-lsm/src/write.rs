@@ -8,6 +8,7 @@
 mod commit;
 mod conflict;
 mod durability;
+mod idle;
 mod install;
 #[cfg(feature = "mutants")]
 mod mutants;

@@ -65,8 +65,8 @@ pub enum JobKind {
     Compaction,
     /// Deletes tables and value files that are no longer needed, or samples tables for dead data.
     Collect,
-    /// Syncs the log, as the timer of [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), or
-    /// prepares its next segment.
+    /// Syncs the log, as the timer of [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), seals
+    /// it when it is idle, or prepares its next segment.
     Sync,
     /// Reads a piece of a table or value file to find damage.
     Scrub,

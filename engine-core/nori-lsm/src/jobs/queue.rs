@@ -470,7 +470,8 @@ impl Scheduler {
         let jobs = self.jobs.lock();
         let retry = (jobs.retry_at > Mono::ZERO && !self.tree.is_failed()).then_some(jobs.retry_at);
         let scrub = self.next_scrub().filter(|_| !jobs.scrubbing);
-        let due = retry.into_iter().chain(self.writer.next_log_work());
+        let log = self.writer.next_log_work().filter(|_| !jobs.syncing);
+        let due = retry.into_iter().chain(log);
         let rate = self.rate.due(self.context.clock.now());
         let due = due.chain(fifo::next_due(self));
         // No survey is handed out during a pause.

@@ -4,13 +4,15 @@
 //! seqno grows even when nothing more is written.** A sync that is due is a job like any other. So
 //! the threads that run jobs are the timer, and a writer that makes a sync due wakes them.
 
-use nori_env::sync::{AtomicU64, Ordering};
+use nori_env::IoErrorKind;
+use nori_env::sync::{AtomicU64, Mutex, Ordering};
 use nori_sstable::SeqNo;
 use nori_wal::{Lsn, SyncPolicy, Wal};
 use norikv_types::Mono;
 
 use crate::Error;
 use crate::write::Writer;
+use crate::write::idle::IdleTimer;
 
 /// What is known about syncs of the log.
 #[derive(Debug)]
@@ -19,6 +21,7 @@ pub(crate) struct Durability {
     synced: AtomicU64,
     /// A writer that reaches this position in the log wakes the threads that run jobs.
     wake_at: AtomicU64,
+    idle: Mutex<IdleTimer>,
 }
 
 impl Durability {
@@ -27,6 +30,7 @@ impl Durability {
         Self {
             synced: AtomicU64::new(last.0),
             wake_at: AtomicU64::new(0),
+            idle: Mutex::new(IdleTimer::new(last)),
         }
     }
 }
@@ -52,7 +56,10 @@ impl Writer {
         loop {
             let deadline = wal.next_sync();
             let first_write = deadline.is_none() && timed;
+            let starts_idle_timer =
+                self.context.options.sync.is_durable() && self.next_seal().is_none();
             let wake_at = match wal.wants_segment_at() {
+                _ if starts_idle_timer => 0,
                 Some(at) => at.0,
                 None if first_write => 0,
                 None => wal.next_sync_lsn().0,
@@ -65,7 +72,7 @@ impl Writer {
             }
             let again = wal.next_sync();
             if again.is_some() || first_write || !timed {
-                return again;
+                return again.into_iter().chain(self.next_seal()).min();
             }
         }
     }
@@ -73,19 +80,48 @@ impl Writer {
     /// Whether the log has something for a job to do.
     pub(crate) fn is_log_work_due(&self) -> bool {
         let Some(wal) = &self.wal else { return false };
-        let next = wal.next_sync();
+        let next = wal.next_sync().into_iter().chain(self.next_seal()).min();
         next.is_some_and(|at| at <= self.context.clock.now()) || wal.wants_segment()
     }
 
-    /// Prepares the next segment of the log, and syncs the log if that is due. Writers continue
-    /// meanwhile.
+    /// Prepares the next segment of the log, and syncs or seals the log if that is due. Writers
+    /// wait only for a seal.
     pub(crate) fn do_log_work(&self) -> Result<(), Error> {
         let Some(wal) = &self.wal else { return Ok(()) };
         wal.prepare()?;
         let newest = self.newest_logged();
         wal.sync_due(self.context.clock.now())?;
         self.note_durable(wal, newest);
-        Ok(())
+        self.seal_if_idle(wal)
+    }
+
+    /// When the log is sealed, unless another write is synced before.
+    fn next_seal(&self) -> Option<Mono> {
+        let synced = if self.context.options.sync.is_durable() {
+            self.current.visible()
+        } else {
+            SeqNo(self.durability.synced.load(Ordering::Acquire))
+        };
+        if synced <= self.current.flushed_seqno() {
+            // The tables have everything that a seal would protect.
+            return None;
+        }
+        let now = self.context.clock.now();
+        self.durability.idle.lock().sample(synced, now)
+    }
+
+    fn seal_if_idle(&self, wal: &Wal) -> Result<(), Error> {
+        let now = self.context.clock.now();
+        let is_idle = self.durability.idle.lock().take_expired(now);
+        // A seal would sync writes that the policy leaves unsynced. Their sync restarts the timer.
+        if !is_idle || wal.durable_lsn() < wal.end_lsn() {
+            return Ok(());
+        }
+        match wal.seal() {
+            // No write has failed, and nobody waits for the seal.
+            Err(nori_wal::Error::Io(error)) if error.kind == IoErrorKind::NoSpace => Ok(()),
+            sealed => Ok(sealed?),
+        }
     }
 
     /// Makes everything visible durable.

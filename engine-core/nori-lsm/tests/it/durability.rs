@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use nori_env::{BlockStore, Clock, SystemClock};
+use nori_env::{BlockStore, Clock, ObjectKind, SystemClock};
 use nori_lsm::{JobKind, JobState, Log, Lsm, Options, SyncPolicy};
 use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
 use norikv_types::{Prng, WallMs};
@@ -13,6 +13,7 @@ use crate::support::{mem, open, small, tiny, work};
 use crate::workload::Workload;
 
 const INTERVAL: Duration = Duration::from_millis(10);
+const SEAL_AFTER: Duration = Duration::from_secs(1);
 
 fn disk() -> (SimDisk, Arc<dyn BlockStore>) {
     let disk = SimDisk::new(DiskOptions {
@@ -50,14 +51,59 @@ fn sync_job_syncs_log_tail_after_interval() {
     assert_eq!(job.kind(), JobKind::Sync);
     assert!(lsm.next_job().is_none(), "it is handed out once");
     assert_eq!(job.step(1).unwrap(), JobState::Done);
-    assert_eq!((lsm.next_due(), lsm.next_job().is_none()), (None, true));
+    assert!(lsm.next_job().is_none());
     assert_eq!(lsm.durable_seqno(), lsm.visible_seqno());
+    // Only the seal is left.
+    assert_eq!(lsm.next_due(), Some(clock.now() + SEAL_AFTER));
+    clock.advance(SEAL_AFTER);
+    work(&lsm).unwrap();
+    assert_eq!((lsm.next_due(), lsm.next_job().is_none()), (None, true));
 
     lsm.put(b"c", b"3").unwrap();
     sim.crash(&mut Prng::new(9));
     drop(lsm);
     let lsm = open(&store, options, 2).unwrap();
     assert_eq!(lsm.get(b"b").unwrap().as_deref(), Some(&b"2"[..]));
+}
+
+#[test]
+fn bad_sector_at_the_end_of_an_idle_log_is_reported_or_harmless() {
+    for sync in [
+        SyncPolicy::Group,
+        SyncPolicy::Interval(INTERVAL),
+        SyncPolicy::Never,
+    ] {
+        let options = |store: &Arc<dyn BlockStore>| Options {
+            sync,
+            log: Log::Own(Arc::clone(store)),
+            ..Options::default()
+        };
+        let (sim, store) = disk();
+        let clock = Arc::new(VirtualClock::new(WallMs(0)));
+        let (time, entropy) = (Arc::clone(&clock), Arc::new(SimEntropy::new(1)));
+        let lsm = Lsm::open_in(Arc::clone(&store), time, entropy, options(&store)).unwrap();
+        for key in 0..30 {
+            lsm.put(&[key], b"value").unwrap();
+        }
+        lsm.sync().unwrap();
+        work(&lsm).unwrap();
+        clock.advance(SEAL_AFTER);
+        work(&lsm).unwrap();
+
+        let ids = store.list().unwrap().into_iter();
+        let segment = ids.filter(|id| id.kind == ObjectKind::Log).max().unwrap();
+        let last_byte = store.open(segment).unwrap().len().unwrap() - 1;
+        let opens = [0, 1, 2].map(|sectors_back| {
+            let copy = sim.fork();
+            copy.restart();
+            assert!(copy.break_sector(segment, last_byte - 512 * sectors_back));
+            let copy: Arc<dyn BlockStore> = Arc::new(copy);
+            open(&copy, options(&copy), 2)
+                .inspect(|lsm| assert!(lsm.get(&[29]).unwrap().is_some(), "{sync:?}"))
+                .is_ok()
+        });
+        assert_eq!(opens, [true, false, false], "{sync:?}");
+    }
 }
 
 #[test]
