@@ -15,7 +15,6 @@ mod cluster;
 pub mod gossip;
 mod recording;
 mod scenario;
-mod short_sort;
 pub mod storage;
 mod tally;
 mod trace;

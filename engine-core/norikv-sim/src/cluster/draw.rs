@@ -65,7 +65,7 @@ impl SimConfig {
         draw_incident(&mut Prng::new(seed ^ INCIDENT), &mut config);
         draw_tasks(&mut Prng::new(seed ^ TASKS), &mut config, idle);
         draw_transactions(&mut Prng::new(seed ^ TRANSACTIONS), &mut config, idle);
-        crate::short_sort::by_key(&mut config.plan, |entry| entry.at_ms);
+        config.plan.sort_by_key(|entry| entry.at_ms);
         config
     }
 }

@@ -8,7 +8,7 @@ impl Simulation {
     /// Restarts or empties each node as soon as the health model lets it stop.
     pub(super) fn stop_all_in_turn(&mut self, first: usize) {
         let mut hosts = self.members();
-        crate::short_sort::by_key(&mut hosts, |host| *host < first);
+        hosts.sort_by_key(|host| *host < first);
         for host in hosts {
             let node = self.hosts[host].id;
             self.wait_while(|world| {

@@ -76,7 +76,7 @@ impl Invariants {
         if let Some(after) = &scan.after {
             listed.retain(|key| order(key.name, after).is_gt());
         }
-        crate::short_sort::by(&mut listed, |one, other| order(one.name, other.name));
+        listed.sort_by(|one, other| order(one.name, other.name));
         listed
     }
 }

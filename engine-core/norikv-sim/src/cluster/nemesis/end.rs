@@ -18,7 +18,7 @@ impl Simulation {
             self.nemesis.prng.shuffle(&mut ids);
             self.forget_repaired_logs();
             let lost = self.degraded_nodes();
-            crate::short_sort::by_key(&mut ids, |id| !lost.contains(id));
+            ids.sort_by_key(|id| !lost.contains(id));
             ids.retain(|id| self.can_spare(*id));
             ids.truncate(self.config.spare_replicas());
             self.nemesis.left_broken = ids.into_iter().collect();

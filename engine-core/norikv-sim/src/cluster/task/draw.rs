@@ -202,7 +202,7 @@ impl Draw {
     /// The bounds are keys, so a wrong comparison shows.
     fn bounds(&mut self) -> Bounds {
         let mut keys = [self.key(), self.key()];
-        crate::short_sort::by_key(&mut keys, Clone::clone);
+        keys.sort();
         let [from, to] = keys.map(|key| (!self.one_in(4)).then_some(key));
         Bounds::new(from, to)
     }

@@ -24,7 +24,7 @@ pub(crate) fn step<'a>(
         .min(first + SHARDS_MAX);
     let mut keys = history.live_at(at, &walk.prefix, &walk.bounds);
     keys.retain(|(key, _)| position(key) > walk.start && shard_of(key).0 < end);
-    crate::short_sort::by_key(&mut keys, |(key, _)| position(key));
+    keys.sort_by_key(|(key, _)| position(key));
     keys.truncate(walk.limit as usize);
     let next = match keys.last() {
         Some((last, _)) if keys.len() == walk.limit as usize => Some(position(last)),
