@@ -166,6 +166,18 @@ impl SimConfig {
         })
     }
 
+    /// Whether nodes scrub their logs more often than by default, which is expensive. They do if the
+    /// plan corrupts a log, or if there is no plan: the caller then injects the faults.
+    pub(crate) fn scrubs_log_often(&self) -> bool {
+        self.plan.is_empty()
+            || self.plan.iter().any(|entry| match entry.action {
+                Action::BitRot { disk, .. } | Action::LatentSector { disk, .. } => {
+                    disk == Disk::Log
+                }
+                _ => false,
+            })
+    }
+
     /// Whether leases are safe, which requires that no monotonic clock jumps.
     pub(crate) fn has_leases(&self) -> bool {
         let mut actions = self.plan.iter().map(|entry| &entry.action);

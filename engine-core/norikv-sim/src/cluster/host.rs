@@ -262,7 +262,9 @@ impl Host {
         node_config.keep_log_bytes = config.storage.keep_log_bytes;
         node_config.keep_log_entries = config.storage.keep_log_entries;
         node_config.unflushed_bytes_max = config.storage.unflushed_bytes_max;
-        node_config.scrub.interval = Some(SCRUB_INTERVAL);
+        if config.scrubs_log_often() {
+            node_config.scrub.interval = Some(SCRUB_INTERVAL);
+        }
         node_config.raft.quiesce_after = match config.quiesce_after_ms {
             0 => None,
             after_ms => Some(Duration::from_millis(after_ms)),
