@@ -515,6 +515,8 @@ mutants! {
     ExportsOlderRecord: "norikv-node", Cluster, "exports a group with the record of its last flush";
     /// One bad sector then destroys the records and their proof, which looks like a torn tail.
     SealSharesSector: "nori-wal", Cluster, "writes a seal into the sector of the records that it proves";
+    /// The node then votes for a candidate that lacks the entries that it had acknowledged.
+    MissingLogIsEmpty: "nori-raft-wal", Cluster, "treats a log whose files were deleted as empty";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -43,6 +43,10 @@ impl LogEvidence {
 
     /// Rejects a replayed log that contradicts this evidence, or itself.
     pub(super) fn check(self, end: LogEnd, replay: &Replay) -> Result<(), PortError> {
+        #[cfg(feature = "mutants")]
+        if super::mutants::missing_log_is_empty() {
+            return Ok(());
+        }
         match self.find_loss(end, replay) {
             Some(loss) => Err(PortError::new(PortErrorKind::LogMissing, loss)),
             None => Ok(()),

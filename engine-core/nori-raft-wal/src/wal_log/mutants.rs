@@ -22,3 +22,8 @@ pub(super) fn truncate_at_rewrite(entries: &mut Runs, last: &mut LogIndex, index
         entries.cut(index);
     }
 }
+
+/// Whether a log opens although its files were removed.
+pub(super) fn missing_log_is_empty() -> bool {
+    breaks(Mutant::MissingLogIsEmpty)
+}

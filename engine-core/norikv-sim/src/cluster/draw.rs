@@ -95,6 +95,11 @@ fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
         39 => Incident::NarrowLanes,
         _ => return,
     };
+    let incident = match prng.below(20) {
+        0 => Incident::LastLogSector,
+        1 => Incident::MissingLog,
+        _ => incident,
+    };
     let (at_ms, action) = (config.until_ms, Action::Incident { incident, node });
     config.plan.push(Entry { at_ms, action });
 }

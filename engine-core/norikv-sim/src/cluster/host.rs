@@ -10,10 +10,10 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use nori_env::Clock;
+use nori_env::{BlockStore as _, Clock};
 use nori_observe::Meter;
 use nori_wal::{Lsn, Options as LogOptions};
-use norikv_node::adapters::{LsmStorage, PlacementRouter, WalLog};
+use norikv_node::adapters::{LogEvidence, LsmStorage, PlacementRouter, WalLog};
 use norikv_node::config::NodeConfig;
 use norikv_node::host::{
     ApplyTask, ApplyWorker, JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker,
@@ -76,8 +76,12 @@ pub(crate) struct Host {
     pub(crate) renamed: u32,
     /// Its earlier disks were damaged: reports about them may still be in flight.
     pub(crate) had_damage: bool,
+    /// Its log files were deleted, so it must refuse to start.
+    pub(crate) is_log_deleted: bool,
     /// What its disks store about the cluster's founding.
     pub(crate) directory: Directory,
+    /// The log's newest segment at the last start, as recorded outside the log.
+    pub(crate) last_segment: Option<u64>,
     /// The newest map that its disks keep.
     pub(crate) map: Option<ClusterMap>,
     /// Its configuration names a node that the cluster does not have.
@@ -208,7 +212,9 @@ impl Host {
             gone: false,
             renamed: 0,
             had_damage: false,
+            is_log_deleted: false,
             directory: Directory::new(DirectoryId(id.0)),
+            last_segment: None,
             map: None,
             misconfigured: false,
             disk_failing: false,
@@ -277,7 +283,11 @@ impl Host {
         node_config.seed = boot ^ self.id.0;
         let groups = Node::groups_of(&node_config).map_err(other)?;
         let placement = router.placement().clone();
-        let wal = Arc::new(WalLog::open_replica(
+        let has_data = self
+            .data_disk
+            .list()
+            .is_ok_and(|objects| !objects.is_empty());
+        let (wal, last_segment) = WalLog::open_guarded(
             Arc::new(self.log_disk.clone()),
             Arc::clone(&self.entropy) as _,
             LogOptions {
@@ -288,7 +298,10 @@ impl Host {
                 ..LogOptions::default()
             },
             config.replication,
-        )?);
+            LogEvidence::new(self.last_segment, has_data),
+        )?;
+        self.last_segment = Some(last_segment);
+        let wal = Arc::new(wal);
         let log = Arc::clone(&wal) as Arc<dyn ReplicatedLog>;
         let storage = LsmStorage::open(
             Arc::new(self.data_disk.clone()),
@@ -376,10 +389,12 @@ impl Host {
     pub(crate) fn replace_disks(&mut self) {
         let disks = [&self.log_disk, &self.data_disk];
         self.had_damage |= disks.iter().any(|disk| !disk.damage().is_empty());
+        self.is_log_deleted = false;
         self.log_disk.wipe();
         self.data_disk.wipe();
         let DirectoryId(id) = self.directory.id;
         self.directory = Directory::new(DirectoryId(id + DIRECTORIES));
+        self.last_segment = None;
         self.map = None;
     }
 

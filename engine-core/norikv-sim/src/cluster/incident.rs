@@ -8,6 +8,7 @@ mod commands;
 mod delays;
 mod disks;
 mod links;
+mod logs;
 mod machines;
 mod recovery;
 mod service;
@@ -44,6 +45,8 @@ impl Simulation {
                 Incident::SmallVolume => Self::join_with_small_volume,
                 Incident::CutLink => Self::cut_one_link,
                 Incident::NarrowLanes => Self::narrow_lanes,
+                Incident::LastLogSector => Self::break_last_log_sector,
+                Incident::MissingLog => Self::delete_log_files,
                 Incident::Recovery => continue,
             };
             if self.prepare_incident(host) {

@@ -41,12 +41,16 @@ impl Simulation {
                 );
             }
             Err(PortError {
-                kind: PortErrorKind::Corrupt,
+                kind: PortErrorKind::Corrupt | PortErrorKind::LogMissing,
                 ..
             }) if self.has_disk_damage(host) => {
                 self.nemesis.detected += 1;
                 self.hosts[host].retired = true;
             }
+            Err(PortError {
+                kind: PortErrorKind::LogMissing,
+                ..
+            }) if self.hosts[host].is_log_deleted => self.nemesis.detected += 1,
             Err(error) => self.record_violation(Violation::CannotOpen {
                 node: id,
                 error: error.to_string(),

@@ -276,6 +276,11 @@ pub enum Incident {
     CutLink,
     /// The lanes for forwarded requests take few frames, while a burst of calls arrives at the node.
     NarrowLanes,
+    /// Another node is behind, all nodes lose power, and one of the last three sectors of the node's
+    /// idle log goes bad. The healthy nodes boot last.
+    LastLogSector,
+    /// As [`LastLogSector`](Self::LastLogSector), but the node's log files are deleted or emptied.
+    MissingLog,
 }
 
 /// Which disk of a node.

@@ -59,6 +59,16 @@ fn every_key_serves_across_a_cut_link_and_through_narrow_lanes() {
 }
 
 #[test]
+fn bad_sector_at_the_end_of_an_idle_log_loses_no_write() {
+    passes(Incident::LastLogSector, 12);
+}
+
+#[test]
+fn deleted_log_files_lose_no_write() {
+    passes(Incident::MissingLog, 5);
+}
+
+#[test]
 fn a_delayed_write_is_applied_once() {
     passes(Incident::DelayedWrite, 16);
 }

@@ -43,7 +43,7 @@ impl Simulation {
     /// Copies a running machine, lets it run on, `silence`s it, and starts the copy.
     fn replace_by_copy(&mut self, host: usize, silence: impl FnOnce(&mut Self)) {
         let machine = &self.hosts[host];
-        let (node, map) = (machine.id, machine.map.clone());
+        let (node, map, last_segment) = (machine.id, machine.map.clone(), machine.last_segment);
         let disks = (machine.log_disk.fork(), machine.data_disk.fork());
         let replicas = self.invariants.copy(node);
         let age_ms = 100 + self.below(3_000);
@@ -59,6 +59,7 @@ impl Simulation {
         let machine = &mut self.hosts[host];
         (machine.log_disk, machine.data_disk) = disks;
         machine.map = map;
+        machine.last_segment = last_segment;
         self.stop(host, true);
         self.invariants.put_back(node, replicas);
         self.heal();

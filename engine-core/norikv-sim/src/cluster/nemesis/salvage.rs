@@ -2,8 +2,8 @@
 //!
 //! **Invariant: damage only hits bytes that the log itself proves were synced.** These are the
 //! closed segments, and the part of the active segment that a later commit group vouches for.
-//! Corruption in the very last commit group looks like a torn tail, which is a documented limit of
-//! the log.
+//! Corruption in the last sector of an unsealed log looks like a torn tail, which is a documented
+//! limit. An incident covers the last sectors of a sealed log.
 //!
 //! **Another node is damaged only after the previous one is repaired.** A node is repaired when its
 //! log contains no damage and none of its replicas is missing entries.
