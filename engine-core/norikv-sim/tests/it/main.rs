@@ -5,6 +5,7 @@ mod gossip;
 mod incidents;
 mod minimise;
 mod playback;
+mod regressions;
 mod scenarios;
 mod storage;
 mod swarm;

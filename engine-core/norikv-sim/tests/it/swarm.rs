@@ -18,20 +18,6 @@ fn cluster_invariants_hold_for_a_few_seeds() {
     }
 }
 
-/// Seed 785 found a healed majority with a damaged disk, 838 a vote that the checks missed, 1509 a
-/// frame that outlived its connection, 233 a leader that had heard no other clock, and 535 and 1057 delays
-/// that a new connection hid. Seed 1957 found a replaced entry that damage brought back, and 1251 an
-/// operator that left two lost nodes in the map.
-#[test]
-fn regression_seeds_pass() {
-    for (report, _) in [785, 838, 1509, 233, 535, 1057, 1957, 1251]
-        .into_iter()
-        .flat_map(|seed| run_all(seed..=seed))
-    {
-        assert!(report.violation.is_none(), "{report}");
-    }
-}
-
 #[test]
 #[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
 fn cluster_invariants_hold_for_the_standard_swarm() {
