@@ -19,7 +19,7 @@ import { click, go, idle, says, withRun } from "./support/run";
 /** Seeds of the swarm, each with a mutant that it catches and the invariant that does. */
 const SWARM = [
   [2, "VoteNotDurable", "said-too-early"],
-  [3, "CommitsOldTerm", "committed-old-term"],
+  [4, "CommitsOldTerm", "committed-old-term"],
   [5, "CommitsUnverified", "applied-another"],
   [8, "CommitUnsynced", "durable-lost"],
   [9, "FoundsUnasked", "passed-to-stranger"],
@@ -27,7 +27,7 @@ const SWARM = [
   [12, "ExpiryByLocalClock", "replicas-differ"],
   [13, "WatchSkipsAVersion", "watched-wrong"],
   [14, "StepsMissEachOther", "outcomes-differ"],
-  [24, "GetIgnoresLock", "answered-wrong"],
+  [14, "GetIgnoresLock", "answered-wrong"],
   [25, "WriteIgnoresLock", "not-serial"],
 ] as const;
 
@@ -107,17 +107,17 @@ test("each violation has a headline", () => {
 
 test("a lost entry is drawn as lost, in its group alone, and no card covers it", () =>
   withRun(
-    `#${swarm("CommitUnsynced")}`,
+    `#${swarm("CommitUnsynced", 2)}`,
     async (page) => {
-      await says(page, /Node 3 had everything up to entry 54 on disk.*ends at entry 53/);
-      const lost = page.locator('[data-log="3"] .cell.unreadable');
-      assert.equal(await lost.getAttribute("data-index"), "54");
+      await says(page, /Node 2 had everything up to entry 3 on disk.*ends at entry 2/);
+      const lost = page.locator('[data-log="2"] .cell.unreadable');
+      assert.equal(await lost.getAttribute("data-index"), "3");
       const [cell, band] = await Promise.all(
-        [lost, page.locator('[data-log="3"] .band')].map((it) => it.boundingBox()),
+        [lost, page.locator('[data-log="2"] .band')].map((it) => it.boundingBox()),
       );
       assert.ok(cell && band && band.x + band.width <= cell.x + 1);
       await page.getByText("lost on this disk", { exact: true }).waitFor();
-      await page.keyboard.press("3");
+      await page.keyboard.press("2");
       await assertCardBesideLogs(page);
       await page.keyboard.press("Escape");
       await page.getByLabel("Group", { exact: true }).selectOption("1");
@@ -128,21 +128,21 @@ test("a lost entry is drawn as lost, in its group alone, and no card covers it",
   ));
 
 test("a verdict says in words what the picture cannot show", () =>
-  withRun(`#${swarm("OneSegmentReplayed", 2)}`, async (page) => {
+  withRun(`#${swarm("CommitUnsynced", 12)}`, async (page) => {
     await says(
       page,
       /gave up its replica in term 3. It came back in term 1 with a vote for node 1/,
     );
-    await go(page, swarm("GetIgnoresLock"));
-    await says(page, /“get e\/\{rek\}”. The answer was that the key is absent.*none is marked/);
+    await go(page, swarm("GetIgnoresLock", 4));
+    await says(page, /“get e\/\{top\}”. The answer was that the key is absent.*none is marked/);
     await go(page, swarm("NeverStepsBack"));
     await says(page, /no leader commits[^]*Node 3 leads term 9, but has committed nothing/);
   }));
 
 test("an entry that was applied in error is no harmless conflict", () =>
-  withRun(`#${swarm("CommitsUnverified")}`, async (page) => {
+  withRun(`#${swarm("CommitsUnverified", 5)}`, async (page) => {
     const cell = page.locator('[data-log="1"] .cell.misapplied');
-    assert.equal(await cell.getAttribute("data-index"), "413");
+    assert.equal(await cell.getAttribute("data-index"), "659");
     assert.doesNotMatch((await page.locator(".logs").textContent()) ?? "", /will be dropped/);
   }));
 
