@@ -230,7 +230,8 @@ impl NodeConfig {
 /// | 2 | the cluster has a map with tokens, which a group of its own replicates; commands of format 3 |
 /// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
 /// | 4 | every member reports its disk, and answers for its health over the peers' connection; commands of format 6, and cuts |
-pub const CLUSTER_VERSION_MAX: u16 = 4;
+/// | 5 | every member accepts a token as the cursor of an HTTP scan |
+pub const CLUSTER_VERSION_MAX: u16 = 5;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;
 

@@ -119,7 +119,7 @@ fn checksum(range: &KeyRange, fields: &[u8]) -> [u8; 8] {
 }
 
 /// The first `N` bytes of the SHA-256 of `parts`, each after its length.
-fn hash<const N: usize>(parts: &[&[u8]]) -> [u8; N] {
+pub(crate) fn hash<const N: usize>(parts: &[&[u8]]) -> [u8; N] {
     let mut context = Context::new(&SHA256);
     for part in parts {
         context.update(&(part.len() as u64).to_be_bytes());

@@ -28,6 +28,7 @@ mod map;
 pub mod path;
 mod range;
 pub mod removal;
+pub mod scan_cursor;
 mod status;
 mod text;
 pub mod token_recovery;
@@ -76,7 +77,7 @@ pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 pub const IDEMPOTENCY_KEY_AGE: &str = "idempotency-key-age";
 /// The media type of a scan page, which has one [`ItemBody`] per line.
 pub const NDJSON: &str = "application/x-ndjson";
-/// The response header with the cursor for the next page of a scan. It is absent on the last page.
+/// The response header with the [`scan_cursor`] for the next page. It is absent on the last page.
 pub const CURSOR: &str = "norikv-cursor";
 /// The response header with the log positions at which a scan was read, encoded as a [`cursor`]. A
 /// watch from that cursor reports the changes that the scan does not include. The client sends the

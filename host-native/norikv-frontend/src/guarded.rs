@@ -199,6 +199,10 @@ impl<S: Service> Service for Guarded<S> {
         self.service.disk().await
     }
 
+    fn cluster_version(&self) -> u16 {
+        self.service.cluster_version()
+    }
+
     fn cluster_time(&self) -> WallMs {
         self.service.cluster_time()
     }

@@ -200,6 +200,12 @@ impl RuntimeHandle {
         shared.time(clock.now()).unwrap_or_else(|| clock.wall())
     }
 
+    /// The cluster version at which the node serves requests; 1 until it is known. Never blocks.
+    #[must_use]
+    pub fn cluster_version(&self) -> u16 {
+        self.0.shared.cluster_version()
+    }
+
     /// Waits until the node knows the access rules, and returns them.
     pub async fn known_access(&self) -> Arc<KnownAccess> {
         self.0.shared.known_access().await

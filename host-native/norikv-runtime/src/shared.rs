@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 
 use nori_observe::Meter;
 use norikv_node::Event;
@@ -73,6 +73,7 @@ pub(crate) struct Shared {
     members: Mutex<Vec<u64>>,
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
     time_at_zero: AtomicU64,
+    cluster_version: AtomicU16,
 }
 
 impl Shared {
@@ -92,6 +93,7 @@ impl Shared {
             recent: RecentEvents::default(),
             members: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
+            cluster_version: AtomicU16::new(1),
         }
     }
 
@@ -143,6 +145,14 @@ impl Shared {
     pub(crate) fn time(&self, now: Mono) -> Option<WallMs> {
         let at_zero = self.time_at_zero.load(Ordering::Relaxed);
         (at_zero != 0).then(|| WallMs(at_zero.wrapping_add(now.as_nanos() / 1_000_000)))
+    }
+
+    pub(crate) fn set_cluster_version(&self, version: u16) {
+        self.cluster_version.store(version, Ordering::Relaxed);
+    }
+
+    pub(crate) fn cluster_version(&self) -> u16 {
+        self.cluster_version.load(Ordering::Relaxed)
     }
 
     /// Replaces the access rules.

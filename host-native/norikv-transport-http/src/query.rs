@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_api::{KeyRange, cursor, cut, path, ttl};
+use norikv_api::{KeyRange, cursor, cut, path, scan_cursor, ttl};
 use norikv_frontend::defaults::{self, LIMIT, TIMEOUT, TIMEOUT_MS_MAX};
 use norikv_protocol::{Consistency, Cut, Expiry, Listing};
 use norikv_types::{GroupId, LogIndex, WallMs};
@@ -18,7 +18,8 @@ pub(crate) struct Query {
     key: Option<Bytes>,
     consistency: Option<String>,
     prefix: Option<Bytes>,
-    cursor: Option<Bytes>,
+    /// Still percent-encoded, since the encoding can mark a scan's cursor as a plain key.
+    cursor: Option<String>,
     watch_cursor: Option<Bytes>,
     limit: Option<u32>,
     timeout_ms: Option<u64>,
@@ -52,7 +53,8 @@ impl Query {
                     allowed.join(", ")
                 ));
             }
-            let bytes = path::decode(&value.replace('+', "%20"))?;
+            let encoded = value.replace('+', "%20");
+            let bytes = path::decode(&encoded)?;
             let text = || String::from_utf8_lossy(&bytes).into_owned();
             let number = || {
                 text()
@@ -63,7 +65,7 @@ impl Query {
                 "consistency" => query.consistency.replace(text()).is_none(),
                 "key" => query.key.replace(bytes.clone()).is_none(),
                 "prefix" => query.prefix.replace(bytes.clone()).is_none(),
-                "cursor" => query.cursor.replace(bytes.clone()).is_none(),
+                "cursor" => query.cursor.replace(encoded).is_none(),
                 "watch_cursor" => query.watch_cursor.replace(bytes.clone()).is_none(),
                 "from" => query.from.replace(bytes.clone()).is_none(),
                 "to" => query.to.replace(bytes.clone()).is_none(),
@@ -166,14 +168,15 @@ impl Query {
     }
 
     /// The last key of the previous page; an empty cursor counts as absent.
-    pub(crate) fn cursor(&self) -> Option<Bytes> {
-        self.cursor.clone().filter(|cursor| !cursor.is_empty())
+    pub(crate) fn cursor(&self) -> Result<Option<Bytes>, String> {
+        let key = scan_cursor::parse(self.cursor.as_deref().unwrap_or_default(), &self.prefix())?;
+        Ok(Some(key).filter(|key| !key.is_empty()))
     }
 
     /// The start position of a watch. If it is empty, the watch starts at the current position.
     pub(crate) fn watch_cursor(&self) -> Result<Vec<(GroupId, LogIndex)>, String> {
-        let text = self.cursor.as_deref().unwrap_or_default();
-        cursor::parse(&String::from_utf8_lossy(text))
+        let text = path::decode(self.cursor.as_deref().unwrap_or_default())?;
+        cursor::parse(&String::from_utf8_lossy(&text))
     }
 
     /// The positions at which earlier pages of a scan were read; empty for the first page.

@@ -6,9 +6,9 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use norikv_api::{ItemBody, KeyBody, KeyCountBody, RangeDeletedBody, items};
+use norikv_api::{ItemBody, KeyBody, KeyCountBody, NDJSON, RangeDeletedBody, items};
 use norikv_frontend::{Deletion, Guarded, RangeWalk, Service};
-use norikv_protocol::{Answer, Call, Consistency, Scan};
+use norikv_protocol::{Answer, Call, Consistency, Item, Scan};
 
 use crate::query::Query;
 use crate::request::{Refused, idempotency, invalid};
@@ -26,16 +26,19 @@ pub(crate) async fn scan<S: Service>(
     };
     let (prefix, listing) = (scan.prefix.clone(), scan.listing.clone());
     let wants_binary = (headers.get(ACCEPT)).is_some_and(|accept| accept == items::MEDIA_TYPE);
-    match service.call(Call::Scan(scan), timeout).await {
-        Ok(Answer::Page(page)) if listing.has_values() && wants_binary => {
-            reply::of_page(&page, items::MEDIA_TYPE, items::encode(&page.items))
-        }
-        Ok(Answer::Page(page)) if listing.has_values() => reply::of_lines(&page, ItemBody::of),
-        Ok(Answer::Page(page)) => reply::of_lines(&page, |item| {
-            KeyBody::of(item, listing.folder(&prefix, &item.key).is_some())
-        }),
-        other => reply::of_result(other),
-    }
+    let page = match service.call(Call::Scan(scan), timeout).await {
+        Ok(Answer::Page(page)) => page,
+        other => return reply::of_result(other),
+    };
+    let (media_type, body) = if !listing.has_values() {
+        let line = |item: &Item| KeyBody::of(item, listing.folder(&prefix, &item.key).is_some());
+        (NDJSON, reply::lines(&page, line))
+    } else if wants_binary {
+        (items::MEDIA_TYPE, items::encode(&page.items))
+    } else {
+        (NDJSON, reply::lines(&page, ItemBody::of))
+    };
+    reply::of_page(&page, service.cluster_version(), media_type, body)
 }
 
 fn parse_scan(uri: &Uri) -> Result<(Scan, Duration), String> {
@@ -52,7 +55,7 @@ fn parse_scan(uri: &Uri) -> Result<(Scan, Duration), String> {
         ],
     )?;
     let scan = Scan::new(query.prefix(), query.limit(), query.consistency()?)
-        .with_after(query.cursor())
+        .with_after(query.cursor()?)
         .with_cursor(query.scan_cursor()?)
         .with_listing(query.listing()?);
     Ok((scan, query.timeout()))

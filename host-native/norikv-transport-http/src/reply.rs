@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_TYPE, ETAG, VARY};
 use axum::http::{HeaderValue, Response, StatusCode};
 use norikv_api::{
-    CURSOR, CountedBody, ErrorBody, NDJSON, ReplicasBody, WATCH_CURSOR, WrittenBody, cursor, path,
+    CURSOR, CountedBody, ErrorBody, ReplicasBody, WATCH_CURSOR, WrittenBody, cursor, scan_cursor,
 };
 use norikv_frontend::Charged;
 pub(crate) use norikv_frontend::reply::{json, of_error, refused, with_status};
@@ -58,11 +58,8 @@ fn entity_tag(version: Version) -> Option<HeaderValue> {
     HeaderValue::from_bytes(&tag.get_ref()[..len]).ok()
 }
 
-/// The response with a page of a scan in NDJSON. `encode` makes the line of an item.
-pub(crate) fn of_lines<L: serde::Serialize>(
-    page: &Page,
-    encode: impl Fn(&Item) -> L,
-) -> Response<Body> {
+/// A page of a scan in NDJSON. `encode` makes the line of an item.
+pub(crate) fn lines<L: serde::Serialize>(page: &Page, encode: impl Fn(&Item) -> L) -> Vec<u8> {
     let bytes = |item: &Item| item.key.len() + item.value.len() + LINE_BYTES;
     let mut lines = Vec::with_capacity(page.items.iter().map(bytes).sum());
     for item in &page.items {
@@ -70,18 +67,23 @@ pub(crate) fn of_lines<L: serde::Serialize>(
             lines.push(b'\n');
         }
     }
-    of_page(page, NDJSON, lines)
+    lines
 }
 
 /// The response with a page of a scan, whose items are encoded in `body`.
-pub(crate) fn of_page(page: &Page, media_type: &'static str, body: Vec<u8>) -> Response<Body> {
+pub(crate) fn of_page(
+    page: &Page,
+    cluster_version: u16,
+    media_type: &'static str,
+    body: Vec<u8>,
+) -> Response<Body> {
     let mut response = Response::new(Body::from(body));
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     headers.insert(VARY, HeaderValue::from_static("accept"));
     let next = page.items.last().filter(|_| page.more);
-    if let Some(cursor) = next.and_then(|item| HeaderValue::from_str(&path::encode(&item.key)).ok())
-    {
+    let next = next.map(|item| scan_cursor::format(&item.key, cluster_version));
+    if let Some(Ok(cursor)) = next.map(HeaderValue::try_from) {
         headers.insert(CURSOR, cursor);
     }
     if let Ok(cursor) = HeaderValue::from_str(&cursor::format(&page.cursor)) {

@@ -43,7 +43,7 @@ impl Node {
         call: Call,
         deadline: Mono,
     ) -> Result<(), Failure> {
-        let version = self.map.serving_version(&self.cx, &self.founding);
+        let version = self.cluster_version();
         limits::check(&self.cx, version, &call)?;
         limits::check_load(&self.cx, self.call_count(), matches!(call, Call::Watch(_)))?;
         match limits::clamp(&self.cx, call) {

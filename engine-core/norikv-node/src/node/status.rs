@@ -16,6 +16,13 @@ impl Node {
         self.map.get()
     }
 
+    /// The cluster version at which this node serves requests. Until a new cluster has its first
+    /// map, this is the highest version that all initial members support.
+    #[must_use]
+    pub fn cluster_version(&self) -> u16 {
+        self.map.serving_version(&self.cx, &self.founding)
+    }
+
     /// The clients' access rules. Once the node has a map, they change only with
     /// [`Output::Map`](crate::io::Output::Map).
     #[must_use]

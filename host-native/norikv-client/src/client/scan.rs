@@ -6,7 +6,7 @@
 //! until it has advanced past them.
 
 use bytes::Bytes;
-use norikv_api::{CURSOR, ItemBody, KeyBody, WATCH_CURSOR, cursor, items};
+use norikv_api::{CURSOR, ItemBody, KeyBody, WATCH_CURSOR, cursor, items, scan_cursor};
 use norikv_protocol::{Consistency, Item, Listing, Page, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
 use serde::de::DeserializeOwned;
@@ -74,7 +74,9 @@ impl Client {
             range_query(prefix, &listing.bounds),
             consistency.word()
         );
-        query += &parameter("cursor", after);
+        if let Some(key) = after {
+            query += &format!("&cursor={}", scan_cursor::plain(key));
+        }
         query += &parameter("delimiter", listing.delimiter.as_deref());
         query += &flag("keys_only", listing.keys_only);
         query += &flag("reverse", listing.reverse);

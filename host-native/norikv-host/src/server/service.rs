@@ -236,6 +236,10 @@ impl Service for Node {
         Ok(health)
     }
 
+    fn cluster_version(&self) -> u16 {
+        self.handle.cluster_version()
+    }
+
     fn cluster_time(&self) -> norikv_types::WallMs {
         self.handle.cluster_time()
     }

@@ -42,6 +42,7 @@ mod partial;
 mod rate;
 mod recover;
 mod redis;
+mod scan_cursor;
 mod scripts;
 mod sim;
 mod snapshot;

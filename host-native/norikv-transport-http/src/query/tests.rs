@@ -6,7 +6,7 @@ const ALL: &[&str] = &["consistency", "prefix", "cursor", "limit", "timeout_ms"]
 fn parameters_hold_any_bytes() {
     let query = Query::parse(Some("prefix=a%FF%26&cursor=a%FFb&limit=7"), ALL).unwrap();
     assert_eq!(&query.prefix()[..], b"a\xff&");
-    assert_eq!(query.cursor().as_deref(), Some(&b"a\xffb"[..]));
+    assert_eq!(query.cursor().unwrap().as_deref(), Some(&b"a\xffb"[..]));
     assert_eq!(query.limit(), 7);
 }
 
@@ -15,7 +15,7 @@ fn empty_query_uses_the_defaults() {
     let query = Query::parse(None, ALL).unwrap();
     assert_eq!(query.consistency(), Ok(Consistency::Linearizable));
     assert_eq!((query.limit(), query.timeout()), (LIMIT, TIMEOUT));
-    assert!(query.prefix().is_empty() && query.cursor().is_none());
+    assert!(query.prefix().is_empty() && query.cursor().unwrap().is_none());
 }
 
 #[test]

@@ -1,0 +1,53 @@
+use super::*;
+
+const TOKEN: &str = "nkc1.dXNlcjoxOW9ZaDjPYOWk";
+const KEYS: [&[u8]; 7] = [
+    b"user:19",
+    b"a b+c",
+    b"%41%",
+    b"\0\xff",
+    b"..",
+    b"nkc1.",
+    b"nkc1.dXNlcjoxOQAAAAAAAAAA",
+];
+
+#[test]
+fn tokens_begin_at_cluster_version_5() {
+    assert_eq!(format(b"user:19", 4), "user%3A19");
+    assert_eq!(format(b"user:19", 5), TOKEN);
+}
+
+#[test]
+fn token_survives_any_url_encoding() {
+    for key in KEYS {
+        let token = format(key, 5);
+        assert_eq!(path::encode(token.as_bytes()), token);
+        let every_byte = String::from_iter(token.bytes().map(|byte| format!("%{byte:02X}")));
+        for sent in [token.replace('.', "%2E"), every_byte, token] {
+            assert_eq!(parse(&sent, b"").as_deref(), Ok(key), "{sent}");
+        }
+    }
+}
+
+#[test]
+fn plain_key_of_a_released_client_is_decoded_once() {
+    for key in KEYS {
+        assert_eq!(parse(&path::encode(key), &key[..1]).as_deref(), Ok(key));
+    }
+}
+
+#[test]
+fn plain_form_is_exact_on_old_and_new_nodes_even_if_the_key_is_a_token() {
+    for key in KEYS.into_iter().chain([TOKEN.as_bytes()]) {
+        assert_eq!(parse(&plain(key), b"").as_deref(), Ok(key));
+        assert_eq!(path::decode(&plain(key)).as_deref(), Ok(key));
+    }
+}
+
+#[test]
+fn truncated_token_outside_the_prefix_is_rejected() {
+    for length in MARKER.len()..TOKEN.len() {
+        let parsed = parse(&TOKEN[..length], b"user:");
+        assert!(parsed.is_err_and(|error| error.contains("norikv-cursor")));
+    }
+}
