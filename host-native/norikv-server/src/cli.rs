@@ -476,6 +476,16 @@ pub(crate) enum Bench {
     },
 }
 
+impl Command {
+    /// Whether the command runs unattended, so that its output is a log.
+    pub(crate) const fn is_service(&self) -> bool {
+        matches!(
+            self,
+            Self::Dev(_) | Self::Start(_) | Self::Backup(Backup::Create { every: Some(_), .. })
+        )
+    }
+}
+
 impl Target {
     /// How long a call may take, if the command line says so.
     pub(crate) fn timeout(&self) -> Option<Duration> {

@@ -4,9 +4,11 @@
 
 mod file;
 
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
+use std::{panic, thread};
 
 use anyhow::{Context, Result};
 pub(crate) use norikv_host::LIFECYCLE;
@@ -27,6 +29,27 @@ pub(crate) const DEFAULT_LEVELS: &str = "info";
 /// The size at which the file is set aside.
 const FILE_BYTES_MAX: u64 = 64 << 20;
 
+/// Keeps a stalled reader of standard error from blocking any thread, even one that panics.
+///
+/// # Errors
+/// When a thread cannot be started.
+pub(crate) fn detach_stderr() -> Result<()> {
+    output::queue_stderr()?;
+    // The default hook writes to standard error directly. A thread that is stuck there never
+    // unwinds, so its node would not notice the failure.
+    panic::set_hook(Box::new(|panic| {
+        let thread = thread::current();
+        let mut report = format!("thread '{}' {panic}", thread.name().unwrap_or("<unnamed>"));
+        let backtrace = Backtrace::capture();
+        if backtrace.status() == BacktraceStatus::Captured {
+            report += &format!("\n{backtrace}");
+        }
+        output::note(&report);
+        tracing::error!(target: FILE_ONLY, "{report}");
+    }));
+    Ok(())
+}
+
 /// Writes events to `folder/norikv.log`, and reopens that file at each of `hangups`.
 ///
 /// # Errors
@@ -37,7 +60,7 @@ pub(crate) fn start(folder: &Path, mut hangups: Signal) -> Result<()> {
     let file = Arc::new(file.with_context(|| format!("opening {}", path.display()))?);
     let appended = Arc::clone(&file);
     let to_file = Lines(move |line: &[u8]| appended.append(line));
-    let to_stderr = Lines(|line: &[u8]| io::stderr().write_all(line));
+    let to_stderr = Lines(output::write_stderr);
     let in_file = file_filter();
     let on_stderr = EnvFilter::new(format!("warn,{LIFECYCLE}=info,{FILE_ONLY}=off"));
     // An event that cannot be written, for example to a full disk, is dropped silently. Reporting
@@ -89,3 +112,6 @@ impl<F: Fn(&[u8]) -> io::Result<()>> Write for &Lines<F> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

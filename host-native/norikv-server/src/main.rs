@@ -37,18 +37,8 @@ fn main() -> ExitCode {
         Cli::command().error(ErrorKind::InvalidValue, why).exit();
     }
     let script = cli.script;
-    let outcome = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-        .map_err(anyhow::Error::from)
-        .and_then(|runtime| {
-            let outcome = runtime.block_on(commands::run(cli));
-            // All necessary work is finished here. A pending read of standard input (`start
-            // --until-stdin-ends`) must not keep the process alive.
-            runtime.shutdown_background();
-            outcome
-        });
-    match outcome {
+    let _flush = output::FlushGuard;
+    match run(cli) {
         Ok(code) => code,
         // The reader of the output, such as `head`, has closed the pipe.
         Err(error) if is_broken_pipe(&error) => ExitCode::FAILURE,
@@ -57,6 +47,20 @@ fn main() -> ExitCode {
             script.failure(exit::Status::of(&error))
         }
     }
+}
+
+fn run(cli: Cli) -> anyhow::Result<ExitCode> {
+    if cli.command.is_service() {
+        log::detach_stderr()?;
+    }
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()?;
+    let outcome = runtime.block_on(commands::run(cli));
+    // All necessary work is finished here. A pending read of standard input (`start
+    // --until-stdin-ends`) must not keep the process alive.
+    runtime.shutdown_background();
+    outcome
 }
 
 fn parse_arguments() -> Cli {

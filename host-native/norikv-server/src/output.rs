@@ -3,12 +3,17 @@
 //! **Invariant: no line and no note can control a terminal.** Only values and JSON are printed as
 //! they are.
 
-use std::io::{self, IsTerminal, Write};
+mod queue;
+mod streams;
+
+use std::io::{self, IsTerminal};
 
 use anyhow::Context;
 use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
 use serde::Serialize;
+
+pub(crate) use streams::{FlushGuard, queue_stderr, queue_stdout, write_stderr};
 
 /// How results are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
@@ -62,7 +67,7 @@ pub(crate) fn counted(count: u64, what: &str) -> String {
 /// Prints a diagnostic `line` to standard error.
 pub(crate) fn note(line: impl AsRef<str>) {
     // Standard error may be closed; only the results matter.
-    let _gone = writeln!(io::stderr().lock(), "{}", printable(line.as_ref()));
+    let _gone = write_stderr(format!("{}\n", printable(line.as_ref())).as_bytes());
 }
 
 /// Escapes all control characters but the line feeds and tabs that lay out a message.
@@ -72,10 +77,7 @@ fn printable(message: &str) -> String {
 
 /// Prints `bytes` as they are.
 pub(crate) fn raw(bytes: &[u8]) -> anyhow::Result<()> {
-    let mut out = io::stdout().lock();
-    out.write_all(bytes)
-        .and_then(|()| out.flush())
-        .context("writing to standard output")
+    streams::write_stdout(bytes).context("writing to standard output")
 }
 
 /// Prints exactly `bytes`; on a terminal, followed by a line end if they have none.

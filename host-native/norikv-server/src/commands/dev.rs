@@ -97,6 +97,8 @@ async fn supervise(
             page.unwrap_or_default()
         ))?,
     }
+    // A report that nobody reads must not delay a restart or a stop.
+    output::queue_stdout()?;
     loop {
         tokio::select! {
             () = stop.received() => return Ok(()),

@@ -4,10 +4,11 @@ pub(super) mod join;
 mod open_files;
 mod service_manager;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
+use norikv_host::config::NodeFile;
 use norikv_host::config::environment::Overrides;
 use norikv_node::InitialCluster;
 use sd_notify::NotifyState;
@@ -24,15 +25,19 @@ use crate::log;
 pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
     // First of all: without a handler, SIGHUP ends the process.
     let hangups = signal(SignalKind::hangup()).context("installing the handler of SIGHUP")?;
-    let overrides = overrides(&args.joining)?;
-    let config = match (&args.config, &args.join) {
-        (Some(config), _) => config.clone(),
-        (None, Some(source)) => join::prepare(&args.joining, source, data_dir).await?,
-        (None, None) => unreachable!("clap asks for one of them"),
+    let directory = args.config.as_deref().and_then(Path::parent);
+    let log_directory = directory.unwrap_or(data_dir).join("log");
+    let (config, file, overrides) = match configure(args, data_dir).await {
+        Ok(configured) => configured,
+        Err(error) => {
+            // The path may be mistyped, so create no directory for this error.
+            if log_directory.is_dir() && log::start(&log_directory, hangups).is_ok() {
+                tracing::error!(target: log::FILE_ONLY, "{error:#}");
+            }
+            return Err(error);
+        }
     };
-    let file = overrides.load(&config)?;
-    let folder = config.parent().unwrap_or_else(|| Path::new("."));
-    log::start(&folder.join("log"), hangups)?;
+    log::start(&log_directory, hangups)?;
     let node = file.node;
     if let Some(names) = overrides.names() {
         tracing::info!(target: log::LIFECYCLE, node, "the environment overrides the file: {names}");
@@ -86,6 +91,18 @@ async fn run_node(node: u64, start: norikv_host::Start, until_stdin_ends: bool) 
         () = stop_requested() => {}
     }
     outcome
+}
+
+/// Returns the path of the configuration file, the node's settings, and the overrides in them.
+async fn configure(args: &Start, data_dir: &Path) -> Result<(PathBuf, NodeFile, Overrides)> {
+    let overrides = overrides(&args.joining)?;
+    let config = match (&args.config, &args.join) {
+        (Some(config), _) => config.clone(),
+        (None, Some(source)) => join::prepare(&args.joining, source, data_dir).await?,
+        (None, None) => unreachable!("clap asks for one of them"),
+    };
+    let file = overrides.load(&config)?;
+    Ok((config, file, overrides))
 }
 
 /// The settings in the environment, except for those that a flag gives.

@@ -48,6 +48,7 @@ mod sim;
 mod snapshot;
 mod sockets;
 mod space;
+mod stalled_output;
 mod status;
 mod stopping;
 mod telemetry;

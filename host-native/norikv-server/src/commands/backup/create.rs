@@ -29,6 +29,8 @@ pub(super) async fn run(
     let Some(every) = every else {
         return Ok(());
     };
+    // A report that nobody reads must not delay the next backup.
+    output::queue_stdout()?;
     let (mut last, mut failures) = (first.manifest, 0);
     loop {
         let pause = if failures == 0 {
