@@ -3,6 +3,7 @@
 mod backup;
 mod cluster;
 mod doctor;
+mod ignored;
 mod keys;
 mod lock;
 mod recover_token;

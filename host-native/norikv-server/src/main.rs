@@ -23,7 +23,7 @@ mod token;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory, Parser};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
 use norikv_host::{atomic_file, config, folders, health};
 
 use cli::Cli;
@@ -32,13 +32,15 @@ use cli::Cli;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let mut cli = parse_arguments();
+    let matches = parse_arguments();
+    let mut cli = Cli::from_arg_matches(&matches)
+        .unwrap_or_else(|error| error.format(&mut Cli::command()).exit());
     if let Err(why) = cli.decode_keys() {
         Cli::command().error(ErrorKind::InvalidValue, why).exit();
     }
     let script = cli.script;
     let _flush = output::FlushGuard;
-    match run(cli) {
+    match run(cli, &matches) {
         Ok(code) => code,
         // The reader of the output, such as `head`, has closed the pipe.
         Err(error) if is_broken_pipe(&error) => ExitCode::FAILURE,
@@ -49,10 +51,11 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(cli: Cli) -> anyhow::Result<ExitCode> {
+fn run(cli: Cli, matches: &ArgMatches) -> anyhow::Result<ExitCode> {
     if cli.command.is_service() {
         log::detach_stderr()?;
     }
+    cli.ignored_options(matches).iter().for_each(output::warn);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()?;
@@ -63,8 +66,8 @@ fn run(cli: Cli) -> anyhow::Result<ExitCode> {
     outcome
 }
 
-fn parse_arguments() -> Cli {
-    Cli::try_parse().unwrap_or_else(|error| {
+fn parse_arguments() -> ArgMatches {
+    Cli::command().try_get_matches().unwrap_or_else(|error| {
         // clap quotes a wrong argument as it is, so the error is made again from escaped ones.
         let escaped = std::env::args_os().map(|word| output::text(word.as_encoded_bytes()));
         let again = Cli::try_parse_from(escaped).err();

@@ -70,6 +70,11 @@ pub(crate) fn note(line: impl AsRef<str>) {
     let _gone = write_stderr(format!("{}\n", printable(line.as_ref())).as_bytes());
 }
 
+/// Prints a warning to standard error.
+pub(crate) fn warn(message: impl AsRef<str>) {
+    note(format!("norikv: warning: {}", message.as_ref()));
+}
+
 /// Escapes all control characters but the line feeds and tabs that lay out a message.
 fn printable(message: &str) -> String {
     escape(message.as_bytes(), &['\n', '\t'])

@@ -55,6 +55,7 @@ mod telemetry;
 mod tls;
 mod transactions;
 mod verify;
+mod warnings;
 
 use norikv_harness::{binary, cluster, http, norikv, output_text, wait_for};
 

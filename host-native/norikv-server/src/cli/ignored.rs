@@ -1,0 +1,216 @@
+//! Finds options that a command accepts but does not use.
+//!
+//! Releases accepted these combinations, so they cause a warning and not an error. Only the command
+//! line counts: an environment variable is set for many commands at once.
+
+use std::path::{self, Path};
+
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+
+use super::{Backup, Bench, Cli, Cluster, Command, Shard, Token};
+use crate::output::Output;
+
+/// The warnings about one command line.
+struct Warnings<'a> {
+    /// The arguments of the innermost subcommand, which include the global options.
+    matches: &'a ArgMatches,
+    lines: Vec<String>,
+}
+
+impl Cli {
+    /// Returns a warning for each option without effect. `self` was parsed from `matches`.
+    pub(crate) fn ignored_options(&self, mut matches: &ArgMatches) -> Vec<String> {
+        while let Some((_, inner)) = matches.subcommand() {
+            matches = inner;
+        }
+        let mut warnings = Warnings {
+            matches,
+            lines: Vec::new(),
+        };
+        warnings.check_connection(self);
+        warnings.check_data_dir(self);
+        warnings.check_output(self);
+        warnings.check_combinations(&self.command);
+        warnings.lines
+    }
+}
+
+impl Warnings<'_> {
+    fn check_connection(&mut self, cli: &Cli) {
+        const ALL: &[&str] = &["endpoints", "ca", "token_file", "timeout"];
+        match &cli.command {
+            Command::Dev(dev) if dev.more.is_some() => {
+                self.add(&["endpoints"], "the node joins the cluster in --data-dir");
+                self.add(&["timeout"], "`dev add-node` has fixed timeouts");
+            }
+            Command::Dev(_) | Command::Start(_) => {
+                self.add(
+                    ALL,
+                    "it configures a client, and a node's settings are in norikv.toml",
+                );
+            }
+            Command::Token(Token::Recover(_)) => {
+                self.add(
+                    &["token_file"],
+                    "no token is read; --out names the file for the new one",
+                );
+            }
+            Command::Shard(Shard::Locate {
+                groups: Some(_), ..
+            }) => {
+                self.add(ALL, "with --groups, no cluster is contacted");
+            }
+            Command::Shard(Shard::Locate { .. }) if cli.target.named_endpoints().is_empty() => {
+                self.add(ALL, "without an endpoint, no cluster is contacted");
+            }
+            command if is_offline(command) => self.add(ALL, "this command contacts no cluster"),
+            _ => {}
+        }
+    }
+
+    fn check_data_dir(&mut self, cli: &Cli) {
+        const OPTION: &[&str] = &["data_dir"];
+        let data_dir = &cli.target.data_dir;
+        match &cli.command {
+            Command::Start(start) => {
+                if let Some(reason) = start
+                    .config
+                    .as_ref()
+                    .and_then(|config| store_elsewhere(config, data_dir))
+                {
+                    self.add(OPTION, &reason);
+                }
+            }
+            Command::Config { config: None } => {}
+            Command::Config {
+                config: Some(config),
+            } => {
+                if !is_same_directory(&config.with_file_name("."), data_dir) {
+                    self.add(OPTION, "--config or NORIKV_CONFIG names the file");
+                }
+            }
+            Command::Init(_) => self.add(OPTION, "--out names the cluster's directory"),
+            Command::Bench(_) => self.add(OPTION, "--dir names the directory for the data"),
+            Command::Shard(Shard::Locate {
+                groups: Some(_), ..
+            }) => {
+                self.add(OPTION, "--groups gives the number of groups");
+            }
+            command if is_offline(command) => {
+                self.add(
+                    OPTION,
+                    "this command uses only the paths in its own arguments",
+                );
+            }
+            _ => {}
+        }
+    }
+
+    fn check_output(&mut self, cli: &Cli) {
+        let reason = match (cli.output, &cli.command) {
+            (Output::Json, Command::Export(_)) => "--format selects the format of an export",
+            (Output::Json, Command::Bench(_)) => "--json prints the results as JSON",
+            (
+                Output::Json,
+                Command::Init(_)
+                | Command::Start(_)
+                | Command::Cert(_)
+                | Command::Lock(_)
+                | Command::Cluster(Cluster::Invite(_))
+                | Command::Completion { .. },
+            ) => "this command prints no JSON",
+            (Output::Table, Command::Inspect(_) | Command::Verify { .. } | Command::Doctor(_))
+                if self.is_given("json") =>
+            {
+                "--json overrides it"
+            }
+            _ => return,
+        };
+        self.add(&["output"], reason);
+    }
+
+    /// clap waives `requires` if the required option conflicts with one that is given. So it
+    /// accepts `--http` beside `--config`, and `--out` beside `--steps`.
+    fn check_combinations(&mut self, command: &Command) {
+        match command {
+            Command::Start(start) if start.join.is_none() => self.add(
+                &["http", "quic", "advertise_http", "advertise_quic", "zone"],
+                "it belongs to --join; change the setting in norikv.toml",
+            ),
+            Command::Sim(sim) => {
+                if sim.replay.is_some() || sim.address.is_some() {
+                    self.add(&["world", "jobs", "page"], "one recorded run is repeated");
+                }
+                if !sim.minimise {
+                    self.add(&["minutes", "out"], "it belongs to --minimise");
+                }
+            }
+            Command::Bench(Bench::Embedded(_)) if self.is_given("quick") => {
+                self.add(&["rounds", "keys", "seconds"], "--quick overrides it");
+            }
+            Command::Inspect(_) => self.add(&["escaped_keys"], "`inspect` has one format for keys"),
+            _ => {}
+        }
+    }
+
+    /// Warns about each of the arguments `ids` that is on the command line.
+    fn add(&mut self, ids: &[&str], reason: &str) {
+        for &id in ids {
+            if self.is_given(id) {
+                let flag = match id {
+                    "endpoints" => "endpoint".to_owned(),
+                    _ => id.replace('_', "-"),
+                };
+                self.lines.push(format!("--{flag} is not used: {reason}"));
+            }
+        }
+    }
+
+    fn is_given(&self, id: &str) -> bool {
+        self.matches.value_source(id) == Some(ValueSource::CommandLine)
+    }
+}
+
+/// Whether the command neither runs nor contacts a node. `import --dry-run` does not count, since
+/// it rehearses a command line that does.
+const fn is_offline(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Init(_)
+            | Command::Config { .. }
+            | Command::Cert(_)
+            | Command::Backup(Backup::List { .. } | Backup::Verify { .. } | Backup::Prune { .. })
+            | Command::Inspect(_)
+            | Command::Verify { .. }
+            | Command::Bench(_)
+            | Command::Sim(_)
+            | Command::Completion { .. }
+    )
+}
+
+/// Says where the store of `config` is and how to move it, unless `data_dir` already holds it.
+fn store_elsewhere(config: &Path, data_dir: &Path) -> Option<String> {
+    let config = path::absolute(config).ok()?;
+    let directory = config.parent()?;
+    let store = directory.join("store");
+    if is_same_directory(directory, data_dir) || is_same_directory(&store, data_dir) {
+        return None;
+    }
+    Some(format!(
+        "the store is {}, beside the configuration file. To keep it on a volume, stop the node, \
+         move the contents of {} there, and start it with --config {}",
+        store.display(),
+        directory.display(),
+        data_dir.join(config.file_name()?).display()
+    ))
+}
+
+fn is_same_directory(left: &Path, right: &Path) -> bool {
+    // Before the first start there is no store to canonicalize.
+    let resolve = |path: &Path| path.canonicalize().or_else(|_| path::absolute(path)).ok();
+    resolve(left) == resolve(right)
+}
+
+#[cfg(test)]
+mod tests;

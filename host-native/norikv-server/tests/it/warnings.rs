@@ -1,0 +1,53 @@
+//! Warnings about a command that runs, but perhaps not as its user expects.
+
+use std::fs::{self, File};
+use std::process::{Command, Stdio};
+
+use tempfile::{NamedTempFile, tempdir};
+
+use crate::cluster::{Cluster, Node, Started, signal};
+use crate::{norikv, wait_for};
+
+/// Runs `command` until `node` is ready, and returns its standard error.
+fn stderr_of(command: &mut Command, node: &Node) -> String {
+    let stderr = NamedTempFile::new().unwrap();
+    command
+        .stdout(Stdio::null())
+        .stderr(File::create(&stderr).unwrap());
+    node.wait_for_ports();
+    let mut process = Started(command.spawn().unwrap());
+    wait_for("the node", || node.ready().then_some(()));
+    signal(process.0.id(), "TERM");
+    assert!(process.0.wait().unwrap().success());
+    fs::read_to_string(&stderr).unwrap()
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn start_warns_about_an_unused_data_dir_and_its_advice_works() {
+    let cluster = Cluster::start_with(tempdir().unwrap(), &["--nodes", "1"]);
+    assert!(cluster.run(&["put", "key", "value"]).status.success());
+    let node = cluster.nodes[0].clone();
+    let directory = cluster.stop();
+    let volume = directory.path().join("volume");
+    let mut start = norikv();
+    start
+        .args(["start", "--config"])
+        .arg(node.folder.join("norikv.toml"));
+    let stderr = stderr_of(start.env("NORIKV_DATA_DIR", &volume), &node);
+    assert!(!stderr.contains("--data-dir"), "{stderr}");
+
+    let stderr = stderr_of(start.arg("--data-dir").arg(&volume), &node);
+    let warning = stderr.lines().next().unwrap();
+    let store = node.folder.join("store");
+    assert!(warning.contains("--data-dir is not used"), "{stderr}");
+    assert!(warning.contains(store.to_str().unwrap()), "{stderr}");
+    assert!(!volume.exists());
+
+    fs::rename(&node.folder, &volume).unwrap();
+    let (_, config) = warning.split_once("--config ").unwrap();
+    let _moved = crate::cluster::start(config.as_ref());
+    wait_for("the value", || {
+        crate::http::get(&node.http, "/kv/key").filter(|reply| reply.body == b"value")
+    });
+}
