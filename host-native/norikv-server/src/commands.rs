@@ -137,7 +137,10 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         Command::Bench(bench) => {
             let mut out = std::io::stdout().lock();
             match bench {
-                Bench::Embedded(args) => args.run(&["bench", "cell"], &mut out)?,
+                Bench::Embedded(args) => {
+                    warn_about_debug_build();
+                    args.run(&["bench", "cell"], &mut out)?;
+                }
                 Bench::Cell { spec } => norikv_bench::embedded::run_cell(&spec, &mut out)?,
             }
             Ok(ExitCode::SUCCESS)
@@ -149,6 +152,13 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             output::raw(&script)?;
             Ok(ExitCode::SUCCESS)
         }
+    }
+}
+
+/// A debug build is many times slower than a release, and plain `cargo run` makes one.
+fn warn_about_debug_build() {
+    if cfg!(debug_assertions) {
+        output::warn("this debug build is not for production or benchmarks; build with --release");
     }
 }
 

@@ -81,6 +81,7 @@ async fn supervise(
     output: Output,
 ) -> Result<()> {
     report_nodes(nodes, layout, output)?;
+    super::warn_about_debug_build();
     tokio::select! {
         ready = wait_until_ready(layout) => ready?,
         died = nodes.next_death() => return Err(died.into_error()),

@@ -59,6 +59,7 @@ pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
 
 async fn run_node(node: u64, start: norikv_host::Start, until_stdin_ends: bool) -> Result<()> {
     open_files::raise().with_context(|| format!("node {node} cannot start"))?;
+    super::warn_about_debug_build();
     // Before anything reports that the node runs: a signal may follow that report at once.
     let mut signals = StopSignals::install().context("installing the handlers of signals")?;
     let server = tokio::select! {

@@ -51,3 +51,32 @@ fn start_warns_about_an_unused_data_dir_and_its_advice_works() {
         crate::http::get(&node.http, "/kv/key").filter(|reply| reply.body == b"value")
     });
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn debug_build_warns_once_in_dev_start_and_bench() {
+    let cluster = Cluster::start_with(tempdir().unwrap(), &["--nodes", "1"]);
+    assert_eq!(cluster.run(&["put", "key", "value"]).stderr, b"");
+    let node = cluster.nodes[0].clone();
+    let directory = cluster.stop();
+    let config = node.folder.join("norikv.toml");
+    let bench =
+        "bench embedded --engines nori --workloads fillseq --rounds 1 --keys 1000 --seconds 0.01";
+    let bench = norikv().args(bench.split(' ')).output().unwrap();
+    assert!(bench.status.success(), "{bench:?}");
+    for stderr in [
+        stderr_of(
+            norikv().args(["dev", "--data-dir"]).arg(directory.path()),
+            &node,
+        ),
+        stderr_of(norikv().args(["start", "--config"]).arg(config), &node),
+        String::from_utf8(bench.stderr).unwrap(),
+    ] {
+        let warnings = stderr.matches("not for production or benchmarks; build with --release");
+        assert_eq!(
+            warnings.count(),
+            usize::from(cfg!(debug_assertions)),
+            "{stderr}"
+        );
+    }
+}
