@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use norikv_node::config::NodeConfig;
+use norikv_node::config::{CLUSTER_VERSION_MAX, NodeConfig};
 use norikv_node::io::Input;
 use norikv_node::{Directory, DirectoryId, Event, FoundingRole, InitialCluster, Setting};
 use norikv_placement::MapChange;
@@ -48,6 +48,31 @@ fn nodes_that_are_all_empty_found_a_cluster_together() {
         for id in ALL {
             assert_eq!(standing(&cluster, id), FoundingRole::Founder);
         }
+    }
+}
+
+#[test]
+fn new_cluster_is_ready_within_two_seconds_at_the_version_of_its_oldest_member() {
+    let nodes = [1, 2, 3].map(NodeId);
+    for (seed, oldest) in (1..=8).zip([CLUSTER_VERSION_MAX, 4].into_iter().cycle()) {
+        let mut cluster = Cluster::with(3, seed, |config| {
+            config.directory = Directory::new(DirectoryId(config.id.0));
+            config.version_max = if config.id == NodeId(3) {
+                oldest
+            } else {
+                CLUSTER_VERSION_MAX
+            };
+        });
+        cluster.run_until(Duration::from_secs(2), "ready cluster", |cluster| {
+            let nodes = nodes.map(|id| cluster.node(id));
+            for node in nodes {
+                assert!(node.cluster_version() <= oldest);
+                assert!(!node.ready() || node.cluster_version() == oldest);
+            }
+            nodes
+                .iter()
+                .all(|node| node.ready() && node.map().is_some())
+        });
     }
 }
 

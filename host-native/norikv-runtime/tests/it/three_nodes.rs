@@ -267,6 +267,8 @@ async fn put_with_retry(node: &RuntimeHandle, key: &str, value: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_forward_lane_loses_neither_requests_nor_answers() {
+    // The burst may take any time. A lost frame shows as a request that never completes.
+    const NO_DEADLINE: Duration = Duration::from_secs(24 * 3_600);
     let mut cluster = Cluster::on_quic(3);
     cluster.limits.queue_frames_max = 2;
     let nodes = start(&cluster);
@@ -280,16 +282,25 @@ async fn a_full_forward_lane_loses_neither_requests_nor_answers() {
     for node in nodes.iter().cycle().take(180) {
         let (reader, writer) = (node.handle().clone(), node.handle().clone());
         let (expected, value) = (value.clone(), Bytes::from(value.clone()));
-        calls.spawn(async move { assert_eq!(get(&reader, "key").await, Some(expected)) });
+        calls.spawn(async move {
+            let get = Call::Get(Get::new("key".into(), Consistency::Linearizable));
+            let response = reader.execute(get, NO_DEADLINE).await.expect("read");
+            assert!(matches!(response, Answer::Value { value, .. } if value == expected));
+        });
         calls.spawn(async move {
             let put = Put::new("key".into(), value).with_idempotency(Some("the same".into()));
             writer
-                .execute(Call::Put(put), TIMEOUT)
+                .execute(Call::Put(put), NO_DEADLINE)
                 .await
                 .expect("written");
         });
     }
-    calls.join_all().await;
+    while !calls.is_empty() {
+        let Ok(Some(completed)) = tokio::time::timeout(TIMEOUT, calls.join_next()).await else {
+            panic!("{} requests make no progress", calls.len());
+        };
+        completed.expect("the request succeeds");
+    }
     for node in nodes {
         node.shutdown().await.expect("clean");
     }

@@ -129,13 +129,20 @@ fn a_shard_is_located_without_a_cluster() {
     }
 }
 
+/// The founding tests of `norikv-node` check the same bound in virtual time, on any machine.
 #[test]
-#[ignore = "starts processes; `cargo xtask test` runs it"]
-fn dev_is_ready_within_two_seconds_and_its_nodes_exit_with_it() {
+#[ignore = "measures this machine; `cargo xtask test --all` runs it"]
+fn dev_is_ready_within_two_seconds() {
     let start = Instant::now();
-    let cluster = Cluster::start();
+    let _cluster = Cluster::start();
     let took = start.elapsed();
     assert!(took < Duration::from_secs(2), "ready after {took:?}");
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn nodes_exit_when_dev_is_killed() {
+    let cluster = Cluster::start();
     signal(cluster.dev_pid(), "KILL");
     for node in &cluster.nodes {
         wait_for("the end of a node whose dev was killed", || {

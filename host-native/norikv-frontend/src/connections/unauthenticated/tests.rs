@@ -1,7 +1,8 @@
 use std::net::IpAddr;
-use std::time::Duration;
 
-use tokio::time::{Instant, timeout};
+use futures::FutureExt;
+use tokio::task::unconstrained;
+use tokio::time::Instant;
 
 use super::{FAILURE_PENALTY, SLOTS_PER_ADDRESS, UnauthenticatedSlots, Visitor, network};
 use crate::Budget;
@@ -10,11 +11,14 @@ fn address(text: &str) -> IpAddr {
     text.parse().unwrap()
 }
 
-/// Whether `visitor` gets a place without waiting.
-async fn enters(visitor: &Visitor) -> bool {
-    timeout(Duration::from_millis(50), visitor.enter())
-        .await
-        .is_ok()
+/// Whether `future` completes at its first poll. No other task runs meanwhile, and no timer fires.
+fn is_immediate(future: impl Future<Output = ()>) -> bool {
+    unconstrained(future).now_or_never().is_some()
+}
+
+/// Whether `visitor` gets a slot without waiting.
+fn enters(visitor: &Visitor) -> bool {
+    is_immediate(visitor.enter())
 }
 
 #[tokio::test]
@@ -23,15 +27,17 @@ async fn unauthenticated_clients_are_limited_per_address() {
     let mut inside = Vec::new();
     for _ in 0..SLOTS_PER_ADDRESS {
         let visitor = slots.visitor(address("192.0.2.1"), Budget::default());
-        assert!(enters(&visitor).await);
+        assert!(enters(&visitor));
         inside.push(visitor);
     }
     let late = slots.visitor(address("192.0.2.1"), Budget::default());
-    assert!(!enters(&late).await);
-    assert!(enters(&slots.visitor(address("192.0.2.2"), Budget::default())).await);
+    assert!(!enters(&late));
+    assert!(enters(
+        &slots.visitor(address("192.0.2.2"), Budget::default())
+    ));
 
     inside[0].welcome();
-    assert!(enters(&late).await);
+    assert!(enters(&late));
 }
 
 #[tokio::test]
@@ -40,9 +46,9 @@ async fn failed_authentication_holds_its_slot_for_a_second() {
     let visitor = slots.visitor(address("192.0.2.1"), Budget::default());
     let started = Instant::now();
     for _ in 0..SLOTS_PER_ADDRESS {
-        visitor.refused().await;
+        assert!(is_immediate(visitor.refused()));
     }
-    assert!(started.elapsed() < FAILURE_PENALTY);
+    assert!(!is_immediate(visitor.refused()));
     visitor.refused().await;
     assert!(started.elapsed() >= FAILURE_PENALTY);
 }
@@ -54,8 +60,7 @@ async fn only_an_authenticated_client_frees_its_slot_without_delay() {
     let known = slots.visitor(address("192.0.2.1"), Budget::default());
     known.enter().await;
     known.welcome();
-    known.leave().await;
-    assert!(started.elapsed() < FAILURE_PENALTY);
+    assert!(is_immediate(known.leave()));
 
     let unknown = slots.visitor(address("192.0.2.1"), Budget::default());
     unknown.enter().await;
