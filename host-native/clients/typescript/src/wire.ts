@@ -48,7 +48,8 @@ export function queryString(query: Query): string {
       typeof value === "object"
         ? latin1(value).replace(/[^\w.~-]/g, (char) => `%${hex(char.charCodeAt(0))}`)
         : encodeURIComponent(String(value));
-    pairs.push(`${name}=${escaped}`);
+    // A scan's cursor is a key. Unescaped, a node could read it as a token.
+    pairs.push(`${name}=${name === "cursor" ? escaped.replace(/^nkc1\./, "%6Ekc1.") : escaped}`);
   }
   return pairs.join("&");
 }

@@ -60,7 +60,11 @@ class Request:
                 raise Invalid("too_large", message, "no", "make it smaller")
             if value is not None and value is not False:
                 text = "true" if value is True else str(value) if isinstance(value, int) else value
-                pairs.append(f"{name}={quote(text, safe='')}")
+                escaped = quote(text, safe="")
+                if name == "cursor" and escaped.startswith("nkc1."):
+                    # The cursor is a key. Unescaped, a node could read it as a token.
+                    escaped = "%6E" + escaped[1:]
+                pairs.append(f"{name}={escaped}")
         return f"{self.path}?{'&'.join(pairs)}".encode()
 
 
