@@ -43,6 +43,10 @@ for (const release of ["b7826298"]) {
     await page.evaluate(`(${check.toString()})(db)`);
     await page.evaluate(() => db.put("later", "1", { sync: true }));
   });
+}
+
+for (const release of ["b7826298", "8afadfff"]) {
+  const saved = (name: string) => join(ROOT, "tests/released", release, name);
 
   test(`a program for ${release} compiles and runs`, () => {
     const project = folder();

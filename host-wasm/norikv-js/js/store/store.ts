@@ -183,6 +183,8 @@ export class Store {
     const both = [this.verify(), this.#withReserve(() => this.#engine.sync())];
     await Promise.allSettled(both);
     await Promise.all(both);
+    // The engine seals an idle log in a job, some time after the last sync.
+    if (!this.#isClosed) this.#scheduleWork(SYNC_MS);
   }
 
   async #put(write: () => Promise<Written>): Promise<Written> {
