@@ -183,6 +183,7 @@ const fn is_offline(command: &Command) -> bool {
             | Command::Backup(Backup::List { .. } | Backup::Verify { .. } | Backup::Prune { .. })
             | Command::Inspect(_)
             | Command::Verify { .. }
+            | Command::DiscardLog { .. }
             | Command::Bench(_)
             | Command::Sim(_)
             | Command::Completion { .. }
