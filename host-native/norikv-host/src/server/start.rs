@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow};
 use futures::FutureExt;
-use futures::future::join;
+use futures::future::{BoxFuture, join};
 use norikv_api::NodeAddress;
 use norikv_frontend::{Connections, Port, refuse_operators};
 use norikv_node::InitialCluster;
@@ -59,6 +59,17 @@ impl Start {
     /// # Errors
     /// As for [`Server::start`].
     pub async fn run(self) -> Result<Server> {
+        self.compose_boxed().await
+    }
+
+    /// The body of an `async fn` is compiled in the crate that polls it, and this one instantiates
+    /// every request handler. Boxing the future compiles them here, once.
+    #[inline(never)]
+    fn compose_boxed(self) -> BoxFuture<'static, Result<Server>> {
+        self.compose().boxed()
+    }
+
+    async fn compose(self) -> Result<Server> {
         let Self {
             mut file,
             path,
