@@ -86,7 +86,8 @@ impl Warnings<'_> {
             Command::Config {
                 config: Some(config),
             } => {
-                if !is_same_directory(&config.with_file_name("."), data_dir) {
+                let config_dir = config.with_file_name(".");
+                if !is_same_directory(&config_dir, data_dir) {
                     self.add(OPTION, "--config or NORIKV_CONFIG names the file");
                 }
             }
