@@ -25,9 +25,9 @@ fn cut_power(disk: &SimDisk) {
 }
 
 /// Appends to two groups, and sometimes cuts their logs; returns what each must hold.
-fn written(log: &WalLog, prng: &mut Prng) -> BTreeMap<GroupId, Model> {
+fn written(log: &WalLog, prng: &mut Prng, appends: u32) -> BTreeMap<GroupId, Model> {
     let mut models: BTreeMap<GroupId, Model> = BTreeMap::new();
-    for _ in 0..120 {
+    for _ in 0..appends {
         let group = GroupId(u32::try_from(prng.below(2)).unwrap());
         let model = models.entry(group).or_default();
         let last = model.last();
@@ -61,6 +61,12 @@ fn written(log: &WalLog, prng: &mut Prng) -> BTreeMap<GroupId, Model> {
     models
 }
 
+/// The segment and the offset at which the log ends.
+fn end_of(log: &WalLog) -> (u64, u64) {
+    let segment = log.wal.active_segment();
+    (segment.number, 4_096 + segment.end.0 - segment.base.0)
+}
+
 /// Checks that every entry is unchanged or reported as damaged; returns how many are damaged.
 fn check(read: &GroupLog, model: &Model) -> u64 {
     let is_damaged = |index: &LogIndex| {
@@ -89,22 +95,37 @@ fn bit_flip_leaves_entries_intact_or_reported_and_hard_state_intact_or_in_doubt(
         let mut prng = Prng::new(seed);
         let disk = SimDisk::new(DiskOptions::default());
         let log = open(&disk, 1);
-        let models = written(&log, &mut prng);
-        if seed % 3 > 0 {
+        let mut models = written(&log, &mut prng, 120);
+        let is_sealed = seed % 3 > 0;
+        if is_sealed {
             log.seal().unwrap();
         }
+        let end = end_of(&log);
         drop(log);
         let segments: Vec<_> = (disk.list().unwrap().into_iter())
             .filter(|id| id.kind == ObjectKind::Log)
             .collect();
         let segment = segments[usize::try_from(prng.below(segments.len() as u64)).unwrap()];
-        if !disk.flip_bit(segment, prng.below(40_000) * 8) {
+        let offset = prng.below(40_000);
+        if !disk.flip_bit(segment, offset * 8) {
             continue;
         }
+        // Until a seal proves the last append durable, corruption of it looks like a torn tail.
+        // That must be reported, and must cost no other append.
+        let mut looks_torn = false;
+        if !is_sealed && segment.number == end.0 && offset < end.1 {
+            let shorter = open(&SimDisk::new(DiskOptions::default()), 1);
+            let without_last = written(&shorter, &mut Prng::new(seed), 119);
+            looks_torn = (segment.number, offset) >= end_of(&shorter);
+            if looks_torn {
+                models = without_last;
+            }
+        }
         // Damage is reported at each opening until it is repaired.
-        for open in 0..2 {
-            let log = salvaged(&disk, 2 + open);
+        for opening in 0..2 {
+            let log = salvaged(&disk, 2 + opening);
             let report = log.report();
+            assert!(!looks_torn || report.uncertain_bytes > 0 || opening > 0);
             for (group, model) in &models {
                 let read = log.restore(*group).unwrap().unwrap();
                 if read.is_doubtful {
@@ -113,7 +134,7 @@ fn bit_flip_leaves_entries_intact_or_reported_and_hard_state_intact_or_in_doubt(
                     assert_eq!(read.hard_state, model.hard_state, "seed {seed}");
                     lost += check(&read, model);
                 }
-                assert!(read.damaged.is_empty() || report.corrupt_bytes > 0 || open > 0);
+                assert!(read.damaged.is_empty() || report.corrupt_bytes > 0 || opening > 0);
             }
             found += u64::from(report.corrupt_bytes > 0);
             assert_eq!(report.ranges.is_empty(), report.corrupt_bytes == 0);
