@@ -127,8 +127,9 @@ fn passed_file(shell: &Shell) -> PathBuf {
 }
 
 /// A change of one of these affects every package.
-const GLOBAL_FILES: [&str; 6] = [
+const GLOBAL_FILES: [&str; 7] = [
     ".cargo/config.toml",
+    ".cargo/unoptimised-tests.sh",
     ".clippy.toml",
     "Cargo.lock",
     "Cargo.toml",

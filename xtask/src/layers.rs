@@ -10,7 +10,8 @@ use std::path::Path;
 use cargo_metadata::{Dependency, DependencyKind, Metadata, MetadataCommand, Package};
 
 /// What each engine crate may depend on, besides `norikv-types`.
-const ENGINE: [(&str, &[&str]); 16] = [
+const ENGINE: [(&str, &[&str]); 17] = [
+    ("norikv-test-support", &[]),
     ("norikv-types", &[]),
     ("nori-env", &[]),
     ("nori-skiplist", &[]),
@@ -60,6 +61,9 @@ const ENGINE: [(&str, &[&str]); 16] = [
         ],
     ),
 ];
+
+/// What the tests of any engine crate may depend on.
+const FOR_TESTS: [&str; 3] = ["nori-env", "norikv-test-support", "norikv-testkit"];
 
 /// What each native crate may depend on besides the engine.
 const NATIVE: [(&str, &[&str]); 20] = [
@@ -190,7 +194,7 @@ fn undrawn(metadata: &Metadata) -> Vec<String> {
                             || engine
                                 .get(from)
                                 .is_some_and(|allowed| allowed.contains(&to))
-                            || (test_only && (to == "norikv-testkit" || to == "nori-env")))
+                            || (test_only && FOR_TESTS.contains(&to)))
                 }
                 Layer::Native => match to_layer {
                     Layer::Engine => {
