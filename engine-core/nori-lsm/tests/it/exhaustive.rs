@@ -10,6 +10,7 @@ use nori_lsm::{
     DEFAULT_KEYSPACE, Error, KeyspaceOptions, Log, Lsm, MergeOperator, MergeRefused, Options,
     WriteBatch,
 };
+use norikv_test_support::budget;
 use norikv_testkit::{CrashDisk, CrashFault, SimEntropy, UnitFate, VirtualClock, fates};
 use norikv_types::{Prng, WallMs};
 
@@ -309,7 +310,7 @@ fn every_crash_point(script: &Script, unit: u32, psow: bool, recycle: bool, deep
     let has_values = fault_free.list().unwrap().iter().any(is_values);
     assert_eq!(has_values, script.separates);
     let mut checked = 0;
-    for op in 0..fault_free.ops() {
+    for op in budget::sample(0..fault_free.ops()) {
         let disk = CrashDisk::new(unit, psow, recycle);
         disk.arm(op, CrashFault::PowerCut);
         let mut history = History::default();
@@ -387,7 +388,7 @@ fn check_all_geometries(script: &Script) {
     for (unit, psow, recycle) in [(512, true, true), (256, false, false), (64, true, false)] {
         checked += every_crash_point(script, unit, psow, recycle, 24);
     }
-    assert!(checked > 2_000, "{checked}");
+    assert!(checked > budget::cases(2_000).into(), "{checked}");
 }
 
 #[test]
@@ -401,7 +402,7 @@ fn crash_during_recovery_does_not_change_recovered_state() {
     ]);
     let checked = every_crash_point(&script, 512, true, false, 1)
         + every_crash_point(&script, 256, false, true, 1);
-    assert!(checked > 200, "{checked}");
+    assert!(checked > budget::cases(200).into(), "{checked}");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use nori_env::{BlockStore, ObjectId, ObjectKind};
 use nori_lsm::{Error, Log, Lsm, Options, verify_store};
+use norikv_test_support::budget;
 use norikv_testkit::CrashDisk;
 
 use crate::support::{dump, open, separated, tiny, work};
@@ -108,7 +109,7 @@ fn flip_all(separates: bool, kinds: &[ObjectKind]) {
         let mut detected = BTreeMap::new();
         for id in disk.list().unwrap() {
             let len = disk.open(id).unwrap().len().unwrap();
-            for byte in 0..len {
+            for byte in budget::sample(0..len) {
                 let context = format!("psow {psow}, closed {closed}, byte {byte} of {id}");
                 let copy = disk.restart();
                 assert!(copy.flip_bit(id, byte * 8 + byte % 8), "{context}");
@@ -136,7 +137,7 @@ fn flip_all(separates: bool, kinds: &[ObjectKind]) {
             }
         }
         for kind in kinds {
-            assert!(detected[kind] > 100, "{detected:?}");
+            assert!(detected[kind] > budget::cases(100), "{detected:?}");
         }
     }
 }

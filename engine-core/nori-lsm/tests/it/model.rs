@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use nori_lsm::{Iter, Job, JobState, Log, Lsm, Snapshot, WriteBatch};
+use norikv_test_support::budget;
 use proptest::prelude::*;
 
 use crate::support::{backward, entries, forward, mem, open, tiny, work};
@@ -226,7 +227,7 @@ fn run(steps: Vec<Step>, own_log: bool) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: budget::cases(300), ..ProptestConfig::default() })]
 
     #[test]
     fn the_store_agrees_with_a_btree_map(steps in steps()) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use nori_env::{BlockStore, ObjectId};
 use nori_lsm::{Clock, Compaction, Error, Lsm, Options, Owner, SyncPolicy, WallMs, WriteBatch};
+use norikv_test_support::budget;
 use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
 use norikv_types::Prng;
 
@@ -102,8 +103,9 @@ fn all_options() -> [(&'static str, Options); 4] {
     ]
 }
 
-/// Fills a disk, deletes keys and fills it again, for every `step`th combination of sizes.
-fn fill_delete_and_fill(step: usize) {
+/// Fills a disk, deletes keys and fills it again, for 96 combinations of sizes.
+#[test]
+fn deletes_give_the_space_back() {
     let mut cases = Vec::new();
     for (name, options) in all_options() {
         for (disk_kib, smallest) in [(400, 8), (700, 48), (1_500, 96)] {
@@ -113,7 +115,7 @@ fn fill_delete_and_fill(step: usize) {
             }
         }
     }
-    for (name, options, disk_bytes, value_bytes, percent) in cases.into_iter().step_by(step) {
+    for (name, options, disk_bytes, value_bytes, percent) in budget::sample(cases) {
         let case = format!("{name}, disk {disk_bytes}, value {value_bytes}, {percent}%");
         let host = Host::new(disk_bytes, value_bytes, options);
         let first = host.fill(0);
@@ -125,17 +127,6 @@ fn fill_delete_and_fill(step: usize) {
         assert!(second >= deleted / 3, "{case}: {second} after {first}");
         assert_eq!(host.count(), first - deleted + second, "{case}");
     }
-}
-
-#[test]
-fn deletes_give_the_space_back() {
-    fill_delete_and_fill(13);
-}
-
-#[test]
-#[ignore = "96 combinations of sizes; `cargo xtask test` runs it"]
-fn deletes_give_the_space_back_on_any_disk_with_any_values() {
-    fill_delete_and_fill(1);
 }
 
 #[test]

@@ -10,6 +10,7 @@ use nori_lsm::{
     Cursor, Error, Job, JobState, Keyspace, KeyspaceOptions, Log, Lsm, Options, SeqNo, Snapshot,
     WriteBatch,
 };
+use norikv_test_support::budget;
 use norikv_testkit::{SimEntropy, VirtualClock};
 use norikv_types::{Prng, WallMs};
 use proptest::prelude::*;
@@ -461,7 +462,7 @@ fn run(steps: Vec<Step>, own_log: bool, separates: bool) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 120, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: budget::cases(120), ..ProptestConfig::default() })]
 
     #[test]
     fn all_operations_match_model(steps in steps()) {

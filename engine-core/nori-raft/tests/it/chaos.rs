@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use norikv_test_support::budget;
 use norikv_types::Prng;
 
 use crate::checker::Violation;
@@ -57,7 +58,9 @@ pub(crate) fn run(seed: u64, members: Members) -> Result<Counts, Violation> {
 /// Runs seeds and adds up what they did.
 fn run_all(seeds: std::ops::Range<u64>, members: Members) -> Counts {
     let mut sum = Counts::default();
-    for seed in seeds {
+    // Consecutive seeds, since their remainders select the faults.
+    let count = budget::sample(seeds.clone()).count();
+    for seed in seeds.take(count) {
         match run(seed, members) {
             Ok(counts) => sum.add(counts),
 
@@ -90,7 +93,7 @@ fn invariants_hold_while_the_members_change_b() {
 fn assert_repaired(counts: Counts) {
     assert_did_something(counts);
     let seen = [counts.damages, counts.repairs];
-    assert!(seen.iter().all(|count| *count > 20), "{counts:?}");
+    assert_frequent(&seen, 20, counts);
 }
 
 fn assert_members_changed(counts: Counts) {
@@ -100,7 +103,7 @@ fn assert_members_changed(counts: Counts) {
         counts.transfers,
         counts.reads_elsewhere,
     ];
-    assert!(seen.iter().all(|count| *count > 50), "{counts:?}");
+    assert_frequent(&seen, 50, counts);
 }
 
 #[test]
@@ -123,5 +126,11 @@ fn assert_did_something(counts: Counts) {
         counts.slept,
         counts.fetched_for_peers,
     ];
-    assert!(seen.iter().all(|count| *count > 20), "{counts:?}");
+    assert_frequent(&seen, 20, counts);
+}
+
+/// Every event must occur under any budget, and more than `full_min` times with all seeds.
+fn assert_frequent(seen: &[u64], full_min: u64, counts: Counts) {
+    let min = if budget::is_full() { full_min } else { 0 };
+    assert!(seen.iter().all(|count| *count > min), "{counts:?}");
 }

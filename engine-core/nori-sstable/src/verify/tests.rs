@@ -1,6 +1,7 @@
 use std::{format, vec::Vec};
 
 use nori_env::{BlockStore, MemStore, ObjectId};
+use norikv_test_support::budget;
 
 use super::*;
 use crate::{
@@ -80,7 +81,7 @@ fn open_or_verify_detects_a_bit_flip_in_any_byte() {
     let mut bytes = std::vec![0; usize::try_from(meta.size).unwrap()];
     let object = store.open(ObjectId::table(1)).unwrap();
     object.read_at(0, &mut bytes).unwrap();
-    for at in 0..bytes.len() {
+    for at in budget::sample(0..bytes.len()) {
         bytes[at] ^= 1 << (at % 8);
         let object = MemStore::new().create(ObjectId::table(1), None).unwrap();
         object.append(0, &[&bytes]).unwrap();

@@ -2,6 +2,7 @@
 
 use nori_env::MemStore;
 use nori_sstable::{Compression, Error, SeqNo, TableMeta, TableOptions, ValueKind};
+use norikv_test_support::budget;
 
 use crate::common::{self, Version};
 
@@ -78,7 +79,7 @@ fn every_flipped_bit_is_found() {
     for compression in [Compression::None, Compression::Lz4] {
         let (mut bytes, meta) = small_table(compression);
         assert!(!read_all(&bytes, &meta, &expected));
-        for at in 0..bytes.len() {
+        for at in budget::sample(0..bytes.len()) {
             for bit in 0..8 {
                 bytes[at] ^= 1 << bit;
                 assert!(read_all(&bytes, &meta, &expected), "byte {at}, bit {bit}");

@@ -3,6 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, ops::Bound};
 
 use nori_sstable::{Compression, FilterKind, PrefixExtractor, SeqNo, TableOptions, ValueKind};
+use norikv_test_support::budget;
 use proptest::{collection::vec, prelude::*};
 
 use crate::common::{self, Version};
@@ -132,7 +133,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 150, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: budget::cases(150), ..ProptestConfig::default() })]
 
     #[test]
     fn get_finds_the_newest_version_at_or_below_the_seqno(

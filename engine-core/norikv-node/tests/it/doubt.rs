@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use norikv_node::Event;
 use norikv_protocol::{Admin, Answer, Call, Consistency};
+use norikv_test_support::budget;
 use norikv_types::{ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put};
@@ -74,7 +75,7 @@ fn a_replica_in_doubt_votes_again_without_an_operator() {
 
 #[test]
 fn with_two_of_three_in_doubt_nothing_is_erased() {
-    for seed in 0..10 {
+    for seed in 0..u64::from(budget::cases(10)) {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
         let intact = NodeId(seed % 3 + 1);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use norikv_node::RequestId;
 use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Failure, Get, Put};
+use norikv_test_support::budget;
 use norikv_testkit::{
     Expect as ModelExpect, History, OperationId, Verdict, VersionedInput, VersionedKey,
     VersionedOutput, linearizable,
@@ -213,7 +214,7 @@ fn run(seed: u64, nodes: u64) -> usize {
 
 #[test]
 fn history_is_linearizable_with_three_nodes_under_faults() {
-    for seed in 0..15 {
+    for seed in 0..u64::from(budget::cases(15)) {
         let returned = run(seed, 3);
         println!("seed {seed}: {returned} operations answered");
         assert!(

@@ -7,6 +7,7 @@ use norikv_placement::MapChange;
 use norikv_protocol::{
     Admin, Answer, Call, Consistency, Failure, GroupStatus, Recovery, ReplicaStatus, Watch,
 };
+use norikv_test_support::budget;
 use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version};
 
 use crate::cluster::{Cluster, HELLO, put};
@@ -156,7 +157,7 @@ fn every_group_serves_again_when_two_of_five_nodes_are_lost() {
 
 #[test]
 fn one_of_three_nodes_goes_on_alone_until_others_join() {
-    for seed in 0..5 {
+    for seed in 0..u64::from(budget::cases(5)) {
         let mut cluster = cluster(3, seed);
         fill(&mut cluster);
         let left = NodeId(seed % 3 + 1);

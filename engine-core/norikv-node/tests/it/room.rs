@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use norikv_node::io::Input;
+use norikv_test_support::budget;
 use norikv_types::{GroupId, NodeId};
 
 use crate::cluster::Cluster;
@@ -38,7 +39,7 @@ fn fill(cluster: &mut Cluster, node: NodeId, room_bytes: u64) {
 
 #[test]
 fn a_new_node_takes_only_the_replicas_that_leave_it_twice_its_reserve() {
-    for seed in 0..3 {
+    for seed in 0..u64::from(budget::cases(3)) {
         let mut cluster = placed(3, seed);
         for node in running(&cluster) {
             let sizes = (0..8).map(|group| (GroupId(group), GROUP_BYTES));

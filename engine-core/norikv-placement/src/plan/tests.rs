@@ -1,3 +1,5 @@
+use norikv_test_support::budget;
+
 use super::*;
 
 fn nodes(count: u64) -> BTreeSet<NodeId> {
@@ -20,7 +22,7 @@ fn loads(plan: &[Vec<NodeId>], count: u64) -> (u32, u32, u32) {
 #[test]
 fn replicas_are_distinct_and_loads_differ_by_one_at_most() {
     for groups in [1, 2, 8, 64, 256] {
-        for count in 1..=24 {
+        for count in budget::sample(1..=24) {
             for replication in 1..=5 {
                 let plan = plan(&nodes(count), groups, replication);
                 let wanted = u64::from(replication).min(count);
@@ -45,7 +47,7 @@ fn replicas_are_distinct_and_loads_differ_by_one_at_most() {
 #[test]
 fn a_new_highest_node_takes_its_share_and_nothing_else_moves() {
     for groups in [8, 64, 1_024] {
-        for count in 3..12_u64 {
+        for count in budget::sample(3..12_u64) {
             let (before, after) = (
                 plan(&nodes(count), groups, 3),
                 plan(&nodes(count + 1), groups, 3),

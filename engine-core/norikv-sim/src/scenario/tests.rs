@@ -1,6 +1,8 @@
 use alloc::format;
 use alloc::string::{String, ToString};
 
+use norikv_test_support::budget;
+
 use super::{Scenario, ScenarioError, World};
 use crate::SimConfig;
 use crate::gossip::GossipConfig;
@@ -8,7 +10,7 @@ use crate::storage::StorageConfig;
 
 #[test]
 fn random_cluster_scenarios_round_trip() {
-    for seed in 0..200 {
+    for seed in budget::sample(0..200) {
         let mut scenario = Scenario::new(SimConfig::drawn(seed, 5, 3_000));
         scenario.note = String::from("quotes \" and\nlines");
         let text = scenario.to_text();

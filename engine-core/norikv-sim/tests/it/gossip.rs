@@ -1,6 +1,7 @@
 //! The gossip world over many seeds, and a cluster of two hundred members.
 
 use norikv_sim::gossip::{self, GossipConfig, GossipCounters, GossipKind, GossipViolation};
+use norikv_test_support::budget;
 
 /// The seeds; `NORIKV_SIM_GOSSIP_SEEDS=1..10000` selects others.
 fn seeds() -> std::ops::Range<u64> {
@@ -23,7 +24,7 @@ fn gossip_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
     let mut sum = GossipCounters::default();
     let mut network = norikv_testkit::NetworkCounters::default();
     let mut broken = Vec::new();
-    for seed in seeds() {
+    for seed in budget::sample(seeds()) {
         let report = gossip::run(&GossipConfig::standard(seed));
         if report.violation.is_some() {
             broken.push(report.to_string());
@@ -33,6 +34,10 @@ fn gossip_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     println!("{sum:?} {network:?}");
+    // Rare events need all seeds.
+    if !budget::is_full() {
+        return;
+    }
     for kind in GossipKind::ALL {
         assert!(sum.faults.of(kind) > 0, "{kind:?} never struck");
     }

@@ -1,9 +1,10 @@
 //! Each incident in a cluster without other faults. Such runs are short, so they try many details.
 
 use norikv_sim::{Action, Entry, Incident, Scenario, SimConfig, World, run};
+use norikv_test_support::budget;
 
 fn passes(incident: Incident, seeds: u32) {
-    for seed in 1..=seeds {
+    for seed in 1..=budget::cases(seeds) {
         let mut config = SimConfig::calm(seed.into(), 3 + seed % 5 / 3);
         config.watched = false;
         config.clients.count = 1;

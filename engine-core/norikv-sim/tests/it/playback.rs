@@ -2,6 +2,7 @@
 
 use norikv_sim::Happened;
 use norikv_sim::playback::{Fate, Focus, Moment, Playback};
+use norikv_test_support::budget;
 use norikv_types::Prng;
 
 fn hash_at(playback: &mut Playback, goal: Moment, slice: u64) -> u64 {
@@ -29,7 +30,7 @@ fn random_acts_break_no_promise_and_do_not_depend_on_the_slices() {
         "heal",
         "add",
     ];
-    for seed in 1..=8 {
+    for seed in budget::sample(1..=8) {
         let (mut prng, mut names) = (Prng::new(seed), ACTS);
         prng.shuffle(&mut names);
         let timed = (2..).zip(names).map(|(nth, name)| {

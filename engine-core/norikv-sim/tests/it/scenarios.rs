@@ -6,6 +6,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use norikv_sim::{FaultKind, Scenario, SimConfig, World, gossip, run};
+use norikv_test_support::budget;
 
 /// The names and texts of all scenario files.
 fn files() -> Vec<(String, String)> {
@@ -83,7 +84,7 @@ fn gossip_scenario_passes_and_injects_every_planned_fault() {
 #[ignore = "five seeds for each scenario; `cargo xtask test` runs it"]
 fn cluster_scenarios_pass_with_other_seeds() {
     for (name, config) in clusters() {
-        for seed in 100..105 {
+        for seed in budget::sample(100..105) {
             let report = run(SimConfig {
                 seed,
                 ..config.clone()

@@ -1,6 +1,7 @@
 //! The storage world over many seeds.
 
 use norikv_sim::storage::{self, FaultKind, StorageConfig, StorageCounters, StorageViolation};
+use norikv_test_support::budget;
 
 /// The seeds; `NORIKV_SIM_STORAGE_SEEDS=1..100000` selects others.
 fn seeds() -> std::ops::Range<u64> {
@@ -23,7 +24,7 @@ fn storage_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
     let mut sum = StorageCounters::default();
     let mut units = [0; 4];
     let mut broken = Vec::new();
-    for seed in seeds() {
+    for seed in budget::sample(seeds()) {
         let report = storage::run(&StorageConfig::standard(seed));
         if report.violation.is_some() {
             broken.push(report.to_string());
@@ -36,6 +37,10 @@ fn storage_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     println!("{sum:?} units {units:?}");
+    // Rare events need all seeds.
+    if !budget::is_full() {
+        return;
+    }
     for kind in FaultKind::ALL {
         assert!(sum.faults.of(kind) > 0, "{kind:?} never struck");
     }
@@ -60,7 +65,7 @@ fn storage_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
 #[test]
 fn same_storage_seed_gives_the_same_report() {
     let mut hashes = Vec::new();
-    for seed in 1..=20 {
+    for seed in budget::sample(1..=20) {
         let config = StorageConfig::standard(seed);
         let (first, again) = (storage::run(&config), storage::run(&config));
         assert_eq!(first, again, "seed {seed}");
@@ -68,7 +73,7 @@ fn same_storage_seed_gives_the_same_report() {
     }
     hashes.sort_unstable();
     hashes.dedup();
-    assert_eq!(hashes.len(), 20);
+    assert_eq!(hashes.len(), budget::cases(20) as usize);
 }
 
 #[test]

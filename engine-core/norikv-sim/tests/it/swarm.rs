@@ -3,8 +3,9 @@
 use norikv_sim::{
     FaultKind, Report, SimConfig, Simulation, Summary, Tally, Task, TransactionState,
 };
+use norikv_test_support::budget;
 
-const SEEDS: u64 = 300;
+const SEEDS: u32 = 300;
 
 #[test]
 fn cluster_invariants_hold_for_a_few_seeds() {
@@ -24,7 +25,7 @@ fn cluster_invariants_hold_for_the_standard_swarm() {
     let mut summary = Summary::default();
     let mut broken = Vec::new();
     let mut states = Tally::default();
-    for (report, (_, own)) in run_all(1..=SEEDS) {
+    for (report, (_, own)) in run_all(1..=budget::cases(SEEDS).into()) {
         states.add(&own);
         summary.add(&report);
         if report.violation.is_some() {
@@ -43,11 +44,15 @@ fn cluster_invariants_hold_for_the_standard_swarm() {
         summary.leaders_within_ms(99),
         summary.leaders_within_ms(100),
     );
+    assert!(all <= 6_000, "every run has its leaders in {all} ms");
+    // A percentile and the rare events need all seeds.
+    if !budget::is_full() {
+        return;
+    }
     assert!(
         most <= 1_200,
         "99 of 100 runs have their leaders in {most} ms"
     );
-    assert!(all <= 6_000, "every run has its leaders in {all} ms");
     // A fault that never struck was not tested.
     for kind in FaultKind::ALL {
         let fired = summary.coverage.faults.of(kind) > 0;

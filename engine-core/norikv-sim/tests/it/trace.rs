@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use norikv_sim::{SimConfig, Simulation, run_seed};
+use norikv_test_support::budget;
 use norikv_types::Mono;
 
 fn hash_at(config: SimConfig, until: Duration) -> u64 {
@@ -12,11 +13,11 @@ fn hash_at(config: SimConfig, until: Duration) -> u64 {
     world.trace_hash()
 }
 
-/// Every host must print the same twenty hashes; `cargo test -- --nocapture` shows them.
+/// Every host must print the same hashes; `cargo test -- --nocapture` shows them.
 #[test]
 fn a_seed_gives_the_same_hash_each_time_and_no_two_seeds_share_one() {
     let mut hashes = Vec::new();
-    for seed in 1..=20 {
+    for seed in budget::sample(1..=20) {
         let (first, again) = (run_seed(seed), run_seed(seed));
         assert_eq!(first, again, "seed {seed}");
         println!("seed {seed} hash {:016x}", first.hash);
@@ -24,7 +25,7 @@ fn a_seed_gives_the_same_hash_each_time_and_no_two_seeds_share_one() {
     }
     hashes.sort_unstable();
     hashes.dedup();
-    assert_eq!(hashes.len(), 20);
+    assert_eq!(hashes.len(), budget::cases(20) as usize);
 }
 
 #[test]

@@ -1,4 +1,5 @@
 use nori_raft::Payload;
+use norikv_test_support::budget;
 use norikv_types::{Prng, Term};
 
 use super::*;
@@ -18,7 +19,7 @@ fn indexes_and_terms<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<(u64, 
 
 #[test]
 fn runs_agree_with_a_btree_map_model() {
-    for seed in 0..200 {
+    for seed in budget::sample(0..200) {
         let mut prng = Prng::new(seed);
         let (mut runs, mut map) = (Runs::default(), BTreeMap::new());
         let mut next = 1 + prng.below(2_000);

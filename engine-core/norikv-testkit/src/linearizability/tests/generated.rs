@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 use core::fmt::Debug;
 use core::hash::Hash;
 
+use norikv_test_support::budget;
 use norikv_types::{Mono, Prng};
 
 use crate::history::{History, OperationId};
@@ -231,7 +232,8 @@ fn some_order_exists<M: Model>(model: &M, calls: &[Call<'_, M::Input, M::Output>
 fn assert_matches_brute_force<S: Subject>(subject: &S) {
     let model = subject.model();
     let mut linearizable_count = 0;
-    for seed in 0..HISTORIES {
+    let histories = u64::from(budget::cases(HISTORIES));
+    for seed in 0..histories {
         let history = make(subject, &mut Prng::new(seed));
         let Some(calls) = partition(&history).remove(&()) else {
             linearizable_count += 1;
@@ -252,10 +254,10 @@ fn assert_matches_brute_force<S: Subject>(subject: &S) {
             linearizable_count += 1;
         }
     }
-    let fifth = HISTORIES / 5;
+    let fifth = histories / 5;
     assert!(
-        (fifth..HISTORIES - fifth).contains(&linearizable_count),
-        "{linearizable_count} of {HISTORIES} have an order"
+        (fifth..histories - fifth).contains(&linearizable_count),
+        "{linearizable_count} of {histories} have an order"
     );
 }
 
@@ -490,4 +492,4 @@ fn multi_key_verdicts_match_brute_force() {
     });
 }
 
-const HISTORIES: u64 = 10_000;
+const HISTORIES: u32 = 10_000;
