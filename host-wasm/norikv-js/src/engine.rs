@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use nori_env::Clock as _;
 use nori_lsm::{
-    CompactionProgress, Job, JobState, Log, Lsm, Options, PressureLevel, Snapshot, SyncPolicy,
+    CompactionProgress, Job, JobKind, JobState, Log, Lsm, Options, PressureLevel, Snapshot,
+    SyncPolicy,
 };
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -27,6 +28,8 @@ pub struct Engine {
     /// The compactions that clients wait for, under the same kind of key.
     pub(crate) compactions: BTreeMap<(u64, u64), CompactionProgress>,
     job: Option<Job>,
+    /// The kind of the job that failed last, until a later job shows that the cause is gone.
+    failed_job: Option<JobKind>,
 }
 
 #[wasm_bindgen]
@@ -71,6 +74,7 @@ impl Engine {
             snapshots: BTreeMap::new(),
             compactions: BTreeMap::new(),
             job: None,
+            failed_job: None,
         })
     }
 
@@ -82,10 +86,25 @@ impl Engine {
         let Some(mut job) = self.job.take().or_else(|| self.lsm.next_job()) else {
             return Ok(false);
         };
-        if job.step(SLICE_BYTES)? == JobState::More {
+        let kind = job.kind();
+        let state = job
+            .step(SLICE_BYTES)
+            .inspect_err(|_| self.failed_job = Some(kind))?;
+        // Sealing the log needs no new file, so it can succeed while no table can be written.
+        if kind != JobKind::Sync || self.failed_job == Some(kind) {
+            self.failed_job = None;
+        }
+        if state == JobState::More {
             self.job = Some(job);
         }
         Ok(true)
+    }
+
+    /// Whether a job has failed, and no later job has shown that the cause is gone.
+    #[must_use]
+    #[wasm_bindgen(js_name = hasFailedJob)]
+    pub fn has_failed_job(&self) -> bool {
+        self.failed_job.is_some()
     }
 
     /// Whether [`step`](Self::step) has begun a job that closing would discard.

@@ -26,8 +26,8 @@ for (const [how, clean] of Object.entries(CLEANINGS))
       await db.close();
     }
     const segments = segmentsIn(intact).sort();
-    assert.equal(segments.length, 4);
-    for (let subset = 1; subset < 16; subset++) {
+    assert.equal(segments.length, 5);
+    for (let subset = 1; subset < 2 ** segments.length; subset++) {
       const path = folder();
       cpSync(intact, path, { recursive: true });
       const cleaned = segments.filter((_, bit) => ((subset >> bit) & 1) === 1);

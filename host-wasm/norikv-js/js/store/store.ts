@@ -270,8 +270,9 @@ export class Store {
       await this.#files.prepare();
       const hasWorked = this.#engine.step();
       if (hasWorked) this.#slices++;
+      const hasRecovered = hasWorked && !this.#engine.hasFailedJob();
       // A job that has not come again after its pause is no longer needed.
-      if (hasWorked || performance.now() > this.#failedAt + RETRY_MS) this.#jobError = undefined;
+      if (hasRecovered || performance.now() > this.#failedAt + RETRY_MS) this.#jobError = undefined;
       return hasWorked;
     } catch (thrown) {
       [this.#jobError, this.#failedAt] = [thrown, performance.now()];
