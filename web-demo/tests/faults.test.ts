@@ -131,12 +131,12 @@ test("a verdict says in words what the picture cannot show", () =>
   withRun(`#${swarm("CommitUnsynced", 12)}`, async (page) => {
     await says(
       page,
-      /gave up its replica in term 3. It came back in term 1 with a vote for node 1/,
+      /was in term 2 with a vote for node 3. It came back in term 1 with a vote for node 3/,
     );
-    await go(page, swarm("GetIgnoresLock", 4));
-    await says(page, /“get e\/\{top\}”. The answer was that the key is absent.*none is marked/);
+    await go(page, swarm("GetIgnoresLock", 14));
+    await says(page, /“get e\/a\{top\}”. The answer was that the key is absent.*none is marked/);
     await go(page, swarm("NeverStepsBack"));
-    await says(page, /no leader commits[^]*Node 3 leads term 9, but has committed nothing/);
+    await says(page, /no leader commits[^]*Node 3 leads term 8, but has committed nothing/);
   }));
 
 test("an entry that was applied in error is no harmless conflict", () =>
