@@ -29,7 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools
-      - run: cargo xtask web --build-only
+      - run: cargo xtask web --release --build-only
       - run: cargo xtask docs --build-only
       # The manual, with the page in demo/.
       - uses: actions/upload-pages-artifact@v3

@@ -12,6 +12,8 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
+    env:
+      NORIKV_TEST_BUDGET: medium
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/tools

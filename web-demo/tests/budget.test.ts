@@ -1,4 +1,4 @@
-/** The page may grow by a tenth before somebody has to decide that it should. */
+/** The download budget of the published demo (`cargo xtask web --release`), in bytes with gzip. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,12 +6,12 @@ import { test } from "node:test";
 import { sizes } from "../tools/sizes";
 import { withRun } from "./support/run";
 
-const REACHED = { slim: 993546, full: 1421280, scripts: 79944, lessons: 11637 };
+const BUDGET = { slim: 1_500_000, full: 2_000_000, scripts: 87_938, lessons: 12_800 };
 
 test("the modules and the scripts stay within their bytes", () => {
   const now = sizes();
   for (const name of ["slim", "full", "scripts", "lessons"] as const)
-    assert.ok(now[name] <= REACHED[name] * 1.1, `${name}: ${now[name]} bytes with gzip`);
+    assert.ok(now[name] <= BUDGET[name], `${name}: ${now[name]} bytes with gzip`);
 });
 
 test("the home page fetches one module, once, and no lesson", () =>

@@ -1,11 +1,12 @@
 //! Builds the tests and the programs that the steps run.
 //!
 //! **Invariant: each library is built with one set of features.** Cargo derives the features from the
-//! selected packages. So the extras are built together with the core, and `norikv-harness` enables
-//! in the core what the extras need.
+//! selected packages. So the extras are built together with the core, and `norikv-harness` and
+//! `norikv-test-support` enable in the core what the extras need.
 
 use std::fs;
 use std::path::PathBuf;
+use std::sync::OnceLock;
 
 use anyhow::{Context, Result};
 use cargo_metadata::{Artifact, Message, Metadata, MetadataCommand, Package};
@@ -23,7 +24,7 @@ pub(crate) enum Part {
 }
 
 /// A binary of tests.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct TestBinary {
     pub(crate) package: String,
     /// The name of its target, such as `it`.
@@ -66,7 +67,24 @@ impl Part {
     }
 
     /// Like [`build_programs`](Self::build_programs), and returns the binaries of the tests.
+    ///
+    /// Cargo runs once per part: even with nothing to build, it would wait for the lock that a
+    /// background step holds.
     pub(crate) fn build_tests(self, shell: &Shell) -> Result<Vec<TestBinary>> {
+        static CORE: OnceLock<Vec<TestBinary>> = OnceLock::new();
+        static EXTRAS: OnceLock<Vec<TestBinary>> = OnceLock::new();
+        let built = match self {
+            Self::Core => &CORE,
+            Self::Extras => &EXTRAS,
+        };
+        if let Some(binaries) = built.get() {
+            return Ok(binaries.clone());
+        }
+        let binaries = self.run_cargo(shell)?;
+        Ok(built.get_or_init(|| binaries).clone())
+    }
+
+    fn run_cargo(self, shell: &Shell) -> Result<Vec<TestBinary>> {
         let workspace = workspace(shell)?;
         let selection = self.selection();
         let messages = cmd!(
@@ -144,21 +162,63 @@ fn the_default_build_has_no_mutants() {
     assert!(tree("all").contains("mutants"));
 }
 
+/// Each package that cargo builds for `selection`, as `NAME VERSION|FEATURES`.
+#[cfg(test)]
+fn resolved(selection: &[&str], edges: &str) -> std::collections::BTreeSet<String> {
+    let shell = tools::at_root().expect("the repository's root");
+    let format = "{p}|{f}";
+    let tree = cmd!(
+        shell,
+        "cargo tree {selection...} --edges {edges} --prefix none --format {format}"
+    );
+    let tree = tree.quiet().read().expect("cargo resolves the features");
+    let lines = tree.lines().filter(|line| !line.is_empty());
+    lines
+        .map(|line| line.trim_end_matches(" (*)").to_owned())
+        .collect()
+}
+
+#[test]
+fn cargo_run_and_cargo_test_share_their_third_party_libraries() {
+    // Without build scripts: `cargo tree` merges their copy of a library with the tests' copy.
+    let [run, test] = ["normal", "normal,dev"].map(|edges| resolved(&[], edges));
+    let again = run.difference(&test);
+    let again = Vec::from_iter(again.filter(|package| !package.starts_with("nori")));
+    assert!(
+        again.is_empty(),
+        "the tests need more features of these; enable them in norikv-harness: {again:#?}"
+    );
+}
+
+#[test]
+fn testing_one_package_does_not_rebuild_the_engine() {
+    let name_and_version = |package: &str| package.split('|').next().map(str::to_owned);
+    let engine = resolved(&["--package=norikv-sim"], "normal");
+    let engine = Vec::from_iter(engine.iter().map(|package| name_and_version(package)));
+    for edges in ["normal,dev", "normal,dev,no-proc-macro"] {
+        let all = resolved(&[], edges);
+        for name in [
+            "nori-lsm",
+            "norikv-node",
+            "norikv-sim",
+            "norikv-runtime",
+            "norikv-server",
+        ] {
+            let alone = resolved(&["--package", name], edges);
+            let again = alone.difference(&all);
+            let again = again.filter(|package| engine.contains(&name_and_version(package)));
+            let again = Vec::from_iter(again);
+            assert!(
+                again.is_empty(),
+                "{name} alone lacks features of these; see norikv-test-support: {again:#?}"
+            );
+        }
+    }
+}
+
 #[test]
 fn the_extras_build_no_library_of_the_core_again() {
-    let shell = tools::at_root().expect("the repository's root");
-    let libraries = |part: Part, edges: &str| {
-        let (selection, format) = (part.selection(), "{p}|{f}");
-        let tree = cmd!(
-            shell,
-            "cargo tree {selection...} --edges {edges} --prefix none --format {format}"
-        );
-        let tree = tree.quiet().read().expect("cargo resolves the features");
-        let lines = tree
-            .lines()
-            .map(|line| line.trim_end_matches(" (*)").to_owned());
-        lines.collect::<std::collections::BTreeSet<_>>()
-    };
+    let libraries = |part: Part, edges: &str| resolved(part.selection(), edges);
     let parts = [Part::Core, Part::Extras];
     let [core, all] = parts.map(|part| libraries(part, "normal,build,dev"));
     let again = Vec::from_iter(core.difference(&all));

@@ -1,6 +1,7 @@
 //! The npm package `norikv`: its WebAssembly module, its TypeScript, its tarball and its tests.
 
 use std::path::PathBuf;
+use std::sync::Mutex;
 
 use anyhow::{Context, Result};
 use wasm_bindgen_cli_support::Bindgen;
@@ -11,7 +12,18 @@ use crate::{setup, tools};
 pub(crate) const FOLDER: &str = "host-wasm/norikv-js";
 
 /// Builds the package into its `dist`, and packs it. Returns the tarball's path.
+///
+/// A process builds it once, so that no step replaces the files that another is testing.
 pub(crate) fn build(shell: &Shell) -> Result<PathBuf> {
+    static TARBALL: Mutex<Option<PathBuf>> = Mutex::new(None);
+    let mut tarball = TARBALL.lock().expect("no build panics");
+    match &*tarball {
+        Some(path) => Ok(path.clone()),
+        None => Ok(tarball.insert(build_and_pack(shell)?).clone()),
+    }
+}
+
+fn build_and_pack(shell: &Shell) -> Result<PathBuf> {
     let (wasm, target) = (tools::WASM_TARGET, tools::target_dir(shell));
     tools::ensure_targets(shell, &[wasm])?;
     cmd!(

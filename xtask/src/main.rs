@@ -61,6 +61,9 @@ enum Command {
         /// Build into web-demo/dist and stop.
         #[arg(long)]
         build_only: bool,
+        /// Build the smallest download, for publishing. It takes about twice as long.
+        #[arg(long)]
+        release: bool,
         /// Port on 127.0.0.1.
         #[arg(long, default_value_t = 4173)]
         port: u16,
@@ -121,12 +124,23 @@ fn main() -> anyhow::Result<ExitCode> {
     let done = match Cli::parse().command {
         Command::Test(options) => return prove::run(&shell, &options),
         Command::Web {
-            build_only: true, ..
-        } => page::set_up(&shell).and_then(|()| page::build(&shell)),
-        Command::Web {
-            build_only: false,
+            build_only,
+            release,
             port,
-        } => page::set_up(&shell).and_then(|()| page::serve(&shell, port)),
+        } => {
+            let kind = if release {
+                page::Build::Release
+            } else {
+                page::Build::Quick
+            };
+            page::set_up(&shell)?;
+            page::build(&shell, kind)?;
+            if build_only {
+                Ok(())
+            } else {
+                page::serve(&shell, port)
+            }
+        }
         Command::Docs {
             build_only,
             port,

@@ -54,6 +54,7 @@ pub(crate) struct Options {
 
 /// Runs the steps, or those whose name contains `only`.
 pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
+    shell.set_var(crate::suite::BUDGET, "full");
     let mut steps = Steps::default();
     steps.add("Miri: the skiplist", || miri(shell, &["nori-skiplist"], ""));
     steps.add("Miri: the skiplist, 32 bits", || {
@@ -135,6 +136,8 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
 fn miri(shell: &Shell, package: &[&str], filter: &str) -> Result<()> {
     // Miri takes a thousand times as long: the models get few cases.
     let _cases = shell.push_env("PROPTEST_CASES", "4");
+    // Miri wraps rustc itself.
+    let _wrapper = shell.push_env("CARGO_BUILD_RUSTC_WORKSPACE_WRAPPER", "");
     // proptest asks for the current folder.
     let _flags = shell.push_env("MIRIFLAGS", "-Zmiri-disable-isolation");
     let _target = shell.push_env("CARGO_TARGET_DIR", tools::target_dir(shell).join("miri"));

@@ -13,6 +13,7 @@ use xshell::{Shell, cmd};
 
 use crate::artifacts::{self, Part};
 use crate::changes::{self, Snapshot};
+use crate::page::Build;
 use crate::setup::{self, CHROMIUM, CURL, GIT, GRPCURL, KILL, Missing, NODE, PYTHON};
 use crate::steps::{Background, Skipped, Steps};
 use crate::suite::{self, Scope, Suite};
@@ -47,28 +48,38 @@ pub(crate) struct Options {
     deny_skips: bool,
 }
 
+impl Options {
+    const fn budget(&self) -> &'static str {
+        if self.quick {
+            "small"
+        } else if self.all {
+            "full"
+        } else {
+            "medium"
+        }
+    }
+}
+
 /// The state that the steps of one run share.
 struct Run<'a> {
     shell: &'a Shell,
     options: &'a Options,
     missing: OnceCell<Missing>,
-    /// Set once the programs are built.
-    programs: OnceCell<()>,
     components: Background,
-    page: Background,
     extras: Background,
     manual_builds: Background,
     mutants: Background,
 }
 
 pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
+    if shell.var_os(suite::BUDGET).is_none() {
+        shell.set_var(suite::BUDGET, options.budget());
+    }
     let run = Run {
         shell,
         options,
         missing: OnceCell::new(),
-        programs: OnceCell::new(),
         components: Background::new(|| component::build(&tools::at_root()?).map(drop)),
-        page: Background::new(|| page::build(&tools::at_root()?)),
         extras: Background::new(|| Part::Extras.prebuild(&tools::at_root()?)),
         manual_builds: Background::new(|| manual::builds::run(&tools::at_root()?)),
         mutants: Background::new(|| mutants::check(&tools::at_root()?)),
@@ -107,29 +118,28 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
 }
 
 impl Run<'_> {
-    /// All steps, the cheapest first.
+    /// All steps. Those that need the page come late, so that it is built by then.
     fn all_steps(&self) -> Steps<'_> {
         let shell = self.shell;
         let mut steps = Steps::default();
         steps.add("format", || format(shell));
-        steps.add("lint", || {
-            if self.is_whole() {
-                self.start_wasm_builds()?;
-            }
-            lint::workspace(shell)
-        });
-        steps.add("compat", || {
+        steps.add("build", || Part::Core.build_programs(shell));
+        if !self.options.rest {
+            steps.add("doctests", || suite::doctests(shell, Part::Core));
+        }
+        steps
+            .add_background("page builds", |shell| page::build(shell, Build::Quick))
+            .needs(&[NODE]);
+        steps.add_background("lint", lint::workspace);
+        steps.add_background("compat", |shell| {
             ensure!(
                 compat::passes(shell, &[])?,
                 "a released program no longer compiles"
             );
             Ok(())
         });
-        steps.add("no_std builds", || lint::no_std(shell));
-        steps.add("layers", || layers(shell)).needs(&[GIT]);
-        steps
-            .add("page builds", || self.page.finish())
-            .needs(&[NODE]);
+        steps.add_background("no_std builds", lint::no_std);
+        steps.add_background("layers", layers).needs(&[GIT]);
         steps
             .add(CORE_TESTS, || self.tests(Part::Core, None))
             .uses(&suite::TOOLS);
@@ -142,12 +152,12 @@ impl Run<'_> {
             .needs(&[CURL, KILL, NODE, PYTHON, setup::REDIS])
             .uses(&[GRPCURL, setup::HAPROXY]);
         self.add_client_steps(&mut steps);
+        steps.add("released", || released(shell)).needs(&[PYTHON]);
         steps
             .add(NPM_TESTS, || self.npm_package("test"))
             .needs(&NPM_TOOLS);
-        steps.add("released", || released(shell)).needs(&[PYTHON]);
         let commands = || {
-            self.page.finish()?;
+            page::build(shell, Build::Quick)?;
             Part::Core.build_programs(shell)?;
             manual::run(shell, Part::Core)
         };
@@ -252,7 +262,7 @@ impl Run<'_> {
             .needs(&[GIT])
             .for_releases();
         let site = || {
-            self.page.finish()?;
+            page::build(shell, Build::Release)?;
             site::build(shell, Some(site::DEMO.as_ref())).map(drop)
         };
         steps
@@ -265,6 +275,10 @@ impl Run<'_> {
             self.mutants.finish()
         };
         steps.add("mutants", mutants).for_releases();
+        // Last, when no other step competes for the CPU.
+        steps
+            .add("start-up time", || self.release_tests(Part::Core))
+            .for_releases();
     }
 
     /// The steps that a change of `files` calls for.
@@ -286,13 +300,16 @@ impl Run<'_> {
         );
         let mut steps = Steps::default();
         steps.add("format", || format(shell));
+        if !core.is_empty() {
+            steps.add("build", || Part::Core.build_programs(shell));
+        }
         if !extras.is_empty() || !xtask.is_empty() {
-            steps.add("lint", || lint::workspace(shell));
+            steps.add_background("lint", lint::workspace);
         } else if !core.is_empty() {
-            steps.add("lint", || lint::core(shell));
+            steps.add_background("lint", lint::core);
         }
         // These tests also check the pages.
-        steps.add("layers", || layers(shell));
+        steps.add_background("layers", layers);
         if !core.is_empty() {
             steps
                 .add(CORE_TESTS, move || self.tests(Part::Core, Some(&core)))
@@ -349,9 +366,10 @@ impl Run<'_> {
         } else {
             Scope::Whole
         };
-        let doctests = match scope {
-            Scope::Rest => Ok(()),
-            _ => suite::doctests(shell, part),
+        let doctests = match part {
+            Part::Extras if scope != Scope::Quick => suite::doctests(shell, part),
+            // The core's are a step of their own, before the background steps take cargo's lock.
+            Part::Core | Part::Extras => Ok(()),
         };
         // Tests of real processes often wait, which leaves processor time for later steps.
         if part == Part::Core && self.runs_all() {
@@ -369,15 +387,20 @@ impl Run<'_> {
         component::for_spin(shell, &["clippy", "--", "-D", "warnings"])?;
         component::build_for_spin(shell)?;
         self.build_programs()?;
+        self.release_tests(Part::Extras)
+    }
+
+    /// Runs the tests of `part` that only `--all` runs.
+    fn release_tests(&self, part: Part) -> Result<()> {
         let (missing, scope) = (self.missing(), Scope::Release);
-        Suite { missing, scope }.run(shell, &Part::Extras.build_tests(shell)?)
+        Suite { missing, scope }.run(self.shell, &part.build_tests(self.shell)?)
     }
 
     /// The page's own tests: they start the built page, drive it and keep a screenshot.
     fn in_chromium(&self) -> Result<()> {
         let (shell, find) = (self.shell, setup::FIND_CHROMIUM);
         self.components.finish()?;
-        self.page.finish()?;
+        page::build(shell, Build::Release)?;
         self.build_programs()?;
         let programs = artifacts::programs(shell);
         let components = tools::target_dir(shell).join("components");
@@ -392,44 +415,23 @@ impl Run<'_> {
     }
 
     fn npm_package(&self, script: &str) -> Result<()> {
-        // The page's build includes the package, and may have begun.
-        self.page.finish()?;
+        javascript::build(self.shell)?;
         Part::Core.build_programs(self.shell)?;
         javascript::run(self.shell, script)
     }
 
     fn build_programs(&self) -> Result<()> {
-        if self.programs.get().is_none() {
-            Part::Core.build_programs(self.shell)?;
-            Part::Extras.build_programs(self.shell)?;
-            self.programs.get_or_init(|| ());
-        }
-        Ok(())
-    }
-
-    /// Starts the builds for WebAssembly. They mostly use one core, as do the steps before them.
-    fn start_wasm_builds(&self) -> Result<()> {
-        tools::ensure_targets(self.shell, &[tools::WASM_TARGET])?;
-        if self.options.all {
-            self.components.start();
-        }
-        if self.missing().reason(NODE.name).is_none() {
-            self.page.start();
-        }
-        Ok(())
+        Part::Core.build_programs(self.shell)?;
+        Part::Extras.build_programs(self.shell)
     }
 
     fn missing(&self) -> &Missing {
         self.missing.get_or_init(Missing::default)
     }
 
+    /// Whether every step runs, so that one step may start the work of a later one.
     fn runs_all(&self) -> bool {
-        self.is_whole() && self.options.all
-    }
-
-    /// Whether a whole tier runs, so that one step may start the work of a later one.
-    fn is_whole(&self) -> bool {
-        !self.options.quick && self.options.only.is_none()
+        self.options.all && self.options.only.is_none()
     }
 }
 
@@ -452,7 +454,10 @@ fn released(shell: &Shell) -> Result<()> {
         return Err(Skipped(why.to_owned()).into());
     }
     let norikv = artifacts::norikv(shell)?;
-    Ok(cmd!(shell, "{check} all").env("NORIKV", norikv).run()?)
+    // Its programs have another profile, and its timeouts do not allow for waiting for cargo's lock.
+    let target = tools::target_dir(shell).join("released-programs");
+    let check = cmd!(shell, "{check} all").env("CARGO_TARGET_DIR", target);
+    Ok(check.env("NORIKV", norikv).run()?)
 }
 
 const CORE_TESTS: &str = "tests of the engine and the server";

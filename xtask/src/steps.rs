@@ -2,17 +2,23 @@
 //!
 //! **Invariant: only a step that ran wholly is reported as passed.** A step that lacks a tool or
 //! its data is reported as skipped, with the reason.
+//!
+//! Tests of real processes mostly wait, and compilers never do. So the steps that only compile run
+//! on a second thread at the lowest priority, and use the CPU time that the others leave.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::process::ExitCode;
+use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
+use xshell::Shell;
 
 use crate::setup::{Missing, Tool};
+use crate::tools;
 
 /// One step of a proof.
 pub(crate) struct Step<'a> {
@@ -23,7 +29,20 @@ pub(crate) struct Step<'a> {
     uses: Vec<Tool>,
     /// The step runs only before a release, or if it is asked for by name.
     is_for_releases: bool,
-    run: Box<dyn Fn() -> Result<()> + 'a>,
+    work: Work<'a>,
+}
+
+enum Work<'a> {
+    Foreground(Box<dyn Fn() -> Result<()> + 'a>),
+    /// Starts when all earlier steps have finished. Later foreground steps do not wait for it.
+    Background(fn(&Shell) -> Result<()>),
+}
+
+/// A step that has run.
+struct Finished {
+    name: String,
+    outcome: Result<()>,
+    elapsed: Duration,
 }
 
 /// Steps in the order in which they run.
@@ -49,12 +68,25 @@ impl<'a> Steps<'a> {
         name: impl Into<String>,
         run: impl Fn() -> Result<()> + 'a,
     ) -> &mut Step<'a> {
+        self.push(name.into(), Work::Foreground(Box::new(run)))
+    }
+
+    /// Appends a step that runs at the lowest priority, concurrently with later steps.
+    pub(crate) fn add_background(
+        &mut self,
+        name: &str,
+        run: fn(&Shell) -> Result<()>,
+    ) -> &mut Step<'a> {
+        self.push(name.into(), Work::Background(run))
+    }
+
+    fn push(&mut self, name: String, work: Work<'a>) -> &mut Step<'a> {
         self.0.push_mut(Step {
-            name: name.into(),
+            name,
             needs: Vec::new(),
             uses: Vec::new(),
             is_for_releases: false,
-            run: Box::new(run),
+            work,
         })
     }
 
@@ -95,21 +127,21 @@ impl<'a> Steps<'a> {
         ensure!(!self.0.is_empty(), "no step has that name");
         let (mut lines, mut tally) = (Vec::new(), Tally::default());
         let began = Instant::now();
-        for step in self.0 {
-            println!("\n=== {}", step.name);
-            let start = Instant::now();
-            let reasons = step.needs.iter().filter_map(|it| missing.reason(it.name));
-            let outcome = Skipped::if_any(reasons).and_then(|()| (step.run)());
+        for Finished {
+            name,
+            outcome,
+            elapsed,
+        } in self.run_all(missing)
+        {
             let (count, word) = match &outcome {
                 Ok(()) => (&mut tally.passed, "ok  "),
                 Err(error) if error.is::<Skipped>() => (&mut tally.skipped, "SKIP"),
                 Err(_) => (&mut tally.failed, "FAIL"),
             };
             *count += 1;
-            let seconds = start.elapsed().as_secs_f64();
-            lines.push(format!("{word} {:<44} {seconds:>7.1} s", step.name));
+            let seconds = elapsed.as_secs_f64();
+            lines.push(format!("{word} {name:<44} {seconds:>7.1} s"));
             if let Err(error) = outcome {
-                println!("{error:#}");
                 let reason = error.downcast_ref::<Skipped>().map(|it| it.0.lines());
                 lines.extend(reason.into_iter().flatten().map(|it| format!("     {it}")));
             }
@@ -117,6 +149,49 @@ impl<'a> Steps<'a> {
         let minutes = began.elapsed().as_secs_f64() / 60.0;
         println!("\n=== summary, {minutes:.1} min\n{}", lines.join("\n"));
         Ok(tally)
+    }
+
+    fn run_all(self, missing: &Missing) -> Vec<Finished> {
+        let (queue, queued) = mpsc::channel::<(String, fn(&Shell) -> Result<()>)>();
+        let background = thread::spawn(move || {
+            // On Linux the priority belongs to the thread, and its child processes inherit it.
+            let _best_effort = rustix::process::nice(19);
+            let finished = queued.into_iter().map(|(name, run)| {
+                run_timed(format!("{name} (background)"), || run(&tools::at_root()?))
+            });
+            Vec::from_iter(finished)
+        });
+        let mut finished = Vec::new();
+        for step in self.0 {
+            let reasons = step
+                .needs
+                .iter()
+                .filter_map(|tool| missing.reason(tool.name));
+            match (Skipped::if_any(reasons), step.work) {
+                (Err(skipped), _) => finished.push(run_timed(step.name, || Err(skipped))),
+                (Ok(()), Work::Foreground(run)) => finished.push(run_timed(step.name, run)),
+                (Ok(()), Work::Background(run)) => {
+                    queue.send((step.name, run)).expect("no step panics");
+                }
+            }
+        }
+        drop(queue);
+        finished.extend(background.join().expect("no step panics"));
+        finished
+    }
+}
+
+fn run_timed(name: String, run: impl FnOnce() -> Result<()>) -> Finished {
+    println!("\n=== {name}");
+    let start = Instant::now();
+    let outcome = run();
+    if let Err(error) = &outcome {
+        println!("{name}: {error:#}");
+    }
+    Finished {
+        name,
+        outcome,
+        elapsed: start.elapsed(),
     }
 }
 
@@ -218,6 +293,16 @@ fn a_skipped_step_is_not_passed_and_fails_where_skips_are_denied() {
     assert_eq!((tally.passed, tally.failed, tally.skipped), (1, 0, 1));
     assert_eq!(tally.finish(false), ExitCode::SUCCESS);
     assert_eq!(tally.finish(true), ExitCode::FAILURE);
+}
+
+#[test]
+fn background_steps_are_awaited_and_counted() {
+    let mut steps = Steps::default();
+    steps.add_background("fails", |_| bail!("broken"));
+    steps.add_background("passes", |_| Ok(()));
+    steps.add("runs meanwhile", || Ok(()));
+    let tally = steps.run(&Missing::default()).expect("there are steps");
+    assert_eq!((tally.passed, tally.failed, tally.skipped), (2, 1, 0));
 }
 
 #[test]

@@ -4,8 +4,7 @@
 //!
 //! | reason | runs |
 //! |---|---|
-//! | `needs NAME` | if the tool or the environment variable is there; otherwise it counts as skipped |
-//! | begins with `starts processes` | always |
+//! | `needs NAME` | not with `--quick`; it counts as skipped if the tool or the environment variable is missing |
 //! | names `cargo xtask test` | in the whole command, but not with `--quick` |
 //! | names `cargo xtask test --all` | in the step of `--all` that builds what it needs |
 //! | names `cargo xtask nightly`, or begins with `by hand` | never here |
@@ -43,7 +42,7 @@ pub(crate) struct Suite<'a> {
 /// Which tests run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// All but those with hundreds of seeds, and those for a release.
+    /// Those that plain `cargo test` runs.
     Quick,
     /// All but those for a release.
     Whole,
@@ -78,14 +77,16 @@ impl Suite<'_> {
         let engine = shell.current_dir().join("engine-core");
         let (engine, hosts): (Vec<_>, Vec<_>) =
             (binaries.iter()).partition(|binary| binary.folder.starts_with(&engine));
+        let budget = &shell.var(BUDGET)?;
         let engine = Mutex::new(engine.into_iter());
         let run_engine = || -> Vec<_> {
             let next = || engine.lock().ok()?.next();
-            (std::iter::from_fn(next).map(|binary| self.run_one(binary, "10"))).collect()
+            (std::iter::from_fn(next).map(|binary| self.run_one(binary, budget, "10"))).collect()
         };
         let outcomes = thread::scope(|scope| {
             let beside = scope.spawn(run_engine);
-            let mut outcomes = Vec::from_iter(hosts.iter().map(|binary| self.run_one(binary, "0")));
+            let mut outcomes =
+                Vec::from_iter(hosts.iter().map(|binary| self.run_one(binary, budget, "0")));
             outcomes.extend(run_engine());
             outcomes.extend(beside.join().expect("the runner does not panic"));
             outcomes
@@ -100,9 +101,10 @@ impl Suite<'_> {
         Skipped::if_any(outcomes.into_iter().flat_map(|outcome| outcome.skipped))
     }
 
-    fn run_one(self, binary: &TestBinary, niceness: &str) -> Result<Outcome> {
+    fn run_one(self, binary: &TestBinary, budget: &str, niceness: &str) -> Result<Outcome> {
         let shell = &tools::at_root()?;
         let components = tools::target_dir(shell).join("components");
+        shell.set_var(BUDGET, budget);
         shell.set_var("NORIKV_COMPONENTS", components);
         shell.set_var("NORIKV_BIN", artifacts::programs(shell).join("norikv"));
         shell.set_var("CARGO_MANIFEST_DIR", &binary.folder);
@@ -122,6 +124,8 @@ impl Suite<'_> {
                     chosen.push(test);
                     continue;
                 }
+                // The runner counts them; listing hundreds would bury the results.
+                Decision::Omit if self.scope == Scope::Quick => {}
                 Decision::Omit => report += &format!("not a part of this run: {test} ({reason})\n"),
                 Decision::Skip(why) => outcome.skipped.push(format!("{name}: {why}")),
             }
@@ -132,6 +136,11 @@ impl Suite<'_> {
             Scope::Rest | Scope::Release if chosen.is_empty() => return Ok(outcome),
             Scope::Rest | Scope::Release => chosen,
         };
+        // The server's tests mostly wait for their processes, so two of them can share a core.
+        if binary.package == "norikv-server" && env::var_os("RUST_TEST_THREADS").is_none() {
+            let threads = 2 * thread::available_parallelism()?.get();
+            shell.set_var("RUST_TEST_THREADS", threads.to_string());
+        }
         let start = Instant::now();
         let tests = cmd!(
             shell,
@@ -167,13 +176,15 @@ impl Suite<'_> {
                 "set {TESTDATA}; see docs/internals/raft-conformance.md"
             )),
             Some(tool) if TOOLS.iter().any(|known| known.name == tool) => self.missing.reason(tool),
-            None if reason.starts_with("starts processes") => None,
-            None if reason.contains("`cargo xtask test`") && self.scope != Scope::Quick => None,
+            None if reason.contains("`cargo xtask test`") => None,
             None if reason.contains("`cargo xtask ") || reason.starts_with("by hand") => {
                 return Ok(Decision::Omit);
             }
             _ => bail!("a test is ignored with {reason:?}; see xtask/src/suite.rs"),
         };
+        if self.scope == Scope::Quick {
+            return Ok(Decision::Omit);
+        }
         Ok(lacking.map_or(Decision::Run, Decision::Skip))
     }
 }
@@ -211,6 +222,8 @@ fn ignored(shell: &Shell, binary: &TestBinary) -> Result<Vec<(String, String)>> 
     Ok(tests.collect())
 }
 
+/// Selects how many seeds, crash points and property cases run: see `norikv-test-support`.
+pub(crate) const BUDGET: &str = "NORIKV_TEST_BUDGET";
 /// Names the folder with the public cases of other projects.
 const TESTDATA: &str = "NORIKV_TESTDATA";
 
@@ -224,13 +237,15 @@ fn the_reason_of_an_ignored_test_decides_whether_it_runs() {
     assert_eq!(decide(Scope::Quick, seeds), Some(Decision::Omit));
     assert_eq!(decide(Scope::Release, seeds), Some(Decision::Omit));
     let processes = "starts processes; `cargo xtask test` runs it";
-    assert_eq!(decide(Scope::Quick, processes), Some(Decision::Run));
+    assert_eq!(decide(Scope::Quick, processes), Some(Decision::Omit));
+    assert_eq!(decide(Scope::Rest, processes), Some(Decision::Run));
     let release = "`cargo xtask test --all` runs it";
     assert_eq!(decide(Scope::Whole, release), Some(Decision::Omit));
     assert_eq!(decide(Scope::Release, release), Some(Decision::Run));
     let nightly = "`cargo xtask nightly`";
     assert_eq!(decide(Scope::Whole, nightly), Some(Decision::Omit));
-    assert_eq!(decide(Scope::Quick, "needs curl"), Some(Decision::Run));
+    assert_eq!(decide(Scope::Whole, "needs curl"), Some(Decision::Run));
+    assert_eq!(decide(Scope::Quick, "needs curl"), Some(Decision::Omit));
     assert_eq!(decide(Scope::Whole, "flaky"), None);
     assert_eq!(decide(Scope::Whole, "needs luck"), None);
 }

@@ -4,6 +4,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 use anyhow::{Context, Result, bail};
 use xshell::{PushEnv, Shell, cmd};
@@ -90,6 +91,9 @@ pub(crate) fn build_chaos(shell: &Shell) -> Result<[PathBuf; 2]> {
 
 /// Installs those of `targets` that are missing.
 pub(crate) fn ensure_targets(shell: &Shell, targets: &[&str]) -> Result<()> {
+    // rustup does not lock its files, and steps run concurrently.
+    static RUSTUP: Mutex<()> = Mutex::new(());
+    let _exclusive = RUSTUP.lock();
     let installed = cmd!(shell, "rustup target list --installed")
         .quiet()
         .read()

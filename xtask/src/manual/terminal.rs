@@ -1,4 +1,4 @@
-//! A reader's terminal: bash in a temporary folder that looks like a checkout after a release build.
+//! A reader's terminal: bash in a temporary folder that looks like a checkout after a build.
 //!
 //! **Invariant: no command names a host outside 127.0.0.0/8, and none outlives the terminal.**
 
@@ -40,7 +40,9 @@ impl Terminal {
         let (root, built) = (&workspace.root, workspace.target.join(artifacts::PROGRAMS));
         let home = folder.path().join("norikv");
         fs::create_dir_all(home.join("target"))?;
-        symlink(&built, home.join("target/release"))?;
+        for profile in ["debug", "release"] {
+            symlink(&built, home.join("target").join(profile))?;
+        }
         let components = workspace.target.join("components");
         symlink(components, home.join("target/components"))?;
         for sources in ["engine-core", "host-native", "host-wasm", "web-demo"] {
