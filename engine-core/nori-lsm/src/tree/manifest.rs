@@ -205,12 +205,18 @@ impl Manifest {
         let fits = "an edit of our own fits the live set";
         let mut trial = self.trial.take().unwrap_or_else(|| self.live.clone());
         trial.apply(edit).expect(fits);
+        let is_sole_evidence = self.is_sole_evidence(edit);
         self.append_synced(Kind::Edit, &edit.encode())?;
         self.live.apply(edit).expect(fits);
         self.trial = Some(trial);
         // The edit is durable. The seal only distinguishes damage to the edit from a torn tail, and
         // the next record does that too. If the sync fails here, the next edit reports it.
-        if let Err(error) = self.seal() {
+        let sealed = if is_sole_evidence {
+            self.seal_in_next_unit()
+        } else {
+            self.seal()
+        };
+        if let Err(error) = sealed {
             self.failed |= error.kind() != Some(IoErrorKind::NoSpace);
         }
         Ok(())
@@ -376,6 +382,34 @@ impl Manifest {
             return Ok(());
         }
         self.object.sync().inspect_err(|_| self.failed = true)
+    }
+
+    /// Whether an opening could not otherwise notice that `edit` was lost. Without a flush, it finds
+    /// the writes still in the log, or finds the log too short. Without a compaction, it finds the
+    /// input tables, or finds them missing.
+    fn is_sole_evidence(&self, edit: &VersionEdit) -> bool {
+        let is_flush = edit.flushed_seqno > self.live.flushed_seqno;
+        let is_ingestion = !is_flush && !edit.added.is_empty() && edit.removed.is_empty();
+        is_ingestion || !edit.keyspaces.is_empty() || !edit.dropped_keyspaces.is_empty()
+    }
+
+    /// Seals the last edit from another unit of the device. One bad unit could otherwise destroy
+    /// both, which looks like a torn tail.
+    fn seal_in_next_unit(&mut self) -> Result<(), Error> {
+        let at = align_up(self.end, self.head.align);
+        let rest_of_unit = narrow(align_up(at, self.store.geometry().unit) - at);
+        if rest_of_unit > 0 {
+            let mut payload = self.live.log_reached.0.to_le_bytes().to_vec();
+            let padded_len = rest_of_unit.saturating_sub(record::RECORD_HEAD_LEN);
+            payload.resize(padded_len.max(payload.len()), 0);
+            // The padding has its own sync: readers treat an intact seal after a torn one as
+            // corruption.
+            match self.append_synced(Kind::Seal, &payload) {
+                Err(error) if error.is_no_space() && !self.failed => {}
+                padded => padded?,
+            }
+        }
+        self.seal()
     }
 
     fn seal(&mut self) -> Result<(), Error> {

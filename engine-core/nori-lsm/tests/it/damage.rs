@@ -253,3 +253,49 @@ fn a_flipped_byte_in_a_chain_of_manifests_never_opens_an_older_state() {
     }
     assert!(outcomes[0] > 100 && outcomes[1] > 100, "{outcomes:?}");
 }
+
+#[test]
+fn a_zeroed_sector_of_the_manifest_loses_no_write_silently() {
+    type Write = fn(&Lsm, &[u8]);
+    let ingest: Write = |lsm, key| {
+        let mut ingestion = lsm.ingest().unwrap();
+        ingestion.put(key, b"value").unwrap();
+        ingestion.finish().unwrap();
+    };
+    let flush: Write = |lsm, key| {
+        lsm.put(key, b"value").unwrap();
+        lsm.flush().unwrap();
+    };
+    for write in [ingest, flush] {
+        let (sim, store) = disk();
+        let lsm = reopen(&store).unwrap();
+        for count in 1..=12_u8 {
+            work(&lsm).unwrap();
+            write(&lsm, &[count]);
+            for copy in with_a_last_sector_zeroed(&sim, ObjectId::manifest(1)) {
+                match reopen(&copy) {
+                    Ok(lsm) => assert_eq!(dump(&lsm, &lsm.snapshot()).unwrap().len(), count.into()),
+                    Err(Error::Corrupt { .. } | Error::Log(_)) => {}
+                    Err(error) => panic!("{error}"),
+                }
+            }
+        }
+    }
+}
+
+/// One copy of the disk for each of the last three sectors of an object.
+fn with_a_last_sector_zeroed(sim: &SimDisk, id: ObjectId) -> Vec<Arc<dyn BlockStore>> {
+    let object = sim.open(id).unwrap();
+    let mut intact = vec![0; usize::try_from(object.len().unwrap()).unwrap()];
+    object.read_at(0, &mut intact).unwrap();
+    let copies = (0..3).filter_map(|nth| {
+        let mut bytes = intact.clone();
+        bytes.chunks_mut(512).nth_back(nth)?.fill(0);
+        let copy = sim.fork();
+        copy.restart();
+        copy.delete(id).unwrap();
+        copy.create(id, None).unwrap().append(0, &[&bytes]).unwrap();
+        Some(Arc::new(copy) as Arc<dyn BlockStore>)
+    });
+    copies.collect()
+}

@@ -215,7 +215,7 @@ const HEAD_LEN: usize = 32;
 const ALIGN_MAX: u32 = 1 << 20;
 const HEAD_MAGIC: &[u8; 8] = b"NORIMNFT";
 const RECORD_MAGIC: &[u8; 4] = b"NMRC";
-const RECORD_HEAD_LEN: usize = 24;
+pub(super) const RECORD_HEAD_LEN: usize = 24;
 
 #[cfg(test)]
 mod tests;
