@@ -24,17 +24,26 @@ pub(crate) fn workspace(shell: &Shell) -> Result<()> {
         let wasm = tools::WASM_TARGET;
         cmd!(
             shell,
-            "cargo clippy -p {package} --target {wasm} --features {features} -- -D warnings"
+            "cargo clippy --no-deps -p {package} --target {wasm} --features {features} -- -D warnings"
         )
         .run()?;
     }
     Ok(())
 }
 
-/// Builds every engine crate for targets without an operating system, one of them without 64-bit
-/// atomics.
-pub(crate) fn no_std(shell: &Shell) -> Result<()> {
-    tools::ensure_targets(shell, &tools::BARE_TARGETS)?;
+/// Type-checks every engine crate for the most limited target, which has neither an operating
+/// system nor 64-bit atomics.
+pub(crate) fn check_no_std(shell: &Shell) -> Result<()> {
+    compile_engine(shell, "check", &tools::BARE_TARGETS[..1])
+}
+
+/// Builds every engine crate for all targets without an operating system.
+pub(crate) fn build_no_std(shell: &Shell) -> Result<()> {
+    compile_engine(shell, "build", &tools::BARE_TARGETS)
+}
+
+fn compile_engine(shell: &Shell, subcommand: &str, targets: &[&str]) -> Result<()> {
+    tools::ensure_targets(shell, targets)?;
     let _debug = tools::without_debug_info(shell);
     let mut packages = Vec::new();
     for dir in shell.read_dir("engine-core")? {
@@ -46,10 +55,10 @@ pub(crate) fn no_std(shell: &Shell) -> Result<()> {
     }
     ensure!(!packages.is_empty(), "engine-core holds no crate");
     let packages = &packages;
-    for target in tools::BARE_TARGETS {
+    for target in targets {
         cmd!(
             shell,
-            "cargo build --quiet --lib {packages...} --target {target}"
+            "cargo {subcommand} --quiet --lib {packages...} --target {target}"
         )
         .run()?;
     }

@@ -118,7 +118,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
 }
 
 impl Run<'_> {
-    /// All steps. Those that need the page come late, so that it is built by then.
+    /// All steps. Those that need the npm package come late, so that it is built by then.
     fn all_steps(&self) -> Steps<'_> {
         let shell = self.shell;
         let mut steps = Steps::default();
@@ -128,7 +128,7 @@ impl Run<'_> {
             steps.add("doctests", || suite::doctests(shell, Part::Core));
         }
         steps
-            .add_background("page builds", |shell| page::build(shell, Build::Quick))
+            .add_background("npm build", |shell| javascript::build(shell).map(drop))
             .needs(&[NODE]);
         steps.add_background("lint", lint::workspace);
         steps.add_background("compat", |shell| {
@@ -138,7 +138,7 @@ impl Run<'_> {
             );
             Ok(())
         });
-        steps.add_background("no_std builds", lint::no_std);
+        steps.add_background("no_std check", lint::check_no_std);
         steps.add_background("layers", layers).needs(&[GIT]);
         steps
             .add(CORE_TESTS, || self.tests(Part::Core, None))
@@ -150,14 +150,14 @@ impl Run<'_> {
         steps
             .add("clients in other languages", clients)
             .needs(&[CURL, KILL, NODE, PYTHON, setup::REDIS])
-            .uses(&[GRPCURL, setup::HAPROXY]);
+            .uses(&[GRPCURL, setup::HAPROXY])
+            .for_releases();
         self.add_client_steps(&mut steps);
         steps.add("released", || released(shell)).needs(&[PYTHON]);
         steps
             .add(NPM_TESTS, || self.npm_package("test"))
             .needs(&NPM_TOOLS);
         let commands = || {
-            page::build(shell, Build::Quick)?;
             Part::Core.build_programs(shell)?;
             manual::run(shell, Part::Core)
         };
@@ -232,17 +232,21 @@ impl Run<'_> {
         let commands = || {
             self.components.finish()?;
             self.build_programs()?;
+            page::build(shell, Build::Quick)?;
             manual::builds::harness(shell)?;
             manual::run(shell, Part::Extras)
         };
         steps
-            .add("commands of edge and the harnesses", commands)
+            .add("commands of edge, the demo and the harnesses", commands)
             .needs(&[CURL, GIT, KILL, NODE, PYTHON])
             .uses(&[setup::ROCKSDB])
             .for_releases();
         steps
             .add("Spin's SDKs", || self.spin_sdks())
             .needs(&[CURL, KILL])
+            .for_releases();
+        steps
+            .add("no_std builds", || lint::build_no_std(shell))
             .for_releases();
         steps
             .add("Windows and macOS", || lint::other_systems(shell))

@@ -5,7 +5,7 @@
 //! | value | share | used by |
 //! |---|---|---|
 //! | `small`, or unset | 1 in 13 | `cargo test`, `cargo xtask test --quick` |
-//! | `medium` | 1 in 3 | `cargo xtask test`, CI |
+//! | `medium` | 1 in 5 | `cargo xtask test`, CI |
 //! | `full` | all | `cargo xtask test --all`, `cargo xtask nightly` |
 //!
 //! **Invariant: no budget reduces a set to nothing.**
@@ -38,7 +38,7 @@ fn stride() -> u8 {
 fn stride_of(budget: &str) -> u8 {
     match budget {
         "" | "small" => 13,
-        "medium" => 3,
+        "medium" => 5,
         "full" => 1,
         other => panic!("{VARIABLE} is {other:?}; set it to small, medium or full"),
     }

@@ -11,9 +11,6 @@ use super::notes::Page;
 /// The pages that this step follows, the slowest first.
 pub(super) const PAGES: &[Page] = &[
     operators::OPERATIONS,
-    tools::SIMULATION,
-    tools::SCENARIO,
-    tools::WEB,
     developers::RECIPES,
     developers::GETTING_STARTED,
     developers::IMPORT_EXPORT,
@@ -30,12 +27,15 @@ pub(super) const PAGES: &[Page] = &[
 ];
 
 /// The pages that run `cargo xtask`. It rewrites files that other pages read, so each is followed alone.
-pub(super) const ALONE: &[Page] = &[developers::README, developers::HTTP, tools::WEB_DEMO];
+pub(super) const ALONE: &[Page] = &[developers::README, developers::HTTP];
 
-/// The pages that only `--all` follows. They take minutes each, or need the programs of the extras.
+/// The pages that only `--all` follows. They take minutes each, or need the extras or the demo.
 pub(super) const EXTRAS: &[Page] = &[
     tools::CHAOS,
     tools::REAL_PROCESSES,
+    tools::SIMULATION,
+    tools::SCENARIO,
+    tools::WEB,
     tools::MEMBERSHIP,
     tools::BENCH,
     tools::PERFORMANCE,
@@ -44,7 +44,12 @@ pub(super) const EXTRAS: &[Page] = &[
     tools::CONFORMANCE,
     tools::CONFORMANCE_README,
 ];
-pub(super) const EXTRAS_ALONE: &[Page] = &[tools::MUTANTS, tools::EDGE, tools::EDGE_README];
+pub(super) const EXTRAS_ALONE: &[Page] = &[
+    tools::MUTANTS,
+    tools::EDGE,
+    tools::EDGE_README,
+    tools::WEB_DEMO,
+];
 
 /// The blocks that a crate's tests run: the page, a part of the block, and the test's file.
 pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
