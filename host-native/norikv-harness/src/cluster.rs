@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Output, Stdio};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -46,6 +47,19 @@ impl Cluster {
     /// A new cluster of three.
     pub fn start() -> Self {
         Self::start_with(tempfile::tempdir().unwrap(), &[])
+    }
+
+    /// A cluster of three that concurrent tests share. It stops when the last of them ends.
+    ///
+    /// Each test must use its own keys, and must not stop or reconfigure a node.
+    pub fn shared() -> Arc<Self> {
+        static RUNNING: Mutex<Weak<Cluster>> = Mutex::new(Weak::new());
+        let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
+        running.upgrade().unwrap_or_else(|| {
+            let cluster = Arc::new(Self::start());
+            *running = Arc::downgrade(&cluster);
+            cluster
+        })
     }
 
     /// The cluster in `folder`, which is created if there is none.

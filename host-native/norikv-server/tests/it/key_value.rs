@@ -7,7 +7,7 @@ use crate::{http, output_text};
 
 #[test]
 fn values_are_written_and_read_through_any_node() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::shared();
     let [first, second, third] = &cluster.nodes[..] else {
         panic!("three nodes")
     };
@@ -34,7 +34,7 @@ fn values_are_written_and_read_through_any_node() {
 
 #[test]
 fn the_command_line_reads_what_it_wrote() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::shared();
     assert!(cluster.run(&["put", "hello", "world"]).status.success());
     assert_eq!(cluster.run(&["get", "hello"]).stdout, b"world");
     let absent = cluster.run(&["get", "nobody"]);
@@ -67,7 +67,7 @@ fn the_command_line_reads_what_it_wrote() {
 
 #[test]
 fn of_sixteen_concurrent_if_match_writers_exactly_one_wins() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::shared();
     let tag = http::put(&cluster.nodes[0].http, "/kv/contested", b"start")
         .unwrap()
         .json();
@@ -106,7 +106,7 @@ fn of_sixteen_concurrent_if_match_writers_exactly_one_wins() {
 
 #[test]
 fn idempotent_write_is_applied_once_and_key_reuse_is_refused() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::shared();
     let headers = [("Idempotency-Key", "order-7")];
     let address = |node: usize| &cluster.nodes[node].http;
     let put =
