@@ -19,8 +19,8 @@ mod transfer;
 mod vote;
 
 pub(crate) use self::epoch::needs_all_votes;
-pub use self::epoch::term_after_log_loss;
-pub(crate) use self::survivor::Survivor;
+pub use self::epoch::{log_loss_epoch, term_after_log_loss};
+pub(crate) use self::survivor::{Survivor, with_sole_voter};
 pub(crate) use self::timer::{ElectionTimer, VoteGuard};
 pub(crate) use self::transfer::LeadershipTransfer;
 pub(crate) use self::vote::{Ballot, Tally, is_up_to_date};

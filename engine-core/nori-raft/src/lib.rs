@@ -59,7 +59,7 @@ mod replication;
 
 #[expect(deprecated, reason = "the former name stays available")]
 pub use compat::Stretch;
-pub use election::term_after_log_loss;
+pub use election::{log_loss_epoch, term_after_log_loss};
 pub use protocol::{
     Append, AppendOutcome, AppendReply, Body, Change, Config, ConfigFault, Configuration,
     ConfigurationFault, ElectionStatus, Entries, Entry, Error, Event, HardState, IndexRange, Input,

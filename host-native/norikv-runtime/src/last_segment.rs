@@ -17,10 +17,10 @@ use crate::{Error, atomic_file};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LastSegment {
     pub(crate) directory: DirectoryId,
-    /// The newest segment at the last start, or [`Self::DISCARDING`].
+    /// The newest segment, or [`Self::DISCARDING`].
     pub(crate) number: u64,
-    /// The term in which the node continued when its log was last discarded; 0 if it never was.
-    pub(crate) discard_term: Term,
+    /// A term of the highest epoch that the log has held; 0 until some node's log is discarded.
+    pub(crate) epoch_term: Term,
 }
 
 impl LastSegment {
@@ -31,7 +31,7 @@ impl LastSegment {
     pub(crate) fn read(data_dir: &Path, directory: DirectoryId) -> Result<Option<Self>, Error> {
         let path = data_dir.join(FILE);
         let corrupt = || {
-            let message = "the file is corrupt; delete it if no file of the log was removed, and \
+            let message = "the file is corrupt. Delete it if the log is intact or entirely gone; \
                            otherwise replace the node's store";
             io::Error::new(io::ErrorKind::InvalidData, message)
         };
@@ -50,7 +50,7 @@ impl LastSegment {
     }
 
     fn encode(self) -> Vec<u8> {
-        let fields = [self.directory.0, self.number, self.discard_term.0].map(u64::to_le_bytes);
+        let fields = [self.directory.0, self.number, self.epoch_term.0].map(u64::to_le_bytes);
         let mut bytes = [&MAGIC[..], fields.as_flattened()].concat();
         bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
         bytes
@@ -62,7 +62,7 @@ impl LastSegment {
         let decoded = Self {
             directory: DirectoryId(u64::from_le_bytes(*directory)),
             number: u64::from_le_bytes(*number),
-            discard_term: Term(u64::from_le_bytes(*rest.first_chunk()?)),
+            epoch_term: Term(u64::from_le_bytes(*rest.first_chunk()?)),
         };
         // This verifies the length and the checksum.
         (decoded.encode() == bytes).then_some(decoded)

@@ -18,6 +18,7 @@ mod error;
 mod event_loop;
 mod events;
 mod executor;
+mod guarded_log;
 mod handle;
 mod identity;
 mod inbox;

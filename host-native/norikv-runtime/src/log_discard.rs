@@ -99,8 +99,8 @@ impl<'a> LogDiscard<'a> {
         let no_log = LogEvidence::new(None, false);
         let (log, last_segment) =
             WalLog::open_guarded(store, Arc::new(OsEntropy), options, 1, no_log).map_err(failed)?;
-        self.guard.discard_term =
-            continue_without_log(&log, &storage, &self.config, self.guard.discard_term)
+        self.guard.epoch_term =
+            continue_without_log(&log, &storage, &self.config, self.guard.epoch_term)
                 .map_err(failed)?;
         log.close().map_err(failed)?;
         self.guard.record(last_segment)?;

@@ -18,8 +18,8 @@ pub(crate) struct LogGuard<'a> {
     data_dir: &'a Path,
     directory: DirectoryId,
     pub(crate) evidence: LogEvidence,
-    /// As [`LastSegment::discard_term`].
-    pub(crate) discard_term: Term,
+    /// As [`LastSegment::epoch_term`].
+    pub(crate) epoch_term: Term,
 }
 
 impl<'a> LogGuard<'a> {
@@ -36,18 +36,19 @@ impl<'a> LogGuard<'a> {
             data_dir,
             directory: directory.id,
             evidence: LogEvidence::new(recorded.map(|last| last.number), has_storage || has_run),
-            discard_term: recorded.map_or(Term(0), |last| last.discard_term),
+            epoch_term: recorded.map_or(Term(0), |last| last.epoch_term),
         })
     }
 
     /// Durably records the newest segment.
-    pub(crate) fn record(&self, number: u64) -> Result<(), Error> {
+    pub(crate) fn record(&self, number: u64) -> Result<LastSegment, Error> {
         let last = LastSegment {
             directory: self.directory,
             number,
-            discard_term: self.discard_term,
+            epoch_term: self.epoch_term,
         };
-        last.write(self.data_dir)
+        last.write(self.data_dir)?;
+        Ok(last)
     }
 
     /// The checks that need no segment. They come before the log's directory and its lock are
@@ -128,9 +129,9 @@ pub fn find_log_loss(data_dir: &Path) -> Result<Option<PortError>, Error> {
 #[must_use]
 pub fn log_loss_remedy(data_dir: &Path) -> String {
     format!(
-        "put the log's files back, or move {0} aside and start the node, so that a healthy majority \
-         refills it. If there is no such majority, `norikv discard-log {0}` keeps the tables and \
-         accepts the loss of unflushed writes",
+        "put the log's files back. Or, if a majority of each group's replicas is healthy, move {0} \
+         aside and start the node, so that they refill it. Otherwise `norikv discard-log {0}` keeps \
+         the tables and accepts the loss of unflushed writes",
         data_dir.display()
     )
 }

@@ -30,6 +30,7 @@ use norikv_types::GroupId;
 use parking_lot::Mutex;
 
 use crate::disk_calls::{DiskCalls, TimedStore};
+use crate::guarded_log::GuardedLog;
 use crate::identity::{DATA, Identity, LOG, LOST_AND_FOUND};
 use crate::log_guard::LogGuard;
 use crate::volume::Volume;
@@ -128,8 +129,9 @@ impl Stores {
                 (log, None)
             }
             None => {
-                let wal = Arc::new(Self::open_log(config, disk, &guard)?);
-                (Arc::clone(&wal) as Arc<dyn ReplicatedLog>, Some(wal))
+                let log = Self::open_log(config, disk, &guard)?;
+                let wal = Arc::clone(&log.wal);
+                (Arc::new(log) as Arc<dyn ReplicatedLog>, Some(wal))
             }
         };
         let storage = match storage {
@@ -153,7 +155,11 @@ impl Stores {
         })
     }
 
-    fn open_log(config: &Settings, disk: Disk<'_>, guard: &LogGuard<'_>) -> Result<WalLog, Error> {
+    fn open_log(
+        config: &Settings,
+        disk: Disk<'_>,
+        guard: &LogGuard<'_>,
+    ) -> Result<GuardedLog, Error> {
         let path = config.data_dir.join(LOG);
         let store = disk.open(&path)?;
         let segment_bytes = config.storage.segment_bytes;
@@ -172,7 +178,7 @@ impl Stores {
         let (wal, last_segment) =
             WalLog::open_guarded(store, entropy, options, replication, guard.evidence)
                 .map_err(|source| guard.explain(source))?;
-        guard.record(last_segment)?;
+        let recorded = guard.record(last_segment)?;
         let report = wal.report();
         for (object, start, end) in &report.ranges {
             let path = path.display();
@@ -192,7 +198,7 @@ impl Stores {
             let bytes = report.uncertain_bytes;
             tracing::warn!(bytes, path = %path.display(), "truncated a torn tail of the log");
         }
-        Ok(wal)
+        Ok(GuardedLog::new(wal, config.data_dir.clone(), recorded))
     }
 
     fn open_storage(

@@ -235,7 +235,7 @@ Exit code 1: something is damaged; each finding names the file and the bytes.")]
     #[command(after_help = "Example:
   norikv discard-log /var/lib/norikv --yes
 
-If a majority of the nodes is healthy, move the node's store aside instead: that loses nothing.")]
+If each group has a healthy majority, move the node's store aside instead: that loses nothing.")]
     DiscardLog {
         /// The directory of the node, or its store.
         dir: PathBuf,

@@ -109,6 +109,14 @@ impl WalLog {
         Ok((log, last_segment))
     }
 
+    /// The newest segment, once no crash can remove it. A host may record this number too. It then
+    /// detects the segment's removal even if the link to it is corrupt.
+    #[must_use]
+    pub fn durable_segment(&self) -> Option<u64> {
+        let segment = self.wal.active_segment();
+        (self.wal.durable_lsn() > segment.base).then_some(segment.number)
+    }
+
     /// Makes the check of [`open_guarded`](Self::open_guarded) without opening the log. Takes no
     /// lock and changes nothing. A log that is being written may appear to be missing.
     ///

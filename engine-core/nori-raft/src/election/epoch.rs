@@ -8,6 +8,9 @@
 //! The upper 32 bits of a term are its epoch. A replica without its log continues in a new epoch,
 //! so it votes only for candidates of that epoch. Such a candidate needs the vote of every voter,
 //! unless it has an entry of the epoch, and therefore all entries of the epoch's first leader.
+//!
+//! That leader begins as the only voter, as after a lost majority. Its host can then skip the indexes
+//! of the lost entries, which clients may still hold as cursors.
 
 use norikv_types::Term;
 
@@ -16,18 +19,22 @@ use norikv_types::Term;
 /// epoch.
 ///
 /// The group's next election then needs the votes of all voters, so that the newest remaining log
-/// wins. Entries that no voter has any more are lost, even if they were committed.
+/// wins. Entries that no voter has any more are lost, even if they were committed. The winner makes
+/// the other replicas learners. Its host may [skip the lost indexes](crate::Raft::skip_to), and must
+/// then promote them again.
 #[must_use]
 pub const fn term_after_log_loss(known: Term) -> Term {
-    Term((epoch(known) + 1).saturating_mul(TERMS_PER_EPOCH))
+    Term((log_loss_epoch(known) + 1).saturating_mul(TERMS_PER_EPOCH))
 }
 
 /// Whether a candidate in `term`, whose last entry is of `last_term`, needs every voter's vote.
 pub(crate) const fn needs_all_votes(term: Term, last_term: Term) -> bool {
-    epoch(last_term) < epoch(term)
+    log_loss_epoch(last_term) < log_loss_epoch(term)
 }
 
-const fn epoch(term: Term) -> u64 {
+/// The epoch of `term`: 0 until [a log is discarded](term_after_log_loss).
+#[must_use]
+pub const fn log_loss_epoch(term: Term) -> u64 {
     term.0 / TERMS_PER_EPOCH
 }
 

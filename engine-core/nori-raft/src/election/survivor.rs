@@ -2,6 +2,7 @@
 
 use norikv_types::{LogIndex, NodeId, Term, Version};
 
+use super::needs_all_votes;
 use crate::log::Log;
 use crate::protocol::{
     Change, Configuration, MembershipChange, Recovery, RecoveryFault, TERM_MAX, VoteResult,
@@ -49,20 +50,32 @@ impl Survivor<'_> {
         if !current.contains(own) || current.is_witness(own) || self.lacks_commands {
             return Err(RecoveryFault::NoData);
         }
-        if current.quorum().vote_result(|id| Some(!gone.contains(&id))) == VoteResult::Won {
+        let has_majority =
+            current.quorum().vote_result(|id| Some(!gone.contains(&id))) == VoteResult::Won;
+        // After a log was discarded, a majority cannot elect a leader by itself.
+        if has_majority && !needs_all_votes(self.term.max(*term), self.log.last().term) {
             return Err(RecoveryFault::HasMajority);
         }
         // Compacted entries are committed, so they match.
         if committed.index >= self.log.start().index && !self.log.contains(*committed) {
             return Err(RecoveryFault::Behind);
         }
-        let survivors = current.members().into_iter();
-        let survivors = survivors.filter(|id| {
-            // A witness has no data to continue from.
-            *id != own && !gone.contains(id) && !current.is_witness(*id)
-        });
-        let learners = survivors.map(Change::AddLearner).collect();
-        let learnt = alone.change(&MembershipChange::Simple(learners));
-        learnt.map_err(|_node_zero| RecoveryFault::NoData)
+        with_sole_voter(current, own, gone).ok_or(RecoveryFault::NoData)
     }
+}
+
+/// `current` with `voter` as its only voter, and the other members that are not `gone` as learners.
+/// `None` if a node's id is invalid.
+pub(crate) fn with_sole_voter(
+    current: &Configuration,
+    voter: NodeId,
+    gone: &[NodeId],
+) -> Option<Configuration> {
+    let others = current.members().into_iter().filter(|id| {
+        // A witness has no data to continue from.
+        *id != voter && !gone.contains(id) && !current.is_witness(*id)
+    });
+    let learners = others.map(Change::AddLearner).collect();
+    let alone = Configuration::new([voter]).ok()?;
+    alone.change(&MembershipChange::Simple(learners)).ok()
 }

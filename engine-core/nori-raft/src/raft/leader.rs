@@ -6,7 +6,7 @@ use norikv_types::{LogIndex, Mono, NodeId, Version};
 
 use super::Raft;
 use super::role::RoleState;
-use crate::election::LeadershipTransfer;
+use crate::election::{LeadershipTransfer, needs_all_votes, with_sole_voter};
 use crate::protocol::{AppendReply, Entry, Output, Payload, ProposalId, Refusal};
 use crate::reads::LeaderReads;
 use crate::replication::{AppendSender, Replication};
@@ -56,10 +56,15 @@ impl Raft {
             self.durability.hard_state_durable() && self.ballot.voted_for() == Some(self.config.id),
             "a leader's own vote is durable before it counts"
         );
-        let alone = match &mut self.role {
+        let mut alone = match &mut self.role {
             RoleState::Candidate(tally) => tally.take_alone(),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Leader(_) => None,
         };
+        if alone.is_none() && needs_all_votes(self.term, self.log.last().term) {
+            // No joint configuration is needed. A replica with this entry is a learner, and one
+            // without it needs every vote, which this replica's newer log denies it.
+            alone = with_sole_voter(self.membership.current(), self.config.id, &[]).map(Into::into);
+        }
         let replication = Replication::new(&self.log, self.commit_index, &self.config, self.now);
         let mut leader = LeaderState::new(replication, LeaderReads::new(&self.config, 0));
         // The first round travels with the no-op.

@@ -1,7 +1,7 @@
 //! Elections after an operator has discarded a log.
 
 use nori_raft::{Body, Role, term_after_log_loss};
-use norikv_types::Term;
+use norikv_types::{NodeId, Term};
 
 use crate::bench::Bench;
 
@@ -34,6 +34,9 @@ fn first_leader_of_an_epoch_needs_every_vote() {
     assert_eq!(pre_vote(&mut bench, 3, true), Role::Candidate);
     assert_eq!(vote(&mut bench, 2), Role::Candidate);
     assert_eq!(vote(&mut bench, 3), Role::Leader);
+    let configuration = bench.raft.configuration().unwrap();
+    assert_eq!(configuration.voters(), [NodeId(1)]);
+    assert!(configuration.is_learner(NodeId(2)) && configuration.is_learner(NodeId(3)));
 }
 
 #[test]

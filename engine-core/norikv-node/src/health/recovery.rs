@@ -7,6 +7,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use nori_raft::log_loss_epoch;
 use norikv_protocol::{NodeStatus, Recovery};
 use norikv_types::{GroupId, NodeId, Term, Version};
 
@@ -18,7 +19,7 @@ use super::{GroupHealth, has_majority, replicas_of};
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct RecoveryPlan {
-    /// The groups that have lost their majority. The map's group is last.
+    /// The groups that cannot elect a leader. The map's group is last.
     pub losses: Vec<Loss>,
     /// What to do, in order. Empty if the cluster needs no recovery.
     pub steps: Vec<RecoveryStep>,
@@ -34,6 +35,8 @@ pub struct Loss {
     pub survivors: Vec<(NodeId, Version)>,
     /// The node on which the group begins without keys, if it has no survivors.
     pub begins_on: Option<NodeId>,
+    /// Whether a replica has discarded its log, so that an election would need every voter.
+    pub has_discarded_log: bool,
     /// What the survivors know.
     pub recovery: Recovery,
 }
@@ -75,7 +78,7 @@ impl RecoveryPlan {
         map_replicas: &[NodeId],
     ) -> Result<Self, EmptySurvivors> {
         let groups = GroupHealth::of_all(views);
-        check_data(gone, &groups)?;
+        check_data(gone, &groups, views)?;
         let revision = |view: &&NodeStatus| view.map.as_ref().map(|map| map.revision);
         let Some(newest) = views.iter().max_by_key(revision) else {
             return Ok(Self::default());
@@ -134,7 +137,10 @@ impl Loss {
         let members = held
             .first()
             .and_then(|(_, newest)| newest.configuration.as_ref());
-        if members.is_some_and(|members| has_majority(members, |node| !gone.contains(&node))) {
+        let has_discarded_log = awaits_all_votes(views, group);
+        if members.is_some_and(|members| has_majority(members, |node| !gone.contains(&node)))
+            && !has_discarded_log
+        {
             return None;
         }
         let version = |term, index| Version { term, index };
@@ -155,6 +161,7 @@ impl Loss {
             begins_on: held
                 .is_empty()
                 .then(|| views[group.0 as usize % views.len()].node),
+            has_discarded_log,
             recovery: Recovery::new(
                 gone.iter().copied().collect(),
                 term,
@@ -162,6 +169,17 @@ impl Loss {
             ),
         })
     }
+}
+
+/// Whether a log of `group` was discarded, and no leader has been elected since. That election needs
+/// every voter, so a majority is not enough.
+fn awaits_all_votes(views: &[NodeStatus], group: GroupId) -> bool {
+    let replicas = || replicas_of(views.iter(), group).map(|(_, replica)| replica);
+    let current_epoch = replicas().map(|replica| log_loss_epoch(replica.term)).max();
+    let written_epoch = replicas()
+        .map(|replica| log_loss_epoch(replica.last_term))
+        .max();
+    written_epoch < current_epoch
 }
 
 /// Whether an earlier run has recovered the map's group, but has not given up every lost node.
@@ -178,13 +196,18 @@ fn is_half_done(gone: &BTreeSet<NodeId>, newest: &NodeStatus, map_replicas: &[No
     members > 0 && (members < gone.len() || planned * 2 >= map_replicas.len().max(1))
 }
 
-fn check_data(gone: &BTreeSet<NodeId>, groups: &[GroupHealth]) -> Result<(), EmptySurvivors> {
+fn check_data(
+    gone: &BTreeSet<NodeId>,
+    groups: &[GroupHealth],
+    views: &[NodeStatus],
+) -> Result<(), EmptySurvivors> {
     #[cfg(feature = "mutants")]
     if mutants::recovery_counts_empty() {
         return Ok(());
     }
     let stuck = groups.iter().filter(|own| {
         !own.live.is_empty()
+            && !awaits_all_votes(views, own.group)
             && has_majority(&own.members, |node| !gone.contains(&node))
             && !has_majority(&own.members, |node| own.live.contains(&node))
     });

@@ -15,8 +15,8 @@ use crate::{PersistRef, PortError, PortErrorKind, ReplicatedLog, Router as _};
 /// Begins each replica in the new, empty `log` at its applied position, and in a term that makes
 /// [all voters elect the next leader](term_after_log_loss). Returns that term.
 ///
-/// `previous` is the result of the last call for this node, or 0. The node must not start before
-/// this has succeeded, and `log` must be reopened first.
+/// `previous` is a term of the highest epoch that the old log has held, which the host must have recorded
+/// outside it. The node must not start before this has succeeded, and `log` must be reopened first.
 ///
 /// # Errors
 /// Those of the ports. Repeat the call with another empty log.

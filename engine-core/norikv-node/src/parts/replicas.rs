@@ -365,6 +365,11 @@ impl LocalReplicas {
             is_reconfigured,
             is_removed,
         };
+        if is_reconfigured && raft::log_loss_epoch(version.term) > 0 {
+            // The recovery from a discarded log leaves tables that name a sole voter. After another
+            // discard, that voter would elect itself without asking the others for newer entries.
+            cx.outbox.push_back(Output::Flush);
+        }
         self.holds.note_applied(group);
         cx.metrics.applied.add(results.len() as u64);
         cx.emit_event(Event::Applied { group, version });

@@ -45,7 +45,7 @@ impl Survey {
             problem(
                 &self.groups_in(Condition::NoLeader),
                 "there is no leader",
-                "try again in a moment; if this persists, check that the nodes can reach each other over UDP",
+                "try again in a moment; if this persists, check that the nodes can reach each other over UDP, or after `norikv discard-log` run `norikv cluster recover`",
             ),
             problem(
                 &self.groups_in(Condition::Unknown),

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use norikv_placement::{ClusterMap, MapChange};
 use norikv_protocol::{Answer, Call, Consistency, Get};
 use norikv_runtime::{LogDiscard, RuntimeHandle, find_log_loss};
-use norikv_types::WallMs;
+use norikv_types::{Version, WallMs};
 
 use crate::cluster::{Cluster, TIMEOUT, get, put, until, until_ready};
 
@@ -195,7 +195,10 @@ async fn discarding_keeps_the_tables_and_the_map_and_reuses_no_version() {
         replace_files(&data, &tables);
         lose_and_discard_log(&dir);
     }
-    assert!(versions.is_sorted_by(|a, b| a < b), "{versions:?}");
+    assert!(
+        versions.is_sorted_by(|a, b| a.term < b.term && a.index < b.index),
+        "{versions:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -220,4 +223,68 @@ async fn after_all_logs_are_discarded_the_newest_tables_win() {
     for node in nodes {
         node.shutdown().await.expect("clean");
     }
+}
+
+/// Runs all three nodes until a key is written and every replica votes. Returns the key's version.
+async fn write_with_all_voters(cluster: &Cluster) -> Version {
+    let nodes = [1, 2, 3].map(|id| cluster.start(id));
+    until(nodes[0].handle(), "written", async |node| {
+        put(node, "key", "value").await.is_ok()
+    })
+    .await;
+    let read = Call::Get(Get::new("key".into(), Consistency::Linearizable));
+    let Ok(Answer::Value { version, .. }) = nodes[0].handle().execute(read, TIMEOUT).await else {
+        panic!("the key was written");
+    };
+    for node in &nodes {
+        until(node.handle(), "one of three voters", async |node| {
+            let status = node.node_status().await.expect("running");
+            let mut replicas = status.groups.iter().map(|group| group.replica.as_ref());
+            replicas.all(|replica| {
+                let configuration = replica
+                    .filter(|replica| replica.ready)
+                    .and_then(|replica| replica.configuration.as_ref());
+                configuration.is_some_and(|configuration| configuration.voters.len() == 3)
+            })
+        })
+        .await;
+    }
+    for node in nodes {
+        node.shutdown().await.expect("clean");
+    }
+    version
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_discard_starts_a_new_epoch_above_all_earlier_indexes() {
+    let cluster = Cluster::of(3);
+    write(&cluster, &[2, 1, 3], &["key"], "value").await;
+    let data = cluster.data_dir(2).join("data");
+    let old_tables = read_files(&data);
+    lose_and_discard_log(&cluster.data_dir(1));
+    let first = write_with_all_voters(&cluster).await;
+    // Node 2 has voted in the new epoch, but its tables do not show that.
+    replace_files(&data, &old_tables);
+    lose_and_discard_log(&cluster.data_dir(2));
+    let second = write_with_all_voters(&cluster).await;
+    let epochs = [first, second].map(|version| (version.term.0 >> 32, version.index.0 >> 40));
+    assert_eq!(epochs, [(1, 1), (2, 2)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn segment_that_is_added_while_running_is_recorded() {
+    let cluster = Cluster::of(1);
+    let recorded = || {
+        let bytes = fs::read(cluster.data_dir(1).join("last-segment")).expect("recorded");
+        u64::from_le_bytes(*bytes[16..].first_chunk().expect("the segment's number"))
+    };
+    let node = cluster.start(1);
+    let at_start = recorded();
+    let value = "x".repeat(600 << 10);
+    until(node.handle(), "in a later segment", async |node| {
+        put(node, "key", &value).await.is_ok() && recorded() > at_start
+    })
+    .await;
+    node.shutdown().await.expect("clean");
+    assert_eq!(find_log_loss(&cluster.data_dir(1)).expect("readable"), None);
 }

@@ -82,8 +82,8 @@ pub(crate) struct MayStop {
 
 #[derive(Debug, Args)]
 pub(crate) struct Recover {
-    /// The nodes that are permanently lost.
-    #[arg(long, value_name = "NODES", value_delimiter = ',', required = true, value_parser = number(1..=u64::MAX))]
+    /// The nodes that are permanently lost. After `norikv discard-log` there may be none.
+    #[arg(long, value_name = "NODES", value_delimiter = ',', value_parser = number(1..=u64::MAX))]
     pub(crate) gone: Vec<u64>,
     /// Carry out the recovery. Writes that only the lost nodes had are lost for good. They may be
     /// half of a transaction across groups.

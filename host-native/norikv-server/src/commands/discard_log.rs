@@ -19,8 +19,9 @@ pub(super) fn run(dir: &Path, is_confirmed: bool) -> Result<ExitCode> {
     output::note(TORN_TRANSACTIONS);
     if !is_confirmed {
         output::note(format!(
-            "nothing was changed. If a majority of the nodes is healthy, move {} aside instead, \
-             which loses nothing. Otherwise run `norikv discard-log {} --yes`",
+            "nothing was changed. If `norikv cluster status` shows a leader for every group while this \
+             node is stopped, move {} aside instead, which loses nothing. Otherwise run \
+             `norikv discard-log {} --yes`",
             store.display(),
             shell::path(dir)
         ));
@@ -33,8 +34,8 @@ pub(super) fn run(dir: &Path, is_confirmed: bool) -> Result<ExitCode> {
         ));
     }
     output::note(
-        "done. Repeat this on each node that lost its log, and start all nodes. Then run \
-         `norikv compact`, restart all watches, and make a backup into a new location",
+        "done. Repeat this on each node that lost its log, and start all nodes. If a group then stays \
+         without a leader, run `norikv cluster recover`",
     );
     Ok(ExitCode::SUCCESS)
 }

@@ -19,6 +19,7 @@ pub(crate) struct Plan {
     gone: BTreeSet<u64>,
     /// The total number of groups, including the group that stores the cluster map.
     groups: usize,
+    has_discarded_log: bool,
     pub(crate) losses: Vec<LossRow>,
     pub(crate) steps: Vec<RecoveryStep>,
 }
@@ -62,6 +63,7 @@ impl Plan {
         Ok(Self {
             gone: gone.clone(),
             groups: views.first().map_or(0, |view| view.groups.len() + 1),
+            has_discarded_log: plan.losses.iter().any(|loss| loss.has_discarded_log),
             losses: plan.losses.iter().map(LossRow::of).collect(),
             steps: plan.steps,
         })
@@ -94,9 +96,14 @@ impl fmt::Display for Plan {
                 "Every group has a majority, but the map has not given up {gone} yet."
             );
         }
+        let cause = if self.gone.is_empty() || self.has_discarded_log {
+            "lost a log, and have not elected a leader since".to_owned()
+        } else {
+            format!("lost the majority of their replicas with {gone}")
+        };
         writeln!(
             f,
-            "{count} of {all} groups lost the majority of their replicas with {gone}. In each group, the survivor with the newest log takes over:\n"
+            "{count} of {all} groups {cause}. In each group, the survivor with the newest log takes over:\n"
         )?;
         let mut table = output::table(["GROUP", "NEW LEADER", "LAST ENTRY", "FOLLOWED BY"]);
         for loss in &self.losses {

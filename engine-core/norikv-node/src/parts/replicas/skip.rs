@@ -1,15 +1,15 @@
 //! Moves a recovered group's log above the indexes of its lost entries.
 //!
-//! **Invariant: a sole voter below the map's [floor](ClusterMap::index_floor) takes no request and
-//! changes no member.** A recovery gives up the lost nodes, then leaves one voter. So no index is
-//! used twice, and every earlier cursor is compacted. The rule depends only on durable state, so a
-//! crash at any step repeats the skip.
+//! **Invariant: a sole voter below its floor takes no request and changes no member.** The floor rises
+//! when [the map gives up a node](ClusterMap::index_floor), and when a log is discarded. Either
+//! recovery then leaves one voter. So no index is used twice, and every earlier cursor is compacted.
+//! The rule depends only on durable state, so a crash at any step repeats the skip.
 
 use alloc::collections::BTreeMap;
 
 use nori_raft as raft;
 use norikv_placement::ClusterMap;
-use norikv_types::{GroupId, LogIndex, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, Term, Version, WallMs};
 
 use super::LocalReplicas;
 use crate::io::Output;
@@ -20,7 +20,9 @@ use crate::{PortError, PortErrorKind, SessionId};
 
 #[derive(Debug, Default)]
 pub(super) struct Skips {
-    floor: LogIndex,
+    map_floor: LogIndex,
+    /// The storage cannot skip.
+    is_unsupported: bool,
     /// The skips that the storage is making durable.
     pending: BTreeMap<SessionId, (GroupId, Version)>,
 }
@@ -29,6 +31,12 @@ impl Skips {
     /// Whether to drop an input. A peer's message could end the term while the storage skips.
     pub(super) fn blocks(&self, group: GroupId, input: &raft::Input) -> bool {
         self.is_pending(group) && matches!(input, raft::Input::Receive { .. })
+    }
+
+    /// The floor of a replica in `term`.
+    const fn floor(&self, term: Term) -> LogIndex {
+        let discarded = raft::log_loss_epoch(term).saturating_mul(INDEXES_PER_EPOCH);
+        LogIndex(self.map_floor.0.saturating_add(discarded))
     }
 
     fn is_pending(&self, group: GroupId) -> bool {
@@ -44,7 +52,7 @@ impl LocalReplicas {
             return;
         }
         if !map.was_removed(cx.config.id) {
-            self.skips.floor = self.skips.floor.max(map.index_floor());
+            self.skips.map_floor = self.skips.map_floor.max(map.index_floor());
         }
     }
 
@@ -53,17 +61,13 @@ impl LocalReplicas {
         let is_sole = |members: &raft::Configuration| {
             members.voters() == [cx.config.id] && !members.is_joint()
         };
-        let is_below_floor = || {
-            let replica = self
-                .get(group)
-                .filter(|own| own.applied.index < self.skips.floor);
-            replica
-                .and_then(|own| own.raft.configuration())
-                .is_some_and(is_sole)
-        };
+        let is_below_floor = self.get(group).is_some_and(|replica| {
+            replica.applied.index < self.skips.floor(replica.raft.term())
+                && replica.raft.configuration().is_some_and(is_sole)
+        });
         // No client holds a cursor of the map's group.
-        let has_floor = self.skips.floor > LogIndex(0) && group != GroupId::MAP;
-        (has_floor && is_below_floor()) || self.skips.is_pending(group)
+        let may_skip = !self.skips.is_unsupported && group != GroupId::MAP;
+        (may_skip && is_below_floor) || self.skips.is_pending(group)
     }
 
     /// Starts the skip that a group awaits, once its log is applied.
@@ -73,7 +77,7 @@ impl LocalReplicas {
             && let Some(replica) = self.get(group).filter(|own| own.raft.can_skip())
         {
             let at = Version {
-                index: self.skips.floor,
+                index: self.skips.floor(replica.raft.term()),
                 ..replica.applied
             };
             let session = SessionId::skip_of(group);
@@ -96,9 +100,8 @@ impl LocalReplicas {
             unreachable!("{session:?} was not asked for");
         };
         match result {
-            // The storage has no skips.
             Err(error) if error.kind == PortErrorKind::BadSnapshot => {
-                self.skips.floor = LogIndex(0);
+                self.skips.is_unsupported = true;
             }
             result => {
                 // The whole log was applied, so no proposal or read waits for an index.
@@ -112,3 +115,6 @@ impl LocalReplicas {
         Ok(group)
     }
 }
+
+/// The same distance by which the map's floor rises for each node that it gives up.
+const INDEXES_PER_EPOCH: u64 = 1 << 40;

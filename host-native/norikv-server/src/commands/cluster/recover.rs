@@ -40,23 +40,36 @@ pub(in crate::commands) async fn run(
         ));
     }
     if !args.yes {
+        let option = if gone.is_empty() {
+            String::new()
+        } else {
+            format!(" --gone {}", numbers(&gone, ","))
+        };
         output::note(format!(
-            "nothing was changed; `norikv cluster recover --gone {} --yes` performs the recovery",
-            numbers(&gone, ",")
+            "nothing was changed; `norikv cluster recover{option} --yes` performs the recovery"
         ));
         return Ok(ExitCode::SUCCESS);
     }
     survey.execute(&plan).await?;
+    let warning = if gone.is_empty() {
+        String::new()
+    } else {
+        let nodes = format_nodes(&gone);
+        format!(" Never start {nodes} again, and delete the data directories there.")
+    };
     output::note(format!(
-        "done: every group serves again. Never start {} again, and delete the data directories there. \
-         `norikv cluster status` shows what is still to move; `norikv cluster invite` adds a node",
-        format_nodes(&gone)
+        "done: every group serves again.{warning} \
+         `norikv cluster status` shows what is still to move; `norikv cluster invite` adds a node"
     ));
     Ok(ExitCode::SUCCESS)
 }
 
 /// Explains why no group needs recovery, and what to do instead.
 fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
+    if gone.is_empty() {
+        return "every node responds, and every group can elect a leader; nothing is left to do"
+            .into();
+    }
     let mut members = gone.iter().filter(|node| map.member(**node).is_some());
     let why = format!("every group has a majority without {}", format_nodes(gone));
     match members.next() {

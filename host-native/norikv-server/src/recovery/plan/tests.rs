@@ -92,3 +92,28 @@ fn survivor_with_the_newest_log_takes_over() {
         "{message}"
     );
 }
+
+#[test]
+fn group_that_needs_every_vote_after_a_discarded_log_is_recovered_despite_its_majority() {
+    let replica = |last_term, last_index| ReplicaBody {
+        term: 1 << 32,
+        ..replica_of(&[1, 2, 3], last_term, last_index)
+    };
+    // Only group 0 has not elected a leader since. Node 3 is gone, or has no replica of it.
+    let elected = || replica(1 << 32, 50);
+    let views = [1, 2].map(|node| {
+        view(
+            node,
+            vec![Some(replica(5, 40 + node)), Some(elected())],
+            elected(),
+        )
+    });
+    for gone in [BTreeSet::from([3]), BTreeSet::new()] {
+        let plan = Plan::of(&gone, &views.clone().into(), &[1, 2, 3]).expect("a plan");
+        let leaders = plan
+            .losses
+            .iter()
+            .map(|loss| (loss.group, loss.survivors[0].node));
+        assert_eq!(Vec::from_iter(leaders), [(0, 2)]);
+    }
+}
