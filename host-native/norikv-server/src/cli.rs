@@ -14,6 +14,7 @@ mod transfer;
 mod values;
 
 use std::ffi::OsString;
+use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -479,11 +480,15 @@ pub(crate) enum Bench {
 
 impl Command {
     /// Whether the command runs unattended, so that its output is a log.
-    pub(crate) const fn is_service(&self) -> bool {
-        matches!(
-            self,
-            Self::Dev(_) | Self::Start(_) | Self::Backup(Backup::Create { every: Some(_), .. })
-        )
+    pub(crate) fn is_service(&self) -> bool {
+        match self {
+            Self::Dev(_) | Self::Start(_) | Self::Backup(Backup::Create { every: Some(_), .. }) => {
+                true
+            }
+            // On a terminal it takes part in job control, which a writing thread would disturb.
+            Self::Lock(_) => !io::stderr().is_terminal(),
+            _ => false,
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use clap::ValueEnum;
 use comfy_table::{ContentArrangement, Table, presets};
 use serde::Serialize;
 
-pub(crate) use streams::{FlushGuard, queue_stderr, queue_stdout, write_stderr};
+pub(crate) use streams::{FlushGuard, check_stdout, queue_stderr, queue_stdout, write_stderr};
 
 /// How results are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]

@@ -80,7 +80,10 @@ async fn supervise(
     what: &str,
     output: Output,
 ) -> Result<()> {
+    // A report that nobody reads must not delay a restart or a stop.
+    output::queue_stdout()?;
     report_nodes(nodes, layout, output)?;
+    output::check_stdout()?;
     super::warn_about_debug_build();
     tokio::select! {
         ready = wait_until_ready(layout) => ready?,
@@ -98,8 +101,6 @@ async fn supervise(
             page.unwrap_or_default()
         ))?,
     }
-    // A report that nobody reads must not delay a restart or a stop.
-    output::queue_stdout()?;
     loop {
         tokio::select! {
             () = stop.received() => return Ok(()),

@@ -104,6 +104,8 @@ async fn supervise(lock: &mut Lock, name: &str, args: &cli::Lock) -> Result<Ende
         // Another holder may run already.
         deadline = deadline.min(Instant::now() + GRACE_MAX);
     }
+    // The watchdog keeps this deadline even if a stopped terminal blocks the note below.
+    job.set_deadline(deadline);
     job.terminate();
     let program = job.program();
     output::note(format!(

@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Write};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{mem, thread};
 
 pub(super) struct Queue {
@@ -31,9 +31,9 @@ impl Queue {
     /// Starts a thread that writes to `stream` until the process exits. At each gap in the
     /// messages, it calls `report_gap` with the number that were dropped.
     pub(super) fn start<W: Write + Send + 'static>(
-        mut stream: W,
+        stream: W,
         bytes_max: usize,
-        report_gap: fn(&mut W, u64),
+        report_gap: fn(&mut dyn Write, u64),
     ) -> io::Result<Arc<Self>> {
         let queue = Arc::new(Self {
             bytes_max,
@@ -42,6 +42,7 @@ impl Queue {
         });
         let source = Arc::clone(&queue);
         let write_messages = move || {
+            let mut stream = Blocking(stream);
             loop {
                 let (dropped_count, message) = source.begin_write();
                 if dropped_count > 0 {
@@ -84,6 +85,11 @@ impl Queue {
         );
     }
 
+    /// The result of the most recent write.
+    pub(super) fn last_result(&self) -> io::Result<()> {
+        self.lock().error.map_or(Ok(()), |kind| Err(kind.into()))
+    }
+
     /// Waits for a message. Also returns how many were dropped before it.
     fn begin_write(&self) -> (u64, Vec<u8>) {
         let mut state = self.lock();
@@ -111,6 +117,31 @@ impl Queue {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
+
+/// Waits for a full stream that another process has made non-blocking. Its mode is shared with that
+/// process, and so must stay.
+struct Blocking<W>(W);
+
+impl<W: Write> Write for Blocking<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        retry_while_full(|| self.0.write(bytes))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        retry_while_full(|| self.0.flush())
+    }
+}
+
+fn retry_while_full<T>(mut operation: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+    loop {
+        match operation() {
+            Err(error) if error.kind() == ErrorKind::WouldBlock => thread::sleep(RETRY_INTERVAL),
+            result => return result,
+        }
+    }
+}
+
+const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 #[cfg(test)]
 mod tests;

@@ -39,6 +39,14 @@ pub(crate) fn queue_stdout() -> Result<()> {
     Ok(())
 }
 
+/// Waits up to [`FLUSH_TIMEOUT`] for the queued results, and fails if standard output is closed.
+pub(crate) fn check_stdout() -> io::Result<()> {
+    STDOUT.get().map_or(Ok(()), |queue| {
+        queue.flush(Instant::now() + FLUSH_TIMEOUT);
+        queue.last_result()
+    })
+}
+
 /// Writes a message that is already escaped.
 pub(crate) fn write_stderr(message: &[u8]) -> io::Result<()> {
     match STDERR.get() {

@@ -1,7 +1,8 @@
 //! Services keep working while nobody reads their output.
 
 use std::fs;
-use std::io::{ErrorKind, PipeWriter, Read, Write, pipe};
+use std::io::{ErrorKind, PipeReader, PipeWriter, Read, Write, pipe};
+use std::process::Command;
 
 use rustix::io::ioctl_fionbio;
 use serde_json::Value;
@@ -88,6 +89,51 @@ fn dev_restarts_a_node_and_stops_while_both_streams_are_stalled() {
         let log = fs::read_to_string(directory.path().join("node-1/log/norikv.log")).unwrap();
         (log.matches("lifecycle: started").count() >= 2).then_some(())
     });
+    signal(dev.0.id(), "TERM");
+    assert_eq!(exit_code(dev), Some(0));
+}
+
+/// Starts `command` with both streams full. They stay stalled while the reader lives.
+fn start_stalled(command: &mut Command) -> (Started, PipeReader) {
+    let (reader, writer) = pipe().unwrap();
+    fill(&writer);
+    command.stdout(writer.try_clone().unwrap()).stderr(writer);
+    (Started(command.spawn().unwrap()), reader)
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn dev_backups_and_locks_work_if_their_output_is_stalled_from_the_start() {
+    let directory = tempdir().unwrap();
+    let command = |line: &str| {
+        let mut command = norikv();
+        command.current_dir(directory.path()).args(line.split(' '));
+        command
+    };
+    let succeeds = |line| {
+        command(line)
+            .output()
+            .unwrap()
+            .status
+            .success()
+            .then_some(())
+    };
+    let exists = |name| directory.path().join(name).exists().then_some(());
+    let (dev, _reader) = start_stalled(&mut command("dev --nodes 1"));
+    wait_for("the cluster", || succeeds("put key value"));
+
+    let backups = start_stalled(&mut command(
+        "backup create backups --every 1h --metrics-file metrics",
+    ));
+    wait_for("the backup's metrics", || exists("metrics"));
+    drop(backups);
+
+    let script = "trap '' TERM; touch running; exec sleep 100";
+    let (lock, _reader) = start_stalled(command("lock job --ttl 6s -- sh -c").arg(script));
+    wait_for("the job", || exists("running"));
+    succeeds("del job").unwrap();
+    assert_eq!(exit_code(lock), Some(1));
+
     signal(dev.0.id(), "TERM");
     assert_eq!(exit_code(dev), Some(0));
 }

@@ -22,6 +22,10 @@ pub(super) async fn run(
     let write_metrics = |last: &Manifest, failures| {
         metrics_file.map_or(Ok(()), |path| metrics::write(path, last, failures))
     };
+    if every.is_some() {
+        // A report that nobody reads must not delay the next backup.
+        output::queue_stdout()?;
+    }
     let mut began = Instant::now();
     let first = series.back_up(full, &Bar::new()?).await?;
     announce(&series, &first, true, output)?;
@@ -29,8 +33,6 @@ pub(super) async fn run(
     let Some(every) = every else {
         return Ok(());
     };
-    // A report that nobody reads must not delay the next backup.
-    output::queue_stdout()?;
     let (mut last, mut failures) = (first.manifest, 0);
     loop {
         let pause = if failures == 0 {

@@ -1,9 +1,8 @@
 use std::io::Read;
-use std::time::Duration;
 
 use super::*;
 
-fn report_gap(stream: &mut io::PipeWriter, count: u64) {
+fn report_gap(stream: &mut dyn Write, count: u64) {
     write!(stream, "[{count} dropped]").unwrap();
 }
 
@@ -40,4 +39,17 @@ fn flush_waits_for_the_write_and_the_next_push_returns_its_error() {
         queue.push(b"second").unwrap_err().kind(),
         ErrorKind::WriteZero
     );
+}
+
+#[test]
+fn full_non_blocking_stream_loses_no_byte() {
+    let (reader, writer) = io::pipe().unwrap();
+    rustix::io::ioctl_fionbio(&writer, true).unwrap();
+    let queue = Queue::start(writer, 1 << 20, report_gap).unwrap();
+    let message = "x".repeat(256 << 10);
+    queue.push(message.as_bytes()).unwrap();
+    queue.flush(Instant::now() + Duration::from_millis(100));
+    queue.push(b"!").unwrap();
+    let received = io::read_to_string(reader.take(message.len() as u64 + 1)).unwrap();
+    assert!(received == message + "!");
 }
