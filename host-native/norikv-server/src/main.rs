@@ -55,7 +55,10 @@ fn run(cli: Cli, matches: &ArgMatches) -> anyhow::Result<ExitCode> {
     if cli.command.is_service() {
         log::detach_stderr()?;
     }
-    cli.ignored_options(matches).iter().for_each(output::warn);
+    let words = Vec::from_iter(std::env::args_os());
+    cli.ignored_options(matches, &words)
+        .iter()
+        .for_each(output::warn);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()?;

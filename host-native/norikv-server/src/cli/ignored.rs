@@ -3,6 +3,7 @@
 //! Releases accepted these combinations, so they cause a warning and not an error. Only the command
 //! line counts: an environment variable is set for many commands at once.
 
+use std::ffi::OsString;
 use std::path::{self, Path};
 
 use clap::ArgMatches;
@@ -19,8 +20,12 @@ struct Warnings<'a> {
 }
 
 impl Cli {
-    /// Returns a warning for each option without effect. `self` was parsed from `matches`.
-    pub(crate) fn ignored_options(&self, mut matches: &ArgMatches) -> Vec<String> {
+    /// Returns a warning for each option without effect. `self` and `matches` come from `words`.
+    pub(crate) fn ignored_options(
+        &self,
+        mut matches: &ArgMatches,
+        words: &[OsString],
+    ) -> Vec<String> {
         while let Some((_, inner)) = matches.subcommand() {
             matches = inner;
         }
@@ -29,6 +34,7 @@ impl Cli {
             lines: Vec::new(),
         };
         warnings.check_connection(self);
+        warnings.check_split_endpoints(words);
         warnings.check_data_dir(self);
         warnings.check_output(self);
         warnings.check_combinations(&self.command);
@@ -66,6 +72,21 @@ impl Warnings<'_> {
             }
             command if is_offline(command) => self.add(ALL, "this command contacts no cluster"),
             _ => {}
+        }
+    }
+
+    /// Of a global option on both sides of a subcommand, clap keeps only the later occurrences.
+    fn check_split_endpoints(&mut self, words: &[OsString]) {
+        let options = words.iter().take_while(|word| *word != "--");
+        let given = options.filter(|word| {
+            *word == "--endpoint" || word.as_encoded_bytes().starts_with(b"--endpoint=")
+        });
+        let kept = self.matches.get_raw_occurrences("endpoints");
+        if given.count() > kept.map_or(0, Iterator::count) {
+            self.add(
+                &["endpoints"],
+                "one after the command replaces those before it; put them all on one side",
+            );
         }
     }
 
@@ -118,6 +139,7 @@ impl Warnings<'_> {
                 | Command::Start(_)
                 | Command::Cert(_)
                 | Command::Lock(_)
+                | Command::DiscardLog { .. }
                 | Command::Cluster(Cluster::Invite(_))
                 | Command::Completion { .. },
             ) => "this command prints no JSON",
@@ -196,7 +218,12 @@ fn store_elsewhere(config: &Path, data_dir: &Path) -> Option<String> {
     let config = path::absolute(config).ok()?;
     let directory = config.parent()?;
     let store = directory.join("store");
-    if is_same_directory(directory, data_dir) || is_same_directory(&store, data_dir) {
+    let is_linked_into_data_dir = store.is_symlink()
+        && matches!((store.canonicalize(), data_dir.canonicalize()), (Ok(target), Ok(volume)) if target.starts_with(&volume));
+    if is_linked_into_data_dir
+        || is_same_directory(directory, data_dir)
+        || is_same_directory(&store, data_dir)
+    {
         return None;
     }
     Some(format!(

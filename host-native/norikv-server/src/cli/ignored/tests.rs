@@ -5,10 +5,11 @@ use super::*;
 /// The flags in `line` that cause a warning.
 fn ignored(line: &str) -> String {
     let words = ["norikv"].into_iter().chain(line.split(' '));
-    let matches = Cli::command().try_get_matches_from(words).expect(line);
+    let words = Vec::from_iter(words.map(OsString::from));
+    let matches = Cli::command().try_get_matches_from(&words).expect(line);
     let warnings = Cli::from_arg_matches(&matches)
         .unwrap()
-        .ignored_options(&matches);
+        .ignored_options(&matches, &words);
     Vec::from_iter(warnings.iter().filter_map(|line| line.split(' ').next())).join(" ")
 }
 
@@ -35,6 +36,7 @@ fn global_options_without_effect_cause_warnings() {
         ("backup prune s --keep 1", offline),
         ("inspect wal f", offline),
         ("verify v", offline),
+        ("discard-log d", all),
         ("sim", offline),
         ("shard locate k --groups 4", offline),
         ("token recover", "--token-file"),
@@ -68,6 +70,11 @@ fn options_that_another_option_disables_cause_warnings() {
             "",
         ),
         ("sim --replay t --world gossip --jobs 2", "--world --jobs"),
+        ("--endpoint a:1 get k --endpoint=b:1", "--endpoint"),
+        (
+            "--endpoint a:1,c:1 --endpoint b:1 lock l -- job --endpoint",
+            "",
+        ),
         ("sim --steps 1 --out o", "--out"),
         ("sim --minimise --out o --jobs 2", ""),
         ("bench embedded --quick --keys 9", "--keys"),
@@ -86,6 +93,8 @@ fn data_dir_that_holds_the_store_causes_no_warning() {
     let (node, volume) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let config = node.path().join("norikv.toml");
     assert!(store_elsewhere(&config, volume.path()).is_some());
-    std::os::unix::fs::symlink(&volume, node.path().join("store")).unwrap();
+    let target = tempfile::tempdir_in(&volume).unwrap();
+    std::os::unix::fs::symlink(&target, node.path().join("store")).unwrap();
     assert_eq!(store_elsewhere(&config, volume.path()), None);
+    assert_eq!(store_elsewhere(&config, target.path()), None);
 }
