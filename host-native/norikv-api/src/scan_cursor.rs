@@ -12,6 +12,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use norikv_protocol::Bounds;
 
 use crate::continuation::hash;
 use crate::path;
@@ -36,12 +37,12 @@ pub fn plain(key: &[u8]) -> String {
     }
 }
 
-/// Returns the key in `encoded`, the still percent-encoded cursor of a scan of `prefix`.
+/// Returns the key in `encoded`, the still percent-encoded cursor of a scan of `prefix` and `bounds`.
 ///
 /// # Errors
 /// Returns an error message for invalid percent-encoding, and for a corrupt token that cannot be a
 /// key of this scan.
-pub fn parse(encoded: &str, prefix: &[u8]) -> Result<Bytes, String> {
+pub fn parse(encoded: &str, prefix: &[u8], bounds: &Bounds) -> Result<Bytes, String> {
     let decoded = path::decode(encoded)?;
     if encoded.starts_with(ESCAPED_MARKER) {
         return Ok(decoded);
@@ -49,10 +50,17 @@ pub fn parse(encoded: &str, prefix: &[u8]) -> Result<Bytes, String> {
     let Some(payload) = decoded.strip_prefix(MARKER.as_bytes()) else {
         return Ok(decoded);
     };
+    // With a delimiter, a page may end at a common prefix, which can sort before the lower bound.
+    let begins_lower_bound = bounds
+        .from
+        .as_ref()
+        .is_some_and(|from| from.starts_with(&decoded));
+    let may_end_a_page =
+        decoded.starts_with(prefix) && (bounds.contains(&decoded) || begins_lower_bound);
     match verified_key(payload) {
         Some(key) => Ok(key),
         // Released clients send the last key of a page without escaping the marker.
-        None if decoded.starts_with(prefix) => Ok(decoded),
+        None if may_end_a_page => Ok(decoded),
         None => Err(
             "cursor is truncated or corrupt; pass the header norikv-cursor of the previous page"
                 .to_owned(),

@@ -169,7 +169,11 @@ impl Query {
 
     /// The last key of the previous page; an empty cursor counts as absent.
     pub(crate) fn cursor(&self) -> Result<Option<Bytes>, String> {
-        let key = scan_cursor::parse(self.cursor.as_deref().unwrap_or_default(), &self.prefix())?;
+        let key = scan_cursor::parse(
+            self.cursor.as_deref().unwrap_or_default(),
+            &self.prefix(),
+            &self.range()?.bounds,
+        )?;
         Ok(Some(key).filter(|key| !key.is_empty()))
     }
 
