@@ -37,41 +37,39 @@ const MODULES: [(&str, &[&str]); 2] = [
     ),
 ];
 
-/// The parts of `norikv-node`, from the bottom up.
-const PARTS: [&str; 33] = [
-    "mutants",
-    "ids",
-    "time",
-    "pauses",
-    "transit",
-    "volumes",
-    "context",
-    "clocks",
-    "limits",
-    "calls",
-    "replicas",
-    "scrub",
-    "founding",
-    "map",
-    "liveness",
-    "snapshots",
-    "idle_log",
-    "lifecycle",
-    "recovery",
-    "space",
-    "locks",
-    "requests",
-    "term_rounds",
-    "scans",
-    "transactions",
-    "cuts",
-    "expiry",
-    "watches",
-    "changes",
-    "map_tasks",
-    "planner",
-    "readiness",
-    "report",
+/// The directories of `norikv-node`, and the modules in each, from the bottom up. `replicas` is one
+/// module.
+const NODE: [(&str, &[&str]); 7] = [
+    (
+        "base",
+        &[
+            "mutants", "ids", "time", "pauses", "transit", "volumes", "context", "clocks",
+        ],
+    ),
+    ("replicas", &[]),
+    (
+        "membership",
+        &["bootstrap", "map", "liveness", "lifecycle", "recovery"],
+    ),
+    ("disk", &["scrub", "snapshots", "idle_log", "space"]),
+    (
+        "serving",
+        &[
+            "limits",
+            "calls",
+            "locks",
+            "requests",
+            "term_rounds",
+            "scans",
+            "expiry",
+            "watches",
+        ],
+    ),
+    ("transactions", &["coordinator", "cuts"]),
+    (
+        "control",
+        &["changes", "map_tasks", "planner", "readiness", "report"],
+    ),
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
@@ -110,7 +108,7 @@ const HOST: [&str; 10] = [
 /// The server's modules that do not use each other, in whichever order they are listed.
 const TOOLS: [&str; 4] = ["import", "export", "backup", "recovery"];
 
-/// The size that the node's dispatcher may have. Logic beyond that belongs in a part.
+/// The size that the node's dispatcher may have. Logic beyond that belongs in a lower module.
 const DISPATCHER_LINES_MAX: usize = 1_500;
 
 /// The source files of a crate without its tests, by their path below `src`.
@@ -158,15 +156,27 @@ fn find_violations(sources: &Sources, modules: &[&str]) -> BTreeSet<String> {
     violations
 }
 
-/// Like [`find_violations`] for the node's parts, among which the dispatcher is the highest module.
-fn find_violations_of_parts(node: &Sources) -> BTreeSet<String> {
-    let mut parts = Sources::from([("lib.rs".to_owned(), "pub use node::Node;".to_owned())]);
-    for (path, text) in node {
-        if let Some(path) = path.strip_prefix("parts/") {
-            parts.insert(path.to_owned(), text.replace("crate::parts::", "crate::"));
+/// Like [`find_violations`], among the node's directories and within each. The dispatcher is above
+/// them all.
+fn find_violations_in_node(node: &Sources) -> BTreeSet<String> {
+    let root = Sources::from([("lib.rs".to_owned(), "pub use node::Node;".to_owned())]);
+    let directories = NODE.map(|(directory, _)| directory);
+    let mut layered = node.clone();
+    layered.retain(|path, _| directories.contains(&module_of(path)));
+    layered.extend(root.clone());
+    let mut violations = find_violations(&layered, &[&directories[..], &["node"]].concat());
+    for (directory, modules) in NODE.iter().filter(|(_, modules)| !modules.is_empty()) {
+        // Check the directory as if it were a crate.
+        let mut sources = root.clone();
+        for (path, text) in node {
+            if let Some(path) = path.strip_prefix(&format!("{directory}/")) {
+                let text = text.replace(&format!("crate::{directory}::"), "crate::");
+                sources.insert(path.to_owned(), text);
+            }
         }
+        let found = find_violations(&sources, modules).into_iter();
+        violations.extend(found.map(|violation| format!("{directory}/{violation}")));
     }
-    let mut violations = find_violations(&parts, &[&PARTS[..], &["node"]].concat());
     let outside = (node.iter()).filter(|(path, _)| !["node", "compat"].contains(&module_of(path)));
     let extending = outside.filter(|(_, text)| text.contains("impl Node {"));
     violations.extend(extending.map(|(path, _)| format!("{path} extends Node")));
@@ -314,7 +324,7 @@ fn every_way_to_reach_a_higher_module_is_found() {
 
 #[test]
 fn no_part_of_the_node_uses_a_higher_one() {
-    let violations = find_violations_of_parts(&read_sources("norikv-node"));
+    let violations = find_violations_in_node(&read_sources("norikv-node"));
     assert!(violations.is_empty(), "{violations:#?}");
 }
 
@@ -324,7 +334,9 @@ fn the_architecture_draws_every_part_of_the_node() {
     let (_, picture) = page.split_once("norikv-    node").expect("the picture");
     let (picture, _) = picture.split_once("```").expect("its end");
     let drawn = Vec::from_iter(picture.split_whitespace());
-    let mut missing = PARTS.to_vec();
+    let mut missing = NODE
+        .map(|(directory, modules)| [&[directory], modules].concat())
+        .concat();
     missing.retain(|part| !drawn.contains(part));
     assert_eq!(missing, ["mutants"]);
 }
@@ -333,15 +345,16 @@ fn the_architecture_draws_every_part_of_the_node() {
 fn a_part_that_reaches_upwards_is_found() {
     let mut sources = read_sources("norikv-node");
     for (code, expected) in [
-        ("use crate::parts::watches::Watches;", "uses watches"),
-        ("use super::super::planner;", "uses planner"),
+        ("use crate::serving::watches::Watches;", "uses watches"),
+        ("use super::super::scans;", "uses scans"),
+        ("use crate::control::planner;", "uses control"),
         ("use crate::node::Node;", "uses node"),
         ("fn f(node: &crate::Node) {}", "uses node"),
         ("impl Watches {}", "extends Watches"),
     ] {
-        sources.insert("parts/requests/new.rs".to_owned(), code.to_owned());
-        let expected = BTreeSet::from([format!("requests/new.rs {expected}")]);
-        assert_eq!(find_violations_of_parts(&sources), expected);
+        sources.insert("serving/requests/new.rs".to_owned(), code.to_owned());
+        let expected = BTreeSet::from([format!("serving/requests/new.rs {expected}")]);
+        assert_eq!(find_violations_in_node(&sources), expected);
     }
 }
 

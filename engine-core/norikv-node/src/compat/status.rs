@@ -8,7 +8,7 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 use serde::{Deserialize, Serialize};
 
 use super::Frozen;
-use crate::parts::report;
+use crate::control::report;
 
 frozen_struct! {
     #[deprecated(note = "use `norikv_protocol::NodeStatus`")]

@@ -5,11 +5,13 @@ use norikv_types::{GroupId, Mono};
 
 use super::Node;
 use crate::RequestId;
-use crate::parts::context::metrics::CallKind;
-use crate::parts::map_tasks::{MapGoal, Requester};
-use crate::parts::replicas::LocalReplica;
-use crate::parts::requests::{Client, NewRequest};
-use crate::parts::{changes, limits, recovery};
+use crate::base::context::metrics::CallKind;
+use crate::control::changes;
+use crate::control::map_tasks::{MapGoal, Requester};
+use crate::membership::recovery;
+use crate::replicas::LocalReplica;
+use crate::serving::limits;
+use crate::serving::requests::{Client, NewRequest};
 use crate::wire::Work;
 
 impl Node {

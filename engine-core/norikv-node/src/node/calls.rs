@@ -6,13 +6,14 @@ use norikv_protocol::{Answer, Call, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono};
 
 use super::Node;
+use crate::base::context::metrics::CallKind;
+use crate::base::ids::{PendingId, WatchId};
+use crate::control::map_tasks;
 use crate::io::Output;
-use crate::parts::context::metrics::CallKind;
-use crate::parts::ids::{PendingId, WatchId};
-use crate::parts::requests::{Action, Client, NewRequest, read_failure};
-use crate::parts::scans::ScanEffect;
-use crate::parts::watches::Watch;
-use crate::parts::{calls, limits, map_tasks};
+use crate::serving::requests::{Action, Client, NewRequest, read_failure};
+use crate::serving::scans::ScanEffect;
+use crate::serving::watches::Watch;
+use crate::serving::{calls, limits};
 use crate::{PortError, ReadToken, RequestId};
 
 impl Node {

@@ -6,9 +6,9 @@ use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
 use crate::Event;
-use crate::parts::ids::MapTaskId;
-use crate::parts::map_tasks::{MAP_TIMEOUT, MapGoal, Requester, TaskStep};
-use crate::parts::{planner, readiness};
+use crate::base::ids::MapTaskId;
+use crate::control::map_tasks::{MAP_TIMEOUT, MapGoal, Requester, TaskStep};
+use crate::control::{planner, readiness};
 
 impl Node {
     /// Does the regular work on the map.

@@ -6,9 +6,12 @@ use norikv_types::{NodeId, Term, Version};
 
 use super::Node;
 use crate::Event;
+use crate::base::clocks;
+use crate::disk::space;
 use crate::io::Output;
-use crate::parts::requests::Action;
-use crate::parts::{clocks, lifecycle, space, term_rounds};
+use crate::membership::lifecycle;
+use crate::serving::requests::Action;
+use crate::serving::term_rounds;
 use crate::wire::{Item, Reply, Request};
 
 impl Node {

@@ -4,14 +4,15 @@ use nori_raft as raft;
 use norikv_types::{GroupId, NodeId, Version, WallMs};
 
 use super::Node;
-use crate::command::Decided;
-use crate::parts::ids::PendingId;
-use crate::parts::lifecycle::Completed;
+use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
-use crate::parts::mutants;
-use crate::parts::requests::{Action, NewRequest};
-use crate::parts::snapshots::Installed;
-use crate::parts::{changes, lifecycle, liveness};
+use crate::base::mutants;
+use crate::command::Decided;
+use crate::control::changes;
+use crate::disk::snapshots::Installed;
+use crate::membership::lifecycle::Completed;
+use crate::membership::{lifecycle, liveness};
+use crate::serving::requests::{Action, NewRequest};
 use crate::{Event, PortError, SessionId};
 
 impl Node {

@@ -7,7 +7,7 @@ use norikv_types::{GroupId, Mono, WallMs};
 use super::Node;
 use crate::ReadToken;
 use crate::config::NodeConfig;
-use crate::parts::report;
+use crate::control::report;
 
 impl Node {
     /// The newest map of the cluster that this node knows.

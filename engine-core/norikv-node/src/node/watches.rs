@@ -4,9 +4,9 @@ use norikv_protocol::{Answer, Failure};
 use norikv_types::{Applied, GroupId};
 
 use super::Node;
-use crate::parts::ids::{PendingId, WatchId};
-use crate::parts::watches;
-use crate::parts::watches::{Watch, WatchEffect};
+use crate::base::ids::{PendingId, WatchId};
+use crate::serving::watches;
+use crate::serving::watches::{Watch, WatchEffect};
 
 impl Node {
     pub(super) fn start_watch(&mut self, watch: Watch) {

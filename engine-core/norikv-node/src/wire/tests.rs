@@ -151,7 +151,7 @@ fn announced_items_have_their_documented_numbers() {
         let bytes = [&[u8::try_from(number).unwrap()][..], &[0; 64]].concat();
         postcard::from_bytes::<Item>(&bytes).is_ok()
     };
-    let size = crate::parts::volumes::Volumes::default().size_of(GroupId(1), true);
+    let size = crate::base::volumes::Volumes::default().size_of(GroupId(1), true);
     assert_eq!(number(&Item::Size(size)), Item::SIZE);
     let round = TermRound { boot: 1, number: 2 };
     assert_eq!(number(&Item::Terms(round, Vec::new())), Item::TERMS);

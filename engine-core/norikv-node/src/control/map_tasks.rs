@@ -1,0 +1,339 @@
+//! Changes of the map.
+//!
+//! **Invariant: a change applies to the newest map or fails.** A task reads the map, changes it,
+//! and stores it by compare-and-set. The later of two concurrent changes reads the map again.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::string::{String, ToString};
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_placement::{ClusterMap, Leaders, MapChange};
+use norikv_protocol::{Answer, Call, Consistency, Expect, Failure};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
+
+use crate::RequestId;
+use crate::base::context::Context;
+use crate::base::context::metrics::CallKind;
+use crate::base::ids::MapTaskId;
+use crate::command::{Command, Operation};
+use crate::membership::bootstrap::Founding;
+use crate::membership::liveness::Liveness;
+use crate::membership::map::{MapCopy, no_map};
+use crate::membership::recovery;
+use crate::replicas::LocalReplicas;
+use crate::serving::requests::{Client, NewRequest};
+use crate::wire::Work;
+
+/// The pending reads and changes of the map.
+#[derive(Debug, Default)]
+pub(crate) struct MapTasks {
+    next: u64,
+    by_id: BTreeMap<MapTaskId, MapTask>,
+    /// The applied index of the map's group when the map was last looked up here.
+    seen: LogIndex,
+}
+
+/// The next thing to do for a task.
+#[derive(Debug)]
+#[must_use]
+pub(crate) enum TaskStep {
+    /// Start this request to the map's group.
+    Request(NewRequest),
+    /// Learn this stored map and its preference, then apply the task's goal to it. A write of the
+    /// result has this condition.
+    Apply(ClusterMap, Leaders, Expect),
+    /// End the task.
+    End(Result<ClusterMap, Failure>),
+}
+
+/// A read or a change of the map.
+#[derive(Debug)]
+pub(crate) struct MapTask {
+    goal: MapGoal,
+    requester: Requester,
+    started: Mono,
+    deadline: Mono,
+    /// How many times a map was proposed.
+    attempts: u32,
+    /// The map that is being stored.
+    proposed: Option<Box<ClusterMap>>,
+    /// The preference that is stored with the map. Every write of the map carries it on.
+    leaders: Leaders,
+}
+
+/// What a task is to do.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum MapGoal {
+    /// Look up the map in the replica here.
+    Lookup,
+    /// Make this change.
+    Change(MapChange),
+    /// Store this preference with the map.
+    Prefer(Leaders),
+    /// Make the planner's changes, as the leader of the map's group.
+    Plan,
+    /// Store the first map.
+    Found(Box<ClusterMap>),
+}
+
+/// The receiver of a task's result.
+#[derive(Debug)]
+pub(crate) enum Requester {
+    Internal,
+    /// The host's caller.
+    Host(RequestId),
+    /// The host's caller. It is answered once the group matches the changed map.
+    Admin(RequestId, GroupId, Work),
+    /// The host's caller, which gets the preference for leaders in place of the map.
+    Leaders(RequestId),
+}
+
+/// The task for a client's call that changes the map, or concerns the preference for leaders.
+pub(crate) fn of_client(
+    cx: &Context,
+    (founding, liveness): (&Founding, &Liveness),
+    request: RequestId,
+    call: Call,
+) -> Result<(MapGoal, Requester), Failure> {
+    if !cx.config.directory.has_map() {
+        return Err(no_map(cx, founding));
+    }
+    Ok(match call {
+        Call::ChangeMap(change) => {
+            recovery::check_map_change(cx, liveness, &change)?;
+            (MapGoal::Change(change), Requester::Host(request))
+        }
+        Call::SetLeaders(leaders) => (MapGoal::Prefer(leaders), Requester::Leaders(request)),
+        Call::Leaders => (MapGoal::Lookup, Requester::Leaders(request)),
+        call => unreachable!("{call:?} is no task of the map"),
+    })
+}
+
+impl MapGoal {
+    /// The goal that records an operator's move of replicas or of the leader in the map.
+    pub(crate) fn of_operator(group: GroupId, work: &Work) -> Self {
+        Self::Change(match work {
+            Work::Transfer { to } => MapChange::Lead { group, node: *to },
+            Work::Change { add, remove } => MapChange::Place {
+                group,
+                add: add.clone(),
+                remove: remove.clone(),
+            },
+            _ => unreachable!("an operator moves replicas or the leader"),
+        })
+    }
+}
+
+impl MapTask {
+    /// Whether it changes the clients' access rules.
+    pub(crate) const fn changes_access(&self) -> bool {
+        matches!(
+            self.goal,
+            MapGoal::Change(
+                MapChange::CreateToken(_) | MapChange::RevokeToken(_) | MapChange::SetAccess(_)
+            )
+        )
+    }
+
+    /// Answers the requester of an ended task, or returns the request that will.
+    pub(crate) fn answer(
+        self,
+        cx: &mut Context,
+        result: Result<ClusterMap, Failure>,
+    ) -> Option<NewRequest> {
+        let (request, result) = match self.requester {
+            Requester::Internal => return None,
+            Requester::Admin(request, group, work) if result.is_ok() => {
+                let client = Client::Host(request, CallKind::Admin);
+                return Some(NewRequest::new(group, work, client, self.deadline));
+            }
+            Requester::Host(request) | Requester::Admin(request, ..) => {
+                (request, result.map(|map| Answer::Map(Box::new(map))))
+            }
+            Requester::Leaders(request) => (request, result.map(|_| Answer::Leaders(self.leaders))),
+        };
+        cx.reply_to_host(request, CallKind::Admin, self.started, result);
+        None
+    }
+}
+
+impl MapTasks {
+    /// Registers a task. Returns its first request.
+    pub(crate) fn insert(
+        &mut self,
+        cx: &Context,
+        map: &MapCopy,
+        goal: MapGoal,
+        requester: Requester,
+        deadline: Mono,
+    ) -> NewRequest {
+        let task = MapTask {
+            goal,
+            requester,
+            started: cx.now,
+            deadline,
+            attempts: 0,
+            proposed: None,
+            leaders: Leaders::Spread,
+        };
+        self.next += 1;
+        let id = MapTaskId(self.next);
+        let request = read_map(map, id, &task);
+        self.by_id.insert(id, task);
+        request
+    }
+
+    /// Whether the map must be looked up, because the local replica has applied new entries.
+    pub(crate) fn take_lookup(&mut self, replicas: &LocalReplicas) -> bool {
+        let applied = replicas
+            .get(GroupId::MAP)
+            .map(|replica| replica.applied.index);
+        applied.is_some_and(|applied| core::mem::replace(&mut self.seen, applied) != applied)
+    }
+
+    /// The map's group answered.
+    pub(crate) fn handle_answer(
+        &mut self,
+        cx: &Context,
+        founding: &Founding,
+        map: &MapCopy,
+        id: MapTaskId,
+        result: Result<Answer, Failure>,
+    ) -> Option<TaskStep> {
+        let task = self.by_id.get_mut(&id)?;
+        let fail =
+            |message: String| TaskStep::End(Err(Failure::refused(ErrorKind::Internal, message)));
+        Some(match (result, task.proposed.take()) {
+            (Ok(Answer::Written { .. }), Some(proposed)) => TaskStep::End(Ok(*proposed)),
+            (Ok(Answer::Value { value, version, .. }), _) => {
+                match ClusterMap::try_decode_with(&value) {
+                    Ok((stored, leaders)) => {
+                        task.leaders.clone_from(&leaders);
+                        // The group is behind this node's copy if its logs were discarded. Nobody
+                        // would adopt a change of that older map. If the copy is newer only because
+                        // of a concurrent change, the condition fails and the task reads again.
+                        let newest = match map.get() {
+                            Some(copy)
+                                if copy.revision > stored.revision
+                                    && task.goal != MapGoal::Lookup =>
+                            {
+                                copy.clone()
+                            }
+                            _ => stored,
+                        };
+                        TaskStep::Apply(newest, leaders, Expect::Version(version))
+                    }
+                    Err(error) => fail(error.to_string()),
+                }
+            }
+            (Ok(Answer::Absent), _) => match (&task.goal, map.get()) {
+                (MapGoal::Found(first), _) => {
+                    let first = first.clone();
+                    TaskStep::Request(propose_map(cx, id, task, first, Expect::Absent))
+                }
+                // The map's group lost every replica, or every log, and is empty now. This node's
+                // copy becomes the map.
+                (MapGoal::Change(_) | MapGoal::Prefer(_) | MapGoal::Plan, Some(copy)) => {
+                    TaskStep::Apply(copy.clone(), task.leaders.clone(), Expect::Absent)
+                }
+                _ => TaskStep::End(Err(no_map(cx, founding))),
+            },
+            // A concurrent change won the compare-and-set.
+            (Err(failure), Some(_)) if failure.kind == ErrorKind::PreconditionFailed => {
+                TaskStep::Request(read_map(map, id, task))
+            }
+            (Err(failure), _) => TaskStep::End(Err(failure)),
+            (Ok(_), _) => fail("unexpected answer from the map's group".into()),
+        })
+    }
+
+    /// Applies the task's change to `stored`, and proposes the result. `plan` makes the planner's
+    /// changes.
+    pub(crate) fn apply_goal(
+        &mut self,
+        cx: &Context,
+        id: MapTaskId,
+        stored: &ClusterMap,
+        expect: Expect,
+        plan: impl FnOnce(&ClusterMap) -> ClusterMap,
+    ) -> Option<TaskStep> {
+        let task = self.by_id.get_mut(&id)?;
+        let mut must_write = expect == Expect::Absent;
+        let next = match &task.goal {
+            MapGoal::Lookup | MapGoal::Found(_) => Ok(stored.clone()),
+            MapGoal::Change(change) => stored.change(change),
+            MapGoal::Prefer(leaders) => {
+                must_write |= core::mem::replace(&mut task.leaders, leaders.clone()) != *leaders;
+                leaders.check(stored).map(|()| stored.clone())
+            }
+            MapGoal::Plan => Ok(plan(stored)),
+        };
+        Some(match next {
+            Ok(next) if next == *stored && !must_write => TaskStep::End(Ok(next)),
+            Ok(next) => TaskStep::Request(propose_map(cx, id, task, Box::new(next), expect)),
+            Err(refusal) => TaskStep::End(Err(Failure::refused(
+                ErrorKind::Invalid,
+                refusal.to_string(),
+            ))),
+        })
+    }
+
+    /// Removes a task that has ended.
+    pub(crate) fn remove(&mut self, id: MapTaskId, has_failed: bool) -> Option<MapTask> {
+        let task = self.by_id.remove(&id)?;
+        if has_failed && task.goal == MapGoal::Lookup {
+            // Make the next poll read the map again.
+            self.seen = LogIndex(0);
+        }
+        Some(task)
+    }
+
+    /// Whether the node itself has a task with this goal.
+    pub(crate) fn has_internal(&self, goal: &MapGoal) -> bool {
+        let mut tasks = self.by_id.values();
+        tasks.any(|task| task.goal == *goal && matches!(task.requester, Requester::Internal))
+    }
+}
+
+fn read_map(map: &MapCopy, id: MapTaskId, task: &MapTask) -> NewRequest {
+    let consistency = match task.goal {
+        // A replica that replays its log passes through old maps, whose access rules are revoked.
+        MapGoal::Lookup if map.get().is_some() => Consistency::StaleOk,
+        _ => Consistency::Linearizable,
+    };
+    let key = Bytes::from_static(MAP_KEY);
+    let work = Work::Get { key, consistency };
+    NewRequest::new(GroupId::MAP, work, Client::Map(id), task.deadline)
+}
+
+fn propose_map(
+    cx: &Context,
+    id: MapTaskId,
+    task: &mut MapTask,
+    next: Box<ClusterMap>,
+    expect: Expect,
+) -> NewRequest {
+    task.attempts += 1;
+    let operation = Operation::Put {
+        key: Bytes::from_static(MAP_KEY),
+        value: next.encode_with(&task.leaders).into(),
+        expect,
+        ttl_ms: None,
+    };
+    task.proposed = Some(next);
+    // The idempotency key makes the write safe to repeat.
+    let key = [cx.config.boot, id.0, u64::from(task.attempts)].map(u64::to_be_bytes);
+    let command = Command::new(operation, Some(key.concat().into())).encode();
+    let work = Work::Write {
+        command,
+        repeatable: true,
+    };
+    NewRequest::new(GroupId::MAP, work, Client::Map(id), task.deadline)
+}
+
+/// The timeout of the node's own reads and changes of the map.
+pub(crate) const MAP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The key that holds the map, in the map's group.
+const MAP_KEY: &[u8] = b"map";

@@ -1,0 +1,141 @@
+//! Reports the node's status.
+
+use alloc::vec::Vec;
+
+use nori_raft as raft;
+use norikv_protocol::{
+    Configuration, GroupStatus, MapStatus, NodeStatus, PeerState, PeerStatus, ReplicaStatus, Role,
+};
+use norikv_types::{GroupId, NodeId};
+
+use super::changes::waiting_move;
+use super::planner::Planner;
+use crate::base::context::Context;
+use crate::membership::liveness::Liveness;
+use crate::membership::map::MapCopy;
+use crate::replicas::{LocalReplica, LocalReplicas};
+
+/// The node's groups, members and map.
+pub(crate) fn node_status(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    liveness: &Liveness,
+    planner: &Planner,
+) -> NodeStatus {
+    let group_status = |group| group_status(cx, replicas, map, group);
+    let mut status = NodeStatus::new(cx.config.id, cx.config.cluster);
+    status.boot = cx.config.boot;
+    status.groups = cx.data_groups().map(group_status).collect();
+    status.members = liveness.members(map);
+    status.unheard = liveness.unheard(cx.now, map);
+    status.damage = liveness.damage().map(|error| error.detail.clone());
+    let led = replicas.iter().filter(|replica| replica.leads());
+    let waiting = led.filter_map(|leader| waiting_move(cx, liveness, map, leader));
+    status.waiting_moves = waiting.collect();
+    status.disk_stall = liveness.stalled_since().map(|since| cx.now.since(since));
+    status.map = map_status(cx, replicas, map, planner);
+    status
+}
+
+fn group_status(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    group: GroupId,
+) -> GroupStatus {
+    let members = members_of(cx, replicas, map, group);
+    let mut status = GroupStatus::new(group, members, replicas.leader_of(group));
+    status.replica = replicas.get(group).map(replica_status);
+    if let Some(replica) = &mut status.replica {
+        replica.time_ahead = replicas.offset_of(cx, group).duration();
+    }
+    status
+}
+
+/// The members of a group by the local replica's configuration, or by the plan if there is
+/// none.
+fn members_of(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    group: GroupId,
+) -> Vec<NodeId> {
+    let replica = replicas.get(group);
+    match replica.and_then(|replica| replica.raft.configuration()) {
+        Some(configuration) => configuration.members(),
+        None => map.plan_of(cx, group).to_vec(),
+    }
+}
+
+fn map_status(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    planner: &Planner,
+) -> Option<MapStatus> {
+    let current = map.get()?;
+    let group = group_status(cx, replicas, map, GroupId::MAP);
+    let mut status = MapStatus::new(current.revision, current.version, group);
+    status.awaited = planner.awaited(current);
+    status.removed = map.is_dismissed();
+    Some(status)
+}
+
+fn replica_status(replica: &LocalReplica) -> ReplicaStatus {
+    let raft = replica.raft.status();
+    let mut status = ReplicaStatus::default();
+    status.role = role(raft.role);
+    status.term = raft.term;
+    status.last_index = raft.last.index;
+    status.last_term = raft.last.term;
+    status.commit_index = raft.commit_index;
+    status.commit_term = raft.commit_term;
+    status.applied_index = replica.applied.index;
+    status.flushed_index = replica.retention.flushed();
+    status.released_index = replica.retention.released();
+    status.ready = replica.ready();
+    status.in_doubt = replica.is_in_doubt();
+    status.asleep = replica.asleep;
+    status.configuration = raft.configuration.as_ref().map(configuration);
+    status.lease_until = raft.lease_until;
+    status.peers = raft.peers.iter().map(peer_status).collect();
+    status
+}
+
+fn peer_status(peer: &raft::PeerStatus) -> PeerStatus {
+    let mut status = PeerStatus::new(peer.id);
+    status.state = peer_state(peer.state);
+    status.match_index = peer.match_index;
+    status.next_index = peer.next_index;
+    status.last_contact = peer.last_contact;
+    status
+}
+
+pub(crate) fn configuration(members: &raft::Configuration) -> Configuration {
+    let mut status = Configuration::default();
+    status.voters = members.voters().to_vec();
+    status.outgoing = members.outgoing().to_vec();
+    status.learners = members.learners().to_vec();
+    status.learners_next = members.learners_next().to_vec();
+    status.witnesses = members.witnesses().to_vec();
+    status.auto_leave = members.leaves_by_itself();
+    status
+}
+
+pub(crate) const fn role(role: raft::Role) -> Role {
+    match role {
+        raft::Role::Follower => Role::Follower,
+        raft::Role::PreCandidate => Role::PreCandidate,
+        raft::Role::Candidate => Role::Candidate,
+        raft::Role::Leader => Role::Leader,
+    }
+}
+
+pub(crate) const fn peer_state(state: raft::PeerState) -> PeerState {
+    match state {
+        raft::PeerState::Probe => PeerState::Probe,
+        raft::PeerState::Replicate => PeerState::Replicate,
+        raft::PeerState::Snapshot => PeerState::Snapshot,
+    }
+}

@@ -1,0 +1,15 @@
+//! Keeps the stored data intact and within its volume.
+//!
+//! A module uses only those that are listed before it.
+//!
+//! | module | job |
+//! |---|---|
+//! | `scrub` | rereads the log to find damage |
+//! | `snapshots` | transfers out and in; the repair of damaged tables |
+//! | `idle_log` | releases the entries that a quiet node keeps for nobody |
+//! | `space` | exchanges free space with the peers, and admits writes by it |
+
+pub(crate) mod idle_log;
+pub(crate) mod scrub;
+pub(crate) mod snapshots;
+pub(crate) mod space;

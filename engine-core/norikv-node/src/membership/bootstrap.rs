@@ -1,0 +1,556 @@
+//! Bootstraps a cluster, and decides which peers this node accepts.
+//!
+//! **Invariant: a node whose directory is empty holds no replica and votes for nobody until it
+//! knows whether the cluster exists.** It becomes a founder only after every other node has
+//! answered, since this node started, that it is undecided too, or that it counts this directory
+//! among the founders. If any node answers that the cluster exists without this directory, this
+//! node joins instead. It then holds only the replicas that leaders invite it to.
+//!
+//! Why no vote is forgotten: every data directory has a unique id, and a node stores the ids of all
+//! founders before its first vote. That list cannot name a directory that is made later. So a node
+//! that voted and then lost its disk is refused as a founder by every other founder. An empty node
+//! founds a cluster again only if every directory that ever voted is lost; then every acknowledged
+//! write is lost too.
+//!
+//! A node may crash at any step: a directory keeps its id, and an undecided one has promised
+//! nothing. With [`InitialCluster::New`] the operator vouches that there is no cluster yet, and a
+//! majority of answers is enough.
+//!
+//! **The group of the cluster's map is founded in the same way**, once all initial nodes support
+//! maps. A node votes in that group as a founder only after each initial node has reported, since
+//! this node started, that it knows of no such group yet, or that it counts this directory among
+//! its founders. If the cluster was founded without some initial nodes, its founding directories
+//! are enough: they hold every vote that their nodes ever cast.
+//!
+//! **Nodes with different settings ignore each other**: they would place keys and count majorities
+//! differently. Each introduces itself on every connection before its first frame.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_protocol::Failure;
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
+
+use crate::base::context::Context;
+#[cfg(feature = "mutants")]
+use crate::base::mutants;
+use crate::config::{MAP_VERSION_MIN, NodeConfig};
+use crate::io::Output;
+use crate::mismatch::Ids;
+use crate::replicas::LocalReplicas;
+use crate::wire::{FrameReader, Introduction, Item};
+use crate::{
+    Directory, DirectoryId, Event, FoundingRole, FrameRefusal, InitialCluster, Lane, Mismatch,
+    Setting,
+};
+
+/// The peers' introductions, and the progress of the decision to found or join.
+#[derive(Debug)]
+pub(crate) struct Founding {
+    peers: BTreeMap<NodeId, Peer>,
+    /// When this node started.
+    since: Mono,
+    /// When to ask the peers again; `None` after the decision.
+    query_at: Option<Mono>,
+    /// The decision is being made durable.
+    settling: Option<Directory>,
+    /// The nodes whose answers are missing, as last reported.
+    awaited: Vec<NodeId>,
+    /// Whether this node has founded the map's group since it started.
+    founded_map: bool,
+}
+
+/// Another node, as it introduced itself on its last connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Peer {
+    /// It runs the first release, which has no introductions. It founded the cluster, or joined.
+    Legacy,
+    /// It belongs to this node's cluster.
+    Known(Introduction),
+    /// It was refused because of this mismatch.
+    Refused(Mismatch),
+}
+
+impl Founding {
+    pub(crate) fn new(config: &NodeConfig, now: Mono) -> Self {
+        let undecided = config.directory.standing == FoundingRole::Undecided;
+        Self {
+            peers: BTreeMap::new(),
+            since: now,
+            query_at: undecided.then(|| now + QUERY_INTERVAL),
+            settling: None,
+            awaited: Vec::new(),
+            founded_map: false,
+        }
+    }
+
+    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
+        self.query_at
+    }
+
+    /// The highest cluster version that a peer supports; 0 if it has not reported one.
+    pub(crate) fn version_of(&self, peer: NodeId) -> u16 {
+        match self.peers.get(&peer) {
+            Some(Peer::Known(introduction)) => introduction.version_max,
+            Some(Peer::Legacy) => 1,
+            Some(Peer::Refused(_)) | None => 0,
+        }
+    }
+
+    /// Whether a peer's release supports maps.
+    pub(crate) fn understands_maps(&self, peer: NodeId) -> bool {
+        self.version_of(peer) >= MAP_VERSION_MIN
+    }
+
+    /// Whether a peer's introduction [is extended](Introduction::is_extended).
+    pub(crate) fn is_extended(&self, peer: NodeId) -> bool {
+        matches!(self.peers.get(&peer), Some(Peer::Known(theirs)) if theirs.is_extended)
+    }
+
+    /// Whether a peer has announced that it reads the item with this number.
+    pub(crate) fn reads(&self, peer: NodeId, item: u16) -> bool {
+        matches!(self.peers.get(&peer), Some(Peer::Known(theirs)) if item < theirs.items)
+    }
+
+    /// The boot number in a peer's introduction, if it has one.
+    pub(crate) fn boot_of(&self, peer: NodeId) -> Option<u64> {
+        match self.peers.get(&peer)? {
+            Peer::Known(theirs) if theirs.boot != 0 => Some(theirs.boot),
+            _ => None,
+        }
+    }
+
+    /// Whether a node without a map has evidence that the cluster has none yet. An empty directory
+    /// is no evidence, and neither is a founder's missing copy of the map.
+    pub(crate) fn precedes_map(&self, directory: &Directory) -> bool {
+        if directory.has_map() {
+            return self.founded_map;
+        }
+        let reports_no_map = |peer: &Peer| match peer {
+            Peer::Legacy => true,
+            Peer::Known(Introduction { directory, .. }) => {
+                directory.standing == FoundingRole::Founder && !directory.has_map()
+            }
+            Peer::Refused(_) => false,
+        };
+        match directory.standing {
+            FoundingRole::Undecided => false,
+            FoundingRole::Founder => true,
+            FoundingRole::Joined => self.peers.values().any(reports_no_map),
+        }
+    }
+
+    /// Whether the peer was refused. Nothing is sent to such a peer.
+    pub(crate) fn refuses(&self, peer: NodeId) -> bool {
+        matches!(self.peers.get(&peer), Some(Peer::Refused(_)))
+    }
+
+    /// A peer introduced itself; `None`: it runs the first release. Returns whether it is accepted.
+    /// `version` is the cluster's.
+    pub(crate) fn handle_introduction(
+        &mut self,
+        cx: &mut Context,
+        version: u16,
+        from: NodeId,
+        introduction: Option<&Bytes>,
+    ) -> bool {
+        let peer = match introduction.map(|bytes| Introduction::decode(bytes)) {
+            None => match too_old(1, version) {
+                Some(setting) => Peer::Refused(refusal(cx, from, setting, None)),
+                None => Peer::Legacy,
+            },
+            Some(introduction) => match mismatch(cx, version, from, introduction.as_ref()) {
+                Some(mismatch) => Peer::Refused(mismatch),
+                None => introduction.map_or(Peer::Legacy, Peer::Known),
+            },
+        };
+        let before = self.peers.insert(from, peer.clone());
+        match peer {
+            Peer::Refused(mismatch) => {
+                if before != Some(Peer::Refused(mismatch.clone())) {
+                    cx.emit_event(Event::PeerRefused(mismatch));
+                }
+                false
+            }
+            Peer::Legacy | Peer::Known(_) => {
+                self.decide(cx);
+                true
+            }
+        }
+    }
+
+    /// Whether this node accepts frames and packets from a peer.
+    pub(crate) fn accepts(&self, from: NodeId) -> bool {
+        let peer = self.peers.get(&from);
+        matches!(peer, Some(Peer::Legacy | Peer::Known(_)))
+    }
+
+    /// The items of a frame, unless its sender or its envelope is refused.
+    pub(crate) fn open_frame<'a>(
+        &self,
+        cx: &mut Context,
+        from: NodeId,
+        bytes: &'a [u8],
+    ) -> Option<FrameReader<'a>> {
+        let opened = if self.accepts(from) {
+            FrameReader::open(bytes, cx.config.cluster, from, cx.config.id)
+        } else if self.refuses(from) {
+            // Its refusal was reported when it introduced itself.
+            return None;
+        } else {
+            Err(FrameRefusal::Stranger)
+        };
+        opened
+            .map_err(|reason| cx.emit_event(Event::FrameRefused { from, reason }))
+            .ok()
+    }
+
+    /// Handles an item while this node is undecided. Peers that have decided may send any kind.
+    pub(crate) fn handle_item_while_undecided(
+        &mut self,
+        cx: &mut Context,
+        version: u16,
+        from: NodeId,
+        item: Item,
+    ) {
+        match item {
+            Item::Introduction { bytes, asks } => {
+                self.handle_reintroduction(cx, version, from, &bytes, asks);
+            }
+            Item::Request(request) => {
+                let failure = self.undecided_failure(cx, ErrorKind::NotLeader);
+                cx.refuse_request(from, &request, None, failure);
+            }
+            _ => {}
+        }
+    }
+
+    /// A peer introduces itself again, with its present state.
+    pub(crate) fn handle_reintroduction(
+        &mut self,
+        cx: &mut Context,
+        version: u16,
+        from: NodeId,
+        bytes: &Bytes,
+        asks: bool,
+    ) {
+        if self.handle_introduction(cx, version, from, Some(bytes)) && asks {
+            introduce_to(cx, from, false);
+        }
+    }
+
+    /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
+    /// Then decides the same for the map's group.
+    pub(crate) fn decide(&mut self, cx: &mut Context) {
+        if self.settling.is_some() {
+            return;
+        }
+        let mut directory = cx.config.directory.clone();
+        if cx.is_undecided() {
+            let Some((role, founders)) = self.decision(cx) else {
+                return;
+            };
+            directory.standing = role;
+            directory.founders = founders;
+        }
+        directory.map_founders = match self.map_founders(cx, &directory) {
+            Some(founders) => founders,
+            None if cx.is_undecided() => Vec::new(),
+            None => return,
+        };
+        self.settling = Some(directory.clone());
+        cx.outbox.push_back(Output::Settle(directory));
+    }
+
+    fn decision(&self, cx: &Context) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
+        let (own, id) = (cx.config.id, cx.config.directory.id);
+        let mut answered = BTreeMap::from([(own, id)]);
+        // The list of founders from the first peer that reports a non-empty one.
+        let mut reported = Vec::new();
+        let mut exists_without = cx.config.initial_cluster == InitialCluster::Existing;
+        for (peer, state) in &self.peers {
+            let directory = match state {
+                Peer::Refused(_) => continue,
+                Peer::Legacy => {
+                    exists_without = true;
+                    continue;
+                }
+                Peer::Known(introduction) => &introduction.directory,
+            };
+            // The answers of nodes that joined later show only that the cluster exists.
+            if cx.config.nodes.contains(peer) {
+                answered.insert(*peer, directory.id);
+            }
+            let decided = directory.standing != FoundingRole::Undecided;
+            exists_without |= decided && !directory.names(own, id);
+            if reported.is_empty() {
+                reported.clone_from(&directory.founders);
+            }
+        }
+        let nodes = cx.config.nodes.len();
+        let enough = match cx.config.initial_cluster {
+            InitialCluster::New => answered.len() > nodes / 2,
+            InitialCluster::Unknown | InitialCluster::Existing => answered.len() == nodes,
+        };
+        #[cfg(feature = "mutants")]
+        if mutants::founds_unasked() {
+            return Some((FoundingRole::Founder, answered.into_iter().collect()));
+        }
+        if exists_without {
+            return Some((FoundingRole::Joined, reported));
+        }
+        let founders = if reported.is_empty() {
+            answered.into_iter().collect()
+        } else {
+            reported
+        };
+        enough.then_some((FoundingRole::Founder, founders))
+    }
+
+    /// The founding directories of the map's group, once they are known for certain.
+    fn map_founders(
+        &self,
+        cx: &Context,
+        decided: &Directory,
+    ) -> Option<Vec<(NodeId, DirectoryId)>> {
+        let Directory { id, .. } = cx.config.directory;
+        if cx.config.version_max < MAP_VERSION_MIN || cx.config.directory.has_map() {
+            return None;
+        }
+        let own = (cx.config.id, id);
+        let mut answered = BTreeMap::from([own]);
+        let mut reported = &Vec::new();
+        for (peer, state) in &self.peers {
+            let Peer::Known(introduction) = state else {
+                continue;
+            };
+            let directory = &introduction.directory;
+            if directory.has_map() && !directory.map_founders.contains(&own) {
+                return Some(directory.map_founders.clone());
+            }
+            if introduction.version_max >= MAP_VERSION_MIN {
+                answered.insert(*peer, directory.id);
+            }
+            if reported.is_empty() {
+                reported = &directory.map_founders;
+            }
+        }
+        let has_all = (cx.config.nodes.iter()).all(|node| answered.contains_key(node));
+        if !has_all && !self.has_all_founders(cx, decided, &answered) {
+            return None;
+        }
+        Some(if reported.is_empty() {
+            answered.into_iter().collect()
+        } else {
+            reported.clone()
+        })
+    }
+
+    /// Whether this directory and all others that founded the cluster have `answered`, and can
+    /// elect the map's leader among themselves.
+    fn has_all_founders(
+        &self,
+        cx: &Context,
+        decided: &Directory,
+        answered: &BTreeMap<NodeId, DirectoryId>,
+    ) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::map_awaits_all_founders() {
+            return false;
+        }
+        let (own, founders) = (cx.config.id, &decided.founders);
+        let takes_part = |(node, id): &(NodeId, DirectoryId)| {
+            answered.get(node) == Some(id) && (*node == own || self.is_extended(*node))
+        };
+        let voters = cx.router.replicas(GroupId::MAP);
+        let present = founders.iter().filter(|(node, _)| voters.contains(node));
+        decided.names(own, decided.id)
+            && founders.iter().all(takes_part)
+            && present.count() > voters.len() / 2
+    }
+
+    /// Puts the decision into effect once it is durable. A founder starts its replicas.
+    pub(crate) fn handle_settled(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+        let Some(directory) = self.settling.take() else {
+            unreachable!("nothing was to be settled");
+        };
+        let role = directory.standing;
+        let before = core::mem::replace(&mut cx.config.directory, directory);
+        if before.standing == FoundingRole::Undecided {
+            self.query_at = None;
+            cx.emit_event(Event::Settled(role));
+            if role == FoundingRole::Founder {
+                self.begin_founding_replicas(cx, replicas, cx.data_groups());
+            }
+        }
+        if cx.config.directory.has_map() {
+            self.begin_map(cx, replicas);
+        }
+        self.decide(cx);
+    }
+
+    /// Starts this node's replica of the map's group, if the node is one of the group's founders.
+    fn begin_map(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+        let Directory {
+            id, map_founders, ..
+        } = &cx.config.directory;
+        if map_founders.contains(&(cx.config.id, *id)) {
+            self.founded_map = true;
+            cx.emit_event(Event::MapFounded);
+            self.begin_founding_replicas(cx, replicas, [GroupId::MAP]);
+        }
+    }
+
+    fn begin_founding_replicas(
+        &self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        groups: impl IntoIterator<Item = GroupId>,
+    ) {
+        // If all nodes start together, the first election timeout counts from the start, as later
+        // ones count from the leader's last message.
+        let soon = cx.now.since(self.since) < cx.config.raft.election_timeout_min;
+        let now = if soon { self.since } else { cx.now };
+        for id in groups {
+            if cx.router.replicas(id).contains(&cx.config.id) {
+                replicas.found(cx, id, now);
+            }
+        }
+    }
+
+    /// Asks the other nodes again, and reports those that have not answered.
+    pub(crate) fn handle_timeout(&mut self, cx: &mut Context) {
+        if self.query_at.is_none_or(|at| cx.now < at) {
+            return;
+        }
+        self.query_at = Some(cx.now + QUERY_INTERVAL);
+        let known = |peer: &Peer| matches!(peer, Peer::Known(_));
+        let peers = self.peers.iter();
+        let peers: Vec<NodeId> = peers
+            .filter(|(_, peer)| known(peer))
+            .map(|(id, _)| *id)
+            .collect();
+        for peer in peers {
+            introduce_to(cx, peer, true);
+        }
+        let awaited = self.awaited(cx);
+        let is_early = cx.now.since(self.since) < REPORT_AFTER;
+        if !is_early && awaited != self.awaited {
+            self.awaited.clone_from(&awaited);
+            cx.emit_event(Event::AwaitsPeers(awaited));
+        }
+    }
+
+    /// The nodes whose answers are missing.
+    fn awaited(&self, cx: &Context) -> Vec<NodeId> {
+        let nodes = cx.config.nodes.iter().copied();
+        let answers = |node: &NodeId| *node == cx.config.id || self.accepts(*node);
+        nodes.filter(|node| !answers(node)).collect()
+    }
+
+    /// The failure of a call that comes before the decision.
+    pub(crate) fn undecided_failure(&self, cx: &Context, kind: ErrorKind) -> Failure {
+        let own = cx.config.id;
+        let message = match self.awaited(cx).as_slice() {
+            [] => format!("{own} is still starting"),
+            awaited => {
+                let awaited = Ids(awaited);
+                format!(
+                    "{own} has no data yet and is waiting to hear from nodes {awaited} whether the cluster exists"
+                )
+            }
+        };
+        Failure::refused(kind, message)
+    }
+}
+
+/// The first setting in which a peer differs from this node.
+fn mismatch(
+    cx: &Context,
+    version: u16,
+    from: NodeId,
+    theirs: Option<&Introduction>,
+) -> Option<Mismatch> {
+    #[cfg(feature = "mutants")]
+    if mutants::hears_other_clusters() {
+        return None;
+    }
+    let ours = Introduction::of(&cx.config);
+    let setting = match theirs {
+        None => Setting::Unreadable,
+        Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
+            theirs: theirs.nodes.clone(),
+            ours: ours.nodes,
+        },
+        Some(theirs) if theirs.groups != ours.groups => Setting::Groups {
+            theirs: theirs.groups,
+            ours: ours.groups,
+        },
+        Some(theirs) if theirs.replication != ours.replication => Setting::Replication {
+            theirs: theirs.replication,
+            ours: ours.replication,
+        },
+        Some(theirs) if has_other_beginning(cx, from, theirs) => Setting::Beginning {
+            theirs: theirs.beginning,
+            ours: ours.beginning,
+        },
+        Some(theirs) if founded_another(cx, from, &theirs.directory) => Setting::Founding,
+        Some(theirs) => too_old(theirs.version_max, version)?,
+    };
+    let undecided =
+        theirs.map(|introduction| introduction.directory.standing == FoundingRole::Undecided);
+    let wrong = match (undecided, cx.is_undecided()) {
+        (Some(true), false) => Some(from),
+        (Some(false), true) => Some(cx.config.id),
+        _ => None,
+    };
+    Some(refusal(cx, from, setting, wrong))
+}
+
+const fn refusal(cx: &Context, peer: NodeId, setting: Setting, wrong: Option<NodeId>) -> Mismatch {
+    Mismatch {
+        peer,
+        node: cx.config.id,
+        setting,
+        wrong,
+    }
+}
+
+/// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
+/// that join later need none.
+fn has_other_beginning(cx: &Context, from: NodeId, theirs: &Introduction) -> bool {
+    let is_initial = |node| cx.config.nodes.contains(&node);
+    is_initial(from) && is_initial(cx.config.id) && theirs.beginning != cx.config.beginning
+}
+
+/// Whether a peer and this node are founders, and one of them has recorded another directory
+/// for its counterpart.
+fn founded_another(cx: &Context, from: NodeId, theirs: &Directory) -> bool {
+    let ours = &cx.config.directory;
+    let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
+    let contradicts = |of: &Directory, node, id| {
+        let mut named = of.founders.iter();
+        named.any(|(other, named)| *other == node && *named != id)
+    };
+    founders == [true; 2]
+        && (contradicts(ours, from, theirs.id) || contradicts(theirs, cx.config.id, ours.id))
+}
+
+fn introduce_to(cx: &mut Context, to: NodeId, asks: bool) {
+    let bytes = cx.config.introduction();
+    let item = Item::Introduction { bytes, asks };
+    cx.frames.push(to, Lane::Control, &item);
+}
+
+/// The mismatch if the `cluster`'s version is above `theirs`, the highest that a peer supports.
+fn too_old(theirs: u16, cluster: u16) -> Option<Setting> {
+    (theirs < cluster).then_some(Setting::Version { theirs, cluster })
+}
+
+/// How often an undecided node asks again.
+const QUERY_INTERVAL: Duration = Duration::from_millis(500);
+/// After this time without a decision the operator is told which answers are missing.
+const REPORT_AFTER: Duration = Duration::from_secs(2);

@@ -1,0 +1,189 @@
+//! Creates and removes replicas on this node.
+//!
+//! **Invariant: a replica has its whole history or none, and a replica without history does not
+//! count in any quorum.** An empty replica begins only when a leader invites this node *after* this
+//! node reported that it has none. By then this node is a learner by the configuration in force,
+//! and a quorum has confirmed the leader since that report. The forgotten votes and
+//! acknowledgements of an earlier replica on this node can then decide nothing (`docs/internals/node.md`,
+//! "Replicas that move"). A removed replica is erased before another one of the group can begin
+//! here: first its storage, then its log, and last its [`Origin`] is updated. Each step is durable
+//! before the next.
+//!
+//! **A replica whose vote is in doubt is treated as lost, but erased only after a confirmed leader
+//! has committed a configuration in which it is a learner.** Damage in its log may have destroyed
+//! the latest term or vote, so it neither votes nor answers a leader ([`raft::Restored::amnesia`]).
+//! It tells leaders that there is no replica here, and the leader makes this node a learner. By
+//! then a majority of the other voters holds everything that is committed, and the data here is a
+//! spare copy. If the intact replicas are not a majority, no leader is confirmed and no replica is
+//! erased: the replicas in doubt may have the only copy of the data.
+//!
+//! | file | concern |
+//! |---|---|
+//! | `invitations` | the leader invites nodes that report no replica |
+//! | `creation` | the invited node creates an empty replica |
+//! | `removal` | a node learns that its replica was removed, and drains it |
+//! | `rollback` | a node learns that its disk is an old copy, so that its vote is in doubt |
+//!
+//! This file advances a creation or a removal when the host has completed a step.
+
+mod creation;
+mod invitations;
+mod removal;
+mod rollback;
+
+use alloc::collections::BTreeMap;
+use alloc::vec;
+
+use nori_raft as raft;
+use norikv_types::{GroupId, LogIndex, Mono, Term, Version};
+
+use self::invitations::Invitations;
+use self::removal::Draining;
+pub(crate) use self::removal::{answer_member_query, is_removed_at, notify_removed_candidate};
+pub(crate) use self::rollback::{handle_lost_entries, report_lost_entries};
+use crate::base::context::Context;
+#[cfg(feature = "mutants")]
+use crate::base::mutants;
+use crate::host::empty_log_state;
+use crate::io::Output;
+use crate::replicas::LocalReplicas;
+use crate::{Event, Origin};
+
+/// Replicas that are being created or removed.
+#[derive(Debug, Default)]
+pub(crate) struct Lifecycle {
+    transitions: BTreeMap<GroupId, Transition>,
+    invitations: Invitations,
+    /// When to ask the peers whether leaderless replicas were removed.
+    query_at: Option<Mono>,
+    /// The last terms of replicas that were removed since this node started.
+    removed_terms: BTreeMap<GroupId, Term>,
+    /// When each of them was removed, and what it had applied.
+    removals: BTreeMap<GroupId, (Mono, LogIndex)>,
+}
+
+#[derive(Debug)]
+enum Transition {
+    /// Removed: earlier writes, applies and lookups are still under way.
+    Draining(Draining),
+    /// Removed: the storage is being cleared.
+    Clearing,
+    /// Removed: the log is being reset.
+    ResettingLog,
+    /// Removed: the origin is being set to `Invited`, which marks the erasure as complete.
+    Finishing,
+    /// Invited: the origin is being stored, so that a restart does not treat the replica as a
+    /// founder.
+    Joining { since: Version },
+    /// Invited: the inviting leader's term is being persisted.
+    Starting { since: Version },
+}
+
+impl Lifecycle {
+    /// When the next member queries are due.
+    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
+        self.query_at
+    }
+
+    /// Whether a message is a vote that an earlier replica here may have requested. The current
+    /// replica may campaign in the same term, but with a shorter log, so it must ask again in the
+    /// next term.
+    pub(crate) fn is_vote_for_earlier(&self, group: GroupId, message: &raft::Message) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::late_vote_counts() {
+            return false;
+        }
+        let removed = self.removed_terms.get(&group);
+        matches!(message.body, raft::Body::VoteReply { .. })
+            && removed.is_some_and(|term| message.term <= *term)
+    }
+
+    /// Notes that the host completed a persist, an apply or an install. Returns whether it belongs
+    /// to a replica that is being created or removed.
+    pub(crate) fn note_completed(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: GroupId,
+        what: Completed,
+    ) -> bool {
+        let Some(transition) = self.transitions.get_mut(&id) else {
+            return false;
+        };
+        match (transition, what) {
+            (Transition::Draining(draining), Completed::Persist) => draining.persisting -= 1,
+            (Transition::Draining(draining), Completed::Apply) => draining.applying -= 1,
+            (Transition::Draining(draining), Completed::Install) => draining.installing = false,
+            (Transition::Starting { since }, Completed::Persist) => {
+                let since = *since;
+                self.transitions.remove(&id);
+                self.start_empty(cx, replicas, id, since);
+            }
+            (transition @ Transition::ResettingLog, Completed::Persist) => {
+                *transition = Transition::Finishing;
+                let origin = Origin::Invited;
+                cx.outbox.push_back(Output::Clear { group: id, origin });
+            }
+            _ => return false,
+        }
+        self.erase_if_drained(cx, id);
+        true
+    }
+
+    /// Takes the next step after the storage has cleared a group.
+    pub(crate) fn handle_cleared(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: GroupId,
+    ) {
+        match self.transitions.remove(&id) {
+            Some(Transition::Clearing) => {
+                self.transitions.insert(id, Transition::ResettingLog);
+                let (hard_state, _) = empty_log_state();
+                persist_state(cx, id, hard_state, Some(raft::SnapshotMeta::default()));
+            }
+            Some(Transition::Finishing) => {}
+            Some(Transition::Joining { since }) => {
+                cx.emit_event(Event::ReplicaBegun { group: id });
+                match since.term {
+                    Term(0) => self.start_empty(cx, replicas, id, since),
+                    term => self.persist_invitation_term(cx, id, term, since),
+                }
+            }
+            Some(other) => unreachable!("nothing is cleared while {other:?}"),
+            None => unreachable!("{id} was not asked to be cleared"),
+        }
+    }
+}
+
+/// Writes a hard state for a group that has no Raft here.
+fn persist_state(
+    cx: &mut Context,
+    group: GroupId,
+    hard_state: raft::HardState,
+    reset: Option<raft::SnapshotMeta>,
+) {
+    let persist = raft::Persist {
+        write: raft::WriteId {
+            number: 0,
+            term: Term(0),
+        },
+        hard_state: Some(hard_state),
+        reset,
+        rewrites: vec![].into(),
+        entries: vec![].into(),
+    };
+    cx.outbox.push_back(Output::Persist { group, persist });
+}
+
+/// The kind of output that the host has completed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Completed {
+    Persist,
+    Apply,
+    Install,
+}
+
+#[cfg(test)]
+mod tests;

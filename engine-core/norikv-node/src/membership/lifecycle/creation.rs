@@ -1,0 +1,116 @@
+//! Creates an empty replica on this node when a leader invites it.
+//!
+//! The steps are: report that there is no replica, store the origin, persist the leader's term,
+//! start the Raft. Each write is durable before the next step.
+
+use nori_raft as raft;
+use norikv_types::{GroupId, NodeId, Term, Version};
+
+use super::{Lifecycle, Transition, persist_state};
+use crate::base::context::Context;
+use crate::io::Output;
+use crate::replicas::{LocalReplica, LocalReplicas};
+use crate::wire::Item;
+use crate::{Lane, Origin};
+
+impl Lifecycle {
+    /// Answers a leader's `message` with `NoReplica` if the group has no intact replica here.
+    /// Returns whether it did.
+    pub(crate) fn report_no_replica(
+        &self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        from: NodeId,
+        group: GroupId,
+        message: &raft::Message,
+    ) -> bool {
+        let leads = matches!(message.body, raft::Body::Append(_) | raft::Body::Quiesce(_));
+        let must_report = leads && self.awaits_invitation(cx, replicas, group);
+        if must_report {
+            let boot = cx.config.boot;
+            cx.frames
+                .push(from, Lane::Control, &Item::NoReplica { group, boot });
+        }
+        must_report
+    }
+
+    /// Whether the group exists, and has no intact replica here and none in transition.
+    pub(crate) fn awaits_invitation(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+    ) -> bool {
+        let is_lacking = replicas.get(group).is_none_or(LocalReplica::is_in_doubt);
+        is_lacking && cx.has_group(group) && !self.transitions.contains_key(&group)
+    }
+
+    /// Follows an invitation, unless it is late or the replica does not fit. The leader repeats it.
+    pub(crate) fn accept_invitation(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+        since: Version,
+    ) {
+        let mut size = cx.volumes.announced(group);
+        // The free space does not show the replicas that are still being filled.
+        for other in &cx.volumes.announced {
+            let is_filling = match replicas.get(other.group) {
+                Some(own) => own.applied.index < own.bookkeeping().member_since,
+                None => matches!(
+                    self.transitions.get(&other.group),
+                    Some(Transition::Joining { .. } | Transition::Starting { .. })
+                ),
+            };
+            if is_filling {
+                size.bytes = size.bytes.saturating_add(other.bytes);
+            }
+        }
+        let fits = cx.volumes.missing_bytes(cx.config.id, size) == 0;
+        if fits && !self.is_late_invitation(cx, group, since.index) {
+            self.create_empty(cx, group, since);
+        }
+    }
+
+    /// Starts to create an empty replica, which belongs to its group from `since` on.
+    pub(crate) fn create_empty(&mut self, cx: &mut Context, group: GroupId, since: Version) {
+        self.transitions
+            .insert(group, Transition::Joining { since });
+        let origin = match since.term {
+            // No term was sent: an older release may still have to read what is stored here.
+            Term(0) => Origin::Invited,
+            _ => Origin::Since(since),
+        };
+        cx.outbox.push_back(Output::Clear { group, origin });
+    }
+
+    /// Persists the term of the inviting leader. The new replica must not follow an earlier leader,
+    /// which may rely on the votes and acknowledgements of the previous replica.
+    pub(super) fn persist_invitation_term(
+        &mut self,
+        cx: &mut Context,
+        id: GroupId,
+        term: Term,
+        since: Version,
+    ) {
+        self.transitions.insert(id, Transition::Starting { since });
+        let hard_state = raft::HardState {
+            term,
+            ..raft::HardState::default()
+        };
+        persist_state(cx, id, hard_state, None);
+    }
+
+    /// Begins a replica without history.
+    pub(crate) fn start_empty(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: GroupId,
+        since: Version,
+    ) {
+        replicas.start_empty(cx, id, since);
+        self.schedule_member_queries(cx);
+    }
+}

@@ -1,0 +1,180 @@
+//! Finds out that a replica on this node was removed from its group, and starts to erase it.
+//!
+//! **Invariant: erasing starts only after the replica's writes, applies, install and reads are
+//! done.**
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use nori_raft as raft;
+use norikv_types::{GroupId, LogIndex, NodeId};
+
+use super::{Lifecycle, Transition};
+use crate::base::context::Context;
+use crate::io::Output;
+use crate::membership::map::MapCopy;
+use crate::replicas::{LocalReplica, LocalReplicas};
+use crate::wire::Item;
+use crate::{Lane, Origin, ReadToken};
+
+/// The outputs of a removed replica that the host has not completed yet.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Draining {
+    pub(crate) persisting: u32,
+    pub(crate) applying: u32,
+    pub(crate) installing: bool,
+    /// Reads in flight. They must not see a partly erased group.
+    reading: BTreeSet<ReadToken>,
+}
+
+impl Lifecycle {
+    /// Schedules the queries of leaderless replicas, unless they are scheduled already.
+    pub(crate) fn schedule_member_queries(&mut self, cx: &Context) {
+        let at = cx.now + QUERY_INTERVAL;
+        self.query_at.get_or_insert(at);
+    }
+
+    /// Asks all nodes whether the leaderless local replicas are still members. Such a replica may
+    /// have been removed while this node was down. Its campaigns do not find that out if the
+    /// members that it knows have left too. A replica that its own configuration lacks asks as well: it
+    /// may have got its removal in a snapshot, and then never applies that entry.
+    pub(crate) fn handle_timeout(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        map: &MapCopy,
+    ) {
+        if self.query_at.is_none_or(|at| cx.now < at) {
+            return;
+        }
+        self.query_at = None;
+        let own = cx.config.id;
+        let unsure =
+            replicas.groups_where(|replica| replica.leader().is_none() || !replica.has_member(own));
+        if !unsure.is_empty() {
+            self.schedule_member_queries(cx);
+        }
+        for group in unsure {
+            for node in map.nodes().iter().filter(|node| **node != own) {
+                let item = Item::MemberQuery { group };
+                cx.frames.push(*node, Lane::Control, &item);
+            }
+        }
+    }
+
+    /// Notes a completed read, which a removed replica may be waiting for.
+    pub(crate) fn note_read_completed(&mut self, cx: &mut Context, read: ReadToken) {
+        let groups: Vec<GroupId> = self.transitions.keys().copied().collect();
+        for id in groups {
+            if let Some(Transition::Draining(draining)) = self.transitions.get_mut(&id)
+                && draining.reading.remove(&read)
+            {
+                self.erase_if_drained(cx, id);
+            }
+        }
+    }
+
+    pub(crate) fn erase_if_drained(&mut self, cx: &mut Context, id: GroupId) {
+        if let Some(transition) = self.transitions.get_mut(&id)
+            && matches!(transition, Transition::Draining(draining) if *draining == Draining::default())
+        {
+            *transition = Transition::Clearing;
+            let origin = Origin::Cleared;
+            cx.outbox.push_back(Output::Clear { group: id, origin });
+        }
+    }
+
+    /// Whether an invitation at `index` was meant for a replica that was just removed. The leader
+    /// still holds that replica's acknowledgements, and would take a new one for an old copy.
+    pub(crate) fn is_late_invitation(&self, cx: &Context, group: GroupId, index: LogIndex) -> bool {
+        // The rule ends, because a recovery can shorten a log.
+        let lasts = cx.config.raft.election_timeout_max * 10;
+        let removal = self.removals.get(&group);
+        removal.is_some_and(|(at, applied)| index < *applied && cx.now.since(*at) < lasts)
+    }
+
+    /// Waits for the outputs of a removed replica that are in flight, and for its `reads`.
+    pub(crate) fn start_draining(
+        &mut self,
+        cx: &Context,
+        replica: &LocalReplica,
+        installing: bool,
+        reads: BTreeSet<ReadToken>,
+    ) {
+        let bookkeeping = replica.bookkeeping();
+        let draining = Draining {
+            persisting: bookkeeping.persisting,
+            applying: bookkeeping.applying,
+            installing,
+            reading: reads,
+        };
+        self.removals
+            .insert(replica.id, (cx.now, replica.applied.index));
+        self.removed_terms
+            .insert(replica.id, replica.raft.status().term);
+        self.transitions
+            .insert(replica.id, Transition::Draining(draining));
+    }
+}
+
+/// Tells a node that campaigns in a group if it is no longer a member.
+pub(crate) fn notify_removed_candidate(
+    cx: &mut Context,
+    replicas: &LocalReplicas,
+    from: NodeId,
+    id: GroupId,
+    message: &raft::Message,
+) {
+    let campaigns = matches!(
+        message.body,
+        raft::Body::PreVote { .. } | raft::Body::Vote { .. }
+    );
+    if campaigns {
+        answer_member_query(cx, replicas, from, id);
+    }
+}
+
+/// Tells a node that it is not a member of a group, if that is certain.
+pub(crate) fn answer_member_query(
+    cx: &mut Context,
+    replicas: &LocalReplicas,
+    from: NodeId,
+    id: GroupId,
+) {
+    let Some(replica) = replicas.get(id) else {
+        return;
+    };
+    let in_force = replica.raft.configuration();
+    let known = in_force.is_none_or(|configuration| configuration.contains(from));
+    if !known && replica.is_configuration_applied() {
+        let index = replica.bookkeeping().configuration_index;
+        let item = Item::NotMember { group: id, index };
+        cx.frames.push(from, Lane::Control, &item);
+    }
+}
+
+/// Whether the local replica is removed, given that the configuration committed at `index` does
+/// not contain this node.
+pub(crate) fn is_removed_at(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    id: GroupId,
+    index: LogIndex,
+) -> bool {
+    let own = cx.config.id;
+    let Some(replica) = replicas.get(id) else {
+        return false;
+    };
+    let bookkeeping = replica.bookkeeping();
+    let known_until = if bookkeeping.member {
+        replica.applied.index.max(bookkeeping.member_since)
+    } else {
+        bookkeeping.member_since
+    };
+    // A newer configuration in the log may have added this node again.
+    let is_added_again = replica.has_member(own) && bookkeeping.in_force_index > index;
+    index > known_until && !is_added_again
+}
+
+/// How often a replica without a leader asks whether it was removed. Elections take less time.
+const QUERY_INTERVAL: core::time::Duration = core::time::Duration::from_secs(3);

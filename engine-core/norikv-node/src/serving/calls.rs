@@ -1,0 +1,137 @@
+//! Turns a call into the work for the one group that serves it.
+
+use alloc::boxed::Box;
+
+use norikv_protocol::{Call, Expiry, Put};
+use norikv_types::GroupId;
+
+use crate::base::context::Context;
+use crate::command::{Command, Operation};
+use crate::wire::Work;
+
+/// The group and the work of a write, a get, a count, a scan of shards or a cut. The call has
+/// passed the limits. `version` is the cluster's.
+pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work) {
+    match call {
+        Call::Get(get) => {
+            let (key, consistency) = (get.key, get.consistency);
+            (cx.group_of(&key), Work::Get { key, consistency })
+        }
+        Call::ScanShards(scan) => {
+            let work = Work::ScanShards {
+                shard: scan.shard,
+                prefix: scan.prefix,
+                after: scan.after,
+                limit: scan.limit,
+                consistency: scan.consistency,
+            };
+            (cx.router.group_of(scan.shard), work)
+        }
+        Call::Count(count) => {
+            let (walk, consistency) = (Box::new(count.walk), count.consistency);
+            (
+                cx.router.group_of(walk.start.shard),
+                Work::Count { walk, consistency },
+            )
+        }
+        Call::Cut(cut) => (GroupId(0), Work::Cut(cut)),
+        write => write_of(cx, version, write),
+    }
+}
+
+fn write_of(cx: &Context, version: u16, write: Call) -> (GroupId, Work) {
+    // Older members cannot read commands that carry an age or a tenant.
+    let age_ms = write.idempotency().and_then(|own| own.age_ms);
+    let age_ms = age_ms.filter(|_| version >= KEY_AGE_VERSION_MIN);
+    let tenant = write.idempotency().map(|own| own.tenant);
+    let mut command = command_of(cx, write);
+    command.tenant =
+        tenant.filter(|_| command.idempotency.is_some() && version >= TENANT_VERSION_MIN);
+    command.tracked = command.operation.may_remove() && version >= TRACKED_VERSION_MIN;
+    let mut groups = command.operation.keys().map(|key| cx.group_of(key));
+    let first = match (&command.operation, groups.next()) {
+        (Operation::DeleteRange { walk, .. }, _) => cx.router.group_of(walk.start.shard),
+        (_, Some(first)) => first,
+        (_, None) => unreachable!("a checked write names a key"),
+    };
+    let lowest_other = groups.filter(|group| *group != first).min();
+    let (command, repeatable) = (command.encode_since(age_ms), command.idempotency.is_some());
+    match lowest_other {
+        None => (
+            first,
+            Work::Write {
+                command,
+                repeatable,
+            },
+        ),
+        Some(other) => (
+            first.min(other),
+            Work::Coordinate {
+                command,
+                repeatable,
+            },
+        ),
+    }
+}
+
+fn command_of(cx: &Context, write: Call) -> Command {
+    let (operation, idempotency) = match write {
+        Call::Put(put) => return command_of_put(cx, put),
+        Call::Delete(delete) => {
+            let (key, expect) = (delete.key, delete.expect);
+            (Operation::Delete { key, expect }, delete.idempotency)
+        }
+        Call::Increment(increment) => {
+            let (key, by) = (increment.key, increment.by);
+            (Operation::Increment { key, by }, increment.idempotency)
+        }
+        Call::Transact(call) => (Operation::Transaction(call.transaction), call.idempotency),
+        Call::Edit(edit) => {
+            let operation = Operation::Edit {
+                lead_ms: 0,
+                value_bytes_max: cx.config.limits.value_bytes_max,
+                plan: edit.plan,
+            };
+            (operation, edit.idempotency)
+        }
+        Call::Execute(call) => {
+            let operation = Operation::Execute {
+                lead_ms: 0,
+                value_bytes_max: cx.config.limits.value_bytes_max,
+                txn: Box::new(call.txn),
+            };
+            (operation, call.idempotency)
+        }
+        Call::DeleteRange(delete) => {
+            let (up_to, walk) = (delete.up_to, Box::new(delete.walk));
+            (Operation::DeleteRange { up_to, walk }, delete.idempotency)
+        }
+        call => unreachable!("{call:?} is no write"),
+    };
+    Command::new(operation, idempotency.key)
+}
+
+fn command_of_put(cx: &Context, put: Put) -> Command {
+    let operation = Operation::Put {
+        key: put.key,
+        value: put.value,
+        expect: put.expect,
+        ttl_ms: match put.expiry {
+            Expiry::AfterMs(ttl_ms) => Some(ttl_ms),
+            Expiry::At(at) => Some(at.0.saturating_sub(cx.wall().0)),
+            _ => None,
+        },
+    };
+    let command = Command::new(operation, put.idempotency.key);
+    match put.expiry {
+        Expiry::At(at) => command.until(at),
+        _ => command,
+    }
+}
+
+/// The first cluster version in which every member can read commands of format 3.
+const KEY_AGE_VERSION_MIN: u16 = 2;
+/// The same for format 4.
+const TENANT_VERSION_MIN: u16 = 3;
+/// The same for format 5.
+pub(crate) const TRACKED_VERSION_MIN: u16 = 3;

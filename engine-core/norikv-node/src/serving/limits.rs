@@ -1,0 +1,395 @@
+//! Checks that reject a call before any work is done for it.
+//!
+//! **Invariant: a call that passes here can be stored**: its command is within the bounds of the
+//! state machine, and its keys are in one group unless it and the cluster allow several.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::Write as _;
+
+use bytes::Bytes;
+use norikv_placement::{SHARD_COUNT, shard_of_prefix};
+use norikv_protocol::{
+    Action, Call, Count, Cut, Delete, DeleteRange, Expiry, Failure, Get, Increment, Scan,
+    ScanShards, Step, Transaction, Txn, Watch,
+};
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
+
+use crate::PortError;
+use crate::base::context::Context;
+use crate::command::{Command, Purpose};
+use crate::wire::{Request, Work};
+
+/// Checks a call in a cluster of this `version`.
+pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failure> {
+    if let Some((feature, needed)) = call.requirement().filter(|(_, needed)| version < *needed) {
+        return Err(Failure::upgrade_needed(feature, needed));
+    }
+    let idempotency = call.idempotency();
+    if idempotency.is_some_and(|given| given.key.is_none() && given.age_ms.is_some()) {
+        let message = "an idempotency key age requires an idempotency key";
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    match call {
+        Call::Put(put) => {
+            check_key(cx, &put.key)?;
+            check_value(cx, &put.value)?;
+            check_expiry(put.expiry)?;
+        }
+        Call::Delete(Delete { key, .. })
+        | Call::Increment(Increment { key, .. })
+        | Call::Get(Get { key, .. }) => check_key(cx, key)?,
+        Call::Transact(transact) => {
+            check_transaction(cx, &transact.transaction)?;
+            check_groups(cx, version, call, transact.across_groups)?;
+        }
+        Call::Edit(edit) => {
+            check_txn(cx, &edit.plan.clone().into(), ("edit", "an edit", "guards"))?;
+            check_groups(cx, version, call, edit.across_groups)?;
+        }
+        Call::Execute(execute) => {
+            check_txn(
+                cx,
+                &execute.txn,
+                ("transaction", "a transaction", "comparisons"),
+            )?;
+            check_groups(cx, version, call, execute.across_groups)?;
+        }
+        Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
+            check_shard(walk.start.shard)?;
+        }
+        Call::Scan(Scan { limit: 0, .. })
+        | Call::ScanShards(ScanShards { limit: 0, .. })
+        | Call::Watch(Watch { limit: 0, .. }) => {
+            let message = "the limit must be at least 1";
+            return Err(Failure::refused(ErrorKind::Invalid, message));
+        }
+        Call::ScanShards(scan) => check_shard(scan.shard)?,
+        Call::Admin(_)
+        | Call::Map
+        | Call::ChangeMap(_)
+        | Call::Cut(_)
+        | Call::Leaders
+        | Call::SetLeaders(_) => {}
+        Call::Scan(Scan {
+            cursor, listing, ..
+        }) => {
+            if let Some(delimiter) = &listing.delimiter {
+                if delimiter.is_empty() {
+                    return Err(Failure::refused(
+                        ErrorKind::Invalid,
+                        "the delimiter is empty",
+                    ));
+                }
+                within(
+                    "a delimiter",
+                    delimiter.len(),
+                    cx.config.limits.key_bytes_max,
+                )?;
+            }
+            check_cursor(cx, cursor)?;
+            let groups = cx.router.groups();
+            let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
+            if !named.is_empty() && named.len() as u64 != u64::from(groups) {
+                let named = named.len();
+                let message = format!("the previous page's cursor has {named} of {groups} groups");
+                return Err(Failure::refused(ErrorKind::Invalid, message));
+            }
+        }
+        Call::Watch(watch) => check_cursor(cx, &watch.cursor)?,
+        _ => return Err(unsupported()),
+    }
+    check_idempotency_key(cx, idempotency.and_then(|given| given.key.as_ref()))
+}
+
+/// The failure of a call or an option that the protocol has, and this node does not.
+pub(crate) fn unsupported() -> Failure {
+    let message = "this node does not support the call; upgrade it";
+    Failure::refused(ErrorKind::Invalid, message)
+}
+
+/// Cuts a prefix or a bound that is longer than any key. The call matches the same keys, and no
+/// longer copies megabytes for every shard. Also cuts the step of a walk to its limit.
+pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
+    let keys_max = if call.is_write() {
+        DeleteRange::KEYS_MAX
+    } else {
+        Count::KEYS_MAX
+    };
+    let (prefix, after, bounds) = match &mut call {
+        Call::Scan(scan) => (
+            &mut scan.prefix,
+            scan.after.as_mut(),
+            Some(&mut scan.listing.bounds),
+        ),
+        Call::ScanShards(scan) => (&mut scan.prefix, scan.after.as_mut(), None),
+        Call::Watch(Watch { prefix, .. }) | Call::Cut(Cut::Probe(prefix)) => (prefix, None, None),
+        Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
+            walk.limit = walk.limit.clamp(1, keys_max);
+            (
+                &mut walk.prefix,
+                walk.start.after.as_mut(),
+                Some(&mut walk.bounds),
+            )
+        }
+        _ => return call,
+    };
+    let bounds = bounds
+        .into_iter()
+        .flat_map(|range| range.from.iter_mut().chain(&mut range.to));
+    // With one byte more than the longest key, each compares to every key as before.
+    for bytes in bounds.chain(after).chain([prefix]) {
+        cut(
+            bytes,
+            (cx.config.limits.key_bytes_max as usize).saturating_add(1),
+        );
+    }
+    call
+}
+
+/// The group of all keys that begin with `prefix`, if the prefix has a whole tag.
+pub(crate) fn group_of_prefix(cx: &Context, prefix: &[u8]) -> Option<GroupId> {
+    shard_of_prefix(prefix).map(|shard| cx.router.group_of(shard))
+}
+
+fn check_shard(shard: ShardId) -> Result<(), Failure> {
+    if shard.0 >= SHARD_COUNT {
+        let message = format!("there is no {shard}, only {SHARD_COUNT} shards");
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    Ok(())
+}
+
+fn check_cursor(cx: &Context, cursor: &[(GroupId, LogIndex)]) -> Result<(), Failure> {
+    let groups = cx.router.groups();
+    if let Some((group, _)) = cursor.iter().find(|(group, _)| group.0 >= groups) {
+        let message = format!("the cursor names {group}, there are {groups} groups");
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    Ok(())
+}
+
+/// Refuses a call if too many `calls` are in progress.
+pub(crate) fn check_load(cx: &Context, calls: usize, is_watch: bool) -> Result<(), Failure> {
+    if is_watch {
+        return check_watch_load(cx, calls);
+    }
+    if calls as u64 >= u64::from(cx.config.limits.calls_max) {
+        let message = format!("this node is at its limit of {calls} calls in progress");
+        return Err(Failure::refused(ErrorKind::Overloaded, message));
+    }
+    Ok(())
+}
+
+/// The failure of every call at a node that has `halted`, or else was removed from the cluster.
+pub(crate) fn final_failure(cx: &Context, halted: Option<&PortError>, applied: Applied) -> Failure {
+    let own = cx.config.id;
+    let (kind, message) = match halted {
+        Some(error) => (error.error_kind(), format!("{own} stopped: {error}")),
+        None => (
+            ErrorKind::NoLeader,
+            format!("{own} was removed from the cluster"),
+        ),
+    };
+    Failure::new(kind, applied, message)
+}
+
+/// Refuses a peer's request for an unknown group, or beyond the limit of `calls`.
+pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Result<(), Failure> {
+    let has_groups = match &request.work {
+        Work::ScanGroups(scan) => {
+            scan.groups.is_sorted_by(|one, next| one < next)
+                && scan
+                    .groups
+                    .last()
+                    .is_some_and(|last| last.0 < cx.router.groups())
+        }
+        _ => true,
+    };
+    if !cx.has_group(request.group) || !has_groups {
+        let message = "the group does not exist here";
+        return Err(Failure::refused(ErrorKind::Internal, message));
+    }
+    check_load(cx, calls, request.work.is_watch()).or_else(|failure| match &request.work {
+        // Other calls wait for the lock that it releases.
+        Work::Write { command, .. } if Command::purpose(command) == Purpose::Unlock => Ok(()),
+        Work::Resolve(_) => Ok(()),
+        _ => Err(failure),
+    })
+}
+
+/// Refuses a watch sooner than other calls. Watches never end, so they could keep a node full.
+fn check_watch_load(cx: &Context, calls: usize) -> Result<(), Failure> {
+    let calls_max = cx.config.limits.calls_max;
+    if calls as u64 >= u64::from(calls_max - calls_max / 4) {
+        let message = format!("this node accepts no watches with {calls} calls in progress");
+        return Err(Failure::refused(ErrorKind::Overloaded, message));
+    }
+    Ok(())
+}
+
+fn check_key(cx: &Context, key: &Bytes) -> Result<(), Failure> {
+    if key.is_empty() {
+        return Err(Failure::refused(ErrorKind::Invalid, "the key is empty"));
+    }
+    within("a key", key.len(), cx.config.limits.key_bytes_max)
+}
+
+fn check_value(cx: &Context, value: &Bytes) -> Result<(), Failure> {
+    within("a value", value.len(), cx.config.limits.value_bytes_max)
+}
+
+fn check_idempotency_key(cx: &Context, key: Option<&Bytes>) -> Result<(), Failure> {
+    let Some(key) = key else { return Ok(()) };
+    if key.is_empty() {
+        let message = "the idempotency key is empty";
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    let max = cx.config.limits.idempotency_bytes_max;
+    within("an idempotency key", key.len(), max)
+}
+
+fn check_transaction(cx: &Context, transaction: &Transaction) -> Result<(), Failure> {
+    if transaction.is_empty() {
+        let message = "the transaction has neither comparisons nor steps";
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    let parts = transaction.len() as u64;
+    if parts > PARTS_MAX {
+        let message = format!("a transaction of {parts} parts is over the limit of {PARTS_MAX}");
+        return Err(Failure::refused(ErrorKind::TooLarge, message));
+    }
+    for key in transaction.keys() {
+        check_key(cx, key)?;
+    }
+    for step in transaction.steps() {
+        if let Step::Put { value, ttl_ms, .. } = step {
+            check_value(cx, value)?;
+            check_expiry(Expiry::from_ttl_ms(*ttl_ms))?;
+        }
+    }
+    within("a transaction", transaction.bytes(), TRANSACTION_BYTES_MAX)
+}
+
+/// Checks a transaction or an edit. The three words name it and its comparisons in messages.
+fn check_txn(
+    cx: &Context,
+    txn: &Txn,
+    (noun, one, tests): (&str, &str, &str),
+) -> Result<(), Failure> {
+    let (steps, comparisons) = (txn.steps().count(), txn.comparisons().count());
+    if steps + comparisons == 0 {
+        let message = format!("the {noun} has neither {tests} nor steps");
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    for (what, count, max) in [
+        ("steps", steps, Txn::STEPS_MAX),
+        (tests, comparisons, 3 * Txn::STEPS_MAX),
+    ] {
+        if count > max {
+            let message = format!("{one} of {count} {what} is over the limit of {max}");
+            return Err(Failure::refused(ErrorKind::TooLarge, message));
+        }
+    }
+    txn.keys().try_for_each(|key| check_key(cx, key))?;
+    txn.values().try_for_each(|value| check_value(cx, value))?;
+    for step in txn.steps() {
+        if let Action::SetExpiry(expiry)
+        | Action::Put {
+            expiry: Some(expiry),
+            ..
+        } = step.action
+        {
+            check_expiry(expiry)?;
+        }
+    }
+    within(one, txn.bytes(), TRANSACTION_BYTES_MAX)
+}
+
+/// Refuses a call whose keys are in several groups, unless it and the cluster allow that.
+fn check_groups(
+    cx: &Context,
+    version: u16,
+    call: &Call,
+    across_groups: bool,
+) -> Result<(), Failure> {
+    if across_groups && version >= ACROSS_GROUPS_VERSION_MIN {
+        return Ok(());
+    }
+    let mut keys = call.keys();
+    let first = keys.next().map(|key| cx.group_of(key));
+    if keys.all(|key| Some(cx.group_of(key)) == first) {
+        return Ok(());
+    }
+    let mut shards: Vec<_> = call.keys().map(|key| cx.router.shard_of(key)).collect();
+    shards.sort_unstable();
+    shards.dedup();
+    let mut message = String::from("the keys are in several groups");
+    let mut separator = ':';
+    for shard in shards {
+        let group = cx.router.group_of(shard);
+        // Writing to a string never fails.
+        let _ = write!(message, "{separator} {shard} in {group}");
+        separator = ',';
+    }
+    message += if version >= ACROSS_GROUPS_VERSION_MIN {
+        "; allow that with the option `across_groups` (`--across-groups`)"
+    } else {
+        "; a transaction across groups needs cluster version 4, so upgrade every node"
+    };
+    Err(Failure::refused(ErrorKind::SeveralGroups, message))
+}
+
+/// The limit in bytes for the page of `count` of all `groups`.
+pub(crate) fn share_bytes(bytes_max: u32, count: usize, groups: u32) -> u32 {
+    let count = u32::try_from(count).unwrap_or(groups);
+    let of_one = (bytes_max / groups)
+        .saturating_mul(PARTS_PER_PAGE)
+        .min(bytes_max);
+    let share = of_one
+        .saturating_mul(count)
+        .min(PAGE_BYTES_MAX.max(bytes_max));
+    share.max(bytes_max.min(64 << 10))
+}
+
+/// Keeps the first `len` bytes. Copies them, so that the rest is freed.
+fn cut(bytes: &mut Bytes, len: usize) {
+    if bytes.len() > len {
+        *bytes = Bytes::copy_from_slice(&bytes[..len]);
+    }
+}
+
+fn within(what: &str, len: usize, max: u32) -> Result<(), Failure> {
+    if len as u64 <= u64::from(max) {
+        return Ok(());
+    }
+    let message = format!("{what} of {len} bytes is over the limit of {max} bytes");
+    Err(Failure::refused(ErrorKind::TooLarge, message))
+}
+
+fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
+    let message = match expiry {
+        Expiry::AfterMs(0) => "the time to live must not be 0".into(),
+        Expiry::At(at) if at > Command::END_MAX => {
+            format!("expiry time {} ms is out of range", at.0)
+        }
+        Expiry::Never | Expiry::AfterMs(_) | Expiry::At(_) => return Ok(()),
+        _ => return Err(unsupported()),
+    };
+    Err(Failure::refused(ErrorKind::Invalid, message))
+}
+
+/// The first cluster version in which every member obeys locks.
+pub(crate) const ACROSS_GROUPS_VERSION_MIN: u16 = 4;
+/// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::config::Limits).
+pub(crate) const PARTS_PER_PAGE: u32 = 8;
+/// The page of several groups must fit into a frame between two nodes.
+const PAGE_BYTES_MAX: u32 = 8 << 20;
+/// The maximum number of comparisons and steps in a transaction.
+const PARTS_MAX: u64 = 128;
+/// The maximum total size of a transaction's keys and values, in bytes.
+const TRANSACTION_BYTES_MAX: u32 = 2 << 20;
+
+const _: () = assert!(TRANSACTION_BYTES_MAX <= crate::state_machine::VALUE_BYTES_MAX);

@@ -1,0 +1,217 @@
+//! Forwards requests between nodes.
+//!
+//! **Invariant: a request is carried out at most once between two restarts of this node**, however
+//! often its frame arrives.
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+use core::time::Duration;
+
+use norikv_protocol::{Answer, Failure};
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
+
+use super::pending::{Client, PendingRequest, Stage};
+use super::{Action, NewRequest, Requests};
+use crate::Lane;
+use crate::base::context::Context;
+use crate::base::ids::PendingId;
+use crate::command::Command;
+use crate::membership::bootstrap::Founding;
+use crate::membership::liveness::Liveness;
+use crate::replicas::LocalReplicas;
+use crate::serving::limits;
+use crate::wire::{FrameReader, Item, Reply, Request, Work};
+
+/// The tokens of recent requests, by sender and boot. Used to drop duplicates.
+#[derive(Debug, Default)]
+pub(crate) struct SeenRequests {
+    windows: BTreeMap<(NodeId, u64), Window>,
+    order: VecDeque<(NodeId, u64)>,
+}
+
+#[derive(Debug, Default)]
+struct Window {
+    /// Tokens at or below this one were seen already, or are too old to check.
+    floor: u64,
+    /// Ascending. Tokens nearly always arrive in that order.
+    tokens: VecDeque<u64>,
+}
+
+impl SeenRequests {
+    /// Records a request. Returns whether it is new.
+    fn record_if_new(&mut self, from: NodeId, boot: u64, token: u64) -> bool {
+        if !self.windows.contains_key(&(from, boot)) {
+            self.order.push_back((from, boot));
+            if self.order.len() > BOOTS_MAX
+                && let Some(oldest) = self.order.pop_front()
+            {
+                self.windows.remove(&oldest);
+            }
+        }
+        let window = self.windows.entry((from, boot)).or_default();
+        let tokens = &mut window.tokens;
+        let place = match tokens.back() {
+            Some(newest) if *newest >= token => tokens.binary_search(&token).err(),
+            _ => Some(tokens.len()),
+        };
+        let Some(place) = place.filter(|_| token > window.floor) else {
+            return false;
+        };
+        tokens.insert(place, token);
+        if tokens.len() > TOKENS_MAX
+            && let Some(lowest) = tokens.pop_front()
+        {
+            window.floor = lowest;
+        }
+        true
+    }
+}
+
+/// How many pairs of peer and boot are remembered.
+const BOOTS_MAX: usize = 256;
+/// How many tokens are remembered for each of them.
+const TOKENS_MAX: usize = 16_384;
+
+impl Requests {
+    pub(crate) fn forward(
+        &mut self,
+        cx: &mut Context,
+        founding: &Founding,
+        liveness: &Liveness,
+        id: PendingId,
+        to: NodeId,
+    ) -> Option<Action> {
+        let pending = self.table.get(id)?;
+        // If `to` sent it, it does not consider itself the leader. Wait until either node knows
+        // more.
+        if liveness.is_down(to) || matches!(pending.client, Client::Peer { node, .. } if node == to)
+        {
+            return Some(Action::Park);
+        }
+        if matches!(pending.work, Work::ScanShards { .. }) && !founding.understands_maps(to) {
+            let message = format!("{to} runs an older release, which cannot list single shards");
+            return Some(Action::refuse(ErrorKind::NoLeader, message));
+        }
+        if pending.hops == 0 {
+            let message = "too many hops; the leader is changing";
+            let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
+            return Some(Action::Finish(Err(failure)));
+        }
+        if liveness.is_congested(to) {
+            return Some(Action::RetryLater);
+        }
+        self.send(cx, id, to);
+        None
+    }
+
+    /// Sends a request that has a hop left.
+    pub(super) fn send(&mut self, cx: &mut Context, id: PendingId, to: NodeId) {
+        let Some(pending) = self.table.get_mut(id) else {
+            return;
+        };
+        let mut remaining = pending.deadline.since(cx.now).as_nanos();
+        if pending.work.is_watch() {
+            // A watch without events answers at its deadline, and that answer must arrive in time.
+            remaining -= remaining / 4;
+        }
+        let age_ms = pending.key_age_ms(cx.now);
+        if let (Work::Write { command, .. } | Work::Coordinate { command, .. }, Some(age_ms)) =
+            (&mut pending.work, age_ms)
+        {
+            *command = Command::with_since(core::mem::take(command), age_ms);
+            if cx.clocks.listeners.contains(&to) {
+                cx.frames
+                    .push(to, Lane::Forward, &Item::Sent { at: cx.now });
+            }
+        }
+        let request = Request {
+            boot: cx.config.boot,
+            group: pending.group,
+            hops: pending.hops - 1,
+            remaining_ns: u64::try_from(remaining).unwrap_or(u64::MAX),
+            work: pending.work.clone(),
+            token: self.table.forward(id, to),
+        };
+        cx.metrics.forwarded.add(1);
+        cx.frames.push(to, Lane::Forward, &Item::Request(request));
+    }
+
+    /// Records a peer's request. Returns whether it arrives for the first time.
+    fn is_new(&mut self, from: NodeId, request: &Request) -> bool {
+        self.seen.record_if_new(from, request.boot, request.token)
+    }
+
+    /// Refuses the requests in a frame at a halted node, so that the sender asks another one.
+    pub(crate) fn refuse_all(&mut self, cx: &mut Context, from: NodeId, frame: &[u8]) {
+        let Ok(mut reader) = FrameReader::open(frame, cx.config.cluster, from, cx.config.id) else {
+            return;
+        };
+        while let Ok(Some(item)) = reader.next() {
+            if let Item::Request(request) = item
+                && self.is_new(from, &request)
+            {
+                let message = "this node stopped after a disk failure";
+                let failure = Failure::refused(ErrorKind::NotLeader, message);
+                cx.refuse_request(from, &request, None, failure);
+            }
+        }
+    }
+
+    /// Registers a peer's request, unless it is a duplicate or is refused. `calls` are in progress.
+    /// The caller dispatches it.
+    pub(crate) fn accept(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        calls: usize,
+        from: NodeId,
+        request: Request,
+    ) -> Option<PendingId> {
+        if !self.is_new(from, &request) {
+            return None;
+        }
+        if let Err(failure) = limits::check_request(cx, calls, &request) {
+            cx.refuse_request(from, &request, replicas.leader_of(request.group), failure);
+            return None;
+        }
+        let client = Client::Peer {
+            node: from,
+            boot: request.boot,
+            token: request.token,
+        };
+        let deadline = cx.now + Duration::from_nanos(request.remaining_ns);
+        let new = NewRequest::new(request.group, request.work, client, deadline);
+        let pending = PendingRequest::new(cx, new, request.hops);
+        Some(self.table.insert(pending))
+    }
+
+    /// The request that waits for this reply, and its group.
+    pub(crate) fn awaiting(
+        &self,
+        cx: &Context,
+        from: NodeId,
+        reply: &Reply,
+    ) -> Option<(PendingId, GroupId)> {
+        let id = self.table.by_token(reply.token)?;
+        let pending = self.table.get(id)?;
+        let is_asked = matches!(pending.stage, Stage::Forwarded { to, .. } if to == from);
+        (is_asked && reply.boot == cx.config.boot).then_some((id, pending.group))
+    }
+}
+
+impl Action {
+    /// The action for a forwarded request whose reply has this `result`.
+    pub(crate) fn after_reply(result: Result<Answer, Failure>) -> Self {
+        match result {
+            Err(Failure {
+                kind: ErrorKind::NotLeader | ErrorKind::NoLeader,
+                applied: Applied::No,
+                ..
+            }) => Self::RetryLater,
+            result => Self::Finish(result),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

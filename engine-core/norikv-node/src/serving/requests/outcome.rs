@@ -1,0 +1,125 @@
+//! Turns the result of an applied entry into the answer of its request.
+//!
+//! **Invariant: a proposal was applied if and only if the entry applied at its index has its
+//! term.** Nothing else decides its answer.
+
+use alloc::format;
+use alloc::string::ToString;
+
+use norikv_protocol::{Answer, Failure};
+use norikv_types::{Applied, ErrorKind, LogIndex, Term};
+
+use super::Action;
+#[cfg(feature = "mutants")]
+use crate::base::mutants;
+use crate::command::{Decided, Outcome};
+use crate::internal::Internal;
+
+impl Action {
+    /// The action for a proposal at `index` and `term`, after a batch with these `results`.
+    pub(crate) fn after_apply(index: LogIndex, term: Term, results: &[Decided]) -> Self {
+        let offset = results
+            .first()
+            .and_then(|first| index.0.checked_sub(first.version.index.0));
+        let decided = offset.and_then(|offset| results.get(usize::try_from(offset).ok()?));
+        #[cfg(feature = "mutants")]
+        let term = mutants::term_of_other_entry(decided).unwrap_or(term);
+        match decided {
+            Some(decided) if decided.version.term == term => match &decided.outcome {
+                // A repair has put the storage ahead of the log.
+                Outcome::Skipped => Self::COVERED_BY_SNAPSHOT,
+                Outcome::Blocked { key, lock, attempt } => {
+                    Self::Block((key.clone(), *lock, attempt.home))
+                }
+                outcome => Self::Finish(answer_of(outcome)),
+            },
+            Some(_) => Self::Retry,
+            None => Self::COVERED_BY_SNAPSHOT,
+        }
+    }
+}
+
+/// What the sender of a command gets for its `outcome`.
+pub(crate) fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
+    match outcome {
+        Outcome::Written { version } => Ok(Answer::Written { version: *version }),
+        Outcome::PreconditionFailed { actual } => {
+            let message = match actual {
+                Some(actual) => format!("the key has version {actual}"),
+                None => "the key is absent".to_string(),
+            };
+            let mut failure = Failure::refused(ErrorKind::PreconditionFailed, message);
+            failure.actual = *actual;
+            Err(failure)
+        }
+        Outcome::Counted { version, value } => Ok(Answer::Counted {
+            version: *version,
+            value: *value,
+        }),
+        Outcome::Transacted {
+            version,
+            succeeded,
+            answers,
+        } => Ok(Answer::Transacted {
+            version: *version,
+            succeeded: *succeeded,
+            answers: answers.clone(),
+        }),
+        Outcome::Edited { version, results } => Ok(Answer::Edited {
+            version: *version,
+            results: results.clone(),
+        }),
+        Outcome::RangeDeleted { version, walked } => Ok(Answer::RangeDeleted {
+            version: *version,
+            walked: walked.clone(),
+        }),
+        Outcome::Executed(executed) => Ok(Answer::Executed(executed.clone())),
+        Outcome::Refused(refusal) => Err((*refusal).into()),
+        Outcome::Blocked { .. }
+        | Outcome::Locked(_)
+        | Outcome::Committed { .. }
+        | Outcome::Unlocked { .. } => Ok(Internal::Outcome(outcome.clone()).into_answer()),
+        // The leader takes the list from the outcome itself.
+        Outcome::Unresolved(_) => Ok(Answer::Absent),
+        Outcome::EditTooLarge { bytes } => {
+            let message = format!(
+                "the edit needs {bytes} bytes; it may return 1 MiB, store 2 MiB and visit 128 MiB"
+            );
+            Err(Failure::refused(ErrorKind::TooLarge, message))
+        }
+        Outcome::NotANumber { actual } => {
+            let message = format!("the value at version {actual} is not a decimal number");
+            let mut failure = Failure::refused(ErrorKind::NotANumber, message);
+            failure.actual = Some(*actual);
+            Err(failure)
+        }
+        Outcome::Overflow { actual } => {
+            let message = "the sum overflows 64 bits";
+            let mut failure = Failure::refused(ErrorKind::Overflow, message);
+            failure.actual = Some(*actual);
+            Err(failure)
+        }
+        Outcome::AnswerTooLarge { bytes } => {
+            let message = format!("the transaction reads {bytes} bytes, which is over the limit");
+            Err(Failure::refused(ErrorKind::TooLarge, message))
+        }
+        Outcome::IdempotencyMismatch => Err(Failure::refused(
+            ErrorKind::IdempotencyMismatch,
+            "the idempotency key was used with another request",
+        )),
+        Outcome::IdempotencyExpired => Err(Failure::new(
+            ErrorKind::IdempotencyExpired,
+            Applied::Unknown,
+            "the idempotency key is older than those that the group remembers",
+        )),
+        Outcome::Malformed => Err(Failure::refused(
+            ErrorKind::Internal,
+            "the replicas cannot read the command",
+        )),
+        Outcome::Noop | Outcome::Skipped => Err(Failure::new(
+            ErrorKind::Internal,
+            Applied::Unknown,
+            "the entry held no command",
+        )),
+    }
+}
