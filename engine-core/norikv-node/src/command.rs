@@ -24,8 +24,8 @@ use norikv_types::WallMs;
 
 pub(crate) use self::encoded::Purpose;
 use self::format::{FORMATS, Head, Time};
-pub(crate) use self::locking::bytes_of;
 pub use self::locking::{Access, AttemptId, Commit, Lock, Part, Reading, Seen, Unresolved, Writes};
+pub(crate) use self::locking::{CommitRecord, bytes_of};
 use self::operation::Kind;
 pub use self::operation::Operation;
 pub(crate) use self::outcome::Dialect;

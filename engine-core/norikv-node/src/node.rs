@@ -1,4 +1,4 @@
-//! The dispatcher: passes each input to the parts, and carries out their effects.
+//! The dispatcher: passes each input to the modules, and carries out their effects.
 //!
 //! **Invariant: everything the node does follows from an input, and drains through
 //! [`Node::poll_output`].** Only this module and its children have an `impl Node`.
@@ -43,7 +43,7 @@ use crate::serving::requests::{NewRequest, Requests};
 use crate::serving::scans::Scans;
 use crate::serving::term_rounds::TermRounds;
 use crate::serving::watches::Watches;
-use crate::transactions::coordinator::{Parts, Transactions};
+use crate::transactions::coordinator::{Coordinator, Env};
 use crate::transactions::cuts::Cuts;
 use crate::{Error, Event, Membership, PortError, Router};
 
@@ -72,7 +72,7 @@ pub struct Node {
     requests: Requests,
     term_rounds: TermRounds,
     scans: Scans,
-    transactions: Transactions,
+    coordinator: Coordinator,
     cuts: Cuts,
     sweeps: Sweeps,
     watches: Watches,
@@ -133,7 +133,7 @@ impl Node {
             requests: Requests::default(),
             term_rounds: TermRounds::default(),
             scans: Scans::default(),
-            transactions: Transactions::default(),
+            coordinator: Coordinator::default(),
             cuts: Cuts::default(),
             sweeps: Sweeps::default(),
             watches: Watches::default(),
@@ -327,7 +327,7 @@ impl Node {
             self.liveness.poll_timeout(&self.cx.config.raft),
             self.requests.poll_timeout(),
             self.term_rounds.poll_timeout(),
-            self.transactions.poll_timeout(),
+            self.coordinator.poll_timeout(),
             self.cuts.poll_timeout(),
             self.sweeps.poll_timeout(),
             self.watches.poll_timeout(),
@@ -359,7 +359,7 @@ impl Node {
         self.expire_watches();
         self.cuts.handle_timeout(&self.cx, &mut self.requests);
         let version = self.map.version();
-        self.coordinate(|transactions, parts| transactions.handle_timeout(parts, version));
+        self.coordinate(|coordinator, env| coordinator.handle_timeout(env, version));
         let reads = self.sweeps.handle_timeout(&self.cx, &self.replicas);
         self.start_all(reads);
         self.snapshots
@@ -383,7 +383,7 @@ impl Node {
                     break;
                 }
             }
-            self.transactions.schedule(&self.cx, &self.requests);
+            self.coordinator.schedule(&self.cx, &self.requests);
             self.liveness.send_alive(&mut self.cx, &self.map);
         }
         self.cx.finish_frames(|to| !self.founding.refuses(to));
@@ -392,13 +392,22 @@ impl Node {
     }
 
     fn advance_term_round(&mut self) -> bool {
-        let peers = (&self.founding, &self.liveness);
-        (self.term_rounds).advance(&mut self.cx, &mut self.replicas, peers, &mut self.requests)
+        self.term_rounds.advance(
+            &mut self.cx,
+            &mut self.replicas,
+            &self.founding,
+            &self.liveness,
+            &mut self.requests,
+        )
     }
 
-    fn coordinate<T>(&mut self, step: impl FnOnce(&mut Transactions, &mut Parts<'_>) -> T) -> T {
-        let mut parts = Parts::new(&self.cx, &self.replicas, &mut self.requests);
-        step(&mut self.transactions, &mut parts)
+    fn coordinate<T>(&mut self, step: impl FnOnce(&mut Coordinator, &mut Env<'_>) -> T) -> T {
+        let mut env = Env {
+            cx: &self.cx,
+            replicas: &self.replicas,
+            requests: &mut self.requests,
+        };
+        step(&mut self.coordinator, &mut env)
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.

@@ -20,7 +20,7 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, Wall
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
-use crate::command::{AttemptId, Command};
+use crate::command::{AttemptId, Command, Purpose};
 use crate::{FrameRefusal, Lane};
 
 pub(crate) use self::introduction::Introduction;
@@ -281,7 +281,7 @@ pub(crate) enum Work {
         /// Whether repeating it has no further effect.
         repeatable: bool,
     },
-    /// Abort an attempt that has this group as its home, or return its decision.
+    /// Abort an attempt that this group coordinates, or return its commit record.
     Resolve(AttemptId),
     /// Take a cut. The request's group is the first.
     Cut(Cut),
@@ -295,11 +295,10 @@ pub(crate) enum Work {
         until: WallMs,
         limit: u32,
     },
-    /// Wait until the local replica may serve a read of this consistency. The answer is `Absent`.
+    /// Wait until the local replica may serve a read of this consistency.
     #[serde(skip_deserializing)]
     Confirm(Consistency),
-    /// Wait until these local replicas, ascending, may serve a linearizable read. The answer is
-    /// `Absent`.
+    /// Wait until these local replicas, ascending, may serve a linearizable read.
     #[serde(skip_deserializing)]
     ConfirmGroups(Vec<GroupId>),
     /// Read one page of several local replicas that are confirmed.
@@ -368,6 +367,11 @@ impl Work {
         }
     }
 
+    /// What a write means for locks.
+    pub(crate) fn purpose(&self) -> Option<Purpose> {
+        self.command().map(|command| Command::purpose(command))
+    }
+
     pub(crate) const fn is_watch(&self) -> bool {
         matches!(self, Self::Watch { .. } | Self::WatchWithExpiries { .. })
     }
@@ -383,6 +387,7 @@ impl Work {
         matches!(self, Self::Change { .. } | Self::Transfer { .. })
     }
 
+    /// Whether it concerns this node's own replicas, and so is never forwarded.
     pub(crate) const fn is_local(&self) -> bool {
         matches!(
             self,
@@ -390,6 +395,7 @@ impl Work {
         )
     }
 
+    /// The level by which a read is routed; `None` for work that only the leader serves.
     pub(crate) const fn consistency(&self) -> Option<Consistency> {
         match self {
             Self::Write { .. }
@@ -406,7 +412,8 @@ impl Work {
             | Self::ScanShards { consistency, .. }
             | Self::Confirm(consistency) => Some(*consistency),
             Self::ScanGroups(scan) => Some(scan.consistency),
-            // Any replica can serve a watch.
+            // Routing needs no read index for these. Any replica can serve a watch, a term round gets
+            // its own read indexes, and `ReadGroups` is confirmed already.
             Self::Watch { .. }
             | Self::WatchWithExpiries { .. }
             | Self::Timers { .. }

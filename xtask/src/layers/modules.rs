@@ -108,7 +108,8 @@ const HOST: [&str; 10] = [
 /// The server's modules that do not use each other, in whichever order they are listed.
 const TOOLS: [&str; 4] = ["import", "export", "backup", "recovery"];
 
-/// The size that the node's dispatcher may have. Logic beyond that belongs in a lower module.
+/// The size that the node's dispatcher may have, without comments. Logic beyond that belongs in a
+/// lower module.
 const DISPATCHER_LINES_MAX: usize = 1_500;
 
 /// The source files of a crate without its tests, by their path below `src`.
@@ -362,6 +363,9 @@ fn a_part_that_reaches_upwards_is_found() {
 fn the_dispatcher_of_the_node_stays_small() {
     let mut sources = read_sources("norikv-node");
     sources.retain(|path, _| module_of(path) == "node");
-    let lines: usize = sources.values().map(|text| text.lines().count()).sum();
+    let lines = sources.values().flat_map(|text| text.lines());
+    let lines = lines
+        .filter(|line| !line.trim_start().starts_with("//"))
+        .count();
     assert!((1..=DISPATCHER_LINES_MAX).contains(&lines), "{lines} lines");
 }

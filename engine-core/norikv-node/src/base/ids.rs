@@ -1,4 +1,4 @@
-//! The ids by which one part refers to the work of another.
+//! The ids by which one module refers to the work of another.
 
 use crate::ReadToken;
 
@@ -10,9 +10,9 @@ pub(crate) struct PendingId(pub(crate) u64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ScanId(pub(crate) u64);
 
-/// The id of an attempt at a transaction across groups, or of the work on a lock or a decision.
+/// The id of a task of the coordinator: an attempt, a delivery or a recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct TransactionId(pub(crate) u64);
+pub(crate) struct TaskId(pub(crate) u64);
 
 /// The id of one round of a cut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

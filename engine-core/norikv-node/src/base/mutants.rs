@@ -5,7 +5,7 @@
 use norikv_types::{LogIndex, Mutant, Term, WallMs, breaks};
 
 use crate::command::Decided;
-use crate::internal::Position;
+use crate::response::Position;
 use crate::wire::Work;
 
 /// Moves a watch's cursor past events that the watch has not read.
@@ -154,12 +154,12 @@ pub(crate) fn reads_through_lock(work: &Work) -> bool {
     })
 }
 
-/// Releases an old lock without asking its home.
+/// Releases an old lock without asking its coordinator group.
 pub(crate) fn releases_unasked() -> bool {
     breaks(Mutant::LockReleasedByTimeout)
 }
 
-/// Forgets a decision although a group has not confirmed its part.
+/// Forgets a commit record although a participant has not applied it.
 pub(crate) fn forgets_unfinished() -> bool {
     breaks(Mutant::DecisionForgottenEarly)
 }

@@ -1,8 +1,7 @@
-//! The parts of the commands that carry out a transaction across groups.
+//! The payloads of the commands of two-phase commit. `transactions.rs` explains the protocol.
 //!
-//! The lowest group of a transaction is its *home*. **Invariant: only the home's log decides.** A
-//! [`Commit`] and an abort both take the home's lock, so the first in the log wins.
-//! `docs/internals/transactions.md` has the protocol.
+//! These names are released, and differ from the literature's: a [`Lock`] is a prepare, the `home` is
+//! the coordinator group, a `decision` is a commit record, and a [`Part`] is one participant's writes.
 
 use alloc::vec::Vec;
 
@@ -13,24 +12,25 @@ use serde::{Deserialize, Serialize};
 
 use super::Outcome;
 
-/// Names an attempt by the position of its home's [`Lock`]. So every command that names the attempt
-/// comes after that entry, and an id without a lock and without a decision has ended for good.
+/// Names an attempt by the position of its coordinator group's [`Lock`]. In that group, every command
+/// that names the attempt comes later. So an id with neither a lock nor a commit record has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct AttemptId {
-    /// The group that decides.
+    /// The coordinator group: the lowest participant, whose log decides.
     pub home: GroupId,
     /// The entry of its lock.
     pub at: Version,
 }
 
-/// Locks all of its keys or none, and reads them. The index of its entry names the lock.
+/// The prepare of two-phase commit: locks all of its keys or none, and reads them. The index of its
+/// entry names the lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Lock {
     /// The fingerprint of the client's request.
     pub fingerprint: u64,
-    /// `None` in the home, where this entry names the attempt.
+    /// `None` in the coordinator group, where this entry names the attempt.
     pub attempt: Option<AttemptId>,
     /// Whether the leader queues it while a key is locked. Otherwise its coordinator starts again.
     pub waits: bool,
@@ -38,7 +38,8 @@ pub struct Lock {
     pub lead_ms: u64,
     /// The limit on the values that it returns.
     pub read_bytes_max: u64,
-    /// About how many bytes the transaction may store in this group. Space is decided here.
+    /// About how many bytes the transaction may store in this group. The leader checks its space
+    /// now, since it must not reject the writes of a committed transaction.
     pub stored_bytes: u64,
     /// The keys, ascending.
     pub keys: Vec<Access>,
@@ -99,7 +100,7 @@ pub enum Seen {
 /// Whole values and deletes, so that storing them reads nothing.
 pub type Writes = Vec<(Bytes, Change)>;
 
-/// Decides an attempt in its home, if the home's lock is still there.
+/// Commits an attempt, if the coordinator group still holds its lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Commit {
@@ -107,15 +108,18 @@ pub struct Commit {
     pub fingerprint: u64,
     /// The attempt.
     pub attempt: AttemptId,
-    /// The client's answer, for its idempotency key.
+    /// The client's result, to be stored under its idempotency key.
     pub outcome: Outcome,
-    /// The writes of the home.
+    /// The writes of the coordinator group.
     pub writes: Writes,
-    /// The *decision*: the writes of the other groups. The home keeps it until all have stored theirs.
+    /// The commit record: the writes of the other participants. It is kept until all have stored theirs.
     pub decision: Vec<Part>,
 }
 
-/// The writes of one group in a decision.
+/// The other participants' writes, ascending by group. Participants that only read are not in it.
+pub(crate) type CommitRecord = Vec<Part>;
+
+/// The writes of one participant in a commit record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Part {
@@ -127,21 +131,47 @@ pub struct Part {
     pub writes: Writes,
 }
 
-/// A lock or a decision that a group keeps.
+/// A lock or a commit record that a group keeps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Unresolved {
-    /// The entry that took the lock. A decision has the index of its home's lock.
+    /// The entry that took the lock. A commit record has the index of the lock that it replaced.
     pub index: LogIndex,
     /// Its attempt.
     pub attempt: AttemptId,
-    /// Whether it is a decision.
+    /// Whether it is a commit record.
     pub is_decision: bool,
 }
 
 impl Lock {
     /// The limit on the values that all locks of an attempt read.
     pub(crate) const READ_BYTES_MAX: u64 = 4 << 20;
+}
+
+impl Unresolved {
+    pub(crate) const fn lock(index: LogIndex, attempt: AttemptId) -> Self {
+        Self {
+            index,
+            attempt,
+            is_decision: false,
+        }
+    }
+
+    pub(crate) const fn commit_record(attempt: AttemptId) -> Self {
+        Self {
+            index: attempt.at.index,
+            attempt,
+            is_decision: true,
+        }
+    }
+
+    pub(crate) const fn is_lock(self) -> bool {
+        !self.is_decision
+    }
+
+    pub(crate) const fn is_commit_record(self) -> bool {
+        self.is_decision
+    }
 }
 
 impl Seen {

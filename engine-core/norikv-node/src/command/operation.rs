@@ -2,6 +2,22 @@
 //!
 //! **Invariant: no match on an operation or its kind has a wildcard arm.** So the compiler shows each
 //! place that must decide about a new one.
+//!
+//! # Adding an operation
+//! A new change of a value is best added as an `Action` of `norikv_protocol::Txn`, which then works in
+//! transactions and across groups too. For a write of another kind, follow `Increment`:
+//!
+//! 1. In `norikv-protocol`, add its `Call` and `Answer`. `Call::requirement` must name an unreleased
+//!    cluster version: an older replica would skip the entry as malformed, and diverge.
+//! 2. Accept the call in `serving/limits.rs`, convert it in `serving/calls.rs`, and count it in
+//!    `base/context/metrics.rs`. `Call` is `#[non_exhaustive]`, so the compiler does not find these.
+//! 3. Append a variant to [`Operation`], to [`Kind`] and, if needed, to `Outcome`. Never reorder them: a
+//!    variant's position is its stored tag. Add a command format in `format.rs`.
+//! 4. Follow the compiler through `command/`, `state_machine/` and `disk/space.rs`. The operation runs in
+//!    `state_machine/operate.rs`, and may depend only on the command and the stored state.
+//! 5. Convert its outcome in `serving/requests/outcome.rs`, and a new answer in `wire/result.rs`.
+//! 6. Add it to `docs/formats/state.md`, to the simulator's workload, model and trace encoding, and to
+//!    the transports.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -76,13 +92,14 @@ pub enum Operation {
         /// The comparisons and the steps.
         txn: Box<Txn>,
     },
-    /// Locks keys for a transaction across groups.
+    /// Prepares a participant of a transaction across groups: locks its keys, and reads them.
     Lock(Box<Lock>),
-    /// Decides such a transaction.
+    /// Commits such a transaction, in its coordinator group.
     Commit(Box<Commit>),
-    /// Releases the home's lock if the attempt is undecided. Otherwise it returns the decision.
+    /// Releases the coordinator group's lock if the attempt is undecided. If it has committed, this
+    /// changes nothing, and returns the commit record.
     Abort(AttemptId),
-    /// Stores a group's part of a decision, and releases its lock.
+    /// Stores a participant's writes from a commit record, and releases its lock.
     Finish {
         /// The attempt.
         attempt: AttemptId,
@@ -91,7 +108,7 @@ pub enum Operation {
         /// Empty for a mere release.
         writes: Writes,
     },
-    /// Removes the decisions with these indexes, which every group has stored.
+    /// Removes the commit records with these indexes, which every participant has applied.
     Forget(Vec<LogIndex>),
 }
 

@@ -100,21 +100,21 @@ pub enum Outcome {
     },
     /// The keys are locked.
     Locked(Box<Reading>),
-    /// The attempt has committed, and the home's lock is released.
+    /// The attempt has committed, and the coordinator group's lock is released.
     Committed {
         /// The attempt.
         attempt: AttemptId,
-        /// Whether the home keeps a decision for it.
+        /// Whether the coordinator group keeps a commit record for it.
         is_kept: bool,
     },
     /// The attempt holds the lock no longer. A commit with this outcome has stored nothing.
     Unlocked {
         /// The lock, if this entry released it.
         lock: Option<LogIndex>,
-        /// The decision that an abort has found instead of the lock.
+        /// The commit record that an abort has found instead of the lock.
         decision: Vec<Part>,
     },
-    /// The locks and decisions of the group after this entry, ascending by index.
+    /// The locks and commit records of the group after this entry, ascending by index.
     Unresolved(Vec<Unresolved>),
 }
 

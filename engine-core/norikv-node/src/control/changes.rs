@@ -29,6 +29,7 @@ use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::mismatch::Ids;
 use crate::replicas::{LocalReplica, LocalReplicas};
+use crate::response::Response;
 use crate::serving::requests::{Action, Client, NewRequest, Requests};
 use crate::wire::Work;
 
@@ -74,7 +75,11 @@ impl Changes {
         let Some(replica) = replicas.get(group) else {
             return Some(Action::Retry);
         };
-        let done = || Some(Action::Finish(Ok(Answer::Replicas(replica.members()))));
+        let done = || {
+            Some(Action::Finish(Ok(Response::Answer(Answer::Replicas(
+                replica.members(),
+            )))))
+        };
         let (leader, poll_at) = (replica.raft.leader(), cx.now + POLL_INTERVAL);
         if leader != Some(cx.config.id) {
             return match &pending.work {
@@ -260,7 +265,7 @@ pub(crate) fn handle_refusal(
         // `advance` has already set a timer for the next attempt.
         _ => return None,
     };
-    Some(Action::refuse(kind, message))
+    Some(Action::reject(kind, message))
 }
 
 /// The next step that makes `add` voters of the group and removes `remove` from its members.

@@ -1,4 +1,4 @@
-//! Passes calls to the parts, and runs each pending request until it waits or ends.
+//! Passes calls to the modules that serve them, and runs each pending request until it waits or ends.
 
 use alloc::vec::Vec;
 
@@ -6,19 +6,22 @@ use norikv_protocol::{Answer, Call, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono};
 
 use super::Node;
+use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
 use crate::base::ids::{PendingId, WatchId};
 use crate::control::map_tasks;
 use crate::io::Output;
-use crate::serving::requests::{Action, Client, NewRequest, read_failure};
-use crate::serving::scans::ScanEffect;
+use crate::response::Response;
+use crate::serving::requests::{Action, Client, NewRequest, Requests, read_failure};
+use crate::serving::scans::{Routes, ScanEffect, Scans};
 use crate::serving::watches::Watch;
 use crate::serving::{calls, limits};
 use crate::{PortError, ReadToken, RequestId};
 
 impl Node {
     pub(super) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
-        let (kind, now) = (CallKind::of(&call), self.cx.now);
+        let kind = CallKind::of(&call);
+        let now = self.cx.now;
         if let Some(failure) = self.unavailability() {
             let result = Err(failure);
             self.cx.outbox.push_back(Output::Reply { request, result });
@@ -58,13 +61,12 @@ impl Node {
                 let (goal, requester) = map_tasks::of_client(&self.cx, peers, request, call)?;
                 self.start_map_task(goal, requester, deadline);
             }
-            Call::Watch(it) => self.start_watch(Watch::of_host(&self.cx, request, deadline, it)),
-            Call::Scan(call) => {
-                let routes = (&self.replicas, &self.term_rounds, &self.founding, &self.map);
-                let parts =
-                    (self.scans).start(&self.cx, routes, version, (request, call, deadline));
-                self.start_all(parts);
+            Call::Watch(watch) => {
+                self.start_watch(Watch::of_host(&self.cx, request, deadline, watch));
             }
+            Call::Scan(scan) => self.scatter(|scans, cx, routes, _| {
+                scans.start(cx, routes, version, request, scan, deadline)
+            }),
             call => {
                 let (group, work) = calls::work_of(&self.cx, version, call);
                 let client = Client::Host(request, kind);
@@ -89,40 +91,72 @@ impl Node {
         requests.into_iter().for_each(|request| self.start(request));
     }
 
-    /// Runs a request, from `action` on, until it waits or ends.
+    /// Runs a request, from `action` on, until it waits or ends. Does nothing if it has ended already.
     pub(super) fn advance(&mut self, id: PendingId, action: impl Into<Option<Action>>) {
-        let mut next = action.into();
-        while let Some(action) = next {
-            let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
-            let (founding, liveness, map) = (&self.founding, &self.liveness, &self.map);
-            next = match action {
+        let Some(mut action) = action.into().filter(|_| self.requests.table().contains(id)) else {
+            return;
+        };
+        // The request stays pending throughout the loop, since each arm that may end it returns.
+        loop {
+            let Self {
+                cx,
+                replicas,
+                requests,
+                founding,
+                liveness,
+                map,
+                ..
+            } = self;
+            action = match action {
                 Action::Dispatch => requests.dispatch(cx, replicas, liveness, id),
-                Action::Resume => Some(requests.resume(id)),
+                Action::Resume => requests.resume(id),
                 Action::Retry => requests.retry(id),
                 Action::RetryLater => requests.retry_later(cx, id),
-                Action::RetryIfSafe(why) => requests.retry_if_safe(id, why),
+                Action::RetryIfSafe(reason) => requests.retry_if_safe(id, reason),
                 Action::FindReplica => requests.find_replica(cx, replicas, liveness, map, id),
                 Action::Forward(to) => requests.forward(cx, founding, liveness, id, to),
                 Action::Park => requests.park(cx, replicas, liveness, id),
                 Action::Read => requests.read(cx, replicas, id),
+                Action::Block(lock) => requests.block(replicas, id, &lock),
+                Action::Tick => requests.await_tick(cx, id),
                 Action::Change => self
                     .changes
-                    .advance(cx, replicas, liveness, map, requests, id),
+                    .advance(cx, replicas, liveness, map, requests, id)
+                    .unwrap_or(Action::Wait),
+                Action::JoinRound => self.term_rounds.join(id),
+                Action::Cut => self.cuts.begin(cx, requests, id),
+                Action::Coordinate => {
+                    self.coordinate(|coordinator, env| coordinator.begin_attempt(env, id))
+                }
+                Action::Resolve(attempt) => {
+                    self.coordinate(|coordinator, env| coordinator.resolve(env, id, attempt))
+                }
                 Action::Watch => return self.watch_for_peer(id),
                 Action::Scatter => {
-                    let routes = (&*replicas, &self.term_rounds, founding, map);
-                    let parts = self.scans.start_for_peer(cx, routes, requests, id);
-                    return self.start_all(parts);
+                    return self.scatter(|scans, cx, routes, requests| {
+                        scans.start_for_peer(cx, routes, requests, id)
+                    });
                 }
-                Action::JoinRound => return self.term_rounds.join(id),
-                Action::Coordinate => self.coordinate(|own, parts| own.begin(parts, id)),
-                Action::Cut => return self.cuts.begin(cx, requests, id),
-                Action::Block(lock) => requests.block(replicas, id, lock),
-                Action::Tick => return requests.await_tick(cx, id),
-                Action::Expire => self.expire(id),
+                Action::Expire => return self.expire(id),
                 Action::Finish(result) => return self.finish(id, result),
+                Action::Wait => return,
             };
         }
+    }
+
+    /// Starts the requests of the scan that `register` adds.
+    fn scatter(
+        &mut self,
+        register: impl FnOnce(&mut Scans, &Context, Routes<'_>, &Requests) -> Vec<NewRequest>,
+    ) {
+        let routes = Routes {
+            replicas: &self.replicas,
+            term_rounds: &self.term_rounds,
+            founding: &self.founding,
+            map: &self.map,
+        };
+        let requests = register(&mut self.scans, &self.cx, routes, &self.requests);
+        self.start_all(requests);
     }
 
     /// Runs each of the requests from `action` on.
@@ -146,54 +180,65 @@ impl Node {
         }
     }
 
-    fn expire(&mut self, id: PendingId) -> Option<Action> {
-        if self.requests.table().get(id)?.is_watch_of_peer() {
-            // If the watch has started, it answers with its cursor instead of a timeout.
+    fn expire(&mut self, id: PendingId) {
+        if self.requests.table()[id].is_watch_of_peer() {
+            // If the watch has started, this ends it with its cursor instead of a timeout.
             self.expire_watches();
         }
-        self.requests.time_out(self.cx.now, id)
+        if let Some(failure) = self.requests.timeout_failure(self.cx.now, id) {
+            self.finish(id, Err(failure));
+        }
     }
 
     /// Removes a request and passes its result to its client.
-    pub(super) fn finish(&mut self, id: PendingId, result: Result<Answer, Failure>) {
-        let (cx, replicas) = (&self.cx, &mut self.replicas);
-        let Some((pending, result)) = self.requests.finish(cx, replicas, id, result) else {
+    pub(super) fn finish(&mut self, id: PendingId, result: Result<Response, Failure>) {
+        let Self {
+            cx,
+            replicas,
+            requests,
+            ..
+        } = self;
+        let Some((pending, result)) = requests.finish(cx, replicas, id, result) else {
             return;
         };
         let group = pending.group;
+        let answer = |result: Result<Response, Failure>| result.map(Response::into_answer);
         match pending.client {
             Client::Host(request, kind) => {
-                self.cx
-                    .reply_to_host(request, kind, pending.started, result);
+                cx.reply_to_host(request, kind, pending.started, answer(result));
             }
             Client::Peer { node, boot, token } => {
-                let leader = self.replicas.leader_of(group);
-                self.cx.reply_to_peer(node, (boot, token), leader, result);
+                let leader = replicas.leader_of(group);
+                cx.reply_to_peer(node, (boot, token), leader, answer(result));
             }
-            Client::Scan(scan) => {
-                let (cx, replicas) = (&mut self.cx, &self.replicas);
-                match self.scans.advance(cx, replicas, scan, &pending, result) {
-                    Some(ScanEffect::Start(requests)) => self.start_all(requests),
-                    Some(ScanEffect::Finish(id, result)) => self.finish(id, result),
-                    None => {}
-                }
+            Client::Scan(scan) => match self
+                .scans
+                .handle_response(cx, replicas, scan, &pending, result)
+            {
+                ScanEffect::Start(requests) => self.start_all(requests),
+                ScanEffect::Finish(id, result) => self.finish(id, result),
+                ScanEffect::Nothing => {}
+            },
+            Client::Coordinator(task) => {
+                self.coordinate(|coordinator, env| {
+                    coordinator.handle_response(env, task, group, result);
+                });
             }
-            Client::Transaction(id) => {
-                self.coordinate(|own, parts| own.handle_answer(parts, id, group, result));
-            }
-            Client::Forget if result.is_err() => self.requests.locks.mark_stale(group),
-            Client::Cut(id) => (self.cuts).take_position(cx, &mut self.requests, id, group, result),
+            Client::Forget if result.is_err() => requests.locks.mark_stale(group),
+            Client::Cut(round) => self
+                .cuts
+                .handle_response(cx, requests, round, group, result),
             Client::Tick => {
-                let waiting = self.requests.finish_tick(group);
+                let waiting = requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));
             }
             Client::Sweep => {
-                let next = self.sweeps.handle_answer(&self.cx, group, result);
+                let next = self.sweeps.handle_answer(cx, group, answer(result));
                 self.start_all(next);
             }
-            Client::Watch(watch) => self.handle_remote_watch_answer(watch, group, result),
-            Client::Map(task) => self.handle_map_answer(task, result),
-            Client::Survey => self.handle_survey_answer(group, result),
+            Client::Watch(watch) => self.handle_remote_watch_answer(watch, group, answer(result)),
+            Client::Map(task) => self.handle_map_answer(task, answer(result)),
+            Client::Survey => self.handle_survey_answer(group, answer(result)),
             Client::Placing => {
                 self.changes.finish_placing(group);
                 if result.is_ok() {
@@ -214,8 +259,10 @@ impl Node {
             return self.run_watch(watch, effect);
         }
         let id = PendingId(read.0);
-        let (cx, replicas, peers) = (&self.cx, &mut self.replicas, (&self.liveness, &self.map));
-        let action = self.requests.after_read(cx, replicas, peers, id, result);
+        let replicas = &mut self.replicas;
+        let action =
+            self.requests
+                .handle_lookup(&self.cx, replicas, &self.liveness, &self.map, id, result);
         self.advance(id, action);
         self.lifecycle.note_read_completed(&mut self.cx, read);
     }
@@ -237,7 +284,7 @@ impl Node {
 
     /// Retries the requests whose attempts are lost for this reason, or fails them if that is
     /// unsafe.
-    pub(super) fn retry_if_safe(&mut self, ids: Vec<PendingId>, why: &'static str) {
-        self.advance_all(ids, &Action::RetryIfSafe(why));
+    pub(super) fn retry_if_safe(&mut self, ids: Vec<PendingId>, reason: &'static str) {
+        self.advance_all(ids, &Action::RetryIfSafe(reason));
     }
 }

@@ -137,8 +137,8 @@ impl Node {
             Item::Disk(report) => self.liveness.handle_disk_report(cx.now, from, report),
             Item::Size(size) if cx.has_group(size.group) => cx.volumes.note_announced(size),
             Item::Size(_) => {}
-            Item::AskTerms(id) => term_rounds::answer(cx, replicas, from, id),
-            Item::Terms(id, terms) => self.term_rounds.handle_answer(from, id, terms),
+            Item::AskTerms(id) => term_rounds::send_report(cx, replicas, from, id),
+            Item::Terms(id, terms) => self.term_rounds.handle_report(from, id, terms),
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }

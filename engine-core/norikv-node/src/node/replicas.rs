@@ -1,4 +1,4 @@
-//! Passes the Rafts' outputs and the storage's results to the parts, and removes replicas.
+//! Passes the Rafts' outputs and the storage's results to the modules, and removes replicas.
 
 use nori_raft as raft;
 use norikv_types::{GroupId, NodeId, Version, WallMs};
@@ -45,7 +45,7 @@ impl Node {
             raft::Output::Appended { proposal, version } => {
                 let id = PendingId(proposal.0);
                 self.requests.handle_appended(replicas, id, version);
-                self.coordinate(|own, parts| own.handle_appended(parts, id, version));
+                self.coordinate(|coordinator, env| coordinator.handle_appended(env, id, version));
             }
             raft::Output::Dropped {
                 proposal, reason, ..

@@ -5,6 +5,7 @@ use norikv_types::{Applied, GroupId};
 
 use super::Node;
 use crate::base::ids::{PendingId, WatchId};
+use crate::response::Response;
 use crate::serving::watches;
 use crate::serving::watches::{Watch, WatchEffect};
 
@@ -70,7 +71,9 @@ impl Node {
                     self.watch_remotely(id, group);
                 }
             }
-            Some(WatchEffect::Finish(request, result)) => self.finish(request, result),
+            Some(WatchEffect::Finish(request, result)) => {
+                self.finish(request, result.map(Response::Answer));
+            }
             None => {}
         }
     }

@@ -14,7 +14,8 @@ use crate::wire::Work;
 pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work) {
     match call {
         Call::Get(get) => {
-            let (key, consistency) = (get.key, get.consistency);
+            let key = get.key;
+            let consistency = get.consistency;
             (cx.group_of(&key), Work::Get { key, consistency })
         }
         Call::ScanShards(scan) => {
@@ -28,7 +29,8 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
             (cx.router.group_of(scan.shard), work)
         }
         Call::Count(count) => {
-            let (walk, consistency) = (Box::new(count.walk), count.consistency);
+            let walk = Box::new(count.walk);
+            let consistency = count.consistency;
             (
                 cx.router.group_of(walk.start.shard),
                 Work::Count { walk, consistency },
@@ -41,9 +43,11 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
 
 fn write_of(cx: &Context, version: u16, write: Call) -> (GroupId, Work) {
     // Older members cannot read commands that carry an age or a tenant.
-    let age_ms = write.idempotency().and_then(|own| own.age_ms);
+    let age_ms = write
+        .idempotency()
+        .and_then(|idempotency| idempotency.age_ms);
     let age_ms = age_ms.filter(|_| version >= KEY_AGE_VERSION_MIN);
-    let tenant = write.idempotency().map(|own| own.tenant);
+    let tenant = write.idempotency().map(|idempotency| idempotency.tenant);
     let mut command = command_of(cx, write);
     command.tenant =
         tenant.filter(|_| command.idempotency.is_some() && version >= TENANT_VERSION_MIN);
@@ -55,7 +59,9 @@ fn write_of(cx: &Context, version: u16, write: Call) -> (GroupId, Work) {
         (_, None) => unreachable!("a checked write names a key"),
     };
     let lowest_other = groups.filter(|group| *group != first).min();
-    let (command, repeatable) = (command.encode_since(age_ms), command.idempotency.is_some());
+    let repeatable = command.idempotency.is_some();
+    let command = command.encode_since(age_ms);
+    // With keys in several groups it needs two-phase commit, which the lowest of them coordinates.
     match lowest_other {
         None => (
             first,
@@ -78,11 +84,13 @@ fn command_of(cx: &Context, write: Call) -> Command {
     let (operation, idempotency) = match write {
         Call::Put(put) => return command_of_put(cx, put),
         Call::Delete(delete) => {
-            let (key, expect) = (delete.key, delete.expect);
+            let key = delete.key;
+            let expect = delete.expect;
             (Operation::Delete { key, expect }, delete.idempotency)
         }
         Call::Increment(increment) => {
-            let (key, by) = (increment.key, increment.by);
+            let key = increment.key;
+            let by = increment.by;
             (Operation::Increment { key, by }, increment.idempotency)
         }
         Call::Transact(call) => (Operation::Transaction(call.transaction), call.idempotency),
@@ -103,7 +111,8 @@ fn command_of(cx: &Context, write: Call) -> Command {
             (operation, call.idempotency)
         }
         Call::DeleteRange(delete) => {
-            let (up_to, walk) = (delete.up_to, Box::new(delete.walk));
+            let up_to = delete.up_to;
+            let walk = Box::new(delete.walk);
             (Operation::DeleteRange { up_to, walk }, delete.idempotency)
         }
         call => unreachable!("{call:?} is no write"),

@@ -1,9 +1,17 @@
-//! What the leader of a group knows of its locks and decisions.
+//! What a leader knows of its group's locks and commit records, so that it can recover them.
 //!
-//! It learns them from the outcomes of entries, beginning with the first entry of its term.
+//! It learns them from the outcomes of entries. The first entry of its term lists those that it has
+//! inherited, so a new leader needs nothing from the old one.
 //!
-//! **Invariant: the state here only decides when to ask and when to try again.** The stored locks
-//! decide everything else.
+//! ```text
+//! learned ──► recovery is scheduled ◄── it has failed ──┐
+//!                      └── the time has come ──► a recovery or a delivery runs
+//! ```
+//!
+//! An item is dropped when an entry removes it, or when this node stops leading the group.
+//!
+//! **Invariant: this is only a cache, which decides when to recover a lock and when to retry a blocked
+//! write.** The stored locks in `state_machine/lock_table.rs` decide every outcome.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -14,7 +22,7 @@ use norikv_types::{GroupId, LogIndex, Mono};
 use crate::base::context::Context;
 use crate::command::{Decided, Outcome, Unresolved};
 
-/// The locks and decisions of the groups that are led here.
+/// The locks and commit records of the groups that are led here.
 #[derive(Debug, Default)]
 pub(crate) struct KnownLocks {
     /// Ascending by group and index.
@@ -26,18 +34,20 @@ pub(crate) struct KnownLocks {
 #[derive(Debug, Clone, Copy)]
 struct Known {
     group: GroupId,
-    record: Unresolved,
-    since: Mono,
-    /// When to ask its home about it.
-    ask_at: Mono,
+    unresolved: Unresolved,
+    learned_at: Mono,
+    recovery: RecoveryState,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum RecoveryState {
+    ScheduledAt(Mono),
+    /// A task of the coordinator works on it, and will remove or reschedule it.
+    Running,
 }
 
 impl KnownLocks {
-    pub(crate) const fn is_empty(&self) -> bool {
-        self.known.is_empty() && self.stale.is_empty()
-    }
-
-    /// Notes the outcomes of a group that is led here. Returns whether a lock may have ended.
+    /// Learns from the outcomes of a group that is led here. Returns whether a lock may have ended.
     pub(crate) fn note_applied(
         &mut self,
         cx: &Context,
@@ -46,77 +56,66 @@ impl KnownLocks {
     ) -> bool {
         let mut has_released = false;
         for decided in results {
-            let (index, attempt, is_decision) = match &decided.outcome {
-                Outcome::Locked(reading) => (reading.lock, reading.attempt, false),
-                Outcome::Blocked { lock, attempt, .. } => (*lock, *attempt, false),
+            match &decided.outcome {
+                Outcome::Locked(reading) => {
+                    self.add(cx, group, Unresolved::lock(reading.lock, reading.attempt));
+                }
+                // Usually known already. If not, nothing else would recover it for the blocked write.
+                Outcome::Blocked { lock, attempt, .. } => {
+                    self.add(cx, group, Unresolved::lock(*lock, *attempt));
+                }
                 Outcome::Committed { attempt, is_kept } => {
                     self.remove(group, attempt.at.index);
                     has_released = true;
-                    if !is_kept {
-                        continue;
+                    if *is_kept {
+                        self.add(cx, group, Unresolved::commit_record(*attempt));
                     }
-                    (attempt.at.index, *attempt, true)
                 }
                 Outcome::Unlocked {
                     lock: Some(lock), ..
                 } => {
                     self.remove(group, *lock);
                     has_released = true;
-                    continue;
                 }
-                Outcome::Unresolved(all) => {
-                    self.known.retain(|known| {
-                        let place = all.binary_search_by_key(&known.record.index, |own| own.index);
-                        known.group != group || place.is_ok_and(|at| all[at] == known.record)
-                    });
-                    all.iter().for_each(|record| self.add(cx, group, *record));
+                Outcome::Unresolved(stored) => {
+                    self.replace_group(cx, group, stored);
                     has_released = true;
-                    continue;
                 }
-                // A repair has put the storage ahead of the log.
-                Outcome::Skipped => {
-                    self.mark_stale(group);
-                    continue;
-                }
-                _ => continue,
-            };
-            let record = Unresolved {
-                index,
-                attempt,
-                is_decision,
-            };
-            self.add(cx, group, record);
+                // A repair has put the storage ahead of the log, so the real outcome is unknown.
+                Outcome::Skipped => self.mark_stale(group),
+                _ => {}
+            }
         }
         has_released
     }
 
-    pub(crate) fn is_held(&self, group: GroupId, lock: LogIndex) -> bool {
-        (self.place_of(group, lock)).is_ok_and(|at| !self.known[at].record.is_decision)
-    }
-
     pub(crate) fn remove(&mut self, group: GroupId, index: LogIndex) {
-        if let Ok(place) = self.place_of(group, index) {
-            self.known.remove(place);
+        if let Ok(position) = self.position_of(group, index) {
+            self.known.remove(position);
         }
     }
 
-    /// Sets when to ask about a lock or a decision.
-    pub(crate) fn ask_at(&mut self, group: GroupId, index: LogIndex, at: Mono) {
-        if let Ok(place) = self.place_of(group, index) {
-            self.known[place].ask_at = at;
-        }
+    pub(crate) fn recover_at(&mut self, group: GroupId, index: LogIndex, at: Mono) {
+        self.set_recovery(group, index, RecoveryState::ScheduledAt(at));
     }
 
-    /// The locks and decisions to ask about now. Each is returned once, until [`Self::ask_at`].
+    pub(crate) fn suspend_recovery(&mut self, group: GroupId, index: LogIndex) {
+        self.set_recovery(group, index, RecoveryState::Running);
+    }
+
+    /// The items to recover now. None is returned again before [`Self::recover_at`].
     pub(crate) fn take_overdue(&mut self, now: Mono) -> Vec<(GroupId, Unresolved)> {
         let mut overdue = Vec::new();
-        for known in self.known.iter_mut().filter(|known| known.ask_at <= now) {
-            known.ask_at = Mono::MAX;
-            overdue.push((known.group, known.record));
+        for known in &mut self.known {
+            if matches!(known.recovery, RecoveryState::ScheduledAt(at) if at <= now) {
+                known.recovery = RecoveryState::Running;
+                overdue.push((known.group, known.unresolved));
+            }
         }
         overdue
     }
 
+    /// Makes the coordinator's next tick list the group's items again.
     pub(crate) fn mark_stale(&mut self, group: GroupId) {
         if group != GroupId::MAP && !self.stale.contains(&group) {
             self.stale.push(group);
@@ -127,19 +126,33 @@ impl KnownLocks {
         core::mem::take(&mut self.stale)
     }
 
-    /// Drops what it knows of a group that is no longer led here.
-    pub(crate) fn forget(&mut self, group: GroupId) {
+    /// Drops a group that is no longer led here. Its next leader recovers what is left.
+    pub(crate) fn remove_group(&mut self, group: GroupId) {
         self.known.retain(|known| known.group != group);
         self.stale.retain(|stale| *stale != group);
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.known.is_empty() && self.stale.is_empty()
+    }
+
+    pub(crate) fn is_held(&self, group: GroupId, lock: LogIndex) -> bool {
+        self.position_of(group, lock)
+            .is_ok_and(|position| self.known[position].unresolved.is_lock())
     }
 
     /// The oldest lock of each group.
     pub(crate) fn oldest(&self, now: Mono) -> Vec<LockStatus> {
         let mut oldest = Vec::<LockStatus>::new();
-        for known in self.known.iter().filter(|known| !known.record.is_decision) {
+        for known in self.known.iter().filter(|known| known.unresolved.is_lock()) {
+            // A group's first lock has its lowest index, and so is its oldest.
             if oldest.last().is_none_or(|last| last.group != known.group) {
-                let home = known.record.attempt.home;
-                oldest.push(LockStatus::new(known.group, home, now.since(known.since)));
+                let age = now.since(known.learned_at);
+                oldest.push(LockStatus::new(
+                    known.group,
+                    known.unresolved.attempt.home,
+                    age,
+                ));
             }
         }
         oldest
@@ -150,20 +163,45 @@ impl KnownLocks {
         oldest.map(|lock| lock.age).max().unwrap_or_default()
     }
 
-    fn add(&mut self, cx: &Context, group: GroupId, record: Unresolved) {
-        if let Err(place) = self.place_of(group, record.index) {
+    /// Adopts the complete list of what `group` has `stored`, which is ascending by index.
+    fn replace_group(&mut self, cx: &Context, group: GroupId, stored: &[Unresolved]) {
+        let is_stored = |item: Unresolved| {
+            let position = stored.binary_search_by_key(&item.index, |stored| stored.index);
+            position.is_ok_and(|position| stored[position] == item)
+        };
+        // Known items keep their timers. Otherwise frequent lists would postpone recovery for ever.
+        self.known
+            .retain(|known| known.group != group || is_stored(known.unresolved));
+        for unresolved in stored {
+            self.add(cx, group, *unresolved);
+        }
+        debug_assert!(
+            self.known
+                .is_sorted_by_key(|known| (known.group, known.unresolved.index))
+        );
+    }
+
+    fn add(&mut self, cx: &Context, group: GroupId, unresolved: Unresolved) {
+        if let Err(position) = self.position_of(group, unresolved.index) {
             let known = Known {
                 group,
-                record,
-                since: cx.now,
-                ask_at: cx.now + cx.config.resolve_locks_after,
+                unresolved,
+                learned_at: cx.now,
+                recovery: RecoveryState::ScheduledAt(cx.now + cx.config.resolve_locks_after),
             };
-            self.known.insert(place, known);
+            self.known.insert(position, known);
         }
     }
 
-    fn place_of(&self, group: GroupId, index: LogIndex) -> Result<usize, usize> {
-        (self.known)
-            .binary_search_by_key(&(group, index), |known| (known.group, known.record.index))
+    fn set_recovery(&mut self, group: GroupId, index: LogIndex, recovery: RecoveryState) {
+        if let Ok(position) = self.position_of(group, index) {
+            self.known[position].recovery = recovery;
+        }
+    }
+
+    fn position_of(&self, group: GroupId, index: LogIndex) -> Result<usize, usize> {
+        self.known.binary_search_by_key(&(group, index), |known| {
+            (known.group, known.unresolved.index)
+        })
     }
 }

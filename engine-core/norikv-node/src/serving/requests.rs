@@ -1,24 +1,40 @@
-//! Takes each pending request to its group's leader, and ends it once.
+//! Takes each pending request to a replica that can serve it, and ends it exactly once.
 //!
-//! **Invariant: a write is retried only if the previous attempt can never be applied, or if the
-//! write has an idempotency key.**
+//! A request waits in a [`Stage`]. An event gives it an [`Action`], and `Node::advance` runs actions
+//! until one returns [`Action::Wait`] or the request ends.
 //!
-//! Each step returns the request's next [`Action`], or `None` if the request now waits.
+//! ```text
+//!                   ┌─ write ──► Proposed ──► Appended ── its index is applied ──────► Finish
+//!                   ├─ read ───► AwaitsReadIndex ──► AwaitsApply ──► Reading ────────► Finish
+//! New ── Dispatch ──┼─ leader is elsewhere ──► Forwarded ── reply ───────────────────► Finish
+//!          ▲        ├─ another module runs it: Preparing, Committing, Cutting, … ────► Finish
+//!          │        └─ not now: Parked (no leader), Queued (lock), Paused (cut) ─┐
+//!          ├──────────────────────────────── Resume ◄────────────────────────────┘
+//!          └── Retry, at once or after Backoff ◄── rejected, overwritten, or lost
+//! ```
 //!
-//! | file | concern |
+//! In any stage, the deadline ends the request. Raft, the storage or a peer may still report on it
+//! afterwards, so the handlers of their events return `None` for an unknown id. An action runs only
+//! for a request that is pending.
+//!
+//! **Invariant: a write is retried only if the previous attempt can never be applied, or if applying
+//! it twice is harmless**, as with an idempotency key.
+//!
+//! | file | job |
 //! |---|---|
-//! | `pending` | the table of requests, by deadline and by stage |
-//! | `by_number` | the map in which that table holds them |
+//! | `action` | the steps of a request |
+//! | `pending` | a request, and its stages |
+//! | `table`, `by_number` | all requests, by id, deadline and stage |
 //! | `routing` | serves a request here, or picks the node that does |
 //! | `forwarding` | requests that are sent to peers, and those that come from them |
 //! | `relays` | reaches a leader through another node |
-//! | `reads` | lookups in the storage once an index is confirmed |
+//! | `reads` | lookups in the storage once a read index is applied |
 //! | `ticks` | reads that wait for their group's time to advance |
-//! | `locked` | reads that meet the locks of transactions across groups |
-//! | `queue` | writes that wait for such a lock |
+//! | `locked`, `queue` | reads and writes that wait for a transaction's lock |
 //! | `pause` | writes that wait for a cut |
-//! | `outcome` | turns the result of an applied entry into an answer |
+//! | `outcome` | turns the outcome of an applied entry into a response |
 
+mod action;
 mod by_number;
 mod forwarding;
 mod locked;
@@ -29,6 +45,7 @@ mod queue;
 mod reads;
 mod relays;
 mod routing;
+mod table;
 mod ticks;
 
 use alloc::collections::{BTreeMap, VecDeque};
@@ -37,19 +54,20 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use bytes::Bytes;
 use nori_raft as raft;
-use norikv_protocol::{Answer, Failure};
-use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, Version};
+use norikv_protocol::Failure;
+use norikv_types::{Applied, ErrorKind, GroupId, Mono, Version};
 
+pub(crate) use self::action::Action;
 pub(crate) use self::by_number::ByNumber;
 use self::forwarding::SeenRequests;
-pub(crate) use self::outcome::answer_of;
+pub(crate) use self::outcome::response_of;
 use self::pause::WritePauses;
-pub(crate) use self::pending::{Client, PendingRequest, PendingRequests, Stage};
+pub(crate) use self::pending::{Client, PendingRequest, Stage};
 use self::queue::Queue;
 pub(crate) use self::reads::read_failure;
 use self::relays::Relay;
+pub(crate) use self::table::PendingRequests;
 use super::locks::KnownLocks;
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
@@ -57,6 +75,7 @@ use crate::base::ids::PendingId;
 use crate::base::mutants;
 use crate::base::time::offset::Offset;
 use crate::replicas::LocalReplicas;
+use crate::response::Response;
 use crate::wire::{PauseOrder, Work};
 
 /// The requests in progress on this node.
@@ -79,12 +98,13 @@ pub(crate) struct Requests {
 #[derive(Debug)]
 struct Deferred {
     id: PendingId,
-    /// The action is dropped if the request has moved on from this stage or attempt.
-    from: (Stage, u32),
+    /// The request's state when the action was deferred.
+    stage: Stage,
+    retries: u32,
     action: Action,
 }
 
-/// A request that a part wants to be started.
+/// A request that a module wants to be started.
 #[derive(Debug)]
 #[must_use]
 pub(crate) struct NewRequest {
@@ -92,52 +112,6 @@ pub(crate) struct NewRequest {
     pub(crate) work: Work,
     pub(crate) client: Client,
     pub(crate) deadline: Mono,
-}
-
-/// The next thing to do with a pending request.
-#[derive(Debug, Clone)]
-#[must_use]
-pub(crate) enum Action {
-    /// Serve it here, forward it, or park it.
-    Dispatch,
-    /// Dispatch a parked request.
-    Resume,
-    /// Dispatch it as a new attempt. Repeating it is safe.
-    Retry,
-    /// Like `Retry`, but wait before all but the first retry: the node that refused needs time to
-    /// learn of the leader.
-    RetryLater,
-    /// The outcome of its attempt will never be known, for this reason. Retry it if that is safe,
-    /// and fail it otherwise.
-    RetryIfSafe(&'static str),
-    /// Pick a node that may have a replica of its group.
-    FindReplica,
-    /// Send it to this node.
-    Forward(NodeId),
-    /// Hold it until the group's leader is reachable, directly or through a relay.
-    Park,
-    /// Look it up in the storage.
-    Read,
-    /// Take the next step of its change of replicas or of the leader.
-    Change,
-    /// Start it as a watch.
-    Watch,
-    /// Start it as a scan of its groups.
-    Scatter,
-    /// Make it wait for the next round of terms.
-    JoinRound,
-    /// Start it as a transaction across groups, or as a question about one.
-    Coordinate,
-    /// Start it as a cut.
-    Cut,
-    /// Its entry has met a lock: the key, the lock, and the group that decides it.
-    Block((Bytes, LogIndex, GroupId)),
-    /// Read again once the group's time has advanced.
-    Tick,
-    /// Its deadline has come.
-    Expire,
-    /// End it with this result.
-    Finish(Result<Answer, Failure>),
 }
 
 impl NewRequest {
@@ -148,17 +122,6 @@ impl NewRequest {
             client,
             deadline,
         }
-    }
-}
-
-impl Action {
-    /// The action for a request whose log position a snapshot has covered.
-    pub(crate) const COVERED_BY_SNAPSHOT: Self =
-        Self::RetryIfSafe("a snapshot replaced the write's log entry");
-
-    /// Ends a request that was not applied.
-    pub(crate) fn refuse(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self::Finish(Err(Failure::refused(kind, message)))
     }
 }
 
@@ -177,36 +140,47 @@ impl Requests {
     /// Runs a request from `action` on, once the current action has ended.
     pub(crate) fn defer(&mut self, id: PendingId, action: Action) {
         if let Some(pending) = self.table.get(id) {
-            let from = (pending.stage, pending.attempts);
-            self.deferred.push_back(Deferred { id, from, action });
+            self.deferred.push_back(Deferred {
+                id,
+                stage: pending.stage,
+                retries: pending.retries,
+                action,
+            });
         }
     }
 
     pub(crate) fn pop_deferred(&mut self) -> Option<(PendingId, Action)> {
-        loop {
-            let Deferred { id, from, action } = self.deferred.pop_front()?;
-            if (self.table.get(id)).is_some_and(|own| (own.stage, own.attempts) == from) {
-                return Some((id, action));
+        while let Some(deferred) = self.deferred.pop_front() {
+            // If another event has moved the request on, the action is obsolete. Running it could
+            // propose a write a second time.
+            if let Some(pending) = self.table.get(deferred.id)
+                && pending.stage == deferred.stage
+                && pending.retries == deferred.retries
+            {
+                return Some((deferred.id, deferred.action));
             }
         }
+        None
     }
 
-    /// Makes a transaction or a cut wait for the part that works on it.
-    pub(crate) fn coordinate(&mut self, id: PendingId, stage: Stage) {
+    /// Makes a transaction or a cut wait for the module that runs it.
+    pub(crate) fn wait_in(&mut self, id: PendingId, stage: Stage) {
+        assert!(matches!(
+            stage,
+            Stage::Preparing(_) | Stage::Committing(_) | Stage::Cutting
+        ));
         self.table.set_stage(id, stage);
     }
 
     /// Notes why a cut is not taken yet, for the message of its timeout.
-    pub(crate) fn explain_wait(&mut self, id: PendingId, why: String) {
-        self.table.set_progress(id, why);
+    pub(crate) fn explain_wait(&mut self, id: PendingId, reason: String) {
+        self.table.set_progress(id, reason);
         self.table.end_early(id);
     }
 
     /// Turns a request into other work for the same group.
     pub(crate) fn replace_work(&mut self, id: PendingId, work: Work) -> Action {
-        if let Some(pending) = self.table.get_mut(id) {
-            pending.work = work;
-        }
+        self.table[id].work = work;
         Action::Resume
     }
 
@@ -220,35 +194,41 @@ impl Requests {
         Action::Dispatch
     }
 
-    pub(crate) fn retry(&mut self, id: PendingId) -> Option<Action> {
-        self.table.get_mut(id)?.attempts += 1;
-        Some(self.resume(id))
+    pub(crate) fn retry(&mut self, id: PendingId) -> Action {
+        self.table[id].retries += 1;
+        self.resume(id)
     }
 
-    pub(crate) fn retry_later(&mut self, cx: &Context, id: PendingId) -> Option<Action> {
-        let pending = self.table.get_mut(id)?;
-        pending.attempts += 1;
-        if pending.attempts == 1 {
-            return Some(self.resume(id));
+    pub(crate) fn retry_later(&mut self, cx: &Context, id: PendingId) -> Action {
+        let pending = &mut self.table[id];
+        pending.retries += 1;
+        // The first rejection usually names the right leader. After another one, an election is
+        // probably in progress.
+        if pending.retries == 1 {
+            return self.resume(id);
         }
-        let doublings = pending.attempts.min(6) - 2;
+        let doublings = (pending.retries - 2).min(BACKOFF_DOUBLINGS_MAX);
         self.table.set_stage(id, Stage::Backoff);
         self.table
-            .set_timer(cx.now + Duration::from_millis(5 << doublings), id);
-        None
+            .set_timer(cx.now + BACKOFF_MIN * (1 << doublings), id);
+        Action::Wait
     }
 
-    pub(crate) fn retry_if_safe(&mut self, id: PendingId, why: &str) -> Option<Action> {
-        let pending = self.table.get_mut(id)?;
-        pending.uncertain |= pending.work.is_write();
+    pub(crate) fn retry_if_safe(&mut self, id: PendingId, reason: &str) -> Action {
+        let pending = &mut self.table[id];
+        // This is never reset: the lost attempt may be applied whatever happens to later ones.
+        pending.may_be_applied |= pending.work.is_write();
         let is_safe = pending.is_repeatable();
         #[cfg(feature = "mutants")]
         let is_safe = is_safe || mutants::proposes_lost_write_again();
         if is_safe {
-            return Some(Action::Retry);
+            return Action::Retry;
         }
-        let failure = Failure::new(ErrorKind::TimedOut, Applied::Unknown, why);
-        Some(Action::Finish(Err(failure)))
+        Action::Finish(Err(Failure::new(
+            ErrorKind::TimedOut,
+            Applied::Unknown,
+            reason,
+        )))
     }
 
     /// Notes the log position of a proposal.
@@ -270,7 +250,7 @@ impl Requests {
         }
     }
 
-    /// Handles a proposal or a read that Raft refused. Raft keeps no state for it.
+    /// Handles a proposal or a read that Raft rejected. It is not in the log, so a retry is safe.
     pub(crate) fn handle_refusal(
         &self,
         replicas: &mut LocalReplicas,
@@ -279,7 +259,7 @@ impl Requests {
     ) -> Option<Action> {
         let pending = self.table.get(id)?;
         Some(match reason {
-            raft::Refusal::Overloaded => Action::refuse(
+            raft::Refusal::Overloaded => Action::reject(
                 ErrorKind::Overloaded,
                 "too many bytes are uncommitted; slow down",
             ),
@@ -296,7 +276,7 @@ impl Requests {
     }
 
     /// Removes a timer that is due. Returns its request, and what to do with it.
-    pub(crate) fn pop_due_timer(&mut self, now: Mono) -> Option<(PendingId, Option<Action>)> {
+    pub(crate) fn pop_due_timer(&mut self, now: Mono) -> Option<(PendingId, Action)> {
         let id = self.table.pop_due_timer(now)?;
         let action = match self
             .table
@@ -304,19 +284,21 @@ impl Requests {
             .map(|pending| (pending.stage, pending.client))
         {
             Some((Stage::Parked, Client::Peer { .. })) => {
-                Some(Action::refuse(ErrorKind::NoLeader, "no leader is known"))
+                Action::reject(ErrorKind::NoLeader, "no leader is known")
             }
-            Some((Stage::Backoff | Stage::Parked, _)) => Some(Action::Dispatch),
-            Some((Stage::Changing, _)) => Some(Action::Change),
-            _ => None,
+            Some((Stage::Backoff | Stage::Parked, _)) => Action::Dispatch,
+            Some((Stage::Changing, _)) => Action::Change,
+            // Timers are not cancelled, so the request may have moved on or ended.
+            _ => Action::Wait,
         };
         Some((id, action))
     }
 
-    /// Fails a request whose deadline has come.
-    pub(crate) fn time_out(&self, now: Mono, id: PendingId) -> Option<Action> {
+    /// The failure of a request whose deadline has come. It says what the request waited for.
+    pub(crate) fn timeout_failure(&self, now: Mono, id: PendingId) -> Option<Failure> {
         let pending = self.table.get(id)?;
-        let (group, waited) = (pending.group, now.since(pending.started));
+        let group = pending.group;
+        let waited = now.since(pending.started);
         let failure = match pending.stage {
             Stage::Parked => {
                 let message = format!("{group} had no leader within {waited:?}");
@@ -330,26 +312,26 @@ impl Requests {
                 Failure::new(ErrorKind::TimedOut, Applied::Unknown, message)
             }
             Stage::Cutting => {
-                let why = self
+                let reason = self
                     .table
                     .progress(id)
                     .map_or("a group has not answered", String::as_str);
                 Failure::refused(
                     ErrorKind::TimedOut,
-                    format!("no cut within {waited:?}: {why}"),
+                    format!("no cut within {waited:?}: {reason}"),
                 )
             }
             _ => {
                 let applied = pending.applied_so_far();
-                if let Some(home) = self.awaited_home(id) {
-                    Failure::locked(waited, group, home, applied)
+                if let Some(coordinator_group) = self.awaited_coordinator_group(id) {
+                    Failure::locked(waited, group, coordinator_group, applied)
                 } else {
                     let message = format!("no answer within {waited:?}");
                     Failure::new(ErrorKind::TimedOut, applied, message)
                 }
             }
         };
-        Some(Action::Finish(Err(failure)))
+        Some(failure)
     }
 
     /// Removes a request. Returns it, and the result that its client gets.
@@ -358,14 +340,16 @@ impl Requests {
         cx: &Context,
         replicas: &mut LocalReplicas,
         id: PendingId,
-        mut result: Result<Answer, Failure>,
-    ) -> Option<(PendingRequest, Result<Answer, Failure>)> {
+        mut result: Result<Response, Failure>,
+    ) -> Option<(PendingRequest, Result<Response, Failure>)> {
         let pending = self.table.get(id)?;
         if let Some(replica) = replicas.get_mut(pending.group) {
+            // Only the node whose replica produced a result translates its times, so that a forwarded
+            // result is not translated twice.
             if matches!(pending.stage, Stage::Appended(_) | Stage::Reading) {
                 let offset = Offset::of(replica.time, &cx.clocks, cx.now);
                 match (&mut result, &pending.work) {
-                    (Ok(answer), _) => offset.remove_from(answer),
+                    (Ok(response), _) => offset.remove_from(response),
                     (Err(failure), Work::Write { command, .. }) => {
                         offset.qualify_mismatch(command, failure);
                     }
@@ -383,6 +367,7 @@ impl Requests {
             }
         }
         let pending = self.table.remove(id)?;
+        // It may have been all that held back the writes behind it.
         if !self.queue.is_empty() && self.queue.remove(pending.group, id) {
             self.wake_queue(pending.group);
         }
@@ -399,11 +384,13 @@ impl Requests {
                 let message = "the node was paused, and cannot tell how long the write has waited";
                 failure = Failure::refused(ErrorKind::TimedOut, message);
             }
+            // The rejection of this attempt says nothing about a lost earlier one, unless it comes from
+            // the state machine, which has looked up the idempotency key.
             let is_decided = matches!(
                 failure.kind,
                 ErrorKind::PreconditionFailed | ErrorKind::IdempotencyMismatch
             );
-            if pending.uncertain && failure.applied == Applied::No && !is_decided {
+            if pending.may_be_applied && failure.applied == Applied::No && !is_decided {
                 failure.applied = Applied::Unknown;
             }
             failure.leader = failure.leader.or_else(|| replicas.leader_of(pending.group));
@@ -448,3 +435,5 @@ impl Requests {
 /// How many times a request may be forwarded: from a node without a replica to a replica, from
 /// there to the leader, and once more when leadership moved meanwhile.
 const HOPS: u8 = 3;
+const BACKOFF_MIN: Duration = Duration::from_millis(5);
+const BACKOFF_DOUBLINGS_MAX: u32 = 4;

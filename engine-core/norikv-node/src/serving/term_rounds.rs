@@ -1,21 +1,32 @@
-//! Confirms the leaders of all local replicas at once, so that a scan can read them here.
+//! Gets a read index for all local replicas at once, so that a scan can read them here.
 //!
 //! A *round* asks each peer for the terms of its replicas. A leader adds its commit index and its
-//! voters. This is Raft's read index (dissertation §6.4), with the reader counting the majority. It
-//! takes one frame to each peer and one back, and wakes no group.
+//! voters. This is Raft's ReadIndex (dissertation §6.4), except that the reader counts the majority
+//! instead of the leader. It takes one frame to each peer and one back, and wakes no quiesced group.
 //!
-//! **Invariant: a request ends well only after a round that began after it arrived.** In that round
-//! a majority of each group's voters was still in the term of a leader, and the local replica has
-//! applied that leader's commit index.
+//! ```text
+//! no round ── request ──► Confirming ── every group has ──► Applying ── all applied ──► Confirmed
+//!                             │         a read index           │
+//!                             └── timeout, or no majority ─────┴── timeout ──► NotServedHere
+//! ```
 //!
-//! A round is a short cut. If it fails, scans ask the leaders for a while.
+//! **Invariant: a confirmed replica has applied every write that was acknowledged before the request
+//! arrived.** For each group:
+//!
+//! 1. The round began after the request arrived, so every report in it is newer than the request.
+//! 2. A majority of the voters reported the leader's term. Terms never decrease, so no later leader had
+//!    been elected when the round began. The order of the reports does not matter.
+//! 3. That leader had committed an entry of its own term, so its commit index covers the writes of
+//!    earlier leaders too.
+//! 4. The local replica has applied its log up to that index.
+//!
+//! No step trusts a clock. A round is only an optimisation: if it fails, scans go to the leaders.
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use nori_raft::Role;
-use norikv_protocol::Answer;
-use norikv_types::{ErrorKind, GroupId, Mono, NodeId, Version};
+use norikv_types::{GroupId, Mono, NodeId, Version};
 
 use super::requests::{Action, Requests};
 use crate::Lane;
@@ -26,239 +37,311 @@ use crate::base::mutants;
 use crate::membership::bootstrap::Founding;
 use crate::membership::liveness::Liveness;
 use crate::replicas::{LocalReplica, LocalReplicas};
+use crate::response::Response;
 use crate::wire::{Item, ReplicaTerm, TermRound, Work};
 
-/// The round under way, and the requests for the next one.
+/// The round in progress, and the requests for the next one.
 #[derive(Debug, Default)]
 pub(crate) struct TermRounds {
-    count: u64,
+    last_round: u64,
     round: Option<Round>,
     waiting: Vec<PendingId>,
-    /// A round has failed, so none is tried before this time.
-    paused_until: Mono,
+    /// A round has failed, so scans do not ask for another before this time.
+    disabled_until: Mono,
 }
 
 #[derive(Debug)]
 struct Round {
     id: TermRound,
     requests: Vec<PendingId>,
-    /// Ascending.
+    /// The local replicas that were eligible when the round began, ascending.
     groups: Vec<GroupId>,
-    /// The peers that have yet to answer.
-    awaited: Vec<NodeId>,
-    /// The answers, this node's first.
-    answers: Vec<(NodeId, Vec<ReplicaTerm>)>,
-    /// The term and the commit index of the first `groups`, as far as they are confirmed.
-    confirmed: Vec<Version>,
+    /// The peers that have not reported yet.
+    outstanding: Vec<NodeId>,
+    /// At most one per node, this node's first. Each is ascending by group.
+    reports: Vec<(NodeId, Vec<ReplicaTerm>)>,
+    /// The leader's term and commit index, for a prefix of `groups`.
+    read_indexes: Vec<Version>,
+    phase: Phase,
+    /// The end of the current phase.
     deadline: Mono,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    /// Some group has no read index yet.
+    Confirming,
+    /// Waits until each local replica has applied its read index.
+    Applying,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    Waiting,
+    /// A local Raft has learned a commit index, and must be drained before the round continues.
+    RaftAdvanced,
+    Confirmed,
+    Failed,
+}
+
 impl TermRounds {
-    /// Whether a round is likely to confirm the local replica of `group`.
-    pub(crate) fn serves(&self, cx: &Context, replicas: &LocalReplicas, group: GroupId) -> bool {
-        cx.now >= self.paused_until
-            && (replicas.get(group)).is_some_and(|it| is_current(cx, replicas, it))
+    /// Adds a request with [`Work::ConfirmGroups`] to the next round.
+    pub(crate) fn join(&mut self, id: PendingId) -> Action {
+        // Not to the current round, whose reports may be older than the request (step 1).
+        self.waiting.push(id);
+        Action::Wait
     }
 
-    /// Adds a request with [`Work::ConfirmGroups`] to the next round.
-    pub(crate) fn join(&mut self, id: PendingId) {
-        self.waiting.push(id);
+    pub(crate) fn handle_report(&mut self, from: NodeId, id: TermRound, terms: Vec<ReplicaTerm>) {
+        // Ignore reports to earlier rounds (step 1), and count no peer twice (step 2).
+        if let Some(round) = self.round.as_mut().filter(|round| round.id == id)
+            && let Some(position) = round.outstanding.iter().position(|node| *node == from)
+        {
+            round.outstanding.swap_remove(position);
+            round.reports.push((from, terms));
+        }
+    }
+
+    /// Begins, continues or ends a round. The node calls this once its Rafts are drained. If it returns
+    /// `true`, the node drains them again and repeats the call.
+    pub(crate) fn advance(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        founding: &Founding,
+        liveness: &Liveness,
+        requests: &mut Requests,
+    ) -> bool {
+        let Some(round) = &mut self.round else {
+            let has_requests = !self.waiting.is_empty();
+            if has_requests {
+                self.begin(cx, replicas, founding, liveness);
+            }
+            return has_requests;
+        };
+        match round.advance(cx.now, replicas) {
+            Progress::RaftAdvanced => return true,
+            #[cfg(feature = "mutants")]
+            _ if mutants::scans_without_round() => round.confirm_requests(requests),
+            Progress::Waiting => return false,
+            Progress::Confirmed => round.confirm_requests(requests),
+            Progress::Failed => {
+                // The next round would probably fail too, so its requests need not wait for it.
+                self.disabled_until = cx.now + DISABLED_AFTER_FAILURE;
+                for id in round.requests.drain(..).chain(self.waiting.drain(..)) {
+                    requests.defer(id, Action::Finish(Ok(Response::NotServedHere)));
+                }
+            }
+        }
+        self.round = None;
+        true
+    }
+
+    /// Whether a round is likely to confirm the local replica of `group`.
+    pub(crate) fn may_confirm(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+    ) -> bool {
+        cx.now >= self.disabled_until
+            && replicas
+                .get(group)
+                .is_some_and(|replica| is_eligible(cx, replicas, replica))
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
         self.round.as_ref().map(|round| round.deadline)
     }
 
-    pub(crate) fn handle_answer(&mut self, from: NodeId, id: TermRound, terms: Vec<ReplicaTerm>) {
-        if let Some(round) = self.round.as_mut().filter(|round| round.id == id)
-            && let Some(nth) = round.awaited.iter().position(|node| *node == from)
-        {
-            round.awaited.swap_remove(nth);
-            round.answers.push((from, terms));
-        }
-    }
-
-    /// Takes the next step, once the Rafts are drained. Returns whether there was one.
-    pub(crate) fn advance(
-        &mut self,
-        cx: &mut Context,
-        replicas: &mut LocalReplicas,
-        peers: (&Founding, &Liveness),
-        requests: &mut Requests,
-    ) -> bool {
-        let Some(round) = &mut self.round else {
-            let has_requests = !self.waiting.is_empty();
-            if has_requests {
-                self.begin(cx, replicas, peers);
-            }
-            return has_requests;
-        };
-        let is_confirmed = round.confirm(cx.now);
-        let mut is_applied = is_confirmed;
-        if is_confirmed {
-            let mut has_committed = false;
-            for (&group, at) in round.groups.iter().zip(&round.confirmed) {
-                if (replicas.get(group)).is_none_or(|replica| replica.applied.index < at.index) {
-                    // The leader would send its commit index only with the next heartbeat.
-                    has_committed |= replicas.learn_commit(group, at.term, at.index);
-                    is_applied = false;
-                }
-            }
-            if has_committed {
-                return true;
-            }
-        }
-        #[cfg(feature = "mutants")]
-        let is_applied = is_applied || mutants::scans_without_round();
-        let may_succeed = cx.now < round.deadline && (is_confirmed || !round.awaited.is_empty());
-        if !is_applied && may_succeed {
-            return false;
-        }
-        if !is_applied {
-            self.paused_until = cx.now + PAUSE;
-            round.groups.clear();
-            round.requests.append(&mut self.waiting);
-        }
-        round.end(requests);
-        self.round = None;
-        true
-    }
-
     fn begin(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        (founding, liveness): (&Founding, &Liveness),
+        founding: &Founding,
+        liveness: &Liveness,
     ) {
-        self.count += 1;
+        assert!(self.round.is_none(), "one round runs at a time");
+        self.last_round += 1;
+        // The boot number keeps a report to an earlier process from matching this round.
         let id = TermRound {
             boot: cx.config.boot,
-            number: self.count,
+            number: self.last_round,
         };
-        let (mut groups, mut awaited) = (Vec::new(), Vec::new());
-        for replica in replicas.iter().filter(|it| is_current(cx, replicas, it)) {
+        let mut groups = Vec::new();
+        let mut peers = Vec::new();
+        for replica in replicas
+            .iter()
+            .filter(|replica| is_eligible(cx, replicas, replica))
+        {
             groups.push(replica.id);
-            for voter in voters(replica).unwrap_or_default() {
-                if !awaited.contains(voter) {
-                    awaited.push(*voter);
+            for voter in stable_voters(replica).unwrap_or_default() {
+                if !peers.contains(voter) {
+                    peers.push(*voter);
                 }
             }
         }
-        awaited.retain(|&node| {
-            let may_answer = !liveness.is_down(node) && !liveness.is_silent(node);
-            node != cx.config.id && may_answer && founding.reads(node, Item::TERMS)
+        debug_assert!(groups.is_sorted());
+        // Leaving a peer out is safe, since it still counts towards the size of a majority.
+        peers.retain(|&node| {
+            let may_respond = !liveness.is_down(node) && !liveness.is_silent(node);
+            node != cx.config.id && may_respond && founding.reads(node, Item::TERMS)
         });
-        for &node in &awaited {
+        for &node in &peers {
             cx.frames.push(node, Lane::Control, &Item::AskTerms(id));
         }
         self.round = Some(Round {
             id,
             requests: core::mem::take(&mut self.waiting),
-            confirmed: Vec::with_capacity(groups.len()),
+            read_indexes: Vec::with_capacity(groups.len()),
             groups,
-            awaited,
-            answers: alloc::vec![(cx.config.id, terms(cx, replicas))],
+            outstanding: peers,
+            reports: alloc::vec![(cx.config.id, local_terms(cx, replicas))],
+            phase: Phase::Confirming,
             deadline: cx.now + cx.config.raft.election_timeout_min,
         });
     }
 }
 
 impl Round {
-    /// Confirms as many groups as the answers allow. Returns whether all are confirmed.
-    fn confirm(&mut self, now: Mono) -> bool {
-        while let Some(&group) = self.groups.get(self.confirmed.len()) {
-            let Some(at) = read_index(&self.answers, group) else {
-                return false;
-            };
-            self.confirmed.push(at);
-            if self.confirmed.len() == self.groups.len() {
-                self.deadline = now + APPLY_TIMEOUT;
+    fn advance(&mut self, now: Mono, replicas: &mut LocalReplicas) -> Progress {
+        if self.phase == Phase::Confirming {
+            while let Some(&group) = self.groups.get(self.read_indexes.len()) {
+                match read_index(&self.reports, group) {
+                    Some(index) => self.read_indexes.push(index),
+                    None if self.outstanding.is_empty() => return Progress::Failed,
+                    None => return self.wait(now),
+                }
+            }
+            self.phase = Phase::Applying;
+            self.deadline = now + APPLY_TIMEOUT;
+        }
+        assert_eq!(self.read_indexes.len(), self.groups.len());
+        // Step 4. Every group is checked each time, since a replica may have been erased meanwhile.
+        let mut is_applied = true;
+        let mut has_advanced = false;
+        for (&group, read_index) in self.groups.iter().zip(&self.read_indexes) {
+            if replicas
+                .get(group)
+                .is_none_or(|replica| replica.applied.index < read_index.index)
+            {
+                is_applied = false;
+                // A follower would otherwise learn the commit index only from the next heartbeat.
+                has_advanced |= replicas.learn_commit(group, read_index.term, read_index.index);
             }
         }
-        true
+        if is_applied {
+            Progress::Confirmed
+        } else if has_advanced {
+            Progress::RaftAdvanced
+        } else {
+            self.wait(now)
+        }
     }
 
-    /// Finishes each request, with success if the round has all of its groups.
-    fn end(&self, requests: &mut Requests) {
-        let has = |asked: &[GroupId]| {
-            let mut own = self.groups.iter();
-            asked.iter().all(|group| own.any(|own| own == group))
-        };
+    fn wait(&self, now: Mono) -> Progress {
+        if now < self.deadline {
+            Progress::Waiting
+        } else {
+            Progress::Failed
+        }
+    }
+
+    fn confirm_requests(&self, requests: &mut Requests) {
         for &id in &self.requests {
-            let action = match requests.table().get(id).map(|pending| &pending.work) {
-                Some(Work::ConfirmGroups(asked)) if has(asked) => {
-                    Action::Finish(Ok(Answer::Absent))
-                }
-                _ => Action::refuse(ErrorKind::NotLeader, ""),
+            // It may have timed out.
+            let Some(pending) = requests.table().get(id) else {
+                continue;
             };
-            requests.defer(id, action);
+            let Work::ConfirmGroups(wanted) = &pending.work else {
+                unreachable!("no other work joins a round");
+            };
+            // A replica may have become ineligible between the request and the round.
+            let response = if wanted
+                .iter()
+                .all(|group| self.groups.binary_search(group).is_ok())
+            {
+                Response::Confirmed
+            } else {
+                Response::NotServedHere
+            };
+            requests.defer(id, Action::Finish(Ok(response)));
         }
     }
 }
 
-/// Tells a peer the terms of the local replicas.
-pub(crate) fn answer(cx: &mut Context, replicas: &LocalReplicas, to: NodeId, id: TermRound) {
-    let terms = Item::Terms(id, terms(cx, replicas));
-    cx.frames.push(to, Lane::Control, &terms);
+/// Responds to a peer's round.
+pub(crate) fn send_report(cx: &mut Context, replicas: &LocalReplicas, to: NodeId, id: TermRound) {
+    let report = Item::Terms(id, local_terms(cx, replicas));
+    cx.frames.push(to, Lane::Control, &report);
 }
 
-/// The replicas that lead, or that would answer a heartbeat of their leader.
-fn terms(cx: &Context, replicas: &LocalReplicas) -> Vec<ReplicaTerm> {
-    let is_sound = |replica: &&LocalReplica| {
+/// The terms of the replicas that lead, or that would acknowledge a heartbeat of their leader.
+fn local_terms(cx: &Context, replicas: &LocalReplicas) -> Vec<ReplicaTerm> {
+    let mut terms = Vec::new();
+    for replica in replicas.iter() {
+        // Ask Raft itself: the replica's cached role and term lag until it is drained.
         let raft = &replica.raft;
-        raft.leader().is_some() && !raft.is_in_doubt() && !raft.is_damaged()
-    };
-    let term = |replica: &LocalReplica| {
-        // Raft itself is asked, since the replica's copies lag until it is drained.
-        let (group, term) = (replica.id, replica.raft.term());
-        let leads = replica.raft.role() == Role::Leader
-            && replica.applied.term == term
-            && !replicas.awaits_skip(cx, group);
-        let voters = leads.then(|| voters(replica)).flatten();
-        let lead = voters.map(|voters| (replica.raft.commit_index(), voters.to_vec()));
-        ReplicaTerm { group, term, lead }
-    };
-    replicas.iter().filter(is_sound).map(term).collect()
+        // A replica that has lost state may have forgotten a vote in a later term (step 2).
+        if raft.leader().is_none() || raft.is_in_doubt() || raft.is_damaged() {
+            continue;
+        }
+        // Step 3: an applied entry of its own term is also committed.
+        let is_established_leader = raft.role() == Role::Leader
+            && replica.applied.term == raft.term()
+            && !replicas.awaits_skip(cx, replica.id);
+        let voters = stable_voters(replica).filter(|_| is_established_leader);
+        terms.push(ReplicaTerm {
+            group: replica.id,
+            term: raft.term(),
+            lead: voters.map(|voters| (raft.commit_index(), voters.to_vec())),
+        });
+    }
+    terms
 }
 
-/// The term and the commit index of a leader of `group` whose majority is among the `answers`.
-fn read_index(answers: &[(NodeId, Vec<ReplicaTerm>)], group: GroupId) -> Option<Version> {
-    let replicas = || {
-        answers.iter().filter_map(move |(node, terms)| {
-            let nth = terms.binary_search_by_key(&group, |replica| replica.group);
-            Some((node, &terms[nth.ok()?]))
-        })
-    };
-    replicas().find_map(|(_, &ReplicaTerm { term, ref lead, .. })| {
-        let (index, voters) = lead.as_ref()?;
-        let agreeing = replicas().filter(|(node, it)| it.term == term && voters.contains(node));
+/// The term and the commit index of a leader of `group` whose term a majority has reported.
+fn read_index(reports: &[(NodeId, Vec<ReplicaTerm>)], group: GroupId) -> Option<Version> {
+    let replicas = reports.iter().filter_map(|(node, terms)| {
+        let position = terms.binary_search_by_key(&group, |replica| replica.group);
+        Some((node, &terms[position.ok()?]))
+    });
+    // A deposed leader may report too, so try each that claims to lead.
+    replicas.clone().find_map(|(_, leader)| {
+        // Count the leader's voters. The local replica's configuration may be out of date.
+        let (commit_index, voters) = leader.lead.as_ref()?;
+        let agreeing = replicas
+            .clone()
+            .filter(|(node, replica)| replica.term == leader.term && voters.contains(node));
+        // Not `MajorityQuorum`, for which a peer's empty list of voters would be a majority.
         (agreeing.count() > voters.len() / 2).then_some(Version {
-            term,
-            index: *index,
+            term: leader.term,
+            index: *commit_index,
         })
     })
 }
 
-/// `None` during a change of the voters, which needs two majorities.
-fn voters(replica: &LocalReplica) -> Option<&[NodeId]> {
-    let members = replica.raft.configuration()?;
-    (!members.is_joint()).then(|| members.voters())
+/// `None` in a joint configuration, which would need two majorities.
+fn stable_voters(replica: &LocalReplica) -> Option<&[NodeId]> {
+    let configuration = replica.raft.configuration()?;
+    (!configuration.is_joint()).then(|| configuration.voters())
 }
 
-/// Whether a replica holds keys, and is neither behind its leader's term, damaged nor being filled.
-fn is_current(cx: &Context, replicas: &LocalReplicas, replica: &LocalReplica) -> bool {
+/// Whether a replica holds clients' keys, and can apply a read index promptly. A single slow replica
+/// would fail the whole round.
+fn is_eligible(cx: &Context, replicas: &LocalReplicas, replica: &LocalReplica) -> bool {
     let group = replica.id;
     group != GroupId::MAP
         && replica.ready()
-        && voters(replica).is_some_and(|voters| voters.contains(&cx.config.id))
-        && !(replica.raft.is_damaged()
-            || replicas.is_held(group)
-            || replicas.awaits_skip(cx, group))
+        && stable_voters(replica).is_some_and(|voters| voters.contains(&cx.config.id))
+        && !replica.raft.is_damaged()
+        && !replicas.is_held(group)
+        && !replicas.awaits_skip(cx, group)
 }
 
-/// A replica that needs longer to store and apply what is committed lags.
+/// If a replica needs longer than this to apply its read index, reading at the leader is faster.
 const APPLY_TIMEOUT: Duration = Duration::from_millis(25);
-const PAUSE: Duration = Duration::from_secs(1);
+const DISABLED_AFTER_FAILURE: Duration = Duration::from_secs(1);
 
 #[cfg(test)]
 mod tests;

@@ -211,51 +211,59 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         #[cfg(feature = "mutants")]
         mutants::let_stamp_go_back(&mut self.record, command.stamp);
         let has_locks = self.load_locks()?;
-        let name = command.idempotency.as_deref().map(Sessions::name);
-        let named = name.map(|name| (name, Command::fingerprint(encoded)));
-        if let Some(named) = named
-            && let Some(outcome) = self.outcome_by_name(&command, encoded, named)?
+        let key_hash = command.idempotency.as_deref().map(Sessions::name);
+        let identity = key_hash.map(|key_hash| (key_hash, Command::fingerprint(encoded)));
+        // Before the locks: a retry of a finished write needs no key, and so waits for none.
+        if let Some((key_hash, fingerprint)) = identity
+            && let Some(outcome) =
+                self.outcome_of_retry(&command, encoded, key_hash, fingerprint)?
         {
-            // Attempts that only read here share their lock, so each of them gets this far. The
-            // coordinator starts again, and its next lock returns the outcome.
+            // Two attempts of one request can both be prepared if they only read in this group. The
+            // second `Commit` then aborts, and the prepare of its next attempt gets the stored outcome.
             if let Operation::Commit(commit) = command.operation {
-                return self.finish_part(commit.attempt, commit.attempt.at.index, Writes::new());
+                return self.store_and_unlock(
+                    commit.attempt,
+                    commit.attempt.at.index,
+                    Writes::new(),
+                );
             }
             return Ok(outcome);
         }
         if has_locks && let Some(blocked) = self.blocked(&command.operation) {
             return Ok(blocked);
         }
-        let Some((name, fingerprint)) = named else {
+        let Some((key_hash, fingerprint)) = identity else {
             return self.operate(command.operation);
         };
-        let is_lock = matches!(command.operation, Operation::Lock(_));
-        let mut decided = None;
-        if let Operation::Commit(commit) = &command.operation {
-            decided = Some(commit.outcome.clone());
-        }
+        let is_prepare = matches!(command.operation, Operation::Lock(_));
+        let transaction_outcome = match &command.operation {
+            Operation::Commit(commit) => Some(commit.outcome.clone()),
+            _ => None,
+        };
         let outcome = self.operate(command.operation)?;
-        // Only the client's answer is remembered.
-        if !is_lock && !matches!(outcome, Outcome::Blocked { .. } | Outcome::Unlocked { .. }) {
-            let answer = decided.as_ref().unwrap_or(&outcome);
-            self.remember(command.tenant, name, fingerprint, answer);
+        // Remember only what the client gets. After a prepare, a blocked write or a failed commit, the
+        // same idempotency key must still be able to succeed.
+        if !is_prepare && !matches!(outcome, Outcome::Blocked { .. } | Outcome::Unlocked { .. }) {
+            let client_outcome = transaction_outcome.as_ref().unwrap_or(&outcome);
+            self.remember(command.tenant, key_hash, fingerprint, client_outcome);
         }
         Ok(outcome)
     }
 
     /// The outcome of a command that its idempotency key alone decides.
-    fn outcome_by_name(
+    fn outcome_of_retry(
         &mut self,
         command: &Command,
         encoded: &Bytes,
-        (name, fingerprint): (u128, u64),
+        key_hash: u128,
+        fingerprint: u64,
     ) -> Result<Option<Outcome>, PortError> {
         // A put with an absolute expiry time has a shorter time to live in each retry.
         let is_same = |session: &Session| {
             session.fingerprint == fingerprint
                 || command.fingerprint_at(session.stamp) == Some(session.fingerprint)
         };
-        let session = self.session(command.tenant, name, is_same)?;
+        let session = self.session(command.tenant, key_hash, is_same)?;
         #[cfg(feature = "mutants")]
         let session = session.filter(|_| !mutants::ignores_sessions());
         if let Some(session) = session {

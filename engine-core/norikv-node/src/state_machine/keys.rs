@@ -15,7 +15,7 @@
 //! | `01 ‖ group u32 ‖ 06 ‖ key` | the timer of a client's key |
 //! | `01 ‖ group u32 ‖ 07 ‖ time u64 ‖ key` | the same timer in the queue; empty |
 //! | `01 ‖ group u32 ‖ 08 ‖ index u64` | the lock that the entry at this index took |
-//! | `01 ‖ group u32 ‖ 09 ‖ index u64` | the decision of the attempt whose lock had this index |
+//! | `01 ‖ group u32 ‖ 09 ‖ index u64` | the commit record of the attempt whose lock had this index |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
 //! | `03 00 00 00 00 00 00 ‖ group u32` | the group's mark: the entry up to which the index has its keys |
 //! | `03 00 00 00 00 00 01 ‖ key` | a client's key in the index |
@@ -101,21 +101,21 @@ pub(crate) fn lock_key(group: GroupId, index: LogIndex) -> Bytes {
     metadata(group, LOCK, &[&index.0.to_be_bytes()])
 }
 
-/// The record of a decision.
-pub(crate) fn decision_key(group: GroupId, index: LogIndex) -> Bytes {
-    metadata(group, DECISION, &[&index.0.to_be_bytes()])
+/// The key of a commit record.
+pub(crate) fn commit_record_key(group: GroupId, index: LogIndex) -> Bytes {
+    metadata(group, COMMIT_RECORD, &[&index.0.to_be_bytes()])
 }
 
-/// Every lock, and then every decision.
+/// Every lock, and then every commit record.
 pub(crate) fn unresolved_range(group: GroupId) -> Range<Bytes> {
-    metadata(group, LOCK, &[])..metadata(group, DECISION + 1, &[])
+    metadata(group, LOCK, &[])..metadata(group, COMMIT_RECORD + 1, &[])
 }
 
-/// The index in a key of the [`unresolved_range`], and whether the key is a decision's.
+/// The index in a key of the [`unresolved_range`], and whether the key is a commit record's.
 pub(crate) fn split_unresolved_key(stored: &[u8]) -> Option<(LogIndex, bool)> {
     let (kind, index) = stored.get(METADATA_PREFIX_BYTES..)?.split_first()?;
     let index = u64::from_be_bytes(index.try_into().ok()?);
-    Some((LogIndex(index), *kind == DECISION))
+    Some((LogIndex(index), *kind == COMMIT_RECORD))
 }
 
 /// The record of the group's configuration.
@@ -239,7 +239,7 @@ const REMOVAL: u8 = 5;
 const TIMER: u8 = 6;
 const QUEUE: u8 = 7;
 const LOCK: u8 = 8;
-const DECISION: u8 = 9;
+const COMMIT_RECORD: u8 = 9;
 const INDEX_MARK: u8 = 0;
 const INDEX_ENTRY: u8 = 1;
 

@@ -1,11 +1,17 @@
-//! A group's locks and decisions in memory, so that a request tests them without a lookup.
+//! A group's locks and commit records in memory, so that a request checks them without a lookup.
 //!
-//! **Invariant: the table has every lock of every view that is taken while its mutex is held.** An
-//! apply adds a lock before it writes its batch, and [purges](LockTable::purge) a released one
-//! afterwards. Each claim says for which indexes it holds, so a read finds exactly those of its view.
+//! The apply worker changes the table while readers on other threads use older views of the storage.
+//! So the [`Claim`] on a key outlives its stored lock at both ends:
 //!
-//! One rule says who waits. A lock on a key blocks every write of the key. It blocks a read if it
-//! writes the key, or once the expiry that it saw has passed.
+//! ```text
+//! held ── the prepare's batch is written ── … ──► released ── that batch is written ──► purged
+//! ```
+//!
+//! **Invariant: the table has every lock of every view that is taken while its mutex is held.** Each
+//! claim says between which indexes it holds, so a read finds exactly those of its view.
+//!
+//! A lock on a key blocks every write of the key. It blocks a read if it writes the key, or once the
+//! value that it saw has expired.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -18,13 +24,13 @@ use norikv_types::{GroupId, LogIndex, WallMs};
 use super::keys::{split_unresolved_key, unresolved_range};
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::records::{GroupRecord, LockRecord, corrupt, decode_decision, decode_lock};
+use super::records::{GroupRecord, LockRecord, corrupt, decode_commit_record, decode_lock};
 use super::span::Span;
 use super::view::{Cursor as _, StateView};
 use crate::PortError;
 use crate::command::{AttemptId, Unresolved};
 
-/// The stored locks and decisions of one group. The default has not read them yet.
+/// The stored locks and commit records of one group. The default has not read them yet.
 #[derive(Debug, Default)]
 pub(crate) struct LockTable {
     is_loaded: bool,
@@ -45,8 +51,8 @@ pub(crate) struct Claim {
     writes: bool,
     /// The expiry of the value that the lock saw.
     expires_at: Option<WallMs>,
-    /// The entry that released it; [`HELD`] until then.
-    released_at: LogIndex,
+    /// The entry that released it.
+    released_at: Option<LogIndex>,
 }
 
 /// The keys that a read outside the log covers.
@@ -72,10 +78,12 @@ impl LockTable {
         while let Some((key, stored)) = records.next()? {
             match split_unresolved_key(&key).ok_or_else(|| corrupt(&key, &stored))? {
                 (index, false) => table.add_lock(index, decode_lock(&key, &stored)?),
-                (_, true) => table.add_decision(decode_decision(&key, &stored)?.attempt),
+                (_, true) => table.add_commit_record(decode_commit_record(&key, &stored)?.attempt),
             }
         }
-        (table.is_loaded, table.last_lock) = (true, applied);
+        table.is_loaded = true;
+        // Released locks leave no record, so assume the latest. At worst a cut is tried again.
+        table.last_lock = applied;
         Ok(table)
     }
 
@@ -91,23 +99,25 @@ impl LockTable {
         !self.by_key.is_empty()
     }
 
-    /// The locks and decisions after the entries executed so far.
+    /// The locks and commit records after the entries executed so far.
     pub(super) fn unresolved(&self) -> Vec<Unresolved> {
         self.unresolved.iter().map(|(record, _)| *record).collect()
     }
 
     pub(super) fn get(&self, index: LogIndex) -> Option<Unresolved> {
-        self.place_of(index).ok().map(|at| self.unresolved[at].0)
+        debug_assert!(self.is_loaded, "an unloaded table looks empty");
+        self.position_of(index).ok().map(|at| self.unresolved[at].0)
     }
 
     /// A lock that keeps an entry from reading `key` at the time `now`, or from writing it.
     pub(super) fn blocker(&self, key: &[u8], writes: bool, now: WallMs) -> Option<Claim> {
         let mut claims = self.by_key.get(key)?.iter().copied();
-        claims.find(|claim| claim.released_at == HELD && (writes || claim.blocks_read(now)))
+        claims.find(|claim| claim.released_at.is_none() && (writes || claim.blocks_read(now)))
     }
 
     /// The claims that a read may meet. [`Claim::holder`] decides about each.
     pub(crate) fn claims(&self, covered: Covered<'_>) -> Vec<Claim> {
+        debug_assert!(self.is_loaded, "an unloaded table looks empty");
         let mut found = Vec::new();
         match covered {
             _ if self.by_key.is_empty() => {}
@@ -138,27 +148,27 @@ impl LockTable {
                     attempt: record.attempt,
                     writes: held.writes,
                     expires_at: held.expires_at,
-                    released_at: HELD,
+                    released_at: None,
                 });
             keys.push(held.key);
         }
         self.last_lock = index;
-        self.insert(index, record.attempt, false, keys);
+        self.insert(Unresolved::lock(index, record.attempt), keys);
     }
 
-    pub(super) fn add_decision(&mut self, attempt: AttemptId) {
-        self.insert(attempt.at.index, attempt, true, Vec::new());
+    pub(super) fn add_commit_record(&mut self, attempt: AttemptId) {
+        self.insert(Unresolved::commit_record(attempt), Vec::new());
     }
 
-    /// Removes the lock or the decision at `index`, by the entry at `by`.
+    /// Removes the lock or the commit record at `index`, by the entry at `by`.
     pub(super) fn remove(&mut self, index: LogIndex, by: LogIndex) {
-        let Ok(place) = self.place_of(index) else {
+        let Ok(position) = self.position_of(index) else {
             return;
         };
-        for key in self.unresolved.remove(place).1 {
+        for key in self.unresolved.remove(position).1 {
             let claims = self.by_key.get_mut(&key).into_iter().flatten();
             for claim in claims.filter(|claim| claim.lock == index) {
-                claim.released_at = by;
+                claim.released_at = Some(by);
             }
             self.released.push(key);
         }
@@ -168,26 +178,26 @@ impl LockTable {
     pub(crate) fn purge(&mut self) {
         for key in core::mem::take(&mut self.released) {
             if let Some(claims) = self.by_key.get_mut(&key) {
-                claims.retain(|claim| claim.released_at == HELD);
+                claims.retain(|claim| claim.released_at.is_none());
                 if claims.is_empty() {
                     self.by_key.remove(&key);
                 }
             }
         }
+        debug_assert!(
+            self.by_key.is_empty() || !self.unresolved.is_empty(),
+            "every remaining claim belongs to a lock"
+        );
     }
 
-    fn insert(&mut self, index: LogIndex, attempt: AttemptId, is_decision: bool, keys: Vec<Bytes>) {
-        let (Ok(place) | Err(place)) = self.place_of(index);
-        let record = Unresolved {
-            index,
-            attempt,
-            is_decision,
-        };
-        self.unresolved.insert(place, (record, keys));
+    fn insert(&mut self, record: Unresolved, keys: Vec<Bytes>) {
+        let (Ok(position) | Err(position)) = self.position_of(record.index);
+        self.unresolved.insert(position, (record, keys));
     }
 
-    fn place_of(&self, index: LogIndex) -> Result<usize, usize> {
-        (self.unresolved).binary_search_by_key(&index, |(record, _)| record.index)
+    fn position_of(&self, index: LogIndex) -> Result<usize, usize> {
+        self.unresolved
+            .binary_search_by_key(&index, |(record, _)| record.index)
     }
 }
 
@@ -200,8 +210,10 @@ impl Claim {
         record: GroupRecord,
         is_exclusive: bool,
     ) -> Option<Holder> {
-        let (read_at, now) = (record.applied.index, record.stamp);
-        let is_held = (self.lock..self.released_at).contains(&read_at);
+        let read_at = record.applied.index;
+        let now = record.stamp;
+        let is_held =
+            self.lock <= read_at && self.released_at.is_none_or(|released| read_at < released);
         (is_held && (is_exclusive || self.blocks_read(now))).then(|| {
             let mut holder = Holder::new(group, self.lock, self.attempt.home, read_at);
             holder.has_expired = self.has_expired(now);
@@ -222,5 +234,3 @@ impl Claim {
         self.expires_at.is_some_and(|at| at <= now)
     }
 }
-
-const HELD: LogIndex = LogIndex(u64::MAX);

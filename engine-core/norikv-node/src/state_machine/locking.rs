@@ -1,7 +1,17 @@
-//! Executes the commands of transactions across groups, and blocks those that meet a lock.
+//! A participant's half of two-phase commit: applies its commands, and blocks those that meet a lock.
+//! `transactions.rs` explains the protocol. What a group stores for one attempt:
+//!
+//! ```text
+//! coordinator group   nothing ── Lock ──► lock ─┬─ Commit ──► commit record ── Forget ──► nothing
+//!                                               └─ Abort, or Finish without writes ─────► nothing
+//! other participant   nothing ── Lock ──► lock ─── Finish, with or without writes ──────► nothing
+//! ```
 //!
 //! **Invariant: a locked key changes only by the entry that releases its lock.** A blocked command
 //! changes nothing, and its idempotency key is not remembered.
+//!
+//! Commands arrive late, twice, and out of order. One that does not fit the stored state changes
+//! nothing. It must not panic: every replica would apply it again at every restart.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -11,13 +21,13 @@ use norikv_protocol::Refusal;
 use norikv_types::LogIndex;
 
 use super::apply::StateMachine;
-use super::keys::{decision_key, lock_key};
+use super::keys::{commit_record_key, lock_key};
 use super::lock_table::LockTable;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::owned::detach;
 use super::records::{
-    Decision, HeldKey, LockRecord, decode_decision, encode_decision, encode_lock,
+    HeldKey, LockRecord, StoredCommit, decode_commit_record, encode_commit_record, encode_lock,
 };
 use super::view::StateView;
 use crate::PortError;
@@ -63,7 +73,7 @@ impl<V: StateView> StateMachine<'_, V> {
         })
     }
 
-    /// The outcome of a leader's first entry, which tells it what it has to resolve.
+    /// The outcome of a leader's first entry. It lists the locks and commit records to recover.
     pub(super) fn begin_term(&self) -> Result<Outcome, PortError> {
         self.load_locks()?;
         let unresolved = self.locks.lock().unresolved();
@@ -74,95 +84,112 @@ impl<V: StateView> StateMachine<'_, V> {
         })
     }
 
-    pub(super) fn lock(&mut self, lock: Lock) -> Result<Outcome, PortError> {
+    /// Locks and reads the keys. The caller has checked that no other lock conflicts.
+    pub(super) fn prepare(&mut self, lock: Lock) -> Result<Outcome, PortError> {
         let at = self.record.applied;
         let attempt = lock.attempt.unwrap_or(AttemptId {
             home: self.group,
             at,
         });
-        let (mut seen, mut keys, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut values = Vec::new();
+        let mut held_keys = Vec::new();
+        let mut read_bytes = 0;
+        // Nothing is stored before all keys are read, so a rejected prepare holds no lock.
         for access in lock.keys {
-            let found = self.see(&access)?;
-            bytes += found.bytes();
-            if bytes > lock.read_bytes_max {
-                // The attempt's other locks have taken the rest of the limit.
-                let bytes = bytes + Lock::READ_BYTES_MAX.saturating_sub(lock.read_bytes_max);
+            let seen = self.read_for_prepare(&access)?;
+            read_bytes += seen.bytes();
+            if read_bytes > lock.read_bytes_max {
+                // Report the size of the whole transaction: other prepares have the rest of its limit.
+                let bytes = read_bytes + Lock::READ_BYTES_MAX.saturating_sub(lock.read_bytes_max);
                 return Ok(Outcome::Refused(Refusal::TooLarge { bytes }));
             }
             let held = HeldKey {
                 key: access.key,
                 writes: access.writes,
-                expires_at: match found {
+                expires_at: match seen {
                     Seen::Value { expires_at, .. } => expires_at,
                     Seen::Absent { .. } => None,
                 },
             };
-            seen.push(found);
+            values.push(seen);
             #[cfg(feature = "mutants")]
             if mutants::leaves_read_key_unlocked(held.writes) {
                 continue;
             }
-            keys.push(held);
+            held_keys.push(held);
         }
-        let record = LockRecord { attempt, keys };
-        (self.changes).put(lock_key(self.group, at.index), encode_lock(&record));
+        // The lock is replicated state, so it survives restarts, snapshots and changes of leader.
+        let record = LockRecord {
+            attempt,
+            keys: held_keys,
+        };
+        self.changes
+            .put(lock_key(self.group, at.index), encode_lock(&record));
         self.locks.lock().add_lock(at.index, record);
         Ok(Outcome::Locked(Box::new(Reading {
             attempt,
             lock: at.index,
             now: self.record.stamp,
             lead_ms: lock.lead_ms,
-            keys: seen,
+            keys: values,
         })))
     }
 
+    /// The commit point of the transaction.
     pub(super) fn commit(&mut self, commit: Commit) -> Result<Outcome, PortError> {
-        let Commit {
-            attempt,
-            writes,
-            decision: parts,
-            ..
-        } = commit;
-        let is_unlocked = self.unlock(attempt, attempt.at.index);
+        let attempt = commit.attempt;
+        let was_held = self.unlock(attempt, attempt.at.index);
         #[cfg(feature = "mutants")]
-        let is_unlocked = is_unlocked || mutants::commits_without_lock();
-        if !is_unlocked {
+        let was_held = was_held || mutants::commits_without_lock();
+        if !was_held {
+            // An abort came first, and the other participants may have released their locks.
             return Ok(unlocked(None));
         }
-        self.store(writes)?;
-        let is_kept = !parts.is_empty();
+        // The release, these writes and the commit record are all in one atomic batch.
+        self.store(commit.writes)?;
+        // Without writes elsewhere, the others only release their locks. Recovery does just that when
+        // it finds no record.
+        let is_kept = !commit.decision.is_empty();
         if is_kept {
-            let key = decision_key(self.group, attempt.at.index);
-            (self.changes).put(key, encode_decision(&Decision { attempt, parts }));
-            self.locks.lock().add_decision(attempt);
+            let record = StoredCommit {
+                attempt,
+                participants: commit.decision,
+            };
+            let key = commit_record_key(self.group, attempt.at.index);
+            self.changes.put(key, encode_commit_record(&record));
+            self.locks.lock().add_commit_record(attempt);
         }
         Ok(Outcome::Committed { attempt, is_kept })
     }
 
+    /// Aborts the attempt unless it has committed, in which case this returns its commit record.
     pub(super) fn abort(&mut self, attempt: AttemptId) -> Result<Outcome, PortError> {
         let index = attempt.at.index;
         if !self
             .find(attempt, index)
-            .is_some_and(|kept| kept.is_decision)
+            .is_some_and(Unresolved::is_commit_record)
         {
-            return self.finish_part(attempt, index, Writes::new());
+            // Once the lock is gone, a later `Commit` fails.
+            return self.store_and_unlock(attempt, index, Writes::new());
         }
-        let key = decision_key(self.group, index);
+        // A missing record fails to decode, and so is reported as corruption and not as an abort.
+        let key = commit_record_key(self.group, index);
         let stored = self.lookup(&key)?.unwrap_or_default();
         Ok(Outcome::Unlocked {
             lock: None,
-            decision: decode_decision(&key, &stored)?.parts,
+            decision: decode_commit_record(&key, &stored)?.participants,
         })
     }
 
-    /// Stores `writes` only if exactly this lock is held. A late copy of the attempt's `Lock` may hold
-    /// the same keys again, after other writes.
-    pub(super) fn finish_part(
+    /// Applies a `Finish`. It stores `writes` only if exactly this lock is held, and so at most once.
+    pub(super) fn store_and_unlock(
         &mut self,
         attempt: AttemptId,
         lock: LogIndex,
         writes: Writes,
     ) -> Result<Outcome, PortError> {
+        // The attempt alone would not do. A late duplicate of its prepare may hold the same keys
+        // again, after other writes.
         if !self.unlock(attempt, lock) {
             return Ok(unlocked(None));
         }
@@ -170,18 +197,19 @@ impl<V: StateView> StateMachine<'_, V> {
         Ok(unlocked(Some(lock)))
     }
 
-    pub(super) fn forget(&mut self, decisions: &[LogIndex]) -> Outcome {
+    /// Removes the commit records at `indexes`, and lists what the group still holds.
+    pub(super) fn forget(&mut self, indexes: &[LogIndex]) -> Outcome {
         let mut table = self.locks.lock();
-        for &index in decisions {
-            if table.get(index).is_some_and(|kept| kept.is_decision) {
+        for &index in indexes {
+            if table.get(index).is_some_and(Unresolved::is_commit_record) {
                 table.remove(index, self.record.applied.index);
-                self.changes.delete(decision_key(self.group, index));
+                self.changes.delete(commit_record_key(self.group, index));
             }
         }
         Outcome::Unresolved(table.unresolved())
     }
 
-    fn see(&self, access: &Access) -> Result<Seen, PortError> {
+    fn read_for_prepare(&self, access: &Access) -> Result<Seen, PortError> {
         let Some(mut stored) = self.value(&access.key)? else {
             let since = if access.needs_history {
                 self.absent_since(&access.key)?
@@ -205,13 +233,14 @@ impl<V: StateView> StateMachine<'_, V> {
     }
 
     fn find(&self, attempt: AttemptId, index: LogIndex) -> Option<Unresolved> {
-        let kept = self.locks.lock().get(index);
-        kept.filter(|kept| kept.attempt == attempt)
+        // The term matters: another leader may have put another prepare at the same index.
+        let stored = self.locks.lock().get(index);
+        stored.filter(|stored| stored.attempt == attempt)
     }
 
-    /// Returns whether `attempt` held the lock at `index`.
+    /// Releases the lock at `index` if `attempt` holds it. Returns whether it did.
     fn unlock(&mut self, attempt: AttemptId, index: LogIndex) -> bool {
-        let is_held = (self.find(attempt, index)).is_some_and(|kept| !kept.is_decision);
+        let is_held = self.find(attempt, index).is_some_and(Unresolved::is_lock);
         if is_held {
             self.locks.lock().remove(index, self.record.applied.index);
             self.changes.delete(lock_key(self.group, index));

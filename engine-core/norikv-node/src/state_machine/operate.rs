@@ -64,15 +64,15 @@ impl<V: StateView> StateMachine<'_, V> {
                 value_bytes_max,
                 txn,
             } => self.run_txn(&txn, Dialect::Txn, lead_ms, value_bytes_max),
-            Operation::Lock(lock) => self.lock(*lock),
+            Operation::Lock(lock) => self.prepare(*lock),
             Operation::Commit(commit) => self.commit(*commit),
             Operation::Abort(attempt) => self.abort(attempt),
             Operation::Finish {
                 attempt,
                 lock,
                 writes,
-            } => self.finish_part(attempt, lock, writes),
-            Operation::Forget(decisions) => Ok(self.forget(&decisions)),
+            } => self.store_and_unlock(attempt, lock, writes),
+            Operation::Forget(indexes) => Ok(self.forget(&indexes)),
         }
     }
 

@@ -13,8 +13,8 @@
 //! | the horizon | 06 | stamp varint |
 //! | a removal mark | 07 | index varint |
 //! | a timer | 08 | time varint ‖ index varint |
-//! | a lock | 09 | its attempt: home varint ‖ term varint ‖ index varint; then count varint ‖ for each key: length varint ‖ bytes ‖ writes `00` or `01` ‖ `00`, or `01` ‖ expiry varint |
-//! | a decision | 0a | its attempt ‖ the [parts](Part) in postcard |
+//! | a lock | 09 | its attempt: coordinator group varint ‖ term varint ‖ index varint; then count varint ‖ for each key: length varint ‖ bytes ‖ writes `00` or `01` ‖ `00`, or `01` ‖ expiry varint |
+//! | a commit record | 0a | its attempt ‖ the [participants' writes](Part) in postcard |
 //! | a named write | 04 | number varint ‖ hash of the name, varint of 128 bits ‖ fingerprint varint ‖ stamp varint ‖ its outcome |
 //!
 //! Varints are postcard's: seven bits a byte, lowest first. The outcome is in postcard, too: the
@@ -85,9 +85,9 @@ pub(crate) struct HeldKey {
 
 /// The writes that a committed attempt has in other groups.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Decision {
+pub(crate) struct StoredCommit {
     pub(crate) attempt: AttemptId,
-    pub(crate) parts: Vec<Part>,
+    pub(crate) participants: Vec<Part>,
 }
 
 /// What is stored under a client's key.
@@ -250,17 +250,17 @@ pub(crate) fn decode_lock(key: &[u8], stored: &Bytes) -> Result<LockRecord, Port
     decode_exact(LOCK, key, stored)
 }
 
-/// The record of a decision.
-pub(crate) fn encode_decision(decision: &Decision) -> Bytes {
-    encode(DECISION, decision)
+/// The stored form of a commit record.
+pub(crate) fn encode_commit_record(record: &StoredCommit) -> Bytes {
+    encode(COMMIT_RECORD, record)
 }
 
-/// The decision that is stored under `key`.
+/// The commit record that is stored under `key`.
 ///
 /// # Errors
 /// `Corrupt` when the bytes are not a valid record of this kind.
-pub(crate) fn decode_decision(key: &[u8], stored: &Bytes) -> Result<Decision, PortError> {
-    decode_exact(DECISION, key, stored)
+pub(crate) fn decode_commit_record(key: &[u8], stored: &Bytes) -> Result<StoredCommit, PortError> {
+    decode_exact(COMMIT_RECORD, key, stored)
 }
 
 fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
@@ -318,7 +318,7 @@ const HORIZON: u8 = 6;
 const REMOVAL: u8 = 7;
 const TIMER: u8 = 8;
 const LOCK: u8 = 9;
-const DECISION: u8 = 10;
+const COMMIT_RECORD: u8 = 10;
 /// Longest varint of 64 bits.
 const VARINT_BYTES_MAX: usize = 10;
 const HEAD_BYTES_MAX: usize = 1 + 3 * VARINT_BYTES_MAX;

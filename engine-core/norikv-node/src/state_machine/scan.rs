@@ -53,7 +53,8 @@ pub(crate) fn scan<V: StateView>(
     groups: impl IntoIterator<Item = (GroupId, Range<ShardId>), IntoIter: Clone>,
     query: &ScanQuery<'_>,
 ) -> Result<Page, PortError> {
-    let (groups, mut uses_index) = (groups.into_iter(), true);
+    let groups = groups.into_iter();
+    let mut uses_index = true;
     loop {
         let mut merge = Merge {
             view,
@@ -104,7 +105,9 @@ pub(crate) fn scan_shards<V: StateView>(
 ) -> Result<Page, PortError> {
     let mut page = Page::default();
     let now = read_position(view, group, &mut page)?.record.stamp;
-    let (mut bytes, mut next, mut after) = (0, shards.start.0, query.after);
+    let mut bytes = 0;
+    let mut next = shards.start.0;
+    let mut after = query.after;
     while next < shards.end.0 {
         let place = Place::Shard(ShardId(next), now);
         next += 1;
@@ -211,7 +214,8 @@ impl<V: StateView> Merge<'_, V> {
     }
 
     fn fill(&mut self, page: &mut Page) -> Result<(), PortError> {
-        let (query, mut bytes) = (self.query, 0);
+        let query = self.query;
+        let mut bytes = 0;
         while let Some(head) = self.heads.pop() {
             let source = &mut self.sources[head.source];
             let folder = query.listing.folder(query.prefix, &head.item.key);

@@ -1,184 +1,338 @@
-//! Coordinates transactions across groups, and ends those whose coordinator is gone.
+//! The coordinator's half of [two-phase commit](super). It runs three kinds of task:
 //!
 //! ```text
-//! home     Lock ─┐             ┌─► Commit ──► the client's answer    ┌─► Forget
-//!                ├─► evaluate ─┘      │                              │
-//! others   Lock ─┘                    └─────► Finish ────────────────┘
+//! a client's request ──► Attempt ─── committed ──────────┐
+//!                                                        ├─► Delivery ──► Forget, at the next tick
+//! an old lock or ──────► Recovery ── the commit record ──┘
+//! commit record                      is this group's
 //! ```
 //!
-//! **Invariant: a lock is released without its home's word only by its own coordinator, and only
-//! while no `Commit` of the attempt can be applied.** Timers decide when to ask, and nothing else.
+//! A task starts ordinary requests, which reach each group's leader wherever it is. Each request
+//! returns exactly one result, to [`Coordinator::handle_response`].
 //!
-//! | file | concern |
-//! |---|---|
-//! | `plan` | splits a request by group, and evaluates it on what the locks have read |
-//! | `attempt` | takes the locks, and commits |
-//! | `settlement` | carries a decision to its groups; asks the home about an old lock |
+//! **Invariant: a lock is released only after the coordinator group's log has decided its attempt, or
+//! by the attempt itself once no `Commit` of it can succeed.** No timeout releases a lock.
 
 mod attempt;
+mod delivery;
 mod plan;
-mod settlement;
+mod recovery;
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_protocol::{Answer, Failure};
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
+use norikv_protocol::Failure;
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 
-use self::attempt::Attempt;
-use self::settlement::Settlement;
+use self::attempt::{Attempt, Progress};
+use self::delivery::{Delivery, DeliveryProgress};
+use self::recovery::{Recovery, RecoveryProgress};
 use crate::base::context::Context;
-use crate::base::ids::{PendingId, TransactionId};
-use crate::command::{AttemptId, Command, Operation, Writes};
+use crate::base::ids::{PendingId, TaskId};
+#[cfg(feature = "mutants")]
+use crate::base::mutants;
+use crate::command::{AttemptId, Command, CommitRecord, Operation, Writes};
 use crate::replicas::LocalReplicas;
+use crate::response::Response;
 use crate::serving::limits::ACROSS_GROUPS_VERSION_MIN;
 use crate::serving::requests::{Action, ByNumber, Client, NewRequest, Requests};
 use crate::wire::Work;
 
-/// The transactions across groups that this node works on.
+/// The tasks of two-phase commit that run on this node.
 #[derive(Debug, Default)]
-pub(crate) struct Transactions {
-    next: u64,
+pub(crate) struct Coordinator {
+    /// The three maps share this sequence of ids.
+    last_task: u64,
     attempts: ByNumber<Attempt>,
-    settlements: ByNumber<Settlement>,
-    /// The requests, readings and decisions in both.
-    bytes: u64,
-    /// The decisions that every group has stored, by home.
-    settled: Vec<(GroupId, Vec<LogIndex>)>,
-    /// The groups whose last lock got no answer.
-    suspects: Vec<GroupId>,
-    /// `None` while there is nothing to forget or to ask about.
-    next_round: Option<Mono>,
+    deliveries: ByNumber<Delivery>,
+    recoveries: ByNumber<Recovery>,
+    /// The sum of the commands, values and writes that all tasks hold.
+    held_bytes: u64,
+    /// The commit records that all participants have applied, by coordinator group.
+    to_forget: Vec<(GroupId, Vec<LogIndex>)>,
+    /// The groups that did not respond to an attempt's latest request.
+    unresponsive: Vec<GroupId>,
+    /// `None` while there is nothing to forget or to recover.
+    next_tick: Option<Mono>,
 }
 
-/// What the coordinator needs of the other parts.
-pub(crate) struct Parts<'a> {
-    cx: &'a Context,
-    replicas: &'a LocalReplicas,
-    requests: &'a mut Requests,
+/// What a task borrows from the rest of the node.
+pub(crate) struct Env<'a> {
+    pub(crate) cx: &'a Context,
+    pub(crate) replicas: &'a LocalReplicas,
+    pub(crate) requests: &'a mut Requests,
 }
 
-impl Transactions {
-    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
-        self.next_round
-    }
+/// The lock that an attempt holds in one participant.
+#[derive(Debug, Clone, Copy)]
+struct HeldLock {
+    group: GroupId,
+    /// The index of the prepare entry in `group`.
+    index: LogIndex,
+    attempt: AttemptId,
+}
 
-    /// Sets the timer, if there is work for it.
-    pub(crate) fn schedule(&mut self, cx: &Context, requests: &Requests) {
-        if self.next_round.is_none() && !(requests.locks.is_empty() && self.settled.is_empty()) {
-            self.next_round = Some(cx.now + ROUND);
+impl Coordinator {
+    /// Starts an attempt for a [`Work::Coordinate`] that has reached the coordinator group's leader.
+    pub(crate) fn begin_attempt(&mut self, env: &mut Env<'_>, request: PendingId) -> Action {
+        if self.task_count() >= TASKS_MAX || self.held_bytes > HELD_BYTES_MAX {
+            return Action::Finish(Err(overloaded()));
+        }
+        let task = self.next_task();
+        match Attempt::start(env, task, request, &self.unresponsive) {
+            Ok(attempt) => {
+                self.held_bytes += attempt.held_bytes();
+                self.attempts.insert(task.0, attempt);
+                Action::Wait
+            }
+            Err(failure) => Action::Finish(Err(failure)),
         }
     }
 
-    /// Serves a request that has reached the leader of its home.
-    pub(crate) fn begin(&mut self, parts: &mut Parts<'_>, id: PendingId) -> Option<Action> {
-        match parts.requests.table().get(id)?.work {
-            Work::Resolve(attempt) => Some(self.answer_query(parts, id, attempt)),
-            _ if self.is_full() => Some(Action::Finish(Err(overloaded()))),
-            _ => self.begin_attempt(parts, id),
+    /// Serves a [`Work::Resolve`] that has reached the coordinator group's leader.
+    pub(crate) fn resolve(&self, env: &mut Env<'_>, request: PendingId, id: AttemptId) -> Action {
+        // An abort is always safe. The grace period only lets a slow attempt succeed.
+        if self
+            .attempts
+            .any(|attempt| attempt.is_in_grace_period(env.cx, id))
+        {
+            return Action::reject(ErrorKind::Overloaded, "the attempt still runs");
+        }
+        // A read would not do. It could miss a prepare that is in the log but not committed yet, and
+        // report an abort for an attempt that commits later. An entry is ordered after that prepare.
+        let abort = repeatable_write(Operation::Abort(id));
+        env.requests.replace_work(request, abort)
+    }
+
+    /// Called for every proposal that the local Raft has appended to its log.
+    pub(crate) fn handle_appended(&mut self, env: &mut Env<'_>, request: PendingId, at: Version) {
+        if self.attempts.len() > 0
+            && let Some(pending) = env.requests.table().get(request)
+            && let Client::Coordinator(task) = pending.client
+            && let Some(attempt) = self.attempts.get_mut(task.0)
+        {
+            attempt.handle_appended(env, pending.group, at);
         }
     }
 
-    /// Takes the result of one of its requests to the group `asked`.
-    pub(crate) fn handle_answer(
+    /// Handles the result of a request that `task` has sent to `group`.
+    pub(crate) fn handle_response(
         &mut self,
-        parts: &mut Parts<'_>,
-        id: TransactionId,
-        asked: GroupId,
-        result: Result<Answer, Failure>,
+        env: &mut Env<'_>,
+        task: TaskId,
+        group: GroupId,
+        result: Result<Response, Failure>,
     ) {
-        if let Some(settlement) = self.settlements.remove(id.0) {
-            self.advance_settlement(parts, (id, settlement), asked, result);
-        } else {
-            self.advance_attempt(parts, id, asked, result);
+        if let Some(attempt) = self.attempts.remove(task.0) {
+            self.advance_attempt(env, task, attempt, group, result);
+        } else if let Some(delivery) = self.deliveries.remove(task.0) {
+            self.advance_delivery(env, task, delivery, &result);
+        } else if let Some(mut recovery) = self.recoveries.remove(task.0) {
+            match recovery.handle_response(env, task, result) {
+                RecoveryProgress::Waiting => self.recoveries.insert(task.0, recovery),
+                RecoveryProgress::Deliver(id, record) => self.deliver(env, id, record),
+                RecoveryProgress::Ended => {}
+            }
+        } else if let Ok(Response::Prepared(reading)) = result {
+            // The attempt ended while this prepare was in flight, so it never proposed a `Commit`.
+            env.release(HeldLock {
+                group,
+                index: reading.lock,
+                attempt: reading.attempt,
+            });
+        }
+        assert!(
+            self.task_count() > 0 || self.held_bytes == 0,
+            "each task returns the bytes that it held"
+        );
+    }
+
+    /// Arms the timer if a tick would have work. An idle node thus has no timer.
+    pub(crate) fn schedule(&mut self, cx: &Context, requests: &Requests) {
+        let has_work = !requests.locks.is_empty() || !self.to_forget.is_empty();
+        if self.next_tick.is_none() && has_work {
+            self.next_tick = Some(cx.now + TICK);
         }
     }
 
-    /// Forgets the settled decisions, and asks about the locks and decisions that are old. `version`
-    /// is the cluster's.
-    pub(crate) fn handle_timeout(&mut self, parts: &mut Parts<'_>, version: u16) {
-        let cx = parts.cx;
-        if self.next_round.take_if(|at| *at <= cx.now).is_none() {
+    /// Removes the delivered commit records, and starts to recover the old locks and commit records.
+    pub(crate) fn handle_timeout(&mut self, env: &mut Env<'_>, cluster_version: u16) {
+        let cx = env.cx;
+        if self.next_tick.take_if(|at| *at <= cx.now).is_none() {
             return;
         }
-        let mut settled = core::mem::take(&mut self.settled);
-        let stale = parts.requests.locks.take_stale();
-        if version >= ACROSS_GROUPS_VERSION_MIN {
-            // The outcome lists what the group keeps.
-            settled.extend(stale.into_iter().map(|group| (group, Vec::new())));
+        let mut to_forget = core::mem::take(&mut self.to_forget);
+        let stale_groups = env.requests.locks.take_stale();
+        if cluster_version >= ACROSS_GROUPS_VERSION_MIN {
+            // An empty `Forget` changes nothing, but its outcome lists all that the group holds.
+            to_forget.extend(stale_groups.into_iter().map(|group| (group, Vec::new())));
         }
-        for (home, decisions) in settled {
-            parts.write(home, Operation::Forget(decisions), Client::Forget);
+        for (group, indexes) in to_forget {
+            let forget = repeatable_write(Operation::Forget(indexes));
+            env.send(group, forget, Client::Forget);
         }
-        for (group, record) in parts.requests.locks.take_overdue(cx.now) {
-            self.ask_home(parts, group, record);
+        for (group, unresolved) in env.requests.locks.take_overdue(cx.now) {
+            let task = self.next_task();
+            let lock = HeldLock {
+                group,
+                index: unresolved.index,
+                attempt: unresolved.attempt,
+            };
+            #[cfg(feature = "mutants")]
+            if mutants::releases_unasked() && group != lock.attempt.home {
+                env.release(lock);
+                continue;
+            }
+            self.recoveries
+                .insert(task.0, Recovery::start(env, task, lock));
         }
-        let age = parts.requests.locks.longest_held(cx.now).as_secs();
-        (cx.metrics.lock_age).set(i64::try_from(age).unwrap_or(i64::MAX));
-        if age > 0 {
-            // One more round resets the gauge.
-            self.next_round = Some(cx.now + ROUND);
+        let age_seconds = env.requests.locks.longest_held(cx.now).as_secs();
+        cx.metrics
+            .lock_age
+            .set(i64::try_from(age_seconds).unwrap_or(i64::MAX));
+        if age_seconds > 0 {
+            // Even if the lock ends now, one more tick must reset the gauge.
+            self.next_tick = Some(cx.now + TICK);
         }
         self.attempts.trim();
-        self.settlements.trim();
+        self.deliveries.trim();
+        self.recoveries.trim();
     }
 
-    const fn next_id(&mut self) -> TransactionId {
-        self.next += 1;
-        TransactionId(self.next)
+    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
+        self.next_tick
     }
 
-    fn is_full(&self) -> bool {
-        self.attempts.len() + self.settlements.len() >= ATTEMPTS_MAX || self.bytes > BYTES_MAX
+    fn advance_attempt(
+        &mut self,
+        env: &mut Env<'_>,
+        task: TaskId,
+        mut attempt: Attempt,
+        group: GroupId,
+        result: Result<Response, Failure>,
+    ) {
+        self.unresponsive.retain(|other| *other != group);
+        if result.as_ref().is_err_and(is_unreachable) {
+            self.unresponsive.push(group);
+        }
+        self.held_bytes -= attempt.held_bytes();
+        let bytes_max = HELD_BYTES_MAX.saturating_sub(self.held_bytes);
+        let action = match attempt.handle_response(env, group, result, bytes_max) {
+            Progress::Waiting => {
+                self.held_bytes += attempt.held_bytes();
+                return self.attempts.insert(task.0, attempt);
+            }
+            Progress::Aborted(action) => {
+                attempt.roll_back(env);
+                action
+            }
+            Progress::Committed { id, record, reply } => {
+                // The client need not wait for the delivery. Each written key stays locked until its
+                // participant has applied the write, so no later read can miss it.
+                self.deliver(env, id, record);
+                reply
+            }
+            // The `Commit` may yet be applied, so the locks must stay. Recovery resolves them.
+            Progress::Unknown => Action::RetryIfSafe("the commit got no answer"),
+        };
+        attempt.resume_request(env, action);
+    }
+
+    fn deliver(&mut self, env: &mut Env<'_>, id: AttemptId, record: CommitRecord) {
+        // If no other participant has writes, the coordinator group stores no record.
+        if record.is_empty() {
+            return;
+        }
+        #[cfg(feature = "mutants")]
+        if mutants::forgets_unfinished() {
+            self.to_forget.push((id.home, alloc::vec![id.at.index]));
+        }
+        let task = self.next_task();
+        let delivery = Delivery::start(env, task, id, record);
+        self.held_bytes += delivery.held_bytes();
+        self.deliveries.insert(task.0, delivery);
+    }
+
+    fn advance_delivery(
+        &mut self,
+        env: &mut Env<'_>,
+        task: TaskId,
+        mut delivery: Delivery,
+        result: &Result<Response, Failure>,
+    ) {
+        match delivery.handle_response(result) {
+            DeliveryProgress::Waiting => return self.deliveries.insert(task.0, delivery),
+            DeliveryProgress::Incomplete(id) => env.recover_later(id.home, id.at.index),
+            DeliveryProgress::Delivered(id) => {
+                env.requests.locks.remove(id.home, id.at.index);
+                match self
+                    .to_forget
+                    .iter_mut()
+                    .find(|(group, _)| *group == id.home)
+                {
+                    Some((_, indexes)) => indexes.push(id.at.index),
+                    None => self.to_forget.push((id.home, alloc::vec![id.at.index])),
+                }
+            }
+        }
+        self.held_bytes -= delivery.held_bytes();
+    }
+
+    const fn next_task(&mut self) -> TaskId {
+        self.last_task += 1;
+        TaskId(self.last_task)
+    }
+
+    fn task_count(&self) -> usize {
+        self.attempts.len() + self.deliveries.len() + self.recoveries.len()
     }
 }
 
-impl<'a> Parts<'a> {
-    pub(crate) const fn new(
-        cx: &'a Context,
-        replicas: &'a LocalReplicas,
-        requests: &'a mut Requests,
-    ) -> Self {
-        Self {
-            cx,
-            replicas,
-            requests,
-        }
-    }
-
-    /// Proposes an operation that is safe to repeat.
-    fn write(&mut self, group: GroupId, operation: Operation, client: Client) {
-        let work = repeatable(operation);
-        let request = NewRequest::new(group, work, client, self.cx.now + TIMEOUT);
+impl Env<'_> {
+    /// Starts a request whose deadline does not depend on a client.
+    fn send(&mut self, group: GroupId, work: Work, client: Client) {
+        let request = NewRequest::new(group, work, client, self.cx.now + REQUEST_TIMEOUT);
         self.requests.start_later(self.cx, request);
     }
 
-    fn finish(
-        &mut self,
-        (group, lock): (GroupId, LogIndex),
-        attempt: AttemptId,
-        writes: Writes,
-        client: Client,
-    ) {
+    /// Tells a participant to store `writes` and to release `lock`. A duplicate finds no lock, and
+    /// changes nothing.
+    fn send_finish(&mut self, lock: HeldLock, writes: Writes, client: Client) {
         let finish = Operation::Finish {
-            attempt,
-            lock,
+            attempt: lock.attempt,
+            lock: lock.index,
             writes,
         };
-        self.write(group, finish, client);
+        self.send(lock.group, repeatable_write(finish), client);
     }
 
-    /// Releases a lock. If that fails, the group's leader asks the home.
-    fn release(&mut self, lock: (GroupId, LogIndex), attempt: AttemptId) {
-        self.finish(lock, attempt, Writes::new(), Client::Internal);
+    /// Releases a lock without writes, and does not wait. If that fails, recovery finds the lock.
+    fn release(&mut self, lock: HeldLock) {
+        self.send_finish(lock, Writes::new(), Client::Internal);
+    }
+
+    /// Schedules another recovery of a lock or a commit record, if its group is still led here.
+    fn recover_later(&mut self, group: GroupId, index: LogIndex) {
+        let delay = self.cx.config.resolve_locks_after.max(TICK);
+        self.requests
+            .locks
+            .recover_at(group, index, self.cx.now + delay);
     }
 }
 
-fn repeatable(operation: Operation) -> Work {
+fn repeatable_write(operation: Operation) -> Work {
     Work::Write {
         command: Command::new(operation, None).encode(),
         repeatable: true,
     }
+}
+
+/// Whether the request got no verdict from its group.
+const fn is_unreachable(failure: &Failure) -> bool {
+    matches!(
+        failure.kind,
+        ErrorKind::TimedOut | ErrorKind::NoLeader | ErrorKind::NotLeader
+    )
 }
 
 fn overloaded() -> Failure {
@@ -186,9 +340,10 @@ fn overloaded() -> Failure {
     Failure::refused(ErrorKind::Overloaded, message)
 }
 
-/// Settled decisions are collected for this long, so that they share an entry.
-const ROUND: Duration = Duration::from_millis(100);
-/// The limit on an attempt's locks, and on each later command.
-const TIMEOUT: Duration = Duration::from_secs(5);
-const ATTEMPTS_MAX: usize = 4_096;
-const BYTES_MAX: u64 = 64 << 20;
+/// Delivered commit records are collected for this long, so that one `Forget` removes many.
+const TICK: Duration = Duration::from_millis(100);
+/// The timeout of all prepares of an ordered attempt together, and of each later command.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Beyond these limits, attempts are rejected. Deliveries and recoveries always run: they free locks.
+const TASKS_MAX: usize = 4_096;
+const HELD_BYTES_MAX: u64 = 64 << 20;

@@ -1,13 +1,22 @@
-//! Takes cuts of the cluster. The leader of the first group serves all of them, so that they share
-//! their rounds and their pauses.
+//! Takes cuts: one position in each group, which together show no transaction in part. The leader
+//! of group 0 serves all cuts, so that concurrent requests share the work.
 //!
-//! A *round* reads the position of every group linearizably. **Invariant: a cut is the first of two
-//! rounds that agree, and in it no group holds a lock.** If no group has moved between them, the
-//! cluster was exactly there. If no group has taken a lock, every transaction is whole.
+//! A *round* reads the position of every group linearizably. A *comparison* is two consecutive
+//! rounds, the "double collect" of atomic snapshots. **Invariant: a cut is the first of two rounds
+//! that [agree](rounds_agree), and both began after the request arrived.**
 //!
-//! A busy cluster never agrees. So after a plain pair of rounds, the next first round pauses the
-//! leaders. Late releases still reach their logs, so rounds follow until two agree. A last one ends
-//! the pause.
+//! ```text
+//! Idle ── request ──► Comparing ── rounds agree ──► Idle
+//!                      ▲  │  └── rounds differ ──► Comparing, with writes paused ── agree ──► Idle
+//!                timer │  │ a failure, or too soon for a pause       │ timeout or failure
+//!                      │  ▼                                          │
+//!                    BackingOff ◄────────────────────────────────────┘
+//! ```
+//!
+//! The rounds of a busy cluster never agree, so a second comparison pauses the leaders' writes
+//! (`serving/requests/pause.rs`). A pause only makes agreement likely; safety never depends on it.
+//!
+//! A [`Cut::Probe`] is a single round, and is independent of these states.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -15,36 +24,48 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_protocol::{Answer, Cut, Failure, GroupPosition};
-use norikv_types::{ErrorKind, GroupId, Mono};
+use norikv_types::{GroupId, Mono};
 
 use crate::base::context::Context;
 use crate::base::ids::{PendingId, RoundId};
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
-use crate::internal::{Internal, Position};
+use crate::response::{Position, Response, unexpected_response};
 use crate::serving::requests::{Action, Client, NewRequest, Requests, Stage};
 use crate::wire::{PauseOrder, Work};
 
 /// The cuts in progress.
 #[derive(Debug, Default)]
 pub(crate) struct Cuts {
-    next: u64,
+    state: State,
+    last_round: u64,
     rounds: Vec<Round>,
-    /// The requests for which no pair of rounds has begun yet.
+    /// The requests for the next comparison.
     waiting: Vec<PendingId>,
-    /// When to begin the next plain pair. `None` while one is under way, or no request waits.
-    next_pair: Option<Mono>,
-    /// How many pauses in a row gave no cut. Each doubles the limit of the next.
-    futile_pauses: u32,
+    /// How many consecutive pauses produced no cut. Each doubles the timeout of the next.
+    failed_pauses: u32,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum State {
+    /// No request waits.
+    #[default]
+    Idle,
+    /// Exactly one round belongs to a comparison.
+    Comparing,
+    BackingOff {
+        until: Mono,
+    },
 }
 
 #[derive(Debug)]
 struct Round {
     id: RoundId,
     began: Mono,
-    /// By group.
+    /// Indexed by group.
     positions: Vec<Position>,
-    missing: usize,
+    /// The number of groups that have not responded yet.
+    outstanding: usize,
     failure: Option<Failure>,
     purpose: Purpose,
 }
@@ -52,130 +73,127 @@ struct Round {
 #[derive(Debug)]
 enum Purpose {
     Probe(PendingId),
-    First(Pair),
-    /// With the result of the round before.
-    Second(Pair, Vec<Position>),
-    /// Ends the pause that began at this time, with this limit.
-    Resume(Mono, Duration),
+    First(Comparison),
+    Second {
+        comparison: Comparison,
+        first: Vec<Position>,
+    },
+    /// Tells the leaders to end a pause. Its positions are not used.
+    Resume {
+        paused_at: Mono,
+        timeout: Duration,
+    },
 }
 
-/// Two rounds, one after the other.
 #[derive(Debug)]
-struct Pair {
-    /// The requests that came before it began.
+struct Comparison {
+    /// The requests that arrived before it began.
     requests: Vec<PendingId>,
     began: Mono,
-    /// The limit of its pause, if it has one.
-    pause: Option<Duration>,
+    /// `Some` if it pauses writes. The leaders resume by themselves after this time.
+    pause_timeout: Option<Duration>,
 }
 
 impl Cuts {
-    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
-        self.next_pair
-    }
-
-    /// Serves a request that has reached the leader of the first group.
-    pub(crate) fn begin(&mut self, cx: &Context, requests: &mut Requests, id: PendingId) {
-        requests.coordinate(id, Stage::Cutting);
-        let Some(pending) = requests.table().get(id) else {
-            return;
-        };
+    /// Serves a request that has reached the leader of group 0.
+    pub(crate) fn begin(&mut self, cx: &Context, requests: &mut Requests, id: PendingId) -> Action {
+        requests.wait_in(id, Stage::Cutting);
+        let pending = &requests.table()[id];
         if let Work::Cut(Cut::Probe(prefix)) = &pending.work {
-            let query = (prefix.clone(), PauseOrder::None, pending.early_deadline());
-            return self.begin_round(cx, requests, Purpose::Probe(id), query);
+            let work = Work::Position {
+                prefix: prefix.clone(),
+                pause: PauseOrder::None,
+            };
+            let deadline = pending.early_deadline();
+            self.begin_round(cx, requests, Purpose::Probe(id), &work, deadline);
+        } else {
+            // It cannot join a running comparison, whose first round may lack a write that was
+            // acknowledged before this request.
+            self.waiting.push(id);
+            if self.state == State::Idle {
+                self.begin_comparison(cx, requests, None);
+            }
         }
-        self.waiting.push(id);
-        let is_pair = |own: &Round| matches!(own.purpose, Purpose::First(_) | Purpose::Second(..));
-        if self.next_pair.is_none() && !self.rounds.iter().any(is_pair) {
-            self.begin_pair(cx, requests, None);
-        }
+        Action::Wait
     }
 
     pub(crate) fn handle_timeout(&mut self, cx: &Context, requests: &mut Requests) {
-        if self.next_pair.take_if(|at| *at <= cx.now).is_some() {
-            self.begin_pair(cx, requests, None);
+        if self.poll_timeout().is_some_and(|until| until <= cx.now) {
+            self.begin_comparison(cx, requests, None);
         }
     }
 
-    /// Takes the position of one group.
-    pub(crate) fn take_position(
+    /// Handles the result of one group in a round.
+    pub(crate) fn handle_response(
         &mut self,
         cx: &Context,
         requests: &mut Requests,
         id: RoundId,
         group: GroupId,
-        result: Result<Answer, Failure>,
+        result: Result<Response, Failure>,
     ) {
-        let Some(place) = self.rounds.iter().position(|round| round.id == id) else {
-            return;
-        };
-        let round = &mut self.rounds[place];
-        match result.map(|answer| Internal::of(&answer)) {
-            Ok(Some(Internal::Position(position))) => round.positions[group.0 as usize] = position,
-            Ok(_) => round.failure = Some(Failure::refused(ErrorKind::Internal, "no position")),
+        let index = self.rounds.iter().position(|round| round.id == id);
+        let index = index.expect("a round ends only with its last result");
+        let round = &mut self.rounds[index];
+        match result {
+            Ok(Response::Position(position)) => round.positions[group.0 as usize] = position,
+            Ok(_) => round.failure = Some(unexpected_response("a round of a cut")),
             Err(failure) => round.failure = Some(failure),
         }
-        round.missing -= 1;
-        if round.missing > 0 {
-            return;
-        }
-        let round = self.rounds.remove(place);
-        let result = round.failure.map_or(Ok(round.positions), Err);
-        match (round.purpose, result) {
-            (Purpose::Probe(id), result) => answer(requests, id, result.map(|all| cut_at(&all))),
-            (Purpose::First(pair), Ok(first)) => self.begin_second(cx, requests, pair, first),
-            (Purpose::Second(pair, first), Ok(second)) => {
-                let is_paused = pair.pause.is_some_and(|limit| cx.now < pair.began + limit);
-                let mut kinds = pair.requests.iter().filter_map(|id| kind_of(requests, *id));
-                if is_paused && kinds.any(|kind| !satisfies(kind, &first, &second)) {
-                    self.begin_second(cx, requests, pair, second);
-                } else {
-                    self.end_pair(cx, requests, pair, Ok((&first, &second)));
-                }
-            }
-            (Purpose::First(pair) | Purpose::Second(pair, _), Err(failure)) => {
-                self.end_pair(cx, requests, pair, Err(&failure));
-            }
-            (Purpose::Resume(began, limit), result) => {
-                // A leader that has missed this round pauses up to the limit.
-                let length = result.map_or(limit, |_| cx.now.since(began));
-                let length = length.min(limit + cx.now.since(round.began));
-                requests.write_pauses.note(cx.now, length);
-                let millis = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
-                cx.metrics.cut_pause.add(millis);
-            }
+        round.outstanding -= 1;
+        if round.outstanding == 0 {
+            let round = self.rounds.remove(index);
+            self.end_round(cx, requests, round);
+            self.assert_invariants();
         }
     }
 
-    fn begin_second(
+    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
+        match self.state {
+            State::BackingOff { until } => Some(until),
+            State::Idle | State::Comparing => None,
+        }
+    }
+
+    fn begin_comparison(
         &mut self,
         cx: &Context,
         requests: &mut Requests,
-        pair: Pair,
-        first: Vec<Position>,
+        pause_timeout: Option<Duration>,
     ) {
-        let query = (Bytes::new(), PauseOrder::None, cx.now + ROUND_TIMEOUT);
-        self.begin_round(cx, requests, Purpose::Second(pair, first), query);
-    }
-
-    fn begin_pair(&mut self, cx: &Context, requests: &mut Requests, pause: Option<Duration>) {
         let mut waiting = core::mem::take(&mut self.waiting);
-        waiting.retain(|id| kind_of(requests, *id).is_some());
+        waiting.retain(|id| wanted_cut(requests, *id).is_some());
         if waiting.is_empty() {
+            self.state = State::Idle;
             return;
         }
-        let wants_moment = |id: &PendingId| kind_of(requests, *id) == Some(&Cut::Moment);
-        let order = pause.map_or(PauseOrder::None, |limit| PauseOrder::Begin {
+        // Whole transactions only need new prepares to stop, so other writes can continue.
+        let wants_moment = |id: &PendingId| wanted_cut(requests, *id) == Some(&Cut::Moment);
+        let order = pause_timeout.map_or(PauseOrder::None, |timeout| PauseOrder::Begin {
             is_locks_only: !waiting.iter().any(wants_moment),
-            limit_ms: u32::try_from(limit.as_millis()).unwrap_or(u32::MAX),
+            limit_ms: u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX),
         });
-        let pair = Pair {
+        let purpose = Purpose::First(Comparison {
             requests: waiting,
             began: cx.now,
-            pause,
-        };
-        let query = (Bytes::new(), order, cx.now + pause.unwrap_or(ROUND_TIMEOUT));
-        self.begin_round(cx, requests, Purpose::First(pair), query);
+            pause_timeout,
+        });
+        let deadline = cx.now + pause_timeout.unwrap_or(ROUND_TIMEOUT);
+        self.state = State::Comparing;
+        self.begin_round(cx, requests, purpose, &read_position(order), deadline);
+        self.assert_invariants();
+    }
+
+    fn begin_second_round(
+        &mut self,
+        cx: &Context,
+        requests: &mut Requests,
+        comparison: Comparison,
+        first: Vec<Position>,
+    ) {
+        let purpose = Purpose::Second { comparison, first };
+        let work = read_position(PauseOrder::None);
+        self.begin_round(cx, requests, purpose, &work, cx.now + ROUND_TIMEOUT);
     }
 
     fn begin_round(
@@ -183,116 +201,207 @@ impl Cuts {
         cx: &Context,
         requests: &mut Requests,
         purpose: Purpose,
-        (prefix, pause, deadline): (Bytes, PauseOrder, Mono),
+        work: &Work,
+        deadline: Mono,
     ) {
-        self.next += 1;
-        let (id, count) = (RoundId(self.next), cx.data_groups().count());
+        self.last_round += 1;
+        let id = RoundId(self.last_round);
+        let group_count = cx.data_groups().count();
         self.rounds.push(Round {
             id,
             began: cx.now,
-            positions: alloc::vec![Position::default(); count],
-            missing: count,
+            positions: alloc::vec![Position::default(); group_count],
+            outstanding: group_count,
             failure: None,
             purpose,
         });
         for group in cx.data_groups() {
-            let prefix = prefix.clone();
-            let work = Work::Position { prefix, pause };
-            requests.start_later(cx, NewRequest::new(group, work, Client::Cut(id), deadline));
+            let request = NewRequest::new(group, work.clone(), Client::Cut(id), deadline);
+            requests.start_later(cx, request);
         }
     }
 
-    /// Answers the requests that the two rounds satisfy, and plans the next pair for the others.
-    fn end_pair(
+    fn end_round(&mut self, cx: &Context, requests: &mut Requests, round: Round) {
+        let result = round.failure.map_or(Ok(round.positions), Err);
+        match (round.purpose, result) {
+            (Purpose::Probe(id), result) => {
+                if wanted_cut(requests, id).is_some() {
+                    requests.defer(
+                        id,
+                        Action::Finish(result.map(|positions| cut_at(&positions))),
+                    );
+                }
+            }
+            (Purpose::First(comparison), Ok(first)) => {
+                self.begin_second_round(cx, requests, comparison, first);
+            }
+            (Purpose::Second { comparison, first }, Ok(second)) => {
+                let is_paused = comparison
+                    .pause_timeout
+                    .is_some_and(|timeout| cx.now < comparison.began + timeout);
+                let mut wanted = comparison
+                    .requests
+                    .iter()
+                    .filter_map(|id| wanted_cut(requests, *id));
+                if is_paused && wanted.any(|cut| !rounds_agree(cut, &first, &second)) {
+                    // Commands that release locks pass a pause. They will soon have drained, so this
+                    // round becomes the first of another pair.
+                    self.begin_second_round(cx, requests, comparison, second);
+                } else {
+                    self.end_comparison(cx, requests, comparison, Ok((&first, &second)));
+                }
+            }
+            (Purpose::First(comparison) | Purpose::Second { comparison, .. }, Err(failure)) => {
+                self.end_comparison(cx, requests, comparison, Err(&failure));
+            }
+            (Purpose::Resume { paused_at, timeout }, result) => {
+                let length = match result {
+                    Ok(_) => cx
+                        .now
+                        .since(paused_at)
+                        .min(timeout + cx.now.since(round.began)),
+                    // A leader that has missed this round pauses until the timeout.
+                    Err(_) => timeout,
+                };
+                requests.write_pauses.record_ended(cx.now, length);
+                let length_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
+                cx.metrics.cut_pause.add(length_ms);
+            }
+        }
+    }
+
+    /// Responds to the requests for which the two `rounds` agree, and tries again for the others.
+    fn end_comparison(
         &mut self,
         cx: &Context,
         requests: &mut Requests,
-        pair: Pair,
+        comparison: Comparison,
         rounds: Result<(&[Position], &[Position]), &Failure>,
     ) {
-        let took = cx.now.since(pair.began);
-        if let Some(limit) = pair.pause {
-            requests.write_pauses.note(cx.now, took.min(limit));
-            let query = (Bytes::new(), PauseOrder::End, cx.now + ROUND_TIMEOUT);
-            self.begin_round(cx, requests, Purpose::Resume(pair.began, limit), query);
+        assert_eq!(self.state, State::Comparing, "its last round has ended");
+        let elapsed = cx.now.since(comparison.began);
+        if let Some(timeout) = comparison.pause_timeout {
+            // Recorded now already, so that no new pause begins while the leaders resume.
+            requests
+                .write_pauses
+                .record_ended(cx.now, elapsed.min(timeout));
+            let purpose = Purpose::Resume {
+                paused_at: comparison.began,
+                timeout,
+            };
+            let work = read_position(PauseOrder::End);
+            self.begin_round(cx, requests, purpose, &work, cx.now + ROUND_TIMEOUT);
         }
-        let next_pause = requests.write_pauses.next_at();
-        let why = match rounds {
+        let next_pause = requests.write_pauses.next_allowed();
+        let reason = match rounds {
             Ok(_) => format!(
                 "the cluster is busy, and may pause again in {:?}",
                 next_pause.since(cx.now)
             ),
             Err(failure) => failure.message.clone(),
         };
-        let mut is_futile = false;
-        for id in pair.requests {
-            match (kind_of(requests, id), rounds) {
-                (Some(kind), Ok((first, second))) if satisfies(kind, first, second) => {
-                    cx.metrics.cuts.add(1);
-                    answer(requests, id, Ok(cut_at(first)));
-                }
-                (Some(_), _) => {
-                    requests.explain_wait(id, why.clone());
-                    self.waiting.push(id);
-                    is_futile = true;
-                }
-                (None, _) => {}
+        let mut has_served_all = true;
+        for id in comparison.requests {
+            let Some(cut) = wanted_cut(requests, id) else {
+                continue;
+            };
+            if let Ok((first, second)) = rounds
+                && rounds_agree(cut, first, second)
+            {
+                cx.metrics.cuts.add(1);
+                requests.defer(id, Action::Finish(Ok(cut_at(first))));
+            } else {
+                requests.explain_wait(id, reason.clone());
+                self.waiting.push(id);
+                has_served_all = false;
             }
         }
-        if pair.pause.is_some() {
-            self.futile_pauses = if is_futile { self.futile_pauses + 1 } else { 0 };
+        let has_paused = comparison.pause_timeout.is_some();
+        if has_paused {
+            self.failed_pauses = if has_served_all {
+                0
+            } else {
+                self.failed_pauses + 1
+            };
         }
-        if !is_futile {
-            self.begin_pair(cx, requests, None);
-        } else if rounds.is_ok() && pair.pause.is_none() && cx.now >= next_pause {
-            // Every group has just confirmed a leader, so the pause waits for none.
-            let limit = (took * PAIRS_PER_PAUSE).max(PAUSE_MIN) * (1 << self.futile_pauses.min(3));
-            self.begin_pair(cx, requests, Some(limit.min(ROUND_TIMEOUT)));
+        if has_served_all {
+            // For the requests that have arrived meanwhile, if any.
+            self.begin_comparison(cx, requests, None);
+        } else if rounds.is_ok() && !has_paused && cx.now >= next_pause {
+            // Every group has just responded, so the pause is unlikely to wait for an election.
+            let timeout = (elapsed * PAUSE_TIMEOUT_FACTOR).max(PAUSE_TIMEOUT_MIN);
+            let timeout = timeout * (1 << self.failed_pauses.min(3));
+            self.begin_comparison(cx, requests, Some(timeout.min(ROUND_TIMEOUT)));
         } else {
-            // Plain pairs go on meanwhile, since the cluster may become quiet.
-            let soon = cx.now + RETRY_MIN;
-            let later = cx.now + (took * 10).clamp(RETRY_MIN * 5, ROUND_TIMEOUT);
-            self.next_pair = Some(next_pause.clamp(soon, later));
+            // Do not just wait for the next pause: the cluster may become quiet before that.
+            let earliest = cx.now + BACKOFF_MIN;
+            let latest = cx.now + (elapsed * 10).clamp(BACKOFF_MIN * 5, ROUND_TIMEOUT);
+            let until = next_pause.clamp(earliest, latest);
+            self.state = State::BackingOff { until };
         }
     }
-}
 
-/// What a request asks for, if it still waits.
-fn kind_of(requests: &Requests, id: PendingId) -> Option<&Cut> {
-    let pending = requests.table().get(id)?;
-    match &pending.work {
-        Work::Cut(kind) if pending.stage == Stage::Cutting => Some(kind),
-        _ => None,
+    fn assert_invariants(&self) {
+        assert!(
+            self.state != State::Idle || self.waiting.is_empty(),
+            "a round or a timer wakes every waiting request"
+        );
+        let compares =
+            |round: &&Round| matches!(round.purpose, Purpose::First(_) | Purpose::Second { .. });
+        debug_assert_eq!(
+            self.rounds.iter().filter(compares).count(),
+            usize::from(self.state == State::Comparing),
+            "one comparison runs at a time"
+        );
     }
 }
 
-fn satisfies(kind: &Cut, first: &[Position], second: &[Position]) -> bool {
+/// Whether `first` is a cut of this kind. All of `second` was read after all of `first`.
+fn rounds_agree(cut: &Cut, first: &[Position], second: &[Position]) -> bool {
+    assert_eq!(first.len(), second.len(), "each round reads every group");
     first.iter().zip(second).all(|(first, second)| {
         #[cfg(feature = "mutants")]
         let (first, second) = &mutants::misread_rounds(*first, *second);
-        let is_unchanged = match kind {
+        let is_unchanged = match cut {
+            // A transaction that `first` includes anywhere had prepared everywhere before the second
+            // round. If no group has prepared since `first`, that includes all of those prepares.
             Cut::WholeTransactions => second.last_lock <= first.index,
+            // If no group has moved, all were at these positions between the two rounds.
             _ => second.index == first.index,
         };
+        // Without a lock, the group has also finished every transaction that it has prepared.
         is_unchanged && !first.is_locked
     })
 }
 
-fn cut_at(positions: &[Position]) -> Answer {
-    let position =
-        |(group, own): (u32, &Position)| GroupPosition::new(GroupId(group), own.index, own.time);
-    Answer::Cut((0..).zip(positions).map(position).collect())
+/// The kind of cut that a request wants; `None` if it no longer waits here.
+fn wanted_cut(requests: &Requests, id: PendingId) -> Option<&Cut> {
+    let pending = requests.table().get(id)?;
+    match &pending.work {
+        Work::Cut(cut) if pending.stage == Stage::Cutting => Some(cut),
+        _ => None,
+    }
 }
 
-fn answer(requests: &mut Requests, id: PendingId, result: Result<Answer, Failure>) {
-    if kind_of(requests, id).is_some() {
-        requests.defer(id, Action::Finish(result));
+/// The empty prefix makes the read wait for every lock that it finds in the group.
+const fn read_position(pause: PauseOrder) -> Work {
+    Work::Position {
+        prefix: Bytes::new(),
+        pause,
     }
+}
+
+fn cut_at(positions: &[Position]) -> Response {
+    let cut = (0..)
+        .zip(positions)
+        .map(|(group, position)| GroupPosition::new(GroupId(group), position.index, position.time));
+    Response::Answer(Answer::Cut(cut.collect()))
 }
 
 /// Also the longest pause.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(5);
-/// A pause ends by itself after so many times the plain pair before it. It usually lasts two.
-const PAIRS_PER_PAUSE: u32 = 5;
-const PAUSE_MIN: Duration = Duration::from_millis(50);
-const RETRY_MIN: Duration = Duration::from_millis(50);
+/// A pause times out after this multiple of the time that the two unpaused rounds took. It usually
+/// needs about twice that time.
+const PAUSE_TIMEOUT_FACTOR: u32 = 5;
+const PAUSE_TIMEOUT_MIN: Duration = Duration::from_millis(50);
+const BACKOFF_MIN: Duration = Duration::from_millis(50);

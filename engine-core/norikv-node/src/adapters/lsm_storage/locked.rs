@@ -12,7 +12,7 @@ use norikv_types::{GroupId, LogIndex};
 use super::Inner;
 use super::lsm_view::LsmView;
 use crate::PortError;
-use crate::internal::{Internal, Position};
+use crate::response::{Position, Response};
 use crate::state_machine::{self, Claim, Covered, LockTable, StateView as _};
 
 impl Inner {
@@ -46,7 +46,7 @@ impl Inner {
         let groups = [group];
         let (view, holders, last_lock) = self.view_with_locks(&groups, covered, true)?;
         let record = view.group(group)?.record;
-        let position = Internal::Position(Position {
+        let position = Response::Position(Position {
             index: record.applied.index,
             time: record.stamp,
             last_lock,
@@ -72,13 +72,16 @@ impl Inner {
     ) -> Result<(LsmView<'a>, Vec<Holder>, LogIndex), PortError> {
         // The first group stands apart, so that a get allocates nothing.
         let mut tables = groups.iter().map(|group| self.replica(*group).locks.lock());
-        let (first, others) = (tables.next(), Vec::from_iter(tables));
+        let first = tables.next();
+        let others = Vec::from_iter(tables);
         let view = self.view(groups);
         let claims_in = |table: &LockTable| (table.claims(covered), table.last_lock());
         let tables = first.into_iter().chain(others);
         let mut known = tables.map(|table| table.is_loaded().then(|| claims_in(&table)));
-        let (first, others) = (known.next(), Vec::from_iter(known));
-        let (mut holders, mut last_lock) = (Vec::new(), LogIndex(0));
+        let first = known.next();
+        let others = Vec::from_iter(known);
+        let mut holders = Vec::new();
+        let mut last_lock = LogIndex(0);
         for (&group, known) in groups.iter().zip(first.into_iter().chain(others)) {
             let claims;
             (claims, last_lock) = if let Some(known) = known {

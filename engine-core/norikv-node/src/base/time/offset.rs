@@ -12,7 +12,7 @@ use norikv_types::{Applied, ErrorKind, Mono, WallMs};
 use super::GroupTime;
 use super::majority::Clocks;
 use crate::command::Command;
-use crate::internal::Internal;
+use crate::response::Response;
 
 /// How far a group's time is ahead, in milliseconds. It is whole seconds, so that the estimates of
 /// different replicas agree.
@@ -57,10 +57,21 @@ impl Offset {
         }
     }
 
-    /// Turns the expiry times in the answer to a read or a transaction into times of day.
-    pub(crate) fn remove_from(self, answer: &mut Answer) {
-        match answer {
+    /// Turns the group's times in a response into times of day.
+    pub(crate) fn remove_from(self, response: &mut Response) {
+        match response {
             _ if self.0 == 0 => {}
+            Response::Answer(answer) => self.remove_from_answer(answer),
+            Response::Position(position) => {
+                position.time.0 = position.time.0.saturating_sub(self.0);
+            }
+            // A prepare's reading stays in its group's time, and carries the offset.
+            _ => {}
+        }
+    }
+
+    fn remove_from_answer(self, answer: &mut Answer) {
+        match answer {
             Answer::Edited { results, .. } => {
                 for result in results {
                     self.remove(&mut result.expires_at);
@@ -69,12 +80,6 @@ impl Offset {
             Answer::Executed(executed) => {
                 for result in &mut executed.results {
                     self.remove(&mut result.expires_at);
-                }
-            }
-            Answer::Internal(_) => {
-                if let Some(Internal::Position(mut position)) = Internal::of(answer) {
-                    position.time.0 = position.time.0.saturating_sub(self.0);
-                    *answer = Internal::Position(position).into_answer();
                 }
             }
             Answer::Value { expires_at, .. } | Answer::RangeCounted { expires_at, .. } => {

@@ -13,16 +13,18 @@ pub(crate) struct ByNumber<T>(HashTable<(u64, T)>);
 impl<T> ByNumber<T> {
     /// Adds a `number` that the map does not have.
     pub(crate) fn insert(&mut self, number: u64, value: T) {
-        (self.0).insert_unique(hash(number), (number, value), |(own, _)| hash(*own));
+        debug_assert!(self.get(number).is_none(), "{number} is in use");
+        self.0
+            .insert_unique(hash(number), (number, value), |(key, _)| hash(*key));
     }
 
     pub(crate) fn remove(&mut self, number: u64) -> Option<T> {
-        let entry = self.0.find_entry(hash(number), |(own, _)| *own == number);
+        let entry = self.0.find_entry(hash(number), |(key, _)| *key == number);
         Some(entry.ok()?.remove().0.1)
     }
 
     pub(crate) fn get_mut(&mut self, number: u64) -> Option<&mut T> {
-        Some(&mut self.0.find_mut(hash(number), |(own, _)| *own == number)?.1)
+        Some(&mut self.0.find_mut(hash(number), |(key, _)| *key == number)?.1)
     }
 
     /// Frees the memory of a burst.
@@ -33,7 +35,7 @@ impl<T> ByNumber<T> {
     }
 
     pub(crate) fn get(&self, number: u64) -> Option<&T> {
-        Some(&self.0.find(hash(number), |(own, _)| *own == number)?.1)
+        Some(&self.0.find(hash(number), |(key, _)| *key == number)?.1)
     }
 
     pub(crate) fn len(&self) -> usize {

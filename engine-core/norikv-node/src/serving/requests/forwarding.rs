@@ -1,5 +1,10 @@
 //! Forwards requests between nodes.
 //!
+//! ```text
+//! Forwarded ─┬─ reply ──► Finish, or RetryLater if the peer is not the leader
+//!            └─ the connection is lost, or the peer is silent ──► RetryIfSafe
+//! ```
+//!
 //! **Invariant: a request is carried out at most once between two restarts of this node**, however
 //! often its frame arrives.
 
@@ -19,6 +24,7 @@ use crate::command::Command;
 use crate::membership::bootstrap::Founding;
 use crate::membership::liveness::Liveness;
 use crate::replicas::LocalReplicas;
+use crate::response::Response;
 use crate::serving::limits;
 use crate::wire::{FrameReader, Item, Reply, Request, Work};
 
@@ -50,14 +56,14 @@ impl SeenRequests {
         }
         let window = self.windows.entry((from, boot)).or_default();
         let tokens = &mut window.tokens;
-        let place = match tokens.back() {
+        let position = match tokens.back() {
             Some(newest) if *newest >= token => tokens.binary_search(&token).err(),
             _ => Some(tokens.len()),
         };
-        let Some(place) = place.filter(|_| token > window.floor) else {
+        let Some(position) = position.filter(|_| token > window.floor) else {
             return false;
         };
-        tokens.insert(place, token);
+        tokens.insert(position, token);
         if tokens.len() > TOKENS_MAX
             && let Some(lowest) = tokens.pop_front()
         {
@@ -80,35 +86,35 @@ impl Requests {
         liveness: &Liveness,
         id: PendingId,
         to: NodeId,
-    ) -> Option<Action> {
-        let pending = self.table.get(id)?;
+    ) -> Action {
+        let pending = &self.table[id];
         // If `to` sent it, it does not consider itself the leader. Wait until either node knows
         // more.
         if liveness.is_down(to) || matches!(pending.client, Client::Peer { node, .. } if node == to)
         {
-            return Some(Action::Park);
+            return Action::Park;
         }
         if matches!(pending.work, Work::ScanShards { .. }) && !founding.understands_maps(to) {
             let message = format!("{to} runs an older release, which cannot list single shards");
-            return Some(Action::refuse(ErrorKind::NoLeader, message));
+            return Action::reject(ErrorKind::NoLeader, message);
         }
         if pending.hops == 0 {
             let message = "too many hops; the leader is changing";
             let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
-            return Some(Action::Finish(Err(failure)));
+            return Action::Finish(Err(failure));
         }
         if liveness.is_congested(to) {
-            return Some(Action::RetryLater);
+            return Action::RetryLater;
         }
         self.send(cx, id, to);
-        None
+        Action::Wait
     }
 
     /// Sends a request that has a hop left.
     pub(super) fn send(&mut self, cx: &mut Context, id: PendingId, to: NodeId) {
-        let Some(pending) = self.table.get_mut(id) else {
-            return;
-        };
+        let pending = &mut self.table[id];
+        assert!(!pending.work.is_local(), "no peer can decode local work");
+        // The nodes share no clock, so the deadline travels as the time that is left.
         let mut remaining = pending.deadline.since(cx.now).as_nanos();
         if pending.work.is_watch() {
             // A watch without events answers at its deadline, and that answer must arrive in time.
@@ -141,7 +147,7 @@ impl Requests {
         self.seen.record_if_new(from, request.boot, request.token)
     }
 
-    /// Refuses the requests in a frame at a halted node, so that the sender asks another one.
+    /// Rejects the requests in a frame at a halted node, so that the sender asks another one.
     pub(crate) fn refuse_all(&mut self, cx: &mut Context, from: NodeId, frame: &[u8]) {
         let Ok(mut reader) = FrameReader::open(frame, cx.config.cluster, from, cx.config.id) else {
             return;
@@ -157,7 +163,7 @@ impl Requests {
         }
     }
 
-    /// Registers a peer's request, unless it is a duplicate or is refused. `calls` are in progress.
+    /// Registers a peer's request, unless it is a duplicate or is rejected. `calls` are in progress.
     /// The caller dispatches it.
     pub(crate) fn accept(
         &mut self,
@@ -194,6 +200,7 @@ impl Requests {
     ) -> Option<(PendingId, GroupId)> {
         let id = self.table.by_token(reply.token)?;
         let pending = self.table.get(id)?;
+        // Tokens start again after a restart, so the boot number must match too.
         let is_asked = matches!(pending.stage, Stage::Forwarded { to, .. } if to == from);
         (is_asked && reply.boot == cx.config.boot).then_some((id, pending.group))
     }
@@ -203,12 +210,13 @@ impl Action {
     /// The action for a forwarded request whose reply has this `result`.
     pub(crate) fn after_reply(result: Result<Answer, Failure>) -> Self {
         match result {
+            // The peer has proposed nothing that can be applied, so any write may be repeated.
             Err(Failure {
                 kind: ErrorKind::NotLeader | ErrorKind::NoLeader,
                 applied: Applied::No,
                 ..
             }) => Self::RetryLater,
-            result => Self::Finish(result),
+            result => Self::Finish(result.and_then(Response::decode)),
         }
     }
 }

@@ -1,10 +1,20 @@
-//! Reads that meet locks.
+//! Reads that meet the locks of transactions across groups.
 //!
-//! **Invariant: a fresh read waits for the locks that its first lookup has met.** Only their
-//! transactions can have been acknowledged before the read began. It ignores later locks, so it
-//! waits for one holder of a key at most. It also waits for any lock whose value has expired.
+//! A transaction is acknowledged before all participants have stored its writes. So the value under a
+//! lock may be stale, although the replica has applied its read index.
+//!
+//! ```text
+//! Reading ── a lock blocks it ──► AwaitsApply(the next entry) ──► Reading, again
+//! ```
+//!
+//! **Invariant: a read that must be fresh waits for the locks that its first lookup has met.** Only
+//! their transactions can have been acknowledged before the read began. It ignores later locks, so
+//! a stream of transactions cannot starve it. The exception is a lock whose value has expired: its
+//! transaction saw the value alive, and may still commit.
 
-use norikv_protocol::{Answer, Consistency, Failure, Holder};
+use core::ops::ControlFlow::{self, Break, Continue};
+
+use norikv_protocol::{Consistency, Holder};
 
 use super::pending::Stage;
 use super::{Action, Requests};
@@ -15,18 +25,17 @@ use crate::replicas::LocalReplicas;
 use crate::wire::Work;
 
 impl Requests {
-    /// Takes the result of a lookup out of its locks. `Err` if the read waits for them.
-    pub(super) fn pass_locks(
+    /// Continues if a lookup's result is valid despite these `holders`, which are ascending by group.
+    pub(super) fn wait_for_locks(
         &mut self,
         replicas: &mut LocalReplicas,
         id: PendingId,
-        result: Result<Answer, Failure>,
-    ) -> Result<Result<Answer, Failure>, Option<Action>> {
-        let Ok(Answer::Locked { holders, answer }) = result else {
-            return Ok(result);
-        };
-        let pending = self.table.get_mut(id).ok_or(None)?;
+        holders: &[Holder],
+    ) -> ControlFlow<Action> {
+        let pending = &mut self.table[id];
         let consistency = match &pending.work {
+            // It is routed like a stale read, since it is confirmed already. But it must be as fresh
+            // as its scan.
             Work::ReadGroups(scan) => Some(scan.consistency),
             work => work.consistency(),
         };
@@ -34,31 +43,36 @@ impl Requests {
         #[cfg(feature = "mutants")]
         let is_stale_ok = is_stale_ok || mutants::reads_through_lock(&pending.work);
         if is_stale_ok {
-            return Ok(Ok(*answer));
+            return Continue(());
         }
-        let first_met = &mut pending.waits.first_lookup;
-        if first_met.is_empty() {
-            first_met.extend(holders.iter().map(|holder| (holder.group, holder.read_at)));
-            first_met.dedup();
+        let first_lookup = &mut pending.waits.first_lookup;
+        if first_lookup.is_empty() {
+            first_lookup.extend(holders.iter().map(|holder| (holder.group, holder.read_at)));
+            first_lookup.dedup();
         }
-        let was_met = |holder: &Holder| {
-            let place = first_met.binary_search_by_key(&holder.group, |(group, _)| *group);
-            place.is_ok_and(|place| holder.index <= first_met[place].1)
+        // A lock's index is that of its prepare, so it tells whether the first lookup saw the lock.
+        let precedes_first_lookup = |holder: &Holder| {
+            let position = first_lookup.binary_search_by_key(&holder.group, |(group, _)| *group);
+            position.is_ok_and(|position| holder.index <= first_lookup[position].1)
         };
-        let blocks = |holder: &&Holder| holder.has_expired || was_met(holder);
+        let blocks = |holder: &&Holder| holder.has_expired || precedes_first_lookup(holder);
         let Some(holder) = holders.iter().find(blocks) else {
-            return Ok(Ok(*answer));
+            return Continue(());
         };
         // A read of several groups waits in each of them in turn.
-        (pending.group, pending.waits.home) = (holder.group, Some(holder.home));
-        let replica = replicas.get_mut(holder.group).ok_or(Some(Action::Retry))?;
-        let next = holder.read_at.next();
-        if replica.applied.index >= next {
-            return Err(Some(Action::Read));
+        pending.group = holder.group;
+        pending.waits.coordinator_group = Some(holder.home);
+        let Some(replica) = replicas.get_mut(holder.group) else {
+            return Break(Action::Retry);
+        };
+        // Any entry after the lookup may be the one that releases the lock.
+        let next_index = holder.read_at.next();
+        if replica.applied.index >= next_index {
+            return Break(Action::Read);
         }
-        replica.reads.insert((next, id));
-        self.table.set_stage(id, Stage::AwaitsApply(next));
+        replica.reads.insert((next_index, id));
+        self.table.set_stage(id, Stage::AwaitsApply(next_index));
         self.table.end_early(id);
-        Err(None)
+        Break(Action::Wait)
     }
 }

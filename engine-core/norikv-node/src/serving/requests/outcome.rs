@@ -1,7 +1,7 @@
-//! Turns the result of an applied entry into the answer of its request.
+//! Turns the outcome of an applied entry into the response to its request.
 //!
 //! **Invariant: a proposal was applied if and only if the entry applied at its index has its
-//! term.** Nothing else decides its answer.
+//! term.** Nothing else decides its response.
 
 use alloc::format;
 use alloc::string::ToString;
@@ -9,11 +9,11 @@ use alloc::string::ToString;
 use norikv_protocol::{Answer, Failure};
 use norikv_types::{Applied, ErrorKind, LogIndex, Term};
 
-use super::Action;
+use super::action::{Action, BlockingLock};
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::command::{Decided, Outcome};
-use crate::internal::Internal;
+use crate::response::Response;
 
 impl Action {
     /// The action for a proposal at `index` and `term`, after a batch with these `results`.
@@ -28,11 +28,14 @@ impl Action {
             Some(decided) if decided.version.term == term => match &decided.outcome {
                 // A repair has put the storage ahead of the log.
                 Outcome::Skipped => Self::COVERED_BY_SNAPSHOT,
-                Outcome::Blocked { key, lock, attempt } => {
-                    Self::Block((key.clone(), *lock, attempt.home))
-                }
-                outcome => Self::Finish(answer_of(outcome)),
+                Outcome::Blocked { key, lock, attempt } => Self::Block(BlockingLock {
+                    key: key.clone(),
+                    index: *lock,
+                    coordinator_group: attempt.home,
+                }),
+                outcome => Self::Finish(response_of(outcome)),
             },
+            // Another leader's entry is committed at this index, so the proposal never will be.
             Some(_) => Self::Retry,
             None => Self::COVERED_BY_SNAPSHOT,
         }
@@ -40,8 +43,8 @@ impl Action {
 }
 
 /// What the sender of a command gets for its `outcome`.
-pub(crate) fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
-    match outcome {
+pub(crate) fn response_of(outcome: &Outcome) -> Result<Response, Failure> {
+    let answer = match outcome {
         Outcome::Written { version } => Ok(Answer::Written { version: *version }),
         Outcome::PreconditionFailed { actual } => {
             let message = match actual {
@@ -78,8 +81,9 @@ pub(crate) fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
         Outcome::Blocked { .. }
         | Outcome::Locked(_)
         | Outcome::Committed { .. }
-        | Outcome::Unlocked { .. } => Ok(Internal::Outcome(outcome.clone()).into_answer()),
-        // The leader takes the list from the outcome itself.
+        | Outcome::Unlocked { .. } => return Response::of_two_phase_commit(outcome.clone()),
+        // The peer protocol acknowledges a `Forget` this way. Only the leader needs the list, and
+        // takes it from the outcome.
         Outcome::Unresolved(_) => Ok(Answer::Absent),
         Outcome::EditTooLarge { bytes } => {
             let message = format!(
@@ -121,5 +125,6 @@ pub(crate) fn answer_of(outcome: &Outcome) -> Result<Answer, Failure> {
             Applied::Unknown,
             "the entry held no command",
         )),
-    }
+    };
+    answer.map(Response::Answer)
 }

@@ -1,9 +1,14 @@
 //! A leader holds back new commands while a cut is taken.
 //!
-//! **Invariant: no answer depends on a pause.** It is only in memory, and ends by itself. If it is
+//! ```text
+//! running ── PauseOrder::Begin ──► paused ── PauseOrder::End, timeout, or a new leader ──► running
+//! ```
+//!
+//! **Invariant: no result depends on a pause.** It is only in memory, and ends by itself. If it is
 //! lost, the two rounds of the cut differ, and the cut is tried again.
 
 use alloc::vec::Vec;
+use core::ops::ControlFlow::{self, Break, Continue};
 use core::time::Duration;
 
 use norikv_types::{GroupId, Mono};
@@ -22,7 +27,7 @@ pub(crate) struct WritePauses {
     /// The earliest end of one of them. It may be too early.
     first_end: Mono,
     /// No cut that this node leads pauses before this time.
-    next_at: Mono,
+    next_allowed: Mono,
 }
 
 #[derive(Debug)]
@@ -44,18 +49,19 @@ impl WritePauses {
         (!self.is_empty()).then_some(self.first_end)
     }
 
-    pub(crate) const fn next_at(&self) -> Mono {
-        self.next_at
+    pub(crate) const fn next_allowed(&self) -> Mono {
+        self.next_allowed
     }
 
-    /// Notes a pause of this `length` that has just ended. Every leader notes its own, so the share
-    /// holds after the cuts have moved to another node.
-    pub(crate) fn note(&mut self, now: Mono, length: Duration) {
-        self.next_at = self.next_at.max(now + length * RUNNING_PER_PAUSED);
+    /// Delays the next pause in proportion to this one. Every leader records its own, so that the limit
+    /// still holds when another node starts to serve the cuts.
+    pub(crate) fn record_ended(&mut self, now: Mono, length: Duration) {
+        self.next_allowed = self.next_allowed.max(now + length * RUNNING_PER_PAUSED);
     }
 
-    fn place_of(&self, group: GroupId) -> Result<usize, usize> {
-        self.paused.binary_search_by_key(&group, |own| own.group)
+    fn position_of(&self, group: GroupId) -> Result<usize, usize> {
+        self.paused
+            .binary_search_by_key(&group, |paused| paused.group)
     }
 }
 
@@ -75,7 +81,7 @@ impl Requests {
             pauses.first_end = until;
         }
         // A repeated order does not extend the pause.
-        if let Err(place) = pauses.place_of(group) {
+        if let Err(position) = pauses.position_of(group) {
             let paused = Paused {
                 group,
                 is_locks_only,
@@ -83,19 +89,23 @@ impl Requests {
                 until,
                 held: Vec::new(),
             };
-            pauses.paused.insert(place, paused);
+            pauses.paused.insert(position, paused);
         }
     }
 
     pub(super) fn end_pause(&mut self, cx: &Context, group: GroupId) {
-        let Ok(place) = self.write_pauses.place_of(group) else {
+        let Ok(position) = self.write_pauses.position_of(group) else {
             return;
         };
-        let paused = self.write_pauses.paused.remove(place);
+        let paused = self.write_pauses.paused.remove(position);
         let length = cx.now.min(paused.until).since(paused.since);
-        self.write_pauses.note(cx.now, length);
+        self.write_pauses.record_ended(cx.now, length);
         for id in paused.held {
-            if (self.table.get(id)).is_some_and(|pending| pending.stage == Stage::Paused) {
+            if self
+                .table
+                .get(id)
+                .is_some_and(|pending| pending.stage == Stage::Paused)
+            {
                 self.defer(id, Action::Resume);
             }
         }
@@ -112,25 +122,27 @@ impl Requests {
         self.write_pauses.first_end = ends.min().unwrap_or_default();
     }
 
-    /// Holds a write or a new transaction back while its group is paused. `Ok` if it may go on.
-    pub(super) fn pass_pause(&mut self, id: PendingId) -> Result<(), Option<Action>> {
-        let pending = self.table.get(id).ok_or(None)?;
-        let Ok(place) = self.write_pauses.place_of(pending.group) else {
-            return Ok(());
+    /// Holds a write or a new transaction back while its group is paused.
+    pub(super) fn wait_if_paused(&mut self, id: PendingId) -> ControlFlow<Action> {
+        let pending = &self.table[id];
+        let Ok(position) = self.write_pauses.position_of(pending.group) else {
+            return Continue(());
         };
-        let paused = &mut self.write_pauses.paused[place];
+        let paused = &mut self.write_pauses.paused[position];
         if let Work::Write { command, .. } = &pending.work {
             match Command::purpose(command) {
-                Purpose::Unlock => return Ok(()),
-                // Its attempt holds locks in other groups, whose pauses wait for them to end.
-                Purpose::Lock { .. } => return Err(Some(Action::conflict())),
-                Purpose::Write | Purpose::Upkeep if paused.is_locks_only => return Ok(()),
+                // The cut waits for the locks to end.
+                Purpose::Unlock => return Continue(()),
+                // Its attempt may hold locks in other groups, for which the cut waits. Holding
+                // the prepare back would stall both, so abort the attempt.
+                Purpose::Lock { .. } => return Break(Action::CONFLICT),
+                Purpose::Write | Purpose::Upkeep if paused.is_locks_only => return Continue(()),
                 Purpose::Write | Purpose::Upkeep => {}
             }
         }
         paused.held.push(id);
         self.table.set_stage(id, Stage::Paused);
-        Err(None)
+        Break(Action::Wait)
     }
 }
 

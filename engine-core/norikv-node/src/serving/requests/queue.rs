@@ -1,22 +1,29 @@
 //! The commands that wait at a leader for a lock to end.
 //!
+//! ```text
+//! its entry met a lock ───────────► Blocked ─┐ the lock has ended, and no  ┌─ a write ───► leaves
+//! an earlier waiter has its key ──► Behind ──┴─ earlier waiter has its key ┴─ a prepare ─► Woken
+//! ```
+//!
+//! A woken prepare leaves when its request ends. Either kind may be blocked again.
+//!
 //! **Invariant: commands that share a key are proposed in the order of their arrival.** A new one
-//! queues behind those that wait, so none starves. A command that releases a lock never queues, and
-//! a `Lock` queues only if its attempt takes the groups in ascending order. So there is no cycle.
+//! queues behind those that wait, so none starves. There is no deadlock: a plain write holds no lock,
+//! a release never queues, and a prepare queues only if its attempt locks groups in ascending order.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
+use core::ops::ControlFlow::{self, Break, Continue};
 
-use bytes::Bytes;
 use norikv_types::{GroupId, LogIndex};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::action::BlockingLock;
 use super::pending::Stage;
 use super::{Action, Requests};
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
 use crate::command::{Command, Decided, Purpose};
-use crate::internal::Internal;
 use crate::replicas::LocalReplicas;
 use crate::wire::Work;
 
@@ -33,7 +40,7 @@ struct Waiter {
     group: GroupId,
     id: PendingId,
     keys: Vec<u64>,
-    is_lock: bool,
+    is_prepare: bool,
     state: State,
 }
 
@@ -43,7 +50,7 @@ enum State {
     Blocked(LogIndex),
     /// It shares a key with an earlier waiter.
     Behind,
-    /// It is a `Lock` that is being proposed. It would block those behind it, so they stay.
+    /// It is a prepare that is being proposed. Its lock would block those behind it, so they stay.
     Woken,
 }
 
@@ -53,8 +60,13 @@ impl Queue {
     }
 
     fn is_behind(&self, id: PendingId, keys: &[u64]) -> bool {
-        let earlier = |key: &u64| self.by_key.range((*key, PendingId(0))..(*key, id)).next();
-        keys.iter().any(|key| earlier(key).is_some())
+        keys.iter().any(|key| self.first_before(id, *key).is_some())
+    }
+
+    /// The first waiter for `key`, if it arrived before `id`.
+    fn first_before(&self, id: PendingId, key: u64) -> Option<PendingId> {
+        let mut earlier = self.by_key.range((key, PendingId(0))..(key, id));
+        earlier.next().map(|(_, first)| *first)
     }
 
     fn insert(&mut self, waiter: Waiter) {
@@ -62,29 +74,41 @@ impl Queue {
         for key in &waiter.keys {
             self.by_key.insert((*key, waiter.id));
         }
-        let (Ok(place) | Err(place)) = self.place_of(waiter.group, waiter.id);
-        self.waiters.insert(place, waiter);
+        let (Ok(position) | Err(position)) = self.position_of(waiter.group, waiter.id);
+        self.waiters.insert(position, waiter);
     }
 
     /// Returns whether the request was a waiter.
     pub(super) fn remove(&mut self, group: GroupId, id: PendingId) -> bool {
-        let Ok(place) = self.place_of(group, id) else {
+        let Ok(position) = self.position_of(group, id) else {
             return false;
         };
-        for key in self.waiters.remove(place).keys {
+        for key in self.waiters.remove(position).keys {
             self.by_key.remove(&(key, id));
         }
+        assert!(
+            !self.is_empty() || self.by_key.is_empty(),
+            "every key belongs to a waiter"
+        );
         true
     }
 
-    fn place_of(&self, group: GroupId, id: PendingId) -> Result<usize, usize> {
-        (self.waiters).binary_search_by_key(&(group, id), |waiter| (waiter.group, waiter.id))
+    /// The waiter at `position`, unless that is past the last one of `group`.
+    fn get(&self, group: GroupId, position: usize) -> Option<&Waiter> {
+        self.waiters
+            .get(position)
+            .filter(|waiter| waiter.group == group)
     }
 
-    /// The place of the group's first waiter.
+    fn position_of(&self, group: GroupId, id: PendingId) -> Result<usize, usize> {
+        self.waiters
+            .binary_search_by_key(&(group, id), |waiter| (waiter.group, waiter.id))
+    }
+
+    /// The position of the group's first waiter.
     fn start_of(&self, group: GroupId) -> usize {
-        let (Ok(place) | Err(place)) = self.place_of(group, PendingId(0));
-        place
+        let (Ok(position) | Err(position)) = self.position_of(group, PendingId(0));
+        position
     }
 }
 
@@ -102,77 +126,76 @@ impl Requests {
         }
     }
 
-    /// Queues a command whose entry has met a `lock` on `key`, which `home` decides.
+    /// Queues a command whose entry has met `lock`. That entry changed nothing, so the command can
+    /// safely be proposed again.
     pub(crate) fn block(
         &mut self,
         replicas: &LocalReplicas,
         id: PendingId,
-        (key, lock, home): (Bytes, LogIndex, GroupId),
-    ) -> Option<Action> {
-        let pending = self.table.get_mut(id)?;
-        let (group, command) = (pending.group, pending.work.command()?);
+        lock: &BlockingLock,
+    ) -> Action {
+        let pending = &mut self.table[id];
+        let group = pending.group;
+        let command = pending.work.command().expect("only a write has an entry");
         if Command::purpose(command) == (Purpose::Lock { waits: false }) {
-            return Some(Action::conflict());
+            return Action::CONFLICT;
         }
+        // Only the leader tracks locks, so nothing would wake the command here.
         if replicas.led(group).is_none() {
-            return Some(Action::Resume);
+            return Action::Resume;
         }
         let mut keys = hashes_of(command);
         // A range deletion names no key.
-        keys.push(xxh3_64(&key));
-        pending.waits.home = Some(home);
-        self.enqueue(id, keys, State::Blocked(lock));
-        // The same batch may have released the lock.
-        if !self.locks.is_held(group, lock) {
+        keys.push(xxh3_64(&lock.key));
+        pending.waits.coordinator_group = Some(lock.coordinator_group);
+        self.enqueue(id, keys, State::Blocked(lock.index));
+        // A later entry of the same batch may have released the lock already.
+        if !self.locks.is_held(group, lock.index) {
             self.wake_queue(group);
         }
-        None
+        Action::Wait
     }
 
-    /// Queues a command behind the waiters that share a key with it. `Ok` if it may be proposed.
-    pub(super) fn pass_queue(&mut self, id: PendingId) -> Result<(), Option<Action>> {
-        let pending = self.table.get(id).ok_or(None)?;
-        let (group, Work::Write { command, .. }) = (pending.group, &pending.work) else {
-            return Ok(());
+    /// Queues a command behind the waiters that share a key with it.
+    pub(super) fn wait_behind_queue(&mut self, id: PendingId) -> ControlFlow<Action> {
+        let pending = &self.table[id];
+        // A transaction across groups does not queue itself, but its prepares may.
+        let Work::Write { command, .. } = &pending.work else {
+            return Continue(());
         };
-        let first = self.queue.waiters.get(self.queue.start_of(group));
+        let group = pending.group;
+        let has_waiters = self.queue.get(group, self.queue.start_of(group)).is_some();
         let purpose = Command::purpose(command);
-        if first.is_none_or(|first| first.group != group)
-            || matches!(purpose, Purpose::Unlock | Purpose::Upkeep)
-        {
-            return Ok(());
+        if !has_waiters || matches!(purpose, Purpose::Unlock | Purpose::Upkeep) {
+            return Continue(());
         }
         let keys = hashes_of(command);
         if !self.queue.is_behind(id, &keys) {
-            return Ok(());
+            return Continue(());
         }
         if purpose == (Purpose::Lock { waits: false }) {
-            return Err(Some(Action::conflict()));
+            return Break(Action::CONFLICT);
         }
         self.enqueue(id, keys, State::Behind);
-        Err(None)
+        Break(Action::Wait)
     }
 
-    /// The home of the lock for which a queued request waits, or for which those before it wait.
-    pub(super) fn awaited_home(&self, id: PendingId) -> Option<GroupId> {
+    /// The coordinator group of the lock for which a request, or a waiter before it, waits.
+    pub(super) fn awaited_coordinator_group(&self, id: PendingId) -> Option<GroupId> {
         let pending = self.table.get(id)?;
-        pending.waits.home.or_else(|| {
-            let place = self.queue.place_of(pending.group, id).ok()?;
-            self.queue.waiters[place].keys.iter().find_map(|key| {
-                let (_, first) = self
-                    .queue
-                    .by_key
-                    .range((*key, PendingId(0))..(*key, id))
-                    .next()?;
-                self.table.get(*first)?.waits.home
+        pending.waits.coordinator_group.or_else(|| {
+            let position = self.queue.position_of(pending.group, id).ok()?;
+            self.queue.waiters[position].keys.iter().find_map(|key| {
+                let first = self.queue.first_before(id, *key)?;
+                self.table.get(first)?.waits.coordinator_group
             })
         })
     }
 
     /// Dispatches the waiters of `group` that nothing holds back any more.
     pub(crate) fn wake_queue(&mut self, group: GroupId) {
-        let mut place = self.queue.start_of(group);
-        while let Some(waiter) = (self.queue.waiters.get(place)).filter(|own| own.group == group) {
+        let mut position = self.queue.start_of(group);
+        while let Some(waiter) = self.queue.get(group, position) {
             let is_free = match waiter.state {
                 State::Blocked(lock) => !self.locks.is_held(group, lock),
                 State::Behind => true,
@@ -180,12 +203,12 @@ impl Requests {
             };
             let id = waiter.id;
             if !is_free || self.queue.is_behind(id, &waiter.keys) {
-                place += 1;
+                position += 1;
                 continue;
             }
-            if waiter.is_lock {
-                self.queue.waiters[place].state = State::Woken;
-                place += 1;
+            if waiter.is_prepare {
+                self.queue.waiters[position].state = State::Woken;
+                position += 1;
             } else {
                 self.queue.remove(group, id);
             }
@@ -195,12 +218,14 @@ impl Requests {
 
     /// Lets the requests that wait for the leader of `group` go to the next one.
     pub(crate) fn stop_leading(&mut self, cx: &Context, group: GroupId) {
-        self.locks.forget(group);
+        self.locks.remove_group(group);
         self.end_pause(cx, group);
-        let place = self.queue.start_of(group);
-        while let Some(waiter) = (self.queue.waiters.get(place)).filter(|own| own.group == group) {
-            let (id, state) = (waiter.id, waiter.state);
+        let position = self.queue.start_of(group);
+        while let Some(waiter) = self.queue.get(group, position) {
+            let id = waiter.id;
+            let state = waiter.state;
             self.queue.remove(group, id);
+            // A woken prepare is already on its way, and must not be sent twice.
             if state != State::Woken {
                 self.defer(id, Action::Resume);
             }
@@ -208,29 +233,24 @@ impl Requests {
     }
 
     fn enqueue(&mut self, id: PendingId, keys: Vec<u64>, state: State) {
-        let Some(pending) = self.table.get(id) else {
-            return;
-        };
-        let purpose = pending
-            .work
-            .command()
-            .map(|command| Command::purpose(command));
+        let pending = &self.table[id];
+        let purpose = pending.work.purpose();
+        debug_assert!(
+            !matches!(
+                purpose,
+                Some(Purpose::Unlock | Purpose::Lock { waits: false })
+            ),
+            "a command with {purpose:?} could deadlock in the queue"
+        );
         self.queue.insert(Waiter {
             group: pending.group,
             id,
             keys,
-            is_lock: matches!(purpose, Some(Purpose::Lock { .. })),
+            is_prepare: matches!(purpose, Some(Purpose::Lock { .. })),
             state,
         });
         self.table.set_stage(id, Stage::Queued);
         self.table.end_early(id);
-    }
-}
-
-impl Action {
-    /// Ends a `Lock` that may not wait.
-    pub(super) fn conflict() -> Self {
-        Self::Finish(Ok(Internal::Conflict.into_answer()))
     }
 }
 

@@ -1,11 +1,18 @@
 //! Serves reads from the storage once their read index is applied.
 //!
+//! ```text
+//! AwaitsReadIndex ──► AwaitsApply ──► Reading ─┬─► Finish
+//!                          ▲                   ├─ an expired value ──► AwaitsTick ──► Retry
+//!                          └───── a lock ──────┴─ corruption ──► Retry, at another replica
+//! ```
+//!
 //! **Invariant: a read that must be fresh is looked up only after everything up to its confirmed
 //! index is applied here.** A later lookup is also correct: applied entries are committed, and the
 //! read is still pending.
 
 use alloc::boxed::Box;
 use alloc::format;
+use core::ops::ControlFlow::Break;
 
 use norikv_protocol::{Answer, Failure};
 use norikv_types::{ErrorKind, LogIndex, Mono};
@@ -22,6 +29,7 @@ use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::ports::Query;
 use crate::replicas::LocalReplicas;
+use crate::response::Response;
 use crate::serving::limits::share_bytes;
 use crate::wire::{PauseOrder, Work};
 use crate::{PortError, ReadToken};
@@ -37,8 +45,8 @@ impl Requests {
         let pending = self.table.get(id)?;
         let replica = replicas.get_mut(pending.group)?;
         let index = match pending.work {
-            // An earlier attempt of the write may be in the log, and not committed yet.
-            // A pause has ended its work only when the earlier proposals are applied.
+            // These wait for the whole log, committed or not. A measurement must see an earlier attempt
+            // of its write, and a paused group stops moving only once its proposals are applied.
             Work::Write { .. }
             | Work::Position {
                 pause: PauseOrder::Begin { .. },
@@ -54,7 +62,7 @@ impl Requests {
         }
         replica.reads.insert((index, id));
         self.table.set_stage(id, Stage::AwaitsApply(index));
-        None
+        Some(Action::Wait)
     }
 
     pub(crate) fn read(
@@ -62,9 +70,10 @@ impl Requests {
         cx: &mut Context,
         replicas: &LocalReplicas,
         id: PendingId,
-    ) -> Option<Action> {
-        let pending = self.table.get(id)?;
-        let (group, limits) = (pending.group, &cx.config.limits);
+    ) -> Action {
+        let pending = &self.table[id];
+        let group = pending.group;
+        let limits = &cx.config.limits;
         let query = match &pending.work {
             Work::Get { key, .. } => Query::Get {
                 group,
@@ -98,13 +107,13 @@ impl Requests {
             },
             Work::ScanGroups(_) => {
                 self.table.set_stage(id, Stage::Gathering);
-                return Some(Action::Scatter);
+                return Action::Scatter;
             }
             Work::ConfirmGroups(_) => {
                 self.table.set_stage(id, Stage::Gathering);
-                return Some(Action::JoinRound);
+                return Action::JoinRound;
             }
-            Work::Confirm(_) => return Some(Action::Finish(Ok(Answer::Absent))),
+            Work::Confirm(_) => return Action::Finish(Ok(Response::Confirmed)),
             Work::ReadGroups(scan) => Query::ScanGroups {
                 groups: scan.groups.clone(),
                 prefix: scan.prefix.clone(),
@@ -143,13 +152,19 @@ impl Requests {
             },
             Work::Watch { .. } | Work::WatchWithExpiries { .. } => {
                 self.table.set_stage(id, Stage::Reading);
-                return Some(Action::Watch);
+                return Action::Watch;
             }
-            Work::Write { command, .. } => Query::Growth {
-                group,
-                command: command.clone(),
-                since: pending.key_since(cx, replicas.get(group)?),
-            },
+            Work::Write { command, .. } => {
+                // The removal of a replica retries the requests that waited for it.
+                let Some(replica) = replicas.get(group) else {
+                    return Action::Wait;
+                };
+                Query::Growth {
+                    group,
+                    command: command.clone(),
+                    since: pending.key_since(cx, replica),
+                }
+            }
             Work::Position { prefix, .. } => Query::Position {
                 group,
                 prefix: prefix.clone(),
@@ -158,12 +173,12 @@ impl Requests {
             | Work::Transfer { .. }
             | Work::Coordinate { .. }
             | Work::Resolve(_)
-            | Work::Cut(_) => return None,
+            | Work::Cut(_) => unreachable!("`submit` hands this work to another module"),
         };
         self.table.set_stage(id, Stage::Reading);
         let read = ReadToken(id.0);
         cx.outbox.push_back(Output::Read { read, query });
-        None
+        Action::Wait
     }
 
     /// When the request behind a lookup times out; `None` for the lookup of a watch.
@@ -175,54 +190,72 @@ impl Requests {
         Some(pending.map_or(now, |pending| pending.deadline))
     }
 
-    /// Ends a read with the `result` of its lookup, or dispatches a write with its growth. A read
-    /// that met damage starts again, if a sound replica can take it. One that met a lock or an
-    /// expired value waits.
-    pub(crate) fn after_read(
+    /// Handles the `result` of a lookup in the storage.
+    pub(crate) fn handle_lookup(
         &mut self,
         cx: &Context,
         replicas: &mut LocalReplicas,
-        (liveness, map): (&Liveness, &MapCopy),
+        liveness: &Liveness,
+        map: &MapCopy,
         id: PendingId,
-        result: Result<Answer, Failure>,
+        mut result: Result<Answer, Failure>,
     ) -> Option<Action> {
-        let result = match self.pass_locks(replicas, id, result) {
-            Ok(result) => result,
-            Err(action) => return action,
-        };
-        if (result.as_ref()).is_ok_and(|answer| self.needs_tick(cx, replicas, id, answer)) {
-            return Some(Action::Tick);
+        if self.table.get(id)?.work.is_write() {
+            return Some(self.handle_measurement(id, &result));
         }
-        let pending = self.table.get_mut(id)?;
-        if !pending.work.is_write() {
-            let mut plan = map.plan_of(cx, pending.group).iter();
-            pending.avoids_storage = matches!(&result, Err(it) if it.kind == ErrorKind::Corrupt)
-                && !pending.work.is_local()
-                && pending.attempts < DAMAGED_ATTEMPTS_MAX
-                && plan.any(|node| liveness.is_undamaged_peer(cx, *node));
-            #[cfg(feature = "mutants")]
-            if mutants::fails_damaged_read() {
-                pending.avoids_storage = false;
+        if let Ok(Answer::Locked { holders, answer }) = result {
+            if let Break(action) = self.wait_for_locks(replicas, id, &holders) {
+                return Some(action);
             }
-            return Some(if pending.avoids_storage {
-                Action::RetryLater
-            } else {
-                Action::Finish(result)
-            });
+            result = Ok(*answer);
         }
+        Some(match result {
+            Ok(answer) if self.needs_tick(cx, replicas, id, &answer) => Action::Tick,
+            Ok(answer) => Action::Finish(Response::decode(answer)),
+            Err(failure) => self.handle_failed_lookup(cx, liveness, map, id, failure),
+        })
+    }
+
+    /// Retries a read that has met corruption, if a peer probably has an intact replica.
+    fn handle_failed_lookup(
+        &mut self,
+        cx: &Context,
+        liveness: &Liveness,
+        map: &MapCopy,
+        id: PendingId,
+        failure: Failure,
+    ) -> Action {
+        let pending = &mut self.table[id];
+        let mut placement = map.plan_of(cx, pending.group).iter();
+        let may_succeed_elsewhere = failure.kind == ErrorKind::Corrupt
+            && !pending.work.is_local()
+            && pending.retries < CORRUPTION_RETRIES_MAX
+            && placement.any(|node| liveness.is_undamaged_peer(cx, *node));
+        #[cfg(feature = "mutants")]
+        let may_succeed_elsewhere = may_succeed_elsewhere && !mutants::fails_damaged_read();
+        if !may_succeed_elsewhere {
+            return Action::Finish(Err(failure));
+        }
+        pending.avoids_storage = true;
+        Action::RetryLater
+    }
+
+    /// Dispatches a write again, now that its growth is known.
+    fn handle_measurement(&mut self, id: PendingId, result: &Result<Answer, Failure>) -> Action {
+        let pending = &mut self.table[id];
         if let Ok(Answer::Growth {
             added_bytes,
             written_bytes,
-        }) = result
+        }) = *result
         {
             pending.growth = Some(Growth::new(added_bytes, written_bytes));
             pending.written_bytes = written_bytes;
         } else {
             // The storage could not tell whether an earlier attempt was applied.
-            pending.uncertain |= pending.is_repeatable();
+            pending.may_be_applied |= pending.is_repeatable();
             pending.growth = Some(Growth::Adds);
         }
-        Some(Action::Resume)
+        Action::Resume
     }
 }
 
@@ -231,6 +264,6 @@ pub(crate) fn read_failure(error: &PortError) -> Failure {
     Failure::refused(error.error_kind(), format!("reading failed: {error}"))
 }
 
-/// These take over two seconds, in which a damaged leader hands over. If it cannot, the caller learns
-/// of the damage, and not of a timeout.
-pub(super) const DAMAGED_ATTEMPTS_MAX: u32 = 32;
+/// These retries take over two seconds, in which a corrupt leader hands over. If it cannot, the client
+/// gets the corruption error instead of a timeout.
+pub(super) const CORRUPTION_RETRIES_MAX: u32 = 32;

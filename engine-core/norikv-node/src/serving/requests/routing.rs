@@ -1,13 +1,23 @@
 //! Serves a request at the local replica, or picks the node to which it is forwarded.
+//!
+//! | the local replica | a stale read | a follower read | anything else |
+//! |---|---|---|---|
+//! | leads | is looked up | gets a read index | is served here |
+//! | knows the leader | is looked up | gets a read index | is forwarded |
+//! | knows no leader | is looked up | is parked | is parked |
+//! | does not exist | finds a replica | finds a replica | finds a replica |
+//!
+//! The replica's role is only a hint here. Raft checks it again for each proposal and read index.
 
 use alloc::vec::Vec;
+use core::ops::ControlFlow::{self, Break, Continue};
 
 use nori_raft as raft;
 use norikv_protocol::{Consistency, MemberState};
 use norikv_types::{ErrorKind, NodeId};
 
 use super::pending::{Client, PendingRequest, Stage};
-use super::reads::{DAMAGED_ATTEMPTS_MAX, read_failure};
+use super::reads::{CORRUPTION_RETRIES_MAX, read_failure};
 use super::{Action, Requests};
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
@@ -15,10 +25,11 @@ use crate::base::ids::PendingId;
 use crate::base::mutants;
 use crate::base::time::offset::Offset;
 use crate::command::{Command, Purpose};
-use crate::disk::space::{self, Admission};
+use crate::disk::space::{self, Admission, Growth};
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::replicas::{LocalReplica, LocalReplicas};
+use crate::response::Response;
 use crate::wire::Work;
 
 impl Requests {
@@ -28,90 +39,111 @@ impl Requests {
         replicas: &mut LocalReplicas,
         liveness: &Liveness,
         id: PendingId,
-    ) -> Option<Action> {
-        let pending = self.table.get_mut(id)?;
+    ) -> Action {
+        let pending = &mut self.table[id];
+        // A measurement is valid only for the dispatch that directly follows it.
         let growth = pending.growth.take();
         if pending.deadline <= cx.now {
-            return Some(Action::Expire);
+            return Action::Expire;
         }
-        // A peer's request starts only when the lane has room for answers.
+        // The reply to a congested peer could be dropped, so do not start its request yet.
         if matches!(pending.client, Client::Peer { node, .. } if liveness.is_congested(node)) {
             #[cfg(feature = "mutants")]
             if mutants::drops_congested_answer() {
-                return None;
+                return Action::Wait;
             }
-            return Some(Action::RetryLater);
+            return Action::RetryLater;
         }
         let replica = replicas.get(pending.group);
         let leads = replica.is_some_and(LocalReplica::leads);
-        let is_leaders_own = match pending.client {
-            // A tick goes to the leader like any write.
+        let is_leader_duty = match pending.client {
+            // Any replica may ask for a tick or release a lock, so these writes are forwarded.
             Client::Internal | Client::Placing => !pending.work.is_write(),
             client => client == Client::Sweep,
         };
-        if is_leaders_own && !leads {
+        if is_leader_duty && !leads {
             // The next leader starts the same request itself.
-            return Some(Action::refuse(ErrorKind::NotLeader, ""));
+            return Action::reject(ErrorKind::NotLeader, "this node no longer leads the group");
         }
         let is_local = pending.work.is_local();
-        let elsewhere = |action| {
-            Some(if is_local {
-                Action::refuse(ErrorKind::NotLeader, "")
+        let unless_local = |action| {
+            if is_local {
+                Action::Finish(Ok(Response::NotServedHere))
             } else {
                 action
-            })
+            }
         };
         let Some(replica) = replica else {
-            return elsewhere(Action::FindReplica);
+            return unless_local(Action::FindReplica);
         };
-        let consistency = pending.work.consistency().filter(|consistency| {
+        if replicas.awaits_skip(cx, replica.id) {
+            return Action::RetryLater;
+        }
+        // A weaker read goes to the leader too if the local storage is corrupt, or if the read would
+        // wait for a replica that has stopped applying.
+        let local_consistency = pending.work.consistency().filter(|consistency| {
             let would_wait = *consistency == Consistency::Follower && replicas.is_held(replica.id);
             !pending.avoids_storage && !would_wait
         });
-        match (consistency, replica.leader()) {
-            _ if replicas.awaits_skip(cx, replica.id) => Some(Action::RetryLater),
-            (Some(Consistency::StaleOk), _) => Some(Action::Read),
-            _ if leads => {
-                if let Some(error) = replicas.stuck_at(replica.id)
-                    && !pending.work.is_admin()
-                {
-                    return Some(if pending.attempts < DAMAGED_ATTEMPTS_MAX {
-                        Action::RetryLater
-                    } else {
-                        Action::Finish(Err(read_failure(error)))
-                    });
-                }
-                if !pending.work.is_write() {
-                    return self.submit(cx, replicas, id);
-                }
-                if let Err(action) = self.pass_waits(id) {
-                    return action;
-                }
-                let Work::Write { command, .. } = &self.table.get(id)?.work else {
-                    return Some(Action::Coordinate);
-                };
-                match space::admit(cx, liveness, replica, command, growth) {
-                    Admission::Propose => self.propose(cx, replicas, id),
-                    Admission::Measure => self.submit(cx, replicas, id),
-                    Admission::Wait => Some(Action::RetryLater),
-                    Admission::Refuse(failure) => Some(Action::Finish(Err(failure))),
-                }
-            }
+        match (local_consistency, replica.leader()) {
+            (Some(Consistency::StaleOk), _) => Action::Read,
+            _ if leads => self.serve_as_leader(cx, replicas, liveness, id, growth),
             (Some(Consistency::Follower), Some(_)) => self.submit(cx, replicas, id),
-            (_, Some(leader)) if leader != cx.config.id => elsewhere(Action::Forward(leader)),
-            _ => elsewhere(Action::Park),
+            (_, Some(leader)) if leader != cx.config.id => unless_local(Action::Forward(leader)),
+            _ => unless_local(Action::Park),
         }
     }
 
-    /// Holds a write back while its group is paused, or others wait for its keys. `Ok` if it may go on.
-    fn pass_waits(&mut self, id: PendingId) -> Result<(), Option<Action>> {
+    fn serve_as_leader(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        liveness: &Liveness,
+        id: PendingId,
+        growth: Option<Growth>,
+    ) -> Action {
+        let pending = &self.table[id];
+        // A leader that cannot apply its log hands over, which is itself an admin request.
+        if let Some(error) = replicas.stuck_at(pending.group)
+            && !pending.work.is_admin()
+        {
+            return if pending.retries < CORRUPTION_RETRIES_MAX {
+                Action::RetryLater
+            } else {
+                Action::Finish(Err(read_failure(error)))
+            };
+        }
+        if !pending.work.is_write() {
+            return self.submit(cx, replicas, id);
+        }
+        if let Break(action) = self.wait_for_turn(id) {
+            return action;
+        }
+        let pending = &self.table[id];
+        let command = match &pending.work {
+            Work::Write { command, .. } => command,
+            // Each participant checks its space when it is prepared.
+            Work::Coordinate { .. } => return Action::Coordinate,
+            _ => unreachable!("no other work is a write"),
+        };
+        let replica = replicas.get(pending.group).expect("it leads");
+        match space::admit(cx, liveness, replica, command, growth) {
+            Admission::Propose => self.propose(cx, replicas, id),
+            Admission::Measure => self.submit(cx, replicas, id),
+            Admission::Wait => Action::RetryLater,
+            Admission::Refuse(failure) => Action::Finish(Err(failure)),
+        }
+    }
+
+    /// Holds a write back while its group is paused, or while earlier writes wait for its keys.
+    fn wait_for_turn(&mut self, id: PendingId) -> ControlFlow<Action> {
         if !self.write_pauses.is_empty() {
-            self.pass_pause(id)?;
+            self.wait_if_paused(id)?;
         }
         if !self.queue.is_empty() {
-            self.pass_queue(id)?;
+            self.wait_behind_queue(id)?;
         }
-        Ok(())
+        Continue(())
     }
 
     /// Picks a node to ask about a group that has no replica here: the last known leader, then the
@@ -125,20 +157,21 @@ impl Requests {
         liveness: &Liveness,
         map: &MapCopy,
         id: PendingId,
-    ) -> Option<Action> {
+    ) -> Action {
         let PendingRequest {
             group,
-            attempts,
+            retries,
             work,
             ..
-        } = self.table.get(id)?;
+        } = &self.table[id];
         let is_follower_read = work.consistency() == Some(Consistency::Follower);
         let is_up = |node: &NodeId| *node != cx.config.id && !liveness.is_down(*node);
         let is_responsive = |node: &NodeId| !liveness.is_silent(*node);
+        // A follower read tries a replica of its own choice first, and the leader second.
         let uses_hint = if is_follower_read {
-            *attempts == 1
+            *retries == 1
         } else {
-            *attempts < 2
+            *retries < 2
         };
         if uses_hint
             && let Some(hint) = replicas
@@ -146,7 +179,7 @@ impl Requests {
                 .filter(is_up)
                 .filter(is_responsive)
         {
-            return Some(Action::Forward(hint));
+            return Action::Forward(hint);
         }
         let mut plan = map.plan_of(cx, *group).to_vec();
         let first = cx.config.id.0.checked_rem(plan.len() as u64);
@@ -159,10 +192,10 @@ impl Requests {
         let (mut nodes, silent): (Vec<NodeId>, Vec<NodeId>) =
             reachable.partition(|node| alive.contains(node) && is_responsive(node));
         nodes.extend(silent);
-        let nth = usize::try_from(*attempts)
+        let nth = usize::try_from(*retries)
             .unwrap_or(0)
             .checked_rem(nodes.len());
-        Some(nth.map_or(Action::Park, |nth| Action::Forward(nodes[nth])))
+        nth.map_or(Action::Park, |nth| Action::Forward(nodes[nth]))
     }
 
     pub(crate) fn park(
@@ -171,46 +204,46 @@ impl Requests {
         replicas: &LocalReplicas,
         liveness: &Liveness,
         id: PendingId,
-    ) -> Option<Action> {
+    ) -> Action {
         self.table.set_stage(id, Stage::Parked);
-        let pending = self.table.get(id)?;
+        let pending = &self.table[id];
         if matches!(pending.client, Client::Peer { .. }) {
             // The forwarding node can ask other replicas, so do not wait here until the deadline.
             self.table
                 .set_timer(cx.now + cx.config.raft.election_timeout_max * 2, id);
-            return None;
+            return Action::Wait;
         }
         // Without a local replica, every reachable node was already considered.
-        let replica = replicas.get(pending.group)?;
+        let Some(replica) = replicas.get(pending.group) else {
+            return Action::Wait;
+        };
         self.find_relay(cx, replica, liveness, id)
-            .map(Action::Forward)
+            .map_or(Action::Wait, Action::Forward)
     }
 
-    /// Submits a request to the local replica. A write is only measured, which is a read.
-    fn submit(
-        &mut self,
-        cx: &mut Context,
-        replicas: &mut LocalReplicas,
-        id: PendingId,
-    ) -> Option<Action> {
-        let pending = self.table.get(id)?;
+    /// Asks the local Raft for a read index, or hands the request to the module that runs it.
+    fn submit(&mut self, cx: &mut Context, replicas: &mut LocalReplicas, id: PendingId) -> Action {
+        let pending = &self.table[id];
         let group = pending.group;
         let consistency = match pending.work {
-            Work::Coordinate { .. } | Work::Resolve(_) => return Some(Action::Coordinate),
-            Work::Cut(_) => return Some(Action::Cut),
+            Work::Coordinate { .. } => return Action::Coordinate,
+            Work::Resolve(attempt) => return Action::Resolve(attempt),
+            Work::Cut(_) => return Action::Cut,
             Work::Position { pause, .. } => {
                 self.begin_pause(cx, group, pause);
                 Consistency::Linearizable
             }
+            // On a nearly full disk, a lookup first measures how much the write would add.
             Work::Write { .. } => Consistency::Linearizable,
-            Work::Change { .. } | Work::Transfer { .. } => return Some(Action::Change),
+            Work::Change { .. } | Work::Transfer { .. } => return Action::Change,
+            // These need no read index, or get theirs for each group in another request.
             Work::Watch { .. }
             | Work::WatchWithExpiries { .. }
             | Work::Timers { .. }
             | Work::ScanGroups(_)
             | Work::ConfirmGroups(_)
             | Work::ReadGroups(_) => {
-                return Some(Action::Read);
+                return Action::Read;
             }
             Work::Get { consistency, .. }
             | Work::Scan { consistency, .. }
@@ -229,25 +262,21 @@ impl Requests {
         let read = raft::ReadId(id.0);
         self.table.set_stage(id, Stage::AwaitsReadIndex);
         replicas.input(cx, group, raft::Input::Read { read, mode });
-        None
+        Action::Wait
     }
 
-    /// Stamps a write, and proposes it.
-    fn propose(
-        &mut self,
-        cx: &mut Context,
-        replicas: &mut LocalReplicas,
-        id: PendingId,
-    ) -> Option<Action> {
-        let pending = self.table.get_mut(id)?;
+    /// Gives a write the group's time as its timestamp, and proposes it.
+    fn propose(&mut self, cx: &mut Context, replicas: &mut LocalReplicas, id: PendingId) -> Action {
+        let pending = &mut self.table[id];
         let group = pending.group;
+        // Back pressure never rejects the release of a lock, for which other requests wait.
         if let Err(failure) = replicas.check_storage(cx, group)
-            && Command::purpose(pending.work.command()?) != Purpose::Unlock
+            && pending.work.purpose() != Some(Purpose::Unlock)
         {
-            return Some(Action::Finish(Err(failure)));
+            return Action::Finish(Err(failure));
         }
         let time = replicas.time_of(cx, group);
-        let replica = replicas.get_mut(group)?;
+        let replica = replicas.get_mut(group).expect("it leads");
         let since = pending.key_since(cx, replica);
         let Work::Write { command, .. } = &mut pending.work else {
             unreachable!("only a write is proposed");
@@ -271,6 +300,6 @@ impl Requests {
         self.table.set_stage(id, Stage::Proposed);
         let proposal = raft::ProposalId(id.0);
         replicas.input(cx, group, raft::Input::Propose { proposal, command });
-        None
+        Action::Wait
     }
 }

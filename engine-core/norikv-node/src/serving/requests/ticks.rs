@@ -2,7 +2,8 @@
 //!
 //! A value may have expired by this node's estimate of the group's time, but not yet by the
 //! replicated time. The read then proposes one *tick*, a command that only advances the replicated
-//! time, and reads again.
+//! time, and reads again. It cannot just hide the value: a later read at a node with a slower clock
+//! would then bring it back.
 
 use alloc::vec::Vec;
 
@@ -15,6 +16,7 @@ use crate::base::context::Context;
 use crate::base::ids::PendingId;
 use crate::command::{Command, Operation};
 use crate::replicas::LocalReplicas;
+use crate::response::Response;
 use crate::wire::Work;
 
 impl Requests {
@@ -43,18 +45,19 @@ impl Requests {
     }
 
     /// Makes a read wait for a tick. Starts one, unless the group has one in progress.
-    pub(crate) fn await_tick(&mut self, cx: &Context, id: PendingId) {
-        let Some(pending) = self.table.get_mut(id) else {
-            return;
-        };
+    pub(crate) fn await_tick(&mut self, cx: &Context, id: PendingId) -> Action {
+        let pending = &mut self.table[id];
+        // Only once, or a range in which values keep expiring would never be returned.
         pending.ticked = true;
-        let (group, deadline) = (pending.group, pending.deadline);
+        let group = pending.group;
+        let deadline = pending.deadline;
         self.table.set_stage(id, Stage::AwaitsTick);
         let waiting = self.ticks.entry(group).or_default();
         waiting.push(id);
         if waiting.len() == 1 {
             self.start_later(cx, NewRequest::new(group, tick(), Client::Tick, deadline));
         }
+        Action::Wait
     }
 
     /// Returns the reads that still wait for the group's tick, which has ended.
@@ -108,7 +111,7 @@ fn tick() -> Work {
 
 impl Action {
     /// The action for the reads that waited for a tick with this `result`.
-    pub(crate) fn after_tick(result: Result<Answer, Failure>) -> Self {
+    pub(crate) fn after_tick(result: Result<Response, Failure>) -> Self {
         match result {
             Ok(_) => Self::Retry,
             failed => Self::Finish(failed),

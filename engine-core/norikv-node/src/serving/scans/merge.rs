@@ -1,8 +1,7 @@
-//! Merges the pages of some groups into one.
+//! Merges partial pages into one.
 //!
-//! **Invariant: a page never skips a key.** Each part has about its share of the page. If a part's
-//! groups have more keys than it holds, the page ends at its last key; if several have, at the
-//! first of these.
+//! **Invariant: a page never skips a key.** If a partial page is truncated, nothing is known about its
+//! groups beyond its last key. So the merged page ends at the first such key.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -42,7 +41,7 @@ pub(super) fn merge(
         items.extend(page.items);
     }
     items.sort_by(|a, b| order(&a.key, &b.key));
-    // Several groups may list the same folder.
+    // Several groups may list the same common prefix.
     items.dedup_by(|a, b| a.key == b.key);
     if let Some(end) = end {
         items.retain(|item| order(&item.key, &end).is_le());

@@ -1,4 +1,5 @@
-//! Sorts the groups of a scan by the node that serves them, and makes the requests.
+//! Chooses a route for each group of a scan, and builds the requests. [The parent module](super) lists
+//! the routes. The choice rests on hints, and affects only speed: each route confirms its own reads.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -8,6 +9,7 @@ use alloc::vec::Vec;
 use norikv_protocol::Consistency;
 use norikv_types::{GroupId, NodeId};
 
+use super::gather::LocalRead;
 use super::merge::share;
 use super::{ScanClient, ScatterGather};
 use crate::base::context::Context;
@@ -19,118 +21,145 @@ use crate::serving::term_rounds::TermRounds;
 use crate::wire::{GroupsScan, Item, Work};
 
 /// What decides where a group is read.
-pub(crate) type Routes<'a> = (&'a LocalReplicas, &'a TermRounds, &'a Founding, &'a MapCopy);
+#[derive(Clone, Copy)]
+pub(crate) struct Routes<'a> {
+    pub(crate) replicas: &'a LocalReplicas,
+    pub(crate) term_rounds: &'a TermRounds,
+    pub(crate) founding: &'a Founding,
+    pub(crate) map: &'a MapCopy,
+}
 
 impl ScatterGather {
-    /// The first requests.
+    /// Returns the first requests, which together cover each group once.
     pub(super) fn scatter(&mut self, cx: &Context, routes: Routes<'_>) -> Vec<NewRequest> {
-        let (replicas, rounds, ..) = routes;
-        let all = self.query.groups.iter().copied();
-        let wants_round = match self.query.consistency {
-            _ if !self.batches(cx, cx.config.id) || all.len() == 1 => false,
-            Consistency::StaleOk => false,
-            // Leases need no messages.
-            Consistency::Lease => all.clone().any(|group| replicas.led(group).is_none()),
-            Consistency::Linearizable | Consistency::Follower => true,
-        };
-        let (local, mut others): (Vec<_>, Vec<_>) =
-            all.partition(|group| wants_round && rounds.serves(cx, replicas, *group));
-        let mut requests = self.ask_holders(cx, routes, &mut others);
-        requests.extend(self.ask_leaders(cx, replicas, &others, !local.is_empty()));
-        if let Some(&group) = local.first() {
-            self.unconfirmed = local.len();
-            requests.push(self.request(group, Work::ConfirmGroups(local)));
-        }
+        let replicas = routes.replicas;
+        let wants_round = self.wants_term_round(cx, replicas);
+        let (local_groups, mut other_groups): (Vec<_>, Vec<_>) =
+            self.query.groups.iter().copied().partition(|group| {
+                wants_round && routes.term_rounds.may_confirm(cx, replicas, *group)
+            });
+        let round = local_groups.first().copied().map(|first| {
+            self.local_read.begin(local_groups.len());
+            self.request(first, Work::ConfirmGroups(local_groups))
+        });
+        let mut requests = self.request_remote_rounds(cx, routes, &mut other_groups);
+        requests.extend(self.request_by_node(cx, replicas, &other_groups));
+        requests.extend(round);
         requests
     }
 
-    /// Asks few nodes for the `groups` without a replica here: each for all that it should hold. Leaves
-    /// those of which no such node is known.
-    fn ask_holders(
+    fn wants_term_round(&self, cx: &Context, replicas: &LocalReplicas) -> bool {
+        let groups = &self.query.groups;
+        if groups.len() == 1 || !self.may_batch_at(cx, cx.config.id) {
+            return false;
+        }
+        match self.query.consistency {
+            Consistency::StaleOk => false,
+            // If all groups are led here, their leases need no message at all.
+            Consistency::Lease => groups.iter().any(|group| replicas.led(*group).is_none()),
+            Consistency::Linearizable | Consistency::Follower => true,
+        }
+    }
+
+    /// Covers the `groups` without a local replica by as few peers as it can, and removes them from the
+    /// list. Each peer confirms its own replicas in a term round, so it need not lead them.
+    fn request_remote_rounds(
         &self,
         cx: &Context,
-        (replicas, _, founding, map): Routes<'_>,
+        routes: Routes<'_>,
         groups: &mut Vec<GroupId>,
     ) -> Vec<NewRequest> {
         let mut requests = Vec::new();
-        let leader = |group: GroupId| {
-            let plan = map.plan_of(cx, group);
-            // Without a hint, a request goes to the plan's first node.
-            let node = (replicas.leader_of(group)).or_else(|| plan.first().copied())?;
-            let has_rounds = founding.reads(node, Item::TERMS) && self.batches(cx, node);
-            let holds = plan.contains(&node) && !replicas.contains(group);
-            (has_rounds && holds).then_some((group, node))
+        if !matches!(
+            self.query.consistency,
+            Consistency::Linearizable | Consistency::Follower
+        ) {
+            return requests;
+        }
+        let is_remote_at = |group: GroupId, node: NodeId| {
+            !routes.replicas.contains(group) && routes.map.plan_of(cx, group).contains(&node)
         };
-        while !groups.is_empty()
-            && matches!(
-                self.query.consistency,
-                Consistency::Linearizable | Consistency::Follower
-            )
-        {
-            let (before, after) = groups.split_at(self.turn(groups.len()));
-            // A request goes to the leader of its own group.
-            let Some((led, node)) = after.iter().chain(before).copied().find_map(leader) else {
+        // A request is addressed to a group, not to a node. It goes to that group's last known leader,
+        // or else to the first node of its placement.
+        let with_destination = |&group: &GroupId| {
+            let first_placed = || routes.map.plan_of(cx, group).first().copied();
+            let node = routes.replicas.leader_of(group).or_else(first_placed)?;
+            let has_rounds =
+                routes.founding.reads(node, Item::TERMS) && self.may_batch_at(cx, node);
+            (has_rounds && is_remote_at(group, node)).then_some((group, node))
+        };
+        while !groups.is_empty() {
+            // Each scan starts at another group, which spreads the load over the peers.
+            let (before, after) = groups.split_at(self.rotation(groups.len()));
+            let Some((addressed, node)) = after.iter().chain(before).find_map(with_destination)
+            else {
                 break;
             };
-            let is_there = |group: &mut GroupId| {
-                !replicas.contains(*group) && map.plan_of(cx, *group).contains(&node)
-            };
-            let held = Vec::from_iter(groups.extract_if(.., is_there));
-            requests.push(match held[..] {
-                [only] => self.ask_one(only),
-                _ => self.request(led, Work::ScanGroups(Box::new(self.part(held)))),
+            let covered = Vec::from_iter(groups.extract_if(.., |group| is_remote_at(*group, node)));
+            assert!(!covered.is_empty(), "it has the addressed group");
+            requests.push(match covered[..] {
+                [only] => self.request_group(only),
+                _ => self.request(
+                    addressed,
+                    Work::ScanGroups(Box::new(self.query_for(covered))),
+                ),
             });
         }
         requests
     }
 
-    /// Asks each node for those of `groups` that it leads. A scan has one local view, which a round
-    /// may have taken.
-    pub(super) fn ask_leaders(
+    /// Requests each of `groups` from the node that would serve a get, without a term round.
+    pub(super) fn request_by_node(
         &mut self,
         cx: &Context,
         replicas: &LocalReplicas,
         groups: &[GroupId],
-        has_round: bool,
     ) -> Vec<NewRequest> {
         let consistency = self.query.consistency;
         let needs_leader = !matches!(consistency, Consistency::StaleOk | Consistency::Follower);
-        let mut by_node = BTreeMap::<_, Vec<GroupId>>::new();
+        // A term round may already have taken the scan's one local read.
+        let may_read_locally = self.local_read == LocalRead::Idle;
+        // The groups under `None` are requested one by one.
+        let mut by_node = BTreeMap::<Option<NodeId>, Vec<GroupId>>::new();
         for &group in groups {
             let node = if replicas.contains(group) && !needs_leader {
                 Some(cx.config.id)
             } else {
                 replicas.leader_of(group)
             };
-            let batches =
-                |&node: &NodeId| self.batches(cx, node) && !(has_round && node == cx.config.id);
-            by_node.entry(node.filter(batches)).or_default().push(group);
+            let may_batch = |&node: &NodeId| {
+                self.may_batch_at(cx, node) && (node != cx.config.id || may_read_locally)
+            };
+            by_node
+                .entry(node.filter(may_batch))
+                .or_default()
+                .push(group);
         }
         let mut requests = Vec::new();
         for (node, groups) in by_node {
             if node.is_none() || groups.len() == 1 {
-                requests.extend(groups.into_iter().map(|group| self.ask_one(group)));
+                requests.extend(groups.into_iter().map(|group| self.request_group(group)));
             } else if node == Some(cx.config.id) {
-                self.unconfirmed = groups.len();
+                self.local_read.begin(groups.len());
                 let confirm = |group| self.request(group, Work::Confirm(consistency));
                 requests.extend(groups.into_iter().map(confirm));
             } else {
-                requests.push(self.ask_several(groups, Work::ScanGroups));
+                requests.push(self.request_groups(groups, Work::ScanGroups));
             }
         }
         requests
     }
 
-    /// Whether the groups of `node` are read together.
-    fn batches(&self, cx: &Context, node: NodeId) -> bool {
+    /// Whether one request may cover several groups of `node`.
+    fn may_batch_at(&self, cx: &Context, node: NodeId) -> bool {
         match self.client {
             ScanClient::Host { is_batched, .. } => is_batched,
-            // Groups that have moved are asked one by one, so no request goes round in circles.
+            // Two nodes with stale hints could otherwise pass a batch back and forth.
             ScanClient::Peer(_) => node == cx.config.id,
         }
     }
 
-    pub(super) fn ask_one(&self, group: GroupId) -> NewRequest {
+    pub(super) fn request_group(&self, group: GroupId) -> NewRequest {
         let GroupsScan {
             prefix,
             listing,
@@ -138,7 +167,7 @@ impl ScatterGather {
             limit,
             consistency,
             ..
-        } = self.part(vec![group]);
+        } = self.query_for(vec![group]);
         let work = if listing.is_plain() {
             Work::Scan {
                 prefix,
@@ -158,24 +187,24 @@ impl ScatterGather {
         self.request(group, work)
     }
 
-    pub(super) fn ask_several(
+    pub(super) fn request_groups(
         &self,
         groups: Vec<GroupId>,
         work: fn(Box<GroupsScan>) -> Work,
     ) -> NewRequest {
-        // The reply names the leader of the request's group, so the groups take turns.
-        let group = groups[self.turn(groups.len())];
-        let work = work(Box::new(self.part(groups)));
+        // A reply refreshes the leader hint of the addressed group only, so rotate among them.
+        let group = groups[self.rotation(groups.len())];
+        let work = work(Box::new(self.query_for(groups)));
         self.request(group, work)
     }
 
     /// The query for the share of `groups`.
-    fn part(&self, groups: Vec<GroupId>) -> GroupsScan {
+    fn query_for(&self, groups: Vec<GroupId>) -> GroupsScan {
         let query = &self.query;
         let mut limit = share(query.limit, groups.len(), query.groups.len());
         if query.listing.delimiter.is_some() {
-            // Every group may have keys in every folder.
-            limit = limit.max(query.limit.min(FOLDERS_PER_GROUP));
+            // Every group may have keys under every common prefix.
+            limit = limit.max(query.limit.min(PREFIXES_PER_GROUP));
         }
         GroupsScan {
             groups,
@@ -192,10 +221,10 @@ impl ScatterGather {
     }
 
     /// A number below `count` that differs from one scan to the next.
-    fn turn(&self, count: usize) -> usize {
+    fn rotation(&self, count: usize) -> usize {
         usize::try_from(self.id.0 % count as u64).unwrap_or(0)
     }
 }
 
-/// Bounds the seeks of one page of a tree.
-const FOLDERS_PER_GROUP: u32 = 100;
+/// Bounds the seeks of one page of a scan with a delimiter.
+const PREFIXES_PER_GROUP: u32 = 100;

@@ -284,3 +284,50 @@ fn lock_and_decision_have_the_documented_bytes() {
         [&[10, 5, 1, 1, 1, 7, 9, 1, 9][..], b"elsewhere", &[1]].concat()
     );
 }
+
+#[test]
+fn late_duplicate_and_misdirected_commands_store_nothing_without_their_lock() {
+    for seed in 0..20 {
+        let mut prng = Prng::new(seed);
+        let mut group = Group::default();
+        let mut known = vec![(FOREIGN, LogIndex(u64::MAX))];
+        let mut held = Vec::new();
+        for _ in 0..100 {
+            // Mostly recent ones, and often the attempt of one lock with the index of another.
+            let mut draw = || {
+                let age = usize::try_from(prng.below(3)).unwrap();
+                known[known.len().saturating_sub(age + 1)]
+            };
+            let (attempt, _) = draw();
+            let (_, index) = draw();
+            let finish = Operation::Finish {
+                attempt,
+                lock: index,
+                writes: stores("f"),
+            };
+            let (operation, unlocks, has_writes) = match prng.below(6) {
+                0 => (lock(None, prng.below(2) == 0), None, false),
+                1 => (lock(Some(attempt), prng.below(2) == 0), None, false),
+                2 => (commit(attempt, stores("c")), Some(attempt.at.index), true),
+                3 => (Operation::Abort(attempt), Some(attempt.at.index), false),
+                4 => (finish, Some(index), true),
+                _ => (Operation::Forget(vec![index, index]), None, false),
+            };
+            let released = unlocks
+                .map(|index| (attempt, index))
+                .filter(|lock| held.contains(lock));
+            held.retain(|lock| Some(*lock) != released);
+            let before = group.value();
+            if let Outcome::Locked(reading) = group.run(operation, None) {
+                known.push((reading.attempt, reading.lock));
+                held.push((reading.attempt, reading.lock));
+            }
+            assert_eq!(
+                group.value() != before,
+                has_writes && released.is_some(),
+                "seed {seed}, entry {}",
+                group.last
+            );
+        }
+    }
+}

@@ -1,407 +1,460 @@
-//! One attempt at a transaction: it locks every group, evaluates, and commits in the home.
+//! One attempt at a transaction: prepares every participant, evaluates, and commits.
 //!
-//! The first attempt locks all groups at once, and never waits. After a conflict, the next one locks
-//! them in ascending order and waits its turn. So without faults a transaction needs two at most.
+//! ```text
+//! Probing ── all respond ──► Preparing ── all prepared ──► Committing ─┬─► Committed
+//!    │                          │                              │       └─► Unknown
+//!    │ failure                  │ conflict or failure          │ not committed
+//!    └──────────────────────────┴──────────► Aborted ◄─────────┘
+//! ```
 //!
-//! **Invariant: an attempt proposes each `Lock` and its `Commit` at most once, and every answer comes
-//! from the home's log.** That includes a failed comparison, and a transaction that only reads.
+//! The first attempt prepares all participants in parallel, and aborts at a conflict. A retry
+//! prepares them in ascending order and waits for their locks, which cannot deadlock. So without
+//! faults a transaction needs two attempts at most.
+//!
+//! **Invariant: an attempt sends each prepare and its `Commit` at most once, and returns an evaluated
+//! result only after that `Commit` has succeeded.**
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
-use alloc::vec::Vec;
 
-use norikv_protocol::{Answer, Consistency, Failure};
+use norikv_protocol::{Consistency, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, Version};
 
-use super::plan::Plan;
-use super::{BYTES_MAX, Parts, TIMEOUT, Transactions, overloaded};
-use crate::base::ids::{PendingId, TransactionId};
+use super::plan::{Evaluation, Participant, Plan};
+use super::{Env, HeldLock, REQUEST_TIMEOUT, is_unreachable, overloaded};
+use crate::base::context::Context;
+use crate::base::ids::{PendingId, TaskId};
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::base::time::offset::Offset;
-use crate::command::{AttemptId, Command, Commit, Lock, Operation, Outcome, Part, Reading, Seen};
-use crate::internal::Internal;
-use crate::serving::requests::{Action, Client, NewRequest, Stage, answer_of};
+use crate::command::{
+    AttemptId, Command, Commit, CommitRecord, Lock, Operation, Outcome, Reading, Seen,
+};
+use crate::response::{Response, unexpected_response};
+use crate::serving::requests::{Action, Client, NewRequest, Stage, response_of};
 use crate::wire::Work;
 
 #[derive(Debug)]
 pub(super) struct Attempt {
-    own: TransactionId,
-    /// The client's request.
+    task: TaskId,
+    /// The client's request. It may time out while the attempt runs.
     request: PendingId,
     plan: Plan,
-    /// Known once the home's `Lock` has its place in the log.
-    pub(super) id: Option<AttemptId>,
-    pub(super) began: Mono,
-    /// When the client's request fails for lack of time.
+    /// Known once the coordinator group's prepare has a position in the log.
+    id: Option<AttemptId>,
+    /// When the prepares began; while probing, when the probes began.
+    began: Mono,
+    /// Shortly before the client's deadline, so that a failure still reaches the client.
     deadline: Mono,
-    is_ordered: bool,
-    /// Its part of [`Transactions::bytes`].
-    bytes: u64,
+    order: PrepareOrder,
+    /// The client's command, and the values that the prepares have read.
+    held_bytes: u64,
     phase: Phase,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PrepareOrder {
+    /// The coordinator group, and all others as soon as the attempt has its id. None waits for a lock.
+    Parallel,
+    /// One participant at a time, in ascending order. Each waits for conflicting locks.
+    Ascending,
 }
 
 #[derive(Debug)]
 enum Phase {
-    /// So many groups have yet to answer a get. A dead group then holds no healthy keys.
-    Confirming(usize),
-    /// So many groups were asked for their locks, and so many have granted them.
-    Locking { asked: usize, granted: usize },
-    /// The `Commit` is proposed, with the client's outcome and this decision.
-    Committing(Outcome, Vec<Part>),
+    /// Waits for a get from each participant that may be down.
+    Probing { outstanding: usize },
+    /// The first `sent` participants have been sent their prepare, and `prepared` have succeeded.
+    Preparing { sent: usize, prepared: usize },
+    /// The `Commit` is sent.
+    Committing {
+        /// The client's result, if the commit succeeds.
+        outcome: Outcome,
+        record: CommitRecord,
+    },
 }
 
-/// How an attempt ends. Its request goes on with the action.
-enum End {
-    /// It has not committed, and never will. Its locks are released.
-    Abandoned(Action),
-    /// It has committed, or only the home knows whether it has.
-    Proposed(Action),
-}
-
-impl Transactions {
-    pub(super) fn begin_attempt(&mut self, parts: &mut Parts<'_>, id: PendingId) -> Option<Action> {
-        let (cx, pending) = (parts.cx, parts.requests.table().get(id)?);
-        let command = pending.work.command()?;
-        let plan = Plan::new(cx, command);
-        let Some(plan) = plan.filter(|plan| plan.shares[0].group == pending.group) else {
-            let message = "the request is no transaction of this group";
-            return Some(Action::refuse(ErrorKind::Internal, message));
-        };
-        let mut attempt = Attempt {
-            own: self.next_id(),
-            request: id,
-            plan,
-            id: None,
-            began: cx.now,
-            deadline: pending.early_deadline(),
-            is_ordered: pending.attempts > 0,
-            bytes: command.len() as u64,
-            phase: Phase::Confirming(0),
-        };
-        cx.metrics.transaction_attempts.add(1);
-        parts.requests.coordinate(id, Stage::Locking(attempt.own));
-        let mut unconfirmed = 0;
-        for share in &attempt.plan.shares[1..] {
-            if parts.replicas.leader_of(share.group).is_none()
-                || self.suspects.contains(&share.group)
-            {
-                let work = Work::Get {
-                    key: share.keys[0].key.clone(),
-                    consistency: Consistency::Linearizable,
-                };
-                attempt.start(parts, share.group, work, attempt.deadline);
-                unconfirmed += 1;
-            }
-        }
-        attempt.phase = Phase::Confirming(unconfirmed);
-        if unconfirmed == 0 {
-            attempt.begin_locking(parts);
-        }
-        self.bytes += attempt.bytes;
-        self.attempts.insert(attempt.own.0, attempt);
-        None
-    }
-
-    /// Notes the place of a proposal in the log. That of a home's `Lock` names its attempt, so the
-    /// other groups can be locked in the same round.
-    pub(crate) fn handle_appended(&mut self, parts: &mut Parts<'_>, id: PendingId, at: Version) {
-        if self.attempts.len() > 0
-            && let Some(pending) = parts.requests.table().get(id)
-            && let Client::Transaction(own) = pending.client
-            && let Some(attempt) = self.attempts.get_mut(own.0)
-            && attempt.id.is_none()
-            && !attempt.is_ordered
-        {
-            let home = pending.group;
-            attempt.id = Some(AttemptId { home, at });
-            attempt.lock_next(parts);
-        }
-    }
-
-    pub(super) fn advance_attempt(
-        &mut self,
-        parts: &mut Parts<'_>,
-        own: TransactionId,
-        group: GroupId,
-        result: Result<Answer, Failure>,
-    ) {
-        let internal = result.as_ref().ok().and_then(Internal::of);
-        let Some(mut attempt) = self.attempts.remove(own.0) else {
-            // The attempt was abandoned while this lock was under way.
-            if let Some(Internal::Outcome(Outcome::Locked(reading))) = internal {
-                parts.release((group, reading.lock), reading.attempt);
-            }
-            return;
-        };
-        self.suspects.retain(|suspect| *suspect != group);
-        if result.as_ref().is_err_and(is_silence) {
-            self.suspects.push(group);
-        }
-        let end = match (&mut attempt.phase, internal, result) {
-            (Phase::Committing(..), internal, result) => {
-                Some(self.committed(parts, &mut attempt, internal, result))
-            }
-            (_, _, Err(failure)) => Some(attempt.failed(parts, group, failure)),
-            (Phase::Confirming(unconfirmed), ..) => {
-                *unconfirmed -= 1;
-                if *unconfirmed == 0 {
-                    attempt.begin_locking(parts);
-                }
-                None
-            }
-            (_, Some(Internal::Outcome(Outcome::Locked(reading))), _) => {
-                self.locked(parts, &mut attempt, group, *reading)
-            }
-            (_, Some(_), _) => {
-                parts.cx.metrics.transaction_conflicts.add(1);
-                Some(End::Abandoned(Action::RetryLater))
-            }
-            // The home remembers the idempotency key.
-            (_, None, answer) => Some(End::Abandoned(Action::Finish(answer))),
-        };
-        let action = match end {
-            None => return self.attempts.insert(own.0, attempt),
-            Some(End::Proposed(action)) => action,
-            Some(End::Abandoned(action)) => {
-                for share in &attempt.plan.shares {
-                    if let Some(reading) = &share.reading {
-                        parts.release((share.group, reading.lock), reading.attempt);
-                    }
-                }
-                if attempt.is_awaited(parts) {
-                    parts
-                        .requests
-                        .coordinate(attempt.request, Stage::Locking(own));
-                }
-                action
-            }
-        };
-        self.bytes -= attempt.bytes;
-        if attempt.is_awaited(parts) {
-            parts.requests.defer(attempt.request, action);
-        }
-    }
-
-    fn locked(
-        &mut self,
-        parts: &mut Parts<'_>,
-        attempt: &mut Attempt,
-        group: GroupId,
-        reading: Reading,
-    ) -> Option<End> {
-        // If the home's entry was replaced and proposed again, the other locks name the old one.
-        let has_moved = *attempt.id.get_or_insert(reading.attempt) != reading.attempt;
-        let bytes: u64 = reading.keys.iter().map(Seen::bytes).sum();
-        (attempt.bytes, self.bytes) = (attempt.bytes + bytes, self.bytes + bytes);
-        let shares = &mut attempt.plan.shares;
-        let place = shares.binary_search_by_key(&group, |share| share.group);
-        shares[place.ok()?].reading = Some(reading);
-        let count = shares.len();
-        if has_moved || !attempt.is_awaited(parts) {
-            return Some(End::Abandoned(Action::RetryLater));
-        }
-        if self.bytes > BYTES_MAX {
-            return Some(End::Abandoned(Action::Finish(Err(overloaded()))));
-        }
-        let Phase::Locking { granted, .. } = &mut attempt.phase else {
-            return None;
-        };
-        *granted += 1;
-        if *granted == count {
-            return attempt.commit(parts);
-        }
-        attempt.lock_next(parts);
-        None
-    }
-
-    /// Takes the result of an attempt's `Commit`.
-    fn committed(
-        &mut self,
-        parts: &mut Parts<'_>,
-        attempt: &mut Attempt,
-        internal: Option<Internal>,
-        result: Result<Answer, Failure>,
-    ) -> End {
-        let phase = core::mem::replace(&mut attempt.phase, Phase::Confirming(0));
-        match (phase, internal, result) {
-            (
-                Phase::Committing(outcome, decision),
-                Some(Internal::Outcome(Outcome::Committed { attempt: id, .. })),
-                _,
-            ) => {
-                for share in &attempt.plan.shares[1..] {
-                    let writes = decision.binary_search_by_key(&share.group, |part| part.group);
-                    if let (Some(reading), Err(_)) = (&share.reading, writes) {
-                        parts.release((share.group, reading.lock), id);
-                    }
-                }
-                self.settle(parts, id, decision);
-                End::Proposed(attempt.answer(&outcome))
-            }
-            (_, Some(Internal::Outcome(Outcome::Unlocked { .. })), _) => {
-                End::Abandoned(Action::RetryLater)
-            }
-            (_, _, Err(failure)) if failure.applied == Applied::No => {
-                attempt.failed(parts, attempt.plan.shares[0].group, failure)
-            }
-            #[cfg(feature = "mutants")]
-            _ if mutants::takes_lost_commit_for_abort() => End::Abandoned(Action::RetryLater),
-            _ => End::Proposed(Action::RetryIfSafe("the commit got no answer")),
-        }
-    }
+/// The state of an attempt after a response. Each [`Action`] is the next one of the client's request.
+#[must_use]
+pub(super) enum Progress {
+    Waiting,
+    /// It has not committed, and never will.
+    Aborted(Action),
+    Committed {
+        id: AttemptId,
+        record: CommitRecord,
+        reply: Action,
+    },
+    /// The `Commit` got no response. Only the coordinator group's log knows the outcome.
+    Unknown,
 }
 
 impl Attempt {
-    /// Whether the client's request still waits for this attempt.
-    fn is_awaited(&self, parts: &Parts<'_>) -> bool {
-        let stage = parts
-            .requests
-            .table()
-            .get(self.request)
-            .map(|own| own.stage);
-        matches!(stage, Some(Stage::Locking(own) | Stage::Committing(own)) if own == self.own)
-    }
-
-    fn begin_locking(&mut self, parts: &mut Parts<'_>) {
-        self.began = parts.cx.now;
-        self.phase = Phase::Locking {
-            asked: 0,
-            granted: 0,
+    /// # Errors
+    /// `Internal` if a peer has sent an invalid command, or has sent it to the wrong group.
+    pub(super) fn start(
+        env: &mut Env<'_>,
+        task: TaskId,
+        request: PendingId,
+        unresponsive: &[GroupId],
+    ) -> Result<Self, Failure> {
+        let pending = &env.requests.table()[request];
+        let command = pending.work.command().expect("a transaction is a write");
+        let plan = Plan::new(env.cx, command);
+        let Some(plan) = plan.filter(|plan| plan.coordinator_group() == pending.group) else {
+            let message = "the request is no transaction of this group";
+            return Err(Failure::refused(ErrorKind::Internal, message));
         };
-        self.lock_next(parts);
+        let mut attempt = Self {
+            task,
+            request,
+            plan,
+            id: None,
+            began: env.cx.now,
+            deadline: pending.early_deadline(),
+            order: match pending.retries {
+                0 => PrepareOrder::Parallel,
+                _ => PrepareOrder::Ascending,
+            },
+            held_bytes: command.len() as u64,
+            phase: Phase::Probing { outstanding: 0 },
+        };
+        env.cx.metrics.transaction_attempts.add(1);
+        env.requests.wait_in(request, Stage::Preparing(task));
+        attempt.send_probes(env, unresponsive);
+        Ok(attempt)
     }
 
-    /// Asks the home for its lock, or the next group, or all others.
-    fn lock_next(&mut self, parts: &mut Parts<'_>) {
-        let Phase::Locking { asked, .. } = &mut self.phase else {
+    /// One of the attempt's commands is in the local log of `group`, but not committed yet.
+    pub(super) fn handle_appended(&mut self, env: &mut Env<'_>, group: GroupId, at: Version) {
+        if self.id.is_some() || self.order == PrepareOrder::Ascending {
             return;
-        };
-        let count = self.plan.shares.len();
-        let is_alone = self.is_ordered || self.id.is_none();
-        let next = *asked..if is_alone { *asked + 1 } else { count };
-        *asked = next.end;
-        let (read_bytes_max, timeout) = if self.is_ordered {
-            let left = Lock::READ_BYTES_MAX.saturating_sub(self.plan.read_bytes());
-            (left, TIMEOUT)
-        } else {
-            // It waits for no lock, so only a group that has lost its leader takes this long.
-            let timeout = parts.cx.config.raft.election_timeout_max * 2;
-            (Lock::READ_BYTES_MAX / count as u64, timeout)
-        };
-        for (nth, share) in next.clone().zip(&self.plan.shares[next]) {
-            let lock = Operation::Lock(Box::new(Lock {
-                fingerprint: self.plan.fingerprint,
-                attempt: self.id,
-                waits: self.is_ordered,
-                lead_ms: 0,
-                read_bytes_max,
-                stored_bytes: share.stored_bytes,
-                keys: share.keys.clone(),
-            }));
-            let work = self.once(parts, lock, nth == 0);
-            self.start(
-                parts,
-                share.group,
-                work,
-                self.deadline.min(self.began + timeout),
-            );
+        }
+        assert_eq!(
+            group,
+            self.plan.coordinator_group(),
+            "no other participant is prepared before the attempt has an id"
+        );
+        // Preparing the others now saves a round of replication. If the entry is never committed,
+        // their locks name an attempt that does not exist, which recovery treats as aborted.
+        self.id = Some(AttemptId { home: group, at });
+        self.send_prepares(env);
+    }
+
+    /// Handles a result from `group`. The attempt aborts if it would hold more than `bytes_max`.
+    pub(super) fn handle_response(
+        &mut self,
+        env: &mut Env<'_>,
+        group: GroupId,
+        result: Result<Response, Failure>,
+        bytes_max: u64,
+    ) -> Progress {
+        match (&mut self.phase, result) {
+            (Phase::Committing { .. }, result) => self.handle_commit_result(env, group, result),
+            (_, Err(failure)) => self.abort_after(env.cx, group, failure),
+            (Phase::Probing { outstanding }, Ok(_)) => {
+                *outstanding -= 1;
+                if *outstanding == 0 {
+                    self.begin_preparing(env);
+                }
+                Progress::Waiting
+            }
+            (Phase::Preparing { .. }, Ok(response)) => match response {
+                Response::Prepared(reading) => {
+                    self.handle_prepared(env, group, *reading, bytes_max)
+                }
+                Response::Conflict => {
+                    env.cx.metrics.transaction_conflicts.add(1);
+                    Progress::Aborted(Action::RetryLater)
+                }
+                // An earlier attempt has committed. The coordinator group has recognised the
+                // idempotency key, and has returned the stored result instead of locking.
+                Response::Answer(_) => Progress::Aborted(Action::Finish(Ok(response))),
+                _ => self.abort_after(env.cx, group, unexpected_response("a prepare")),
+            },
         }
     }
 
-    fn commit(&mut self, parts: &mut Parts<'_>) -> Option<End> {
-        let (outcome, mut decision) = match self.plan.evaluate(parts.cx) {
-            Ok(evaluated) => evaluated,
+    /// Releases the locks of an aborted attempt. The coordinator releases those that arrive later.
+    pub(super) fn roll_back(&self, env: &mut Env<'_>) {
+        for lock in self.plan.participants.iter().filter_map(lock_of) {
+            env.release(lock);
+        }
+        if self.is_awaited(env) {
+            // In `Stage::Committing`, a timeout would tell the client that the outcome is unknown.
+            env.requests
+                .wait_in(self.request, Stage::Preparing(self.task));
+        }
+    }
+
+    /// Ends the attempt. The client's request continues with `action`, if it still waits.
+    pub(super) fn resume_request(self, env: &mut Env<'_>, action: Action) {
+        if self.is_awaited(env) {
+            env.requests.defer(self.request, action);
+        }
+    }
+
+    /// Whether this is attempt `id`, and too young for recovery to abort it.
+    pub(super) fn is_in_grace_period(&self, cx: &Context, id: AttemptId) -> bool {
+        self.id == Some(id) && cx.now < self.began + cx.config.resolve_locks_after * GRACE_FACTOR
+    }
+
+    pub(super) const fn held_bytes(&self) -> u64 {
+        self.held_bytes
+    }
+
+    /// Checks the participants that may be down before anything is locked. Otherwise the keys of the
+    /// healthy participants would stay locked until a prepare times out.
+    fn send_probes(&mut self, env: &mut Env<'_>, unresponsive: &[GroupId]) {
+        let mut outstanding = 0;
+        for participant in self.plan.other_participants() {
+            let group = participant.group;
+            if env.replicas.leader_of(group).is_none() || unresponsive.contains(&group) {
+                let probe = Work::Get {
+                    key: participant.keys[0].key.clone(),
+                    consistency: Consistency::Linearizable,
+                };
+                self.send(env, group, probe, self.deadline);
+                outstanding += 1;
+            }
+        }
+        self.phase = Phase::Probing { outstanding };
+        if outstanding == 0 {
+            self.begin_preparing(env);
+        }
+    }
+
+    fn begin_preparing(&mut self, env: &mut Env<'_>) {
+        assert!(matches!(self.phase, Phase::Probing { outstanding: 0 }));
+        self.began = env.cx.now;
+        self.phase = Phase::Preparing {
+            sent: 0,
+            prepared: 0,
+        };
+        self.send_prepares(env);
+    }
+
+    /// Sends the prepares that the attempt's order allows now, if any are left.
+    fn send_prepares(&mut self, env: &mut Env<'_>) {
+        let Phase::Preparing { sent, prepared } = &mut self.phase else {
+            unreachable!("prepares are sent only while preparing");
+        };
+        let count = self.plan.participants.len();
+        let first = *sent;
+        if self.order == PrepareOrder::Parallel && self.id.is_some() {
+            *sent = count;
+        } else {
+            assert_eq!(sent, prepared, "only one prepare is in flight");
+            *sent += 1;
+        }
+        let next = first..*sent;
+        let (read_bytes_max, timeout) = match self.order {
+            // No prepare waits for a lock, so only a group without a leader takes this long.
+            PrepareOrder::Parallel => (
+                Lock::READ_BYTES_MAX / count as u64,
+                env.cx.config.raft.election_timeout_max * 2,
+            ),
+            PrepareOrder::Ascending => (
+                Lock::READ_BYTES_MAX.saturating_sub(self.plan.read_bytes()),
+                REQUEST_TIMEOUT,
+            ),
+        };
+        let deadline = self.deadline.min(self.began + timeout);
+        for participant in &self.plan.participants[next] {
+            let prepare = Operation::Lock(Box::new(Lock {
+                fingerprint: self.plan.fingerprint,
+                attempt: self.id,
+                waits: self.order == PrepareOrder::Ascending,
+                lead_ms: 0,
+                read_bytes_max,
+                stored_bytes: participant.stored_bytes,
+                keys: participant.keys.clone(),
+            }));
+            self.send_once(env, participant.group, prepare, deadline);
+        }
+    }
+
+    fn handle_prepared(
+        &mut self,
+        env: &mut Env<'_>,
+        group: GroupId,
+        reading: Reading,
+        bytes_max: u64,
+    ) -> Progress {
+        let id = *self.id.get_or_insert(reading.attempt);
+        // If a new leader has overwritten the coordinator group's prepare, it was proposed again at
+        // another position. The other locks name the old one, and recovery may release them.
+        let has_other_id = reading.attempt != id;
+        self.held_bytes += reading.keys.iter().map(Seen::bytes).sum::<u64>();
+        // Before any abort, so that `roll_back` releases this lock too.
+        self.plan.record_prepared(group, reading);
+        if has_other_id || !self.is_awaited(env) {
+            return Progress::Aborted(Action::RetryLater);
+        }
+        if self.held_bytes > bytes_max {
+            return Progress::Aborted(Action::Finish(Err(overloaded())));
+        }
+        let Phase::Preparing { sent, prepared } = &mut self.phase else {
+            unreachable!("the caller has matched the phase");
+        };
+        *prepared += 1;
+        assert!(prepared <= sent, "each prepare has one result");
+        if *prepared == self.plan.participants.len() {
+            return self.send_commit(env, id);
+        }
+        self.send_prepares(env);
+        Progress::Waiting
+    }
+
+    fn send_commit(&mut self, env: &mut Env<'_>, id: AttemptId) -> Progress {
+        let Evaluation {
+            outcome,
+            coordinator_writes,
+            record,
+        } = match self.plan.evaluate(env.cx) {
+            Ok(evaluation) => evaluation,
             Err(error) => {
-                let action = Action::refuse(ErrorKind::Internal, error.to_string());
-                return Some(End::Abandoned(action));
+                return Progress::Aborted(Action::reject(ErrorKind::Internal, error.to_string()));
             }
         };
         #[cfg(feature = "mutants")]
-        if mutants::answers_without_commit(decision.is_empty()) {
-            return Some(End::Abandoned(self.answer(&outcome)));
+        if mutants::answers_without_commit(coordinator_writes.is_empty() && record.is_empty()) {
+            return Progress::Aborted(reply(&self.plan, &outcome));
         }
-        let attempt = self.id?;
-        let has_own = (decision.first()).is_some_and(|first| first.group == attempt.home);
-        let commit = Commit {
+        // Even a transaction without writes commits. Recovery may have aborted the attempt between
+        // two prepares, and only a successful `Commit` proves that all locks were held at once.
+        let commit = Operation::Commit(Box::new(Commit {
             fingerprint: self.plan.fingerprint,
-            attempt,
+            attempt: id,
             outcome: outcome.clone(),
-            writes: if has_own {
-                decision.remove(0).writes
-            } else {
-                Vec::new()
-            },
-            decision: decision.clone(),
-        };
-        let work = self.once(parts, Operation::Commit(Box::new(commit)), true);
-        // The other groups wait for its outcome, even if the client no longer does.
-        self.start(parts, attempt.home, work, parts.cx.now + TIMEOUT);
-        parts
-            .requests
-            .coordinate(self.request, Stage::Committing(self.own));
-        self.phase = Phase::Committing(outcome, decision);
-        None
+            writes: coordinator_writes,
+            decision: record.clone(),
+        }));
+        // Not the client's deadline: the participants need the outcome even if the client has left.
+        let deadline = env.cx.now + REQUEST_TIMEOUT;
+        self.send_once(env, self.plan.coordinator_group(), commit, deadline);
+        env.requests
+            .wait_in(self.request, Stage::Committing(self.task));
+        self.phase = Phase::Committing { outcome, record };
+        Progress::Waiting
     }
 
-    /// Ends the attempt after a request to `group` has failed, and no `Commit` can be applied.
-    fn failed(&self, parts: &Parts<'_>, group: GroupId, mut failure: Failure) -> End {
-        // An ordered attempt asks the home first, which may remember the answer. It also passes on
-        // what is left of the bytes that it may read.
-        let is_home = group == self.plan.shares[0].group;
-        let may_pass = !self.is_ordered && (!is_home || failure.kind == ErrorKind::TooLarge);
-        if (may_pass || is_silence(&failure)) && self.has_time(parts.cx.now) {
-            return End::Abandoned(Action::RetryLater);
+    fn handle_commit_result(
+        &mut self,
+        env: &mut Env<'_>,
+        group: GroupId,
+        result: Result<Response, Failure>,
+    ) -> Progress {
+        assert_eq!(
+            group,
+            self.plan.coordinator_group(),
+            "all prepares have returned"
+        );
+        let Phase::Committing { outcome, record } = &mut self.phase else {
+            unreachable!("the caller has matched the phase");
+        };
+        match result {
+            Ok(Response::Committed { attempt: id, .. }) => {
+                // Participants that only read are not in the record, so no delivery releases them.
+                for lock in self.plan.other_participants().iter().filter_map(lock_of) {
+                    let position = record.binary_search_by_key(&lock.group, |writer| writer.group);
+                    if position.is_err() {
+                        env.release(lock);
+                    }
+                }
+                Progress::Committed {
+                    id,
+                    record: core::mem::take(record),
+                    reply: reply(&self.plan, outcome),
+                }
+            }
+            // Recovery has aborted the attempt, or another attempt with the same idempotency key has
+            // committed. This was the only `Commit` of the attempt, so none can succeed any more.
+            Ok(Response::Unlocked { .. }) => Progress::Aborted(Action::RetryLater),
+            Err(failure) if failure.applied == Applied::No => {
+                self.abort_after(env.cx, group, failure)
+            }
+            #[cfg(feature = "mutants")]
+            _ if mutants::takes_lost_commit_for_abort() => Progress::Aborted(Action::RetryLater),
+            Ok(_) | Err(_) => Progress::Unknown,
         }
-        // A lock whose fate is unknown changes no key.
+    }
+
+    /// Aborts because a request to `group` has failed. No `Commit` of the attempt can be applied.
+    fn abort_after(&self, cx: &Context, group: GroupId, mut failure: Failure) -> Progress {
+        // An ascending attempt can succeed where a parallel one was rejected. It asks the coordinator
+        // group first, which may have stored the result. And it lets each prepare read all bytes that
+        // the earlier ones have left, instead of an equal share.
+        let may_succeed_in_order = self.order == PrepareOrder::Parallel
+            && (group != self.plan.coordinator_group() || failure.kind == ErrorKind::TooLarge);
+        if (may_succeed_in_order || is_unreachable(&failure)) && self.has_time_to_retry(cx.now) {
+            return Progress::Aborted(Action::RetryLater);
+        }
+        // A prepare with an unknown outcome has at most taken a lock, so this attempt wrote nothing.
+        // But if the idempotency key has expired, an earlier attempt may have committed.
         if failure.kind != ErrorKind::IdempotencyExpired {
             failure.applied = Applied::No;
         }
+        // The hint may name a participant's leader, which is of no use to the client.
         failure.leader = None;
-        End::Abandoned(Action::Finish(Err(failure)))
+        Progress::Aborted(Action::Finish(Err(failure)))
     }
 
-    /// Whether another attempt is worth starting. A lock that waits fails a little before its deadline,
-    /// and its failure tells the client more than a later timeout.
-    fn has_time(&self, now: Mono) -> bool {
+    /// A prepare that waits for a lock fails shortly before the deadline, and names that lock. A
+    /// retry would only replace this failure with a plain timeout.
+    fn has_time_to_retry(&self, now: Mono) -> bool {
         now + now.since(self.began) / 4 < self.deadline
     }
 
-    fn answer(&self, outcome: &Outcome) -> Action {
-        let mut result = answer_of(outcome);
-        if let (Ok(answer), Some(home)) = (&mut result, &self.plan.shares[0].reading) {
-            Offset::from_ms(home.lead_ms).remove_from(answer);
-        }
-        Action::Finish(result)
+    /// Whether the client's request has neither ended nor moved on to another attempt.
+    fn is_awaited(&self, env: &Env<'_>) -> bool {
+        env.requests.table().get(self.request).is_some_and(|pending| {
+            matches!(pending.stage, Stage::Preparing(task) | Stage::Committing(task) if task == self.task)
+        })
     }
 
-    /// A write that is never repeated. If it `is_named`, it has the client's idempotency key, whose age
-    /// counts from the client's request.
-    fn once(&self, parts: &Parts<'_>, operation: Operation, is_named: bool) -> Work {
+    /// Sends a command that is not repeated if its outcome is unknown.
+    fn send_once(&self, env: &mut Env<'_>, group: GroupId, operation: Operation, deadline: Mono) {
         let mut command = Command::new(operation, None);
-        let mut age_ms = None;
-        if is_named {
-            command.idempotency.clone_from(&self.plan.name.idempotency);
-            command.tenant = self.plan.name.tenant;
-            let request = parts.requests.table().get(self.request);
-            age_ms = request.and_then(|request| request.key_age_ms(parts.cx.now));
+        let mut key_age_ms = None;
+        // Only the coordinator group stores the result under the client's idempotency key.
+        if group == self.plan.coordinator_group() {
+            command.idempotency.clone_from(&self.plan.idempotency_key);
+            command.tenant = self.plan.tenant;
+            let request = env.requests.table().get(self.request);
+            key_age_ms = request.and_then(|request| request.key_age_ms(env.cx.now));
         }
-        Work::Write {
-            command: command.encode_since(age_ms),
+        let write = Work::Write {
+            command: command.encode_since(key_age_ms),
             repeatable: false,
-        }
+        };
+        self.send(env, group, write, deadline);
     }
 
-    fn start(&self, parts: &mut Parts<'_>, group: GroupId, work: Work, deadline: Mono) {
-        let request = NewRequest::new(group, work, Client::Transaction(self.own), deadline);
-        parts.requests.start_later(parts.cx, request);
+    fn send(&self, env: &mut Env<'_>, group: GroupId, work: Work, deadline: Mono) {
+        let request = NewRequest::new(group, work, Client::Coordinator(self.task), deadline);
+        env.requests.start_later(env.cx, request);
     }
 }
 
-/// Whether the group has given no answer of its own.
-const fn is_silence(failure: &Failure) -> bool {
-    matches!(
-        failure.kind,
-        ErrorKind::TimedOut | ErrorKind::NoLeader | ErrorKind::NotLeader
-    )
+/// `None` until the participant is prepared.
+fn lock_of(participant: &Participant) -> Option<HeldLock> {
+    let reading = participant.reading.as_ref()?;
+    Some(HeldLock {
+        group: participant.group,
+        index: reading.lock,
+        attempt: reading.attempt,
+    })
 }
+
+/// Ends the client's request with `outcome`, whose expiry times become times of day.
+fn reply(plan: &Plan, outcome: &Outcome) -> Action {
+    let mut result = response_of(outcome);
+    if let Ok(response) = &mut result {
+        Offset::from_ms(plan.coordinator_lead_ms()).remove_from(response);
+    }
+    Action::Finish(result)
+}
+
+/// Recovery spares a running attempt for this multiple of `resolve_locks_after`.
+const GRACE_FACTOR: u32 = 10;

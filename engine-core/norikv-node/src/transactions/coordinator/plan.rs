@@ -1,12 +1,13 @@
-//! Splits a transaction by group, and evaluates it on what its locks have read.
+//! Splits a transaction by participant, and evaluates it on what the prepares have read.
 //!
-//! **Invariant: each key is judged by the time of its own group's lock.** Groups differ in their
-//! times, and a key must not be absent for a transaction while a later get still finds it.
+//! **Invariant: a key expires by the time of its own group at its prepare.** The groups' times differ,
+//! and a key must not be absent for a transaction while a later get still finds it.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use norikv_placement::Tenant;
 use norikv_protocol::{Action, EditState, Item, Refusal, Test, Txn};
 use norikv_types::{GroupId, LogIndex, Version, WallMs};
 
@@ -15,39 +16,49 @@ use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::command::{
-    Access, Command, Dialect, Operation, Outcome, Part, Reading, Seen, Writes, bytes_of,
+    Access, Command, CommitRecord, Dialect, Operation, Outcome, Part, Reading, Seen, Writes,
+    bytes_of,
 };
 
-/// A client's transaction, and the groups that it needs.
+/// A client's transaction, and its participants.
 #[derive(Debug)]
 pub(super) struct Plan {
     txn: Txn,
     dialect: Dialect,
     value_bytes_max: u32,
-    /// The client's command without its operation: the idempotency key and its owner.
-    pub(super) name: Command,
+    pub(super) idempotency_key: Option<Bytes>,
+    /// The owner of the idempotency key.
+    pub(super) tenant: Option<Tenant>,
+    /// Identifies the client's command, so that a key which is reused for another one is rejected.
     pub(super) fingerprint: u64,
-    /// Ascending by group, so the home is the first.
-    pub(super) shares: Vec<Share>,
+    /// Never empty, and ascending by group. So the first is the coordinator group.
+    pub(super) participants: Vec<Participant>,
 }
 
-/// The keys of one group.
 #[derive(Debug)]
-pub(super) struct Share {
+pub(super) struct Participant {
     pub(super) group: GroupId,
-    /// Ascending.
+    /// Never empty, and ascending.
     pub(super) keys: Vec<Access>,
     /// See [`Lock::stored_bytes`](crate::command::Lock::stored_bytes).
     pub(super) stored_bytes: u64,
-    /// `None` until its lock is taken.
+    /// `None` until it is prepared.
     pub(super) reading: Option<Reading>,
 }
 
+/// What a transaction does if it commits.
+pub(super) struct Evaluation {
+    /// The client's result. Its expiry times are in the coordinator group's time.
+    pub(super) outcome: Outcome,
+    pub(super) coordinator_writes: Writes,
+    pub(super) record: CommitRecord,
+}
+
 impl Plan {
-    /// The plan of an encoded transaction or edit; `None` for other bytes.
+    /// `None` unless `encoded` is a transaction or an edit with at least one key.
     pub(super) fn new(cx: &Context, encoded: &[u8]) -> Option<Self> {
-        let mut name = Command::decode(encoded).ok()?;
-        let (txn, dialect) = match core::mem::replace(&mut name.operation, Operation::Tick) {
+        let command = Command::decode(encoded).ok()?;
+        let (txn, dialect): (Txn, _) = match command.operation {
             Operation::Transaction(transaction) => (transaction.into(), Dialect::Transaction),
             Operation::Edit { plan, .. } => (plan.into(), Dialect::Edit),
             Operation::Execute { txn, .. } => (*txn, Dialect::Txn),
@@ -63,152 +74,204 @@ impl Plan {
             | Operation::Finish { .. }
             | Operation::Forget(_) => return None,
         };
-        let mut plan = Self {
-            shares: shares_of(cx, &txn),
+        let mut participants = participants_of(cx, &txn);
+        // The coordinator group needs space for all writes, since it keeps the commit record. It may
+        // also store the values that were read. Their size is unknown, but it is not zero.
+        let total_bytes: u64 = participants
+            .iter()
+            .map(|participant| participant.stored_bytes)
+            .sum();
+        let stores_values = command.idempotency.is_some() && txn.steps().any(|step| step.reads);
+        participants.first_mut()?.stored_bytes = total_bytes + u64::from(stores_values);
+        Some(Self {
             txn,
             dialect,
             value_bytes_max: cx.config.limits.value_bytes_max,
+            idempotency_key: command.idempotency,
+            tenant: command.tenant,
             fingerprint: Command::fingerprint(encoded),
-            name,
-        };
-        // The home stores the writes of all groups, and the answer under its idempotency key.
-        let all: u64 = plan.shares.iter().map(|share| share.stored_bytes).sum();
-        let keeps_answer = plan.name.idempotency.is_some() && plan.txn.steps().any(|own| own.reads);
-        plan.shares.first_mut()?.stored_bytes = all + u64::from(keeps_answer);
-        Some(plan)
+            participants,
+        })
     }
 
-    /// Bytes of the values that the locks have read so far.
+    pub(super) fn record_prepared(&mut self, group: GroupId, reading: Reading) {
+        let position = self.position_of(group);
+        let previous = self.participants[position].reading.replace(reading);
+        assert!(previous.is_none(), "{group} is prepared once");
+    }
+
+    pub(super) fn coordinator_group(&self) -> GroupId {
+        self.participants[0].group
+    }
+
+    pub(super) fn other_participants(&self) -> &[Participant] {
+        &self.participants[1..]
+    }
+
+    /// How far the coordinator group's time was ahead of the time of day. It must be prepared.
+    pub(super) fn coordinator_lead_ms(&self) -> u64 {
+        self.participants[0].prepared().lead_ms
+    }
+
+    /// The size of the values that the prepares have read so far.
     pub(super) fn read_bytes(&self) -> u64 {
-        let readings = self.shares.iter().flat_map(|share| &share.reading);
-        readings.flat_map(|own| &own.keys).map(Seen::bytes).sum()
+        self.readings()
+            .flat_map(|reading| &reading.keys)
+            .map(Seen::bytes)
+            .sum()
     }
 
-    /// The client's outcome, in the home's time, and the writes of each group that has some. Every
-    /// group is locked.
-    pub(super) fn evaluate(&self, cx: &Context) -> Result<(Outcome, Vec<Part>), PortError> {
-        let state = State { cx, plan: self };
-        let mut evaluation = self.txn.evaluate(&state)?;
-        let mut writes = Vec::from_iter(self.shares.iter().map(|_| Writes::new()));
-        if let Ok(effect) = &mut evaluation {
-            let home_lead_ms = self.shares[0].reading.as_ref().map_or(0, |own| own.lead_ms);
-            for (result, step) in (effect.results.iter_mut()).zip(self.txn.branch(effect.succeeded))
-            {
-                if let Some(at) = &mut result.expires_at {
-                    let of_day = at.0.saturating_sub(state.clock_of(&step.key).1);
-                    *at = WallMs(of_day.saturating_add(home_lead_ms));
+    /// Runs the transaction on the locked values. Every participant must be prepared.
+    pub(super) fn evaluate(&self, cx: &Context) -> Result<Evaluation, PortError> {
+        let locked = LockedValues { cx, plan: self };
+        let mut verdict = self.txn.evaluate(&locked)?;
+        let mut writes = alloc::vec![Writes::new(); self.participants.len()];
+        if let Ok(effect) = &mut verdict {
+            // The coordinator group stores the result, and translates all of its expiry times alike
+            // when a client retries. So move them from each key's group into that group's time.
+            let steps = self.txn.branch(effect.succeeded);
+            for (result, step) in effect.results.iter_mut().zip(steps) {
+                if let Some(expires_at) = &mut result.expires_at {
+                    let (_, lead_ms) = locked.clock_of(&step.key);
+                    let time_of_day = expires_at.0.saturating_sub(lead_ms);
+                    *expires_at = WallMs(time_of_day.saturating_add(self.coordinator_lead_ms()));
                 }
             }
+            // All writes must fit into the one `Commit` entry.
             let bytes = bytes_of(&effect.changes) as u64;
             if bytes > Txn::WRITTEN_BYTES_MAX {
-                evaluation = Err(Refusal::TooLarge { bytes });
+                verdict = Err(Refusal::TooLarge { bytes });
             } else {
                 for (key, change) in core::mem::take(&mut effect.changes) {
-                    writes[state.place_of(&key)].push((key, change));
+                    writes[self.position_of(cx.group_of(&key))].push((key, change));
                 }
             }
         }
-        let mut parts = Vec::new();
-        for (share, writes) in self.shares.iter().zip(writes) {
-            if let Some(reading) = share.reading.as_ref().filter(|_| !writes.is_empty()) {
-                let (group, lock) = (share.group, reading.lock);
-                parts.push(Part {
-                    group,
+        let coordinator_writes = writes.remove(0);
+        let mut record = CommitRecord::new();
+        for (participant, writes) in self.other_participants().iter().zip(writes) {
+            let lock = participant.prepared().lock;
+            if !writes.is_empty() {
+                record.push(Part {
+                    group: participant.group,
                     lock,
                     writes,
                 });
             }
         }
-        // Each group gives its keys the version of its own entry, so the answer has one that matches none.
-        let outcome = (self.dialect).outcome(&self.txn, evaluation, Version::default());
-        Ok((outcome, parts))
+        // Each participant gives its keys the version of its own entry. No single version is right
+        // for the result, so it gets the zero version, which matches no key.
+        let outcome = self.dialect.outcome(&self.txn, verdict, Version::default());
+        Ok(Evaluation {
+            outcome,
+            coordinator_writes,
+            record,
+        })
+    }
+
+    fn readings(&self) -> impl Iterator<Item = &Reading> {
+        self.participants
+            .iter()
+            .flat_map(|participant| &participant.reading)
+    }
+
+    fn position_of(&self, group: GroupId) -> usize {
+        self.participants
+            .binary_search_by_key(&group, |participant| participant.group)
+            .expect("every key and every prepare belongs to a participant")
     }
 }
 
-fn shares_of(cx: &Context, txn: &Txn) -> Vec<Share> {
-    let mut keys = BTreeMap::new();
-    let mut note = |key: &Bytes, (writes, needs_value, needs_history), stored_bytes: usize| {
-        let (access, stored) = keys.entry(key.clone()).or_insert_with(|| {
-            let access = Access {
-                key: key.clone(),
-                writes: false,
-                needs_value: false,
-                needs_history: false,
-            };
-            (access, 0)
-        });
-        access.writes |= writes;
-        access.needs_value |= needs_value;
-        access.needs_history |= needs_history;
-        *stored += stored_bytes as u64;
-    };
+impl Participant {
+    const fn prepared(&self) -> &Reading {
+        self.reading
+            .as_ref()
+            .expect("evaluation follows the last prepare")
+    }
+}
+
+/// All that a transaction may do with one key.
+#[derive(Default)]
+struct KeyUse {
+    writes: bool,
+    needs_value: bool,
+    needs_history: bool,
+    stored_bytes: usize,
+}
+
+/// Covers both branches, since the comparisons are evaluated only after the keys are locked.
+fn key_uses(txn: &Txn) -> BTreeMap<&Bytes, KeyUse> {
+    let mut uses = BTreeMap::<_, KeyUse>::new();
     for comparison in txn.comparisons() {
-        let needs_value = matches!(comparison.test, Test::Value(_) | Test::Number(..));
-        let needs_history = matches!(comparison.test, Test::AbsentSince(_));
-        note(&comparison.key, (false, needs_value, needs_history), 0);
+        let key_use = uses.entry(&comparison.key).or_default();
+        key_use.needs_value |= matches!(comparison.test, Test::Value(_) | Test::Number(..));
+        key_use.needs_history |= matches!(comparison.test, Test::AbsentSince(_));
     }
     for step in txn.steps() {
-        let is_blind = matches!(
+        let ignores_value = matches!(
             step.action,
             Action::Keep | Action::Delete | Action::Put { .. }
         );
-        let stored_bytes = match &step.action {
+        let key_use = uses.entry(&step.key).or_default();
+        key_use.writes |= step.action != Action::Keep;
+        key_use.needs_value |= step.reads || !ignores_value;
+        key_use.stored_bytes += match &step.action {
             Action::Keep | Action::Delete | Action::Rename(_) => 0,
             action => step.key.len() + action.value().map_or(0, Bytes::len),
         };
-        let writes = step.action != Action::Keep;
-        note(
-            &step.key,
-            (writes, step.reads || !is_blind, false),
-            stored_bytes,
-        );
-        if let Some(to) = step.target() {
-            note(to, (true, false, false), to.len());
+        if let Some(target) = step.target() {
+            let target_use = uses.entry(target).or_default();
+            target_use.writes = true;
+            target_use.stored_bytes += target.len();
         }
     }
-    let mut shares = Vec::<Share>::new();
-    for (access, stored_bytes) in keys.into_values() {
-        let group = cx.group_of(&access.key);
-        let place = shares.binary_search_by_key(&group, |share| share.group);
-        let place = place.unwrap_or_else(|place| {
-            let share = Share {
-                group,
-                keys: Vec::new(),
-                stored_bytes: 0,
-                reading: None,
-            };
-            shares.insert(place, share);
-            place
-        });
-        shares[place].keys.push(access);
-        shares[place].stored_bytes += stored_bytes;
-    }
-    shares
+    uses
 }
 
-/// The keys as their locks found them.
-struct State<'a> {
+fn participants_of(cx: &Context, txn: &Txn) -> Vec<Participant> {
+    let mut participants = BTreeMap::new();
+    for (key, key_use) in key_uses(txn) {
+        let group = cx.group_of(key);
+        let participant = participants.entry(group).or_insert_with(|| Participant {
+            group,
+            keys: Vec::new(),
+            stored_bytes: 0,
+            reading: None,
+        });
+        participant.keys.push(Access {
+            key: key.clone(),
+            writes: key_use.writes,
+            needs_value: key_use.needs_value,
+            needs_history: key_use.needs_history,
+        });
+        participant.stored_bytes += key_use.stored_bytes as u64;
+    }
+    participants.into_values().collect()
+}
+
+/// The keys as the prepares found them.
+struct LockedValues<'a> {
     cx: &'a Context,
     plan: &'a Plan,
 }
 
-impl State<'_> {
-    /// The place of the share that has `key`.
-    fn place_of(&self, key: &[u8]) -> usize {
-        let group = self.cx.group_of(key);
-        let place = (self.plan.shares).binary_search_by_key(&group, |share| share.group);
-        place.unwrap_or_default()
+impl LockedValues<'_> {
+    fn participant_of(&self, key: &[u8]) -> &Participant {
+        &self.plan.participants[self.plan.position_of(self.cx.group_of(key))]
     }
 
     fn seen(&self, key: &Bytes) -> Option<&Seen> {
-        let share = &self.plan.shares[self.place_of(key)];
-        let nth = share.keys.binary_search_by(|own| own.key.cmp(key)).ok()?;
-        share.reading.as_ref()?.keys.get(nth)
+        let participant = self.participant_of(key);
+        let position = participant
+            .keys
+            .binary_search_by(|access| access.key.cmp(key));
+        // A reading lists the keys in the order of the prepare.
+        participant.prepared().keys.get(position.ok()?)
     }
 }
 
-impl EditState for State<'_> {
-    // No lookup fails. With the state machine's error, both share the code of the evaluation.
+impl EditState for LockedValues<'_> {
+    // No lookup fails. Using the state machine's error type compiles the evaluation only once.
     type Error = PortError;
 
     fn get(&self, key: &Bytes) -> Result<Option<Item>, PortError> {
@@ -237,10 +300,13 @@ impl EditState for State<'_> {
         Ok(matches!(self.seen(key), Some(Seen::Absent { since }) if *since > index))
     }
 
-    /// The latest time of a lock. The evaluation asks for that of each key instead.
+    /// The latest time of any participant. The evaluation uses [`Self::clock_of`] instead.
     fn now(&self) -> WallMs {
-        let readings = self.plan.shares.iter().flat_map(|share| &share.reading);
-        readings.map(|own| own.now).max().unwrap_or_default()
+        self.plan
+            .readings()
+            .map(|reading| reading.now)
+            .max()
+            .unwrap_or_default()
     }
 
     fn value_bytes_max(&self) -> u32 {
@@ -248,8 +314,8 @@ impl EditState for State<'_> {
     }
 
     fn clock_of(&self, key: &Bytes) -> (WallMs, u64) {
-        let reading = self.plan.shares[self.place_of(key)].reading.as_ref();
-        reading.map_or((WallMs(0), 0), |own| (own.now, own.lead_ms))
+        let reading = self.participant_of(key).prepared();
+        (reading.now, reading.lead_ms)
     }
 
     fn len_of(&self, item: &Item) -> u64 {

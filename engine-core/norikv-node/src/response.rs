@@ -1,0 +1,146 @@
+//! The result of a request inside the node.
+//!
+//! Hosts, storages and peers exchange the public [`Answer`], in which the results of the node's own
+//! protocols are opaque bytes. **Invariant: those bytes exist only at the node's boundary.** They are
+//! decoded when an input brings them, and encoded when an output carries them.
+
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::vec::Vec;
+
+use norikv_protocol::{Answer, Failure};
+use norikv_types::{Applied, ErrorKind, LogIndex, WallMs};
+use serde::{Deserialize, Serialize};
+
+use crate::command::{AttemptId, CommitRecord, Outcome, Reading};
+
+/// What a request returns unless it fails.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum Response {
+    /// A result that a client could get: a value, a page, a version.
+    Answer(Answer),
+    /// A participant has locked and read its keys.
+    Prepared(Box<Reading>),
+    /// A prepare has locked nothing, because it would have had to wait.
+    Conflict,
+    /// The attempt has committed.
+    Committed {
+        attempt: AttemptId,
+        has_commit_record: bool,
+    },
+    /// The attempt no longer holds the lock. For a `Commit`, this means that it did not commit.
+    Unlocked {
+        /// The lock, if this very command released it.
+        released: Option<LogIndex>,
+        /// Empty unless the command was an `Abort` that came after the commit.
+        commit_record: CommitRecord,
+    },
+    /// A group's position, for a cut.
+    Position(Position),
+    /// The local replicas are current enough for a scan. Never leaves the node.
+    Confirmed,
+    /// The local replicas cannot serve work that must not be forwarded. Never leaves the node.
+    NotServedHere,
+}
+
+/// A group in one view of the storage.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Position {
+    /// The last entry applied.
+    pub(crate) index: LogIndex,
+    /// The replicated time.
+    pub(crate) time: WallMs,
+    /// No entry after this one has taken a lock.
+    pub(crate) last_lock: LogIndex,
+    /// Whether a key with the query's prefix is locked.
+    pub(crate) is_locked: bool,
+}
+
+/// The content of an [`Answer::Internal`], in postcard. It is part of the peer protocol.
+#[derive(Debug, Serialize, Deserialize)]
+enum Encoded {
+    Outcome(Outcome),
+    Conflict,
+    Position(Position),
+}
+
+impl Response {
+    /// Converts what a peer or the storage has returned.
+    ///
+    /// # Errors
+    /// `Internal` if the bytes are invalid. The request may have been applied.
+    pub(crate) fn decode(answer: Answer) -> Result<Self, Failure> {
+        let Answer::Internal(bytes) = answer else {
+            return Ok(Self::Answer(answer));
+        };
+        match postcard::from_bytes(&bytes) {
+            Ok(Encoded::Outcome(outcome)) => Self::of_two_phase_commit(outcome),
+            Ok(Encoded::Conflict) => Ok(Self::Conflict),
+            Ok(Encoded::Position(position)) => Ok(Self::Position(position)),
+            Err(error) => {
+                let message = format!("a response of {} bytes is invalid: {error}", bytes.len());
+                Err(Failure::new(ErrorKind::Internal, Applied::Unknown, message))
+            }
+        }
+    }
+
+    /// Converts the outcome of a `Lock`, `Commit`, `Abort` or `Finish`.
+    ///
+    /// # Errors
+    /// `Internal` for the outcome of any other command.
+    pub(crate) fn of_two_phase_commit(outcome: Outcome) -> Result<Self, Failure> {
+        match outcome {
+            Outcome::Locked(reading) => Ok(Self::Prepared(reading)),
+            Outcome::Blocked { .. } => Ok(Self::Conflict),
+            Outcome::Committed { attempt, is_kept } => Ok(Self::Committed {
+                attempt,
+                has_commit_record: is_kept,
+            }),
+            Outcome::Unlocked { lock, decision } => Ok(Self::Unlocked {
+                released: lock,
+                commit_record: decision,
+            }),
+            _ => Err(unexpected_response("a step of a transaction")),
+        }
+    }
+
+    /// Converts the response for a receiver that takes an [`Answer`].
+    ///
+    /// # Panics
+    /// For a response that never leaves the node. Only a scan asks for one, and a peer cannot: such
+    /// work has no wire format.
+    pub(crate) fn into_answer(self) -> Answer {
+        let encoded = match self {
+            Self::Answer(answer) => return answer,
+            Self::Prepared(reading) => Encoded::Outcome(Outcome::Locked(reading)),
+            Self::Conflict => Encoded::Conflict,
+            Self::Committed {
+                attempt,
+                has_commit_record,
+            } => Encoded::Outcome(Outcome::Committed {
+                attempt,
+                is_kept: has_commit_record,
+            }),
+            Self::Unlocked {
+                released,
+                commit_record,
+            } => Encoded::Outcome(Outcome::Unlocked {
+                lock: released,
+                decision: commit_record,
+            }),
+            Self::Position(position) => Encoded::Position(position),
+            Self::Confirmed | Self::NotServedHere => unreachable!("only a scan gets {self:?}"),
+        };
+        let bytes = postcard::to_extend(&encoded, Vec::new());
+        Answer::Internal(bytes.expect("a vector grows as needed").into())
+    }
+}
+
+/// The failure for a response of the wrong kind. A peer may have sent it, so it is no reason to panic.
+pub(crate) fn unexpected_response(request: &str) -> Failure {
+    let message = format!("unexpected response to {request}");
+    Failure::new(ErrorKind::Internal, Applied::Unknown, message)
+}
+
+#[cfg(test)]
+mod tests;

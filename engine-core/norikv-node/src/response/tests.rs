@@ -1,0 +1,39 @@
+use bytes::Bytes;
+
+use super::*;
+
+fn decode(bytes: &[u8]) -> Result<Response, Failure> {
+    Response::decode(Answer::Internal(Bytes::copy_from_slice(bytes)))
+}
+
+#[test]
+fn responses_keep_their_released_encoding() {
+    let unlocked = Response::Unlocked {
+        released: Some(LogIndex(9)),
+        commit_record: Vec::new(),
+    };
+    let position = Response::Position(Position {
+        index: LogIndex(5),
+        time: WallMs(6),
+        last_lock: LogIndex(4),
+        is_locked: true,
+    });
+    for (response, bytes) in [
+        (unlocked, &[0, 20, 1, 9, 0][..]),
+        (Response::Conflict, &[1]),
+        (position, &[2, 5, 6, 4, 1]),
+    ] {
+        assert_eq!(decode(bytes).as_ref(), Ok(&response));
+        assert_eq!(response.into_answer(), Answer::Internal(bytes.into()));
+    }
+}
+
+#[test]
+fn invalid_bytes_are_a_failure_with_an_unknown_outcome() {
+    // Empty, truncated, an unknown variant, and the outcome `Noop`.
+    for bytes in [&[][..], &[2, 5], &[9], &[0, 3]] {
+        let failure = decode(bytes).unwrap_err();
+        assert_eq!(failure.kind, ErrorKind::Internal);
+        assert_eq!(failure.applied, Applied::Unknown);
+    }
+}

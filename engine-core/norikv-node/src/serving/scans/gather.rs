@@ -1,0 +1,220 @@
+//! Collects the results of a scan's requests. [The parent module](super) has the states.
+//!
+//! **Invariant: each group is covered by exactly one partial page.** A fallback replaces the request
+//! that has just ended, and so never runs beside it.
+
+use alloc::vec::Vec;
+
+use norikv_protocol::{Answer, Consistency, Failure, Page};
+use norikv_types::{GroupId, LogIndex};
+
+use super::ScatterGather;
+use super::merge::{merge, size};
+use crate::base::context::Context;
+use crate::replicas::LocalReplicas;
+use crate::response::{Response, unexpected_response};
+use crate::serving::requests::{NewRequest, PendingRequest};
+use crate::wire::Work;
+
+/// The read of several local replicas from one view.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum LocalRead {
+    Idle,
+    Confirming {
+        /// The number of groups without a result.
+        outstanding: usize,
+        confirmed: Vec<ConfirmedGroup>,
+    },
+    /// The groups are ascending.
+    Reading(Vec<ConfirmedGroup>),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct ConfirmedGroup {
+    group: GroupId,
+    /// What the replica had applied when it was confirmed.
+    applied: LogIndex,
+}
+
+#[must_use]
+pub(super) enum Progress {
+    Waiting,
+    Start(Vec<NewRequest>),
+    Done(Result<Page, Failure>),
+}
+
+impl LocalRead {
+    pub(super) fn begin(&mut self, group_count: usize) {
+        assert_eq!(*self, Self::Idle, "a scan has one local read");
+        *self = Self::Confirming {
+            outstanding: group_count,
+            confirmed: Vec::new(),
+        };
+    }
+}
+
+impl ScatterGather {
+    pub(super) fn gather(
+        &mut self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        request: &PendingRequest,
+        result: Result<Response, Failure>,
+    ) -> Progress {
+        match (&request.work, result) {
+            (Work::ReadGroups(_), result) => self.handle_local_page(cx, replicas, result),
+            (_, Err(failure)) => Progress::Done(Err(failure)),
+            (Work::ConfirmGroups(groups), Ok(Response::NotServedHere)) => {
+                self.local_read = LocalRead::Idle;
+                Progress::Start(self.request_by_node(cx, replicas, groups))
+            }
+            (Work::ConfirmGroups(groups), Ok(response)) => {
+                self.handle_confirmation(replicas, groups, &response)
+            }
+            (Work::Confirm(_), Ok(response)) => {
+                self.handle_confirmation(replicas, &[request.group], &response)
+            }
+            (Work::ScanGroups(query), Ok(response)) => self.add_page(response, query.groups.len()),
+            (_, Ok(response)) => self.add_page(response, 1),
+        }
+    }
+
+    /// Starts the local read once every one of its groups has a `response`.
+    fn handle_confirmation(
+        &mut self,
+        replicas: &LocalReplicas,
+        groups: &[GroupId],
+        response: &Response,
+    ) -> Progress {
+        let LocalRead::Confirming {
+            mut outstanding,
+            mut confirmed,
+        } = core::mem::replace(&mut self.local_read, LocalRead::Idle)
+        else {
+            unreachable!("only a local read asks for confirmations");
+        };
+        let mut requests = Vec::new();
+        for &group in groups {
+            match (response, replicas.get(group)) {
+                (Response::Confirmed, Some(replica)) => confirmed.push(ConfirmedGroup {
+                    group,
+                    applied: replica.applied.index,
+                }),
+                // The leadership or the replica has moved away.
+                _ => requests.push(self.request_group(group)),
+            }
+        }
+        outstanding -= groups.len();
+        if outstanding > 0 {
+            self.local_read = LocalRead::Confirming {
+                outstanding,
+                confirmed,
+            };
+        } else if !confirmed.is_empty() {
+            confirmed.sort_unstable_by_key(|confirmed| confirmed.group);
+            let groups = confirmed.iter().map(|confirmed| confirmed.group).collect();
+            requests.push(self.request_groups(groups, Work::ReadGroups));
+            self.local_read = LocalRead::Reading(confirmed);
+        }
+        Progress::Start(requests)
+    }
+
+    fn handle_local_page(
+        &mut self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        result: Result<Response, Failure>,
+    ) -> Progress {
+        let LocalRead::Reading(groups) = core::mem::replace(&mut self.local_read, LocalRead::Idle)
+        else {
+            unreachable!("a local read has one result");
+        };
+        let falls_back = match &result {
+            Ok(Response::Answer(Answer::Page(page))) => {
+                !is_as_new_as(page, &groups)
+                    || self.depends_on_group_time(cx, replicas, page, &groups)
+            }
+            // A request for one group can go to another replica, for example after corruption here.
+            Ok(_) | Err(_) => cx.now < self.deadline,
+        };
+        if falls_back {
+            let requests = groups
+                .iter()
+                .map(|confirmed| self.request_group(confirmed.group));
+            return Progress::Start(requests.collect());
+        }
+        match result {
+            Ok(response) => self.add_page(response, groups.len()),
+            Err(failure) => Progress::Done(Err(failure)),
+        }
+    }
+
+    /// Whether the expiry times in a local `page` need a step that only a request for a single group
+    /// takes: advancing that group's time, or translating it into the time of day.
+    fn depends_on_group_time(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        page: &Page,
+        groups: &[ConfirmedGroup],
+    ) -> bool {
+        let Some(first_expiry) = page.items.iter().filter_map(|item| item.expires_at).min() else {
+            return false;
+        };
+        let must_be_fresh = self.query.consistency != Consistency::StaleOk;
+        groups.iter().any(|&ConfirmedGroup { group, .. }| {
+            let needs_tick = must_be_fresh && first_expiry <= replicas.time_of(cx, group);
+            let needs_translation =
+                !replicas.contains(group) || !replicas.offset_of(cx, group).duration().is_zero();
+            needs_tick || needs_translation
+        })
+    }
+
+    /// Adds a partial page that covers `group_count` groups.
+    fn add_page(&mut self, response: Response, group_count: usize) -> Progress {
+        let Response::Answer(Answer::Page(page)) = response else {
+            return Progress::Done(Err(unexpected_response("a scan")));
+        };
+        assert!(
+            group_count <= self.missing_groups,
+            "each group is read once"
+        );
+        self.missing_groups -= group_count;
+        self.held_bytes += page.items.iter().map(size).sum::<u64>();
+        self.partial_pages.push(page);
+        if self.missing_groups == 0 {
+            assert_eq!(self.local_read, LocalRead::Idle);
+            return Progress::Done(Ok(self.merge_pages()));
+        }
+        if self.held_bytes > 2 * self.bytes_max {
+            // Merging early frees the items that cannot be in the final page.
+            let merged = self.merge_pages();
+            self.held_bytes = merged.items.iter().map(size).sum();
+            self.partial_pages.push(merged);
+        }
+        Progress::Waiting
+    }
+
+    fn merge_pages(&mut self) -> Page {
+        let pages = self.partial_pages.drain(..);
+        merge(
+            pages,
+            self.query.limit,
+            self.bytes_max,
+            self.query.listing.reverse,
+        )
+    }
+}
+
+/// Whether `page` was read at or after each group's confirmation. An applied index goes back only if
+/// the replica is erased, which may have happened between the confirmation and the lookup.
+fn is_as_new_as(page: &Page, groups: &[ConfirmedGroup]) -> bool {
+    page.cursor.len() == groups.len()
+        && page
+            .cursor
+            .iter()
+            .zip(groups)
+            .all(|(&(group, read_at), confirmed)| {
+                group == confirmed.group && read_at >= confirmed.applied
+            })
+}
