@@ -5,7 +5,7 @@
 //! | module | job |
 //! |---|---|
 //! | `mutants` | planted bugs, for testing the simulator |
-//! | `ids` | the ids by which one part refers to the work of another |
+//! | `ids` | the ids by which one module refers to the work of another |
 //! | `time` | a group's replicated time, its recent history, and the majority's time of day |
 //! | `pauses` | how long a request may have waited in a socket |
 //! | `transit` | how long a forwarded write was under way |

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `bootstrap` | whether the cluster exists, and which peers are accepted |
 //! | `map` | this node's copy of the cluster's map |
-//! | `liveness` | connections, silent nodes, SWIM, stalled and damaged disks; wakes sleeping groups |
+//! | `liveness` | connections, silent nodes, SWIM, stalled and damaged disks; wakes quiesced groups |
 //! | `lifecycle` | creation and removal of replicas |
 //! | `recovery` | groups that lost a majority for good |
 

@@ -33,7 +33,7 @@ use crate::disk::snapshots::Snapshots;
 use crate::disk::{idle_log, space};
 use crate::host::Stored;
 use crate::io::{Input, Output};
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::lifecycle::{Completed, Lifecycle};
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
@@ -80,7 +80,7 @@ pub struct Node {
     liveness: Liveness,
     scrub: Scrub,
     lifecycle: Lifecycle,
-    founding: Founding,
+    bootstrap: Bootstrap,
     map: MapCopy,
     map_tasks: MapTasks,
     planner: Planner,
@@ -141,7 +141,7 @@ impl Node {
             liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
             lifecycle: Lifecycle::default(),
-            founding: Founding::new(config, now),
+            bootstrap: Bootstrap::new(config, now),
             map,
             map_tasks: MapTasks::default(),
             planner: Planner::default(),
@@ -155,7 +155,7 @@ impl Node {
         }
         node.cx.metrics.members(&node.liveness.members(&node.map));
         node.drain_membership();
-        node.founding.decide(&mut node.cx);
+        node.bootstrap.decide(&mut node.cx);
         Ok(node)
     }
 
@@ -203,7 +203,7 @@ impl Node {
                 deadline,
             } => self.handle_call(request, call, deadline),
             Input::Frame { from, bytes, .. } => self.handle_frame(from, &bytes),
-            Input::Datagram { from, .. } if !self.founding.accepts(from) => {}
+            Input::Datagram { from, .. } if !self.bootstrap.accepts(from) => {}
             Input::Datagram { from, bytes } => {
                 self.liveness.handle_packet(cx.now, from, bytes);
                 self.drain_membership();
@@ -256,7 +256,7 @@ impl Node {
                 time,
             } => self.handle_installed(session, result, time),
             Input::Settled => {
-                self.founding.handle_settled(cx, replicas);
+                self.bootstrap.handle_settled(cx, replicas);
                 if cx.config.directory.has_map() {
                     self.map.poll_soon(cx.now);
                 }
@@ -280,7 +280,7 @@ impl Node {
                 reserve_bytes,
             } => space::handle_sample(cx, replicas, free_bytes, reserve_bytes),
             Input::DiskWait(wait) => {
-                if (self.liveness).handle_disk_wait(cx, &self.founding, &self.map, wait) {
+                if (self.liveness).handle_disk_wait(cx, &self.bootstrap, &self.map, wait) {
                     self.place_all();
                 }
             }
@@ -303,7 +303,7 @@ impl Node {
                 self.liveness.set_congested(peer, is_congested);
             }
             Input::ToHost { to, bytes } => {
-                self.liveness.send_to_host(cx, &self.founding, to, bytes);
+                self.liveness.send_to_host(cx, &self.bootstrap, to, bytes);
             }
         }
     }
@@ -333,7 +333,7 @@ impl Node {
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.cx.config.snapshot),
             self.lifecycle.poll_timeout(),
-            self.founding.poll_timeout(),
+            self.bootstrap.poll_timeout(),
             self.map.poll_timeout(),
             self.scrub.poll_timeout(),
         ]
@@ -366,7 +366,7 @@ impl Node {
             .handle_timeout(&mut self.cx, &mut self.replicas, &mut self.liveness);
         self.lifecycle
             .handle_timeout(&mut self.cx, &self.replicas, &self.map);
-        self.founding.handle_timeout(&mut self.cx);
+        self.bootstrap.handle_timeout(&mut self.cx);
         self.poll_map();
         self.scrub.handle_timeout(&mut self.cx, &self.replicas);
     }
@@ -386,7 +386,7 @@ impl Node {
             self.coordinator.schedule(&self.cx, &self.requests);
             self.liveness.send_alive(&mut self.cx, &self.map);
         }
-        self.cx.finish_frames(|to| !self.founding.refuses(to));
+        self.cx.finish_frames(|to| !self.bootstrap.refuses(to));
         let calls = i64::try_from(self.requests.table().len()).unwrap_or(i64::MAX);
         self.cx.metrics.calls.set(calls);
     }
@@ -395,7 +395,7 @@ impl Node {
         self.term_rounds.advance(
             &mut self.cx,
             &mut self.replicas,
-            &self.founding,
+            &self.bootstrap,
             &self.liveness,
             &mut self.requests,
         )

@@ -160,7 +160,7 @@ impl LocalReplicas {
         self.holds.forget(group);
         self.deadlines.remove(&(replica.deadline, group));
         self.unflushed_bytes -= replica.unflushed_bytes;
-        if replica.asleep {
+        if replica.is_quiesced {
             cx.metrics.groups_asleep.add(-1);
         }
         if replica.leads() {
@@ -261,11 +261,13 @@ impl LocalReplicas {
             self.deadlines
                 .extend((deadline != Mono::MAX).then_some((deadline, group)));
         }
-        let asleep = replica.raft.is_quiescent();
-        if asleep != replica.asleep {
-            replica.asleep = asleep;
+        let is_quiesced = replica.raft.is_quiescent();
+        if is_quiesced != replica.is_quiesced {
+            replica.is_quiesced = is_quiesced;
             replica.trim();
-            cx.metrics.groups_asleep.add(if asleep { 1 } else { -1 });
+            cx.metrics
+                .groups_asleep
+                .add(if is_quiesced { 1 } else { -1 });
         }
         Some(replica)
     }

@@ -1,4 +1,4 @@
-//! What every part uses: the node's settings, the time, and the queue of outputs.
+//! What every module uses: the node's settings, the time, and the queue of outputs.
 
 pub(crate) mod metrics;
 

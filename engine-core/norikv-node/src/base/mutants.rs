@@ -53,7 +53,7 @@ pub(crate) fn founds_unasked() -> bool {
     breaks(Mutant::FoundsUnasked)
 }
 
-/// Lets groups sleep on after a peer has restarted.
+/// Lets groups stay quiesced after a peer has restarted.
 pub(crate) fn new_start_unnoticed() -> bool {
     breaks(Mutant::NewStartUnnoticed)
 }

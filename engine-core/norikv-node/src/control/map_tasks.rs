@@ -18,7 +18,7 @@ use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
 use crate::base::ids::MapTaskId;
 use crate::command::{Command, Operation};
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::liveness::Liveness;
 use crate::membership::map::{MapCopy, no_map};
 use crate::membership::recovery;
@@ -93,12 +93,12 @@ pub(crate) enum Requester {
 /// The task for a client's call that changes the map, or concerns the preference for leaders.
 pub(crate) fn of_client(
     cx: &Context,
-    (founding, liveness): (&Founding, &Liveness),
+    (bootstrap, liveness): (&Bootstrap, &Liveness),
     request: RequestId,
     call: Call,
 ) -> Result<(MapGoal, Requester), Failure> {
     if !cx.config.directory.has_map() {
-        return Err(no_map(cx, founding));
+        return Err(no_map(cx, bootstrap));
     }
     Ok(match call {
         Call::ChangeMap(change) => {
@@ -197,7 +197,7 @@ impl MapTasks {
     pub(crate) fn handle_answer(
         &mut self,
         cx: &Context,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         map: &MapCopy,
         id: MapTaskId,
         result: Result<Answer, Failure>,
@@ -238,7 +238,7 @@ impl MapTasks {
                 (MapGoal::Change(_) | MapGoal::Prefer(_) | MapGoal::Plan, Some(copy)) => {
                     TaskStep::Apply(copy.clone(), task.leaders.clone(), Expect::Absent)
                 }
-                _ => TaskStep::End(Err(no_map(cx, founding))),
+                _ => TaskStep::End(Err(no_map(cx, bootstrap))),
             },
             // A concurrent change won the compare-and-set.
             (Err(failure), Some(_)) if failure.kind == ErrorKind::PreconditionFailed => {

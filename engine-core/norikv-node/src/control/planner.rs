@@ -19,7 +19,7 @@ use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::config::MAP_VERSION_MIN;
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 
@@ -121,15 +121,15 @@ impl Planner {
     pub(crate) fn is_as_planned(
         &mut self,
         cx: &Context,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         map: &ClusterMap,
     ) -> bool {
         let mut cache = core::mem::take(&mut self.cache);
-        let is_placed = || self.planned(cx, founding, map) == *map;
+        let is_placed = || self.planned(cx, bootstrap, map) == *map;
         // With replication 1, placement avoids silent nodes. The cache's key omits them.
         let is_cached =
             self.awaited(map).is_empty() && (map.replication > 1 || self.silent.is_empty());
-        let is_as_planned = if is_cached && self.pruned(cx, founding, map) == *map {
+        let is_as_planned = if is_cached && self.pruned(cx, bootstrap, map) == *map {
             cache.is_balanced(self.away(cx, map), is_placed)
         } else {
             is_placed()
@@ -140,9 +140,9 @@ impl Planner {
 
     /// The map without expired and dismissed entries, and with the version that all members
     /// support.
-    fn pruned(&self, cx: &Context, founding: &Founding, map: &ClusterMap) -> ClusterMap {
+    fn pruned(&self, cx: &Context, bootstrap: &Bootstrap, map: &ClusterMap) -> ClusterMap {
         let mut next = map.expire(cx.wall()).dismiss(&self.empty);
-        next.version = next.version.max(common_version(cx, founding, map));
+        next.version = next.version.max(common_version(cx, bootstrap, map));
         next
     }
 
@@ -150,10 +150,10 @@ impl Planner {
     pub(crate) fn planned(
         &self,
         cx: &Context,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         map: &ClusterMap,
     ) -> ClusterMap {
-        let mut next = self.pruned(cx, founding, map);
+        let mut next = self.pruned(cx, bootstrap, map);
         if self.awaited(&next).is_empty() {
             let placed = next.replan_with(&self.away(cx, &next), &self.leaders, &self.unfit);
             let plans = next.groups.iter_mut().zip(placed.groups);
@@ -213,12 +213,12 @@ impl Planner {
     pub(crate) fn conclude(
         &mut self,
         cx: &Context,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         map: &MapCopy,
         members: &BTreeMap<GroupId, Vec<NodeId>>,
     ) -> MapGoal {
         let Some(current) = map.get() else {
-            return MapGoal::Found(first_map(cx, founding, members).into());
+            return MapGoal::Found(first_map(cx, bootstrap, members).into());
         };
         let has_replica = |node: &NodeId| members.values().any(|nodes| nodes.contains(node));
         let nodes = current.members.iter().map(|member| member.node);
@@ -229,14 +229,14 @@ impl Planner {
 
 /// The highest cluster version that every member supports; 0 if any member has not reported
 /// one.
-fn common_version(cx: &Context, founding: &Founding, map: &ClusterMap) -> u16 {
+fn common_version(cx: &Context, bootstrap: &Bootstrap, map: &ClusterMap) -> u16 {
     let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
     let members = map.members.iter().filter(|member| joined(&member.role));
     let versions = members.map(|member| {
         if member.node == cx.config.id {
             cx.config.version_max
         } else {
-            founding.version_of(member.node)
+            bootstrap.version_of(member.node)
         }
     });
     versions.min().unwrap_or(0)
@@ -246,7 +246,7 @@ fn common_version(cx: &Context, founding: &Founding, map: &ClusterMap) -> u16 {
 /// moved by hand stay there.
 fn first_map(
     cx: &Context,
-    founding: &Founding,
+    bootstrap: &Bootstrap,
     members: &BTreeMap<GroupId, Vec<NodeId>>,
 ) -> ClusterMap {
     let config = &cx.config;
@@ -254,7 +254,7 @@ fn first_map(
     let Ok(mut map) = first else {
         unreachable!("the router was made of the same");
     };
-    map.version = MAP_VERSION_MIN.max(common_version(cx, founding, &map));
+    map.version = MAP_VERSION_MIN.max(common_version(cx, bootstrap, &map));
     if let Some(beginning) = config.beginning {
         map.begin_at(beginning.at.index);
     }

@@ -96,7 +96,7 @@ fn replica_status(replica: &LocalReplica) -> ReplicaStatus {
     status.released_index = replica.retention.released();
     status.ready = replica.ready();
     status.in_doubt = replica.is_in_doubt();
-    status.asleep = replica.asleep;
+    status.asleep = replica.is_quiesced;
     status.configuration = raft.configuration.as_ref().map(configuration);
     status.lease_until = raft.lease_until;
     status.peers = raft.peers.iter().map(peer_status).collect();

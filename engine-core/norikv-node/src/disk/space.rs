@@ -94,7 +94,7 @@ pub(crate) fn handle_report(
         Some(spent) => {
             let led = replicas
                 .iter()
-                .filter(|replica| replica.leads() && !replica.asleep);
+                .filter(|replica| replica.leads() && !replica.is_quiesced);
             spent.min(led.map(|replica| replica.bytes_under_way(node)).sum())
         }
     };

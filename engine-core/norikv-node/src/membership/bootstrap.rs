@@ -49,7 +49,7 @@ use crate::{
 
 /// The peers' introductions, and the progress of the decision to found or join.
 #[derive(Debug)]
-pub(crate) struct Founding {
+pub(crate) struct Bootstrap {
     peers: BTreeMap<NodeId, Peer>,
     /// When this node started.
     since: Mono,
@@ -74,7 +74,7 @@ enum Peer {
     Refused(Mismatch),
 }
 
-impl Founding {
+impl Bootstrap {
     pub(crate) fn new(config: &NodeConfig, now: Mono) -> Self {
         let undecided = config.directory.standing == FoundingRole::Undecided;
         Self {

@@ -1,10 +1,10 @@
 //! Tracks which peers are reachable: by their connections, by their `Alive` items, and by SWIM.
 //!
-//! **Invariant: a sleeping replica is woken when its leader's node is silent for the shortest
-//! election timeout, has restarted, or loses its connection to this node. A sleeping leader is woken
+//! **Invariant: a quiesced replica is woken when its leader's node is silent for the shortest
+//! election timeout, has restarted, or loses its connection to this node. A quiesced leader is woken
 //! when it loses its majority.** For this each node sends `Alive` with its boot number in every
 //! heartbeat interval. The same frame carries the heartbeats of all groups that the node leads;
-//! sleeping groups cost nothing more.
+//! quiesced groups cost nothing more.
 //!
 //! Requests that were forwarded to a silent node go to another one if repeating them is harmless:
 //! the connection to a dead machine is given up only seconds later.
@@ -23,7 +23,7 @@ use norikv_protocol::{Member, MemberState};
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::stalls::Stalls;
-use super::bootstrap::Founding;
+use super::bootstrap::Bootstrap;
 use super::map::MapCopy;
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
@@ -45,7 +45,7 @@ pub(crate) struct Liveness {
     /// Damage in this node's storage that is not repaired yet.
     damage: Option<PortError>,
     heard: BTreeMap<NodeId, PeerLiveness>,
-    /// When to send the next `Alive`; `None` if groups never sleep.
+    /// When to send the next `Alive`; `None` if groups never quiesce.
     heartbeat_at: Option<Mono>,
     /// The next frames must carry `Alive`.
     heartbeat_due: bool,
@@ -62,8 +62,8 @@ struct PeerLiveness {
     suspected_at: Option<Mono>,
     /// It has sent nothing for longer than the silence timeout.
     silent: bool,
-    /// How many sleeping local replicas have it as their leader.
-    sleeping: u32,
+    /// How many quiesced local replicas have it as their leader.
+    quiesced: u32,
 }
 
 impl PeerLiveness {
@@ -73,13 +73,13 @@ impl PeerLiveness {
             at: now,
             suspected_at: None,
             silent: false,
-            sleeping: 0,
+            quiesced: 0,
         }
     }
 
     /// When to check it next; `None` if no message is expected from it, or if it is already silent.
     fn deadline(&self, options: &RaftOptions) -> Option<Mono> {
-        let expects_messages = self.sleeping > 0 || self.boot.is_some();
+        let expects_messages = self.quiesced > 0 || self.boot.is_some();
         (expects_messages && !self.silent).then(|| match self.suspected_at {
             Some(at) => at + options.heartbeat_interval / 8,
             None => self.at + silence_timeout(options),
@@ -153,10 +153,14 @@ impl Liveness {
     }
 
     /// Sends SWIM's packets, up to the next change of a member. Returns that member.
-    pub(crate) fn poll_change(&mut self, cx: &mut Context, founding: &Founding) -> Option<Member> {
+    pub(crate) fn poll_change(
+        &mut self,
+        cx: &mut Context,
+        bootstrap: &Bootstrap,
+    ) -> Option<Member> {
         loop {
             match self.membership.poll_output()? {
-                MembershipOutput::Send { to, .. } if founding.refuses(to) => {}
+                MembershipOutput::Send { to, .. } if bootstrap.refuses(to) => {}
                 MembershipOutput::Send { to, packet } => {
                     cx.outbox.push_back(Output::Datagram { to, packet });
                 }
@@ -218,9 +222,9 @@ impl Liveness {
             members.voters().iter().filter(is_lost).count() * 2 >= members.voters().len()
         };
         replicas.input_where(cx, &raft::Input::Wake { heard }, |replica| {
-            let sleeps_as_leader = replica.asleep && replica.leads();
+            let is_quiesced_leader = replica.is_quiesced && replica.leads();
             replica.watched_leader == node
-                || (sleeps_as_leader && replica.raft.configuration().is_some_and(lacks_majority))
+                || (is_quiesced_leader && replica.raft.configuration().is_some_and(lacks_majority))
         });
     }
 
@@ -242,13 +246,13 @@ impl Liveness {
         silent
     }
 
-    /// Watches the leader that a drained replica relies on while it sleeps.
+    /// Watches the leader that a drained replica relies on while it is quiesced.
     pub(crate) fn watch_leader(&mut self, cx: &Context, replica: &mut LocalReplica) {
         let leader = replica
             .raft
             .leader()
             .filter(|leader| *leader != cx.config.id);
-        let watched = leader.filter(|_| replica.asleep).unwrap_or(NodeId(0));
+        let watched = leader.filter(|_| replica.is_quiesced).unwrap_or(NodeId(0));
         if watched == replica.watched_leader {
             return;
         }
@@ -259,7 +263,7 @@ impl Liveness {
                 .heard
                 .entry(watched)
                 .or_insert_with(|| PeerLiveness::new(cx.now));
-            peer.sleeping += 1;
+            peer.quiesced += 1;
             // The leader has just sent a message for this group.
             peer.record_message(cx.now);
         }
@@ -269,7 +273,7 @@ impl Liveness {
     pub(crate) fn unwatch_leader(&mut self, replica: &LocalReplica) {
         let watched = Some(replica.watched_leader).filter(|leader| *leader != NodeId(0));
         if let Some(peer) = watched.and_then(|leader| self.heard.get_mut(&leader)) {
-            peer.sleeping -= 1;
+            peer.quiesced -= 1;
         }
     }
 
@@ -323,11 +327,11 @@ impl Liveness {
     pub(crate) fn send_to_host(
         &self,
         cx: &mut Context,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         to: NodeId,
         bytes: Bytes,
     ) {
-        if founding.reads(to, Item::HOST) && !self.is_down(to) && !self.is_congested(to) {
+        if bootstrap.reads(to, Item::HOST) && !self.is_down(to) && !self.is_congested(to) {
             cx.frames.push(to, Lane::Forward, &Item::Host { bytes });
         }
     }
@@ -367,7 +371,7 @@ impl Liveness {
     }
 }
 
-/// Wakes the leader of a sleeping follower that gets a pre-vote from a third node. Only the link
+/// Wakes the leader of a quiesced follower that gets a pre-vote from a third node. Only the link
 /// between those two may be cut. A leader that slept on would be deposed without learning of it.
 pub(crate) fn wake_challenged_leader(
     cx: &mut Context,
@@ -388,17 +392,17 @@ pub(crate) fn wake_challenged_leader(
 }
 
 /// How long a node may be silent before the groups that it leads are woken. Their election timeouts
-/// then count from its last message, so sleep delays no election.
+/// then count from its last message, so quiescence delays no election.
 const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
     options.election_timeout_min
 }
 
-/// A node restarted: groups that it led need a leader, and sleeping groups led here must wake
+/// A node restarted: groups that it led need a leader, and quiesced groups led here must wake
 /// before it campaigns in them.
 fn wake_groups_with(cx: &mut Context, replicas: &mut LocalReplicas, node: NodeId) {
     let wake = raft::Input::Wake { heard: cx.now };
     replicas.input_where(cx, &wake, |replica| {
-        let is_led_here = replica.asleep && replica.leads() && replica.has_member(node);
+        let is_led_here = replica.is_quiesced && replica.leads() && replica.has_member(node);
         replica.watched_leader == node || is_led_here
     });
 }

@@ -18,7 +18,7 @@ use norikv_placement::ClusterMap;
 use norikv_protocol::{Answer, Failure, KnownAccess};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
-use super::bootstrap::Founding;
+use super::bootstrap::Bootstrap;
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
@@ -189,15 +189,15 @@ impl MapCopy {
         &self.nodes
     }
 
-    /// The members that have neither sent a revision nor been accepted by `founding`.
-    pub(crate) fn unconnected(&self, cx: &Context, founding: &Founding) -> Vec<NodeId> {
+    /// The members that have neither sent a revision nor been accepted by `bootstrap`.
+    pub(crate) fn unconnected(&self, cx: &Context, bootstrap: &Bootstrap) -> Vec<NodeId> {
         let others = self
             .nodes
             .iter()
             .copied()
             .filter(|node| *node != cx.config.id);
         others
-            .filter(|node| !self.known.contains_key(node) && !founding.accepts(*node))
+            .filter(|node| !self.known.contains_key(node) && !bootstrap.accepts(*node))
             .collect()
     }
 
@@ -208,12 +208,12 @@ impl MapCopy {
 
     /// The version by which calls are served. A new cluster serves before it has its first map,
     /// which will have the version that all founders support.
-    pub(crate) fn serving_version(&self, cx: &Context, founding: &Founding) -> u16 {
-        if self.get().is_some() || !founding.precedes_map(&cx.config.directory) {
+    pub(crate) fn serving_version(&self, cx: &Context, bootstrap: &Bootstrap) -> u16 {
+        if self.get().is_some() || !bootstrap.precedes_map(&cx.config.directory) {
             return self.version();
         }
         let peers = self.nodes.iter().filter(|node| **node != cx.config.id);
-        let versions = peers.map(|peer| founding.version_of(*peer));
+        let versions = peers.map(|peer| bootstrap.version_of(*peer));
         versions.fold(cx.config.version_max, u16::min).max(1)
     }
 
@@ -226,10 +226,10 @@ impl MapCopy {
     }
 
     /// The clients' access rules.
-    pub(crate) fn access(&self, cx: &Context, founding: &Founding) -> KnownAccess {
+    pub(crate) fn access(&self, cx: &Context, bootstrap: &Bootstrap) -> KnownAccess {
         match (self.get(), &cx.config.access) {
             (Some(map), _) => KnownAccess::Map(map.access.clone()),
-            (None, Some(initial)) if founding.precedes_map(&cx.config.directory) => {
+            (None, Some(initial)) if bootstrap.precedes_map(&cx.config.directory) => {
                 KnownAccess::Founding(initial.clone())
             }
             // A map may exist, and may have revoked the initial rules.
@@ -250,8 +250,8 @@ impl MapCopy {
     }
 
     /// Sends the revision of the local copy to a newly connected peer that supports maps.
-    pub(crate) fn peer_up(&mut self, cx: &mut Context, founding: &Founding, peer: NodeId) {
-        if cx.config.version_max > 1 && founding.understands_maps(peer) {
+    pub(crate) fn peer_up(&mut self, cx: &mut Context, bootstrap: &Bootstrap, peer: NodeId) {
+        if cx.config.version_max > 1 && bootstrap.understands_maps(peer) {
             self.known.insert(peer, None);
             if self.get().is_some() {
                 self.send_revision(cx, peer);
@@ -302,21 +302,21 @@ impl MapCopy {
     }
 
     /// Answers a request for the map.
-    pub(crate) fn answer(&self, cx: &Context, founding: &Founding) -> Result<Answer, Failure> {
+    pub(crate) fn answer(&self, cx: &Context, bootstrap: &Bootstrap) -> Result<Answer, Failure> {
         match self.get() {
             Some(map) => Ok(Answer::Map(Box::new(map.clone()))),
-            None => Err(no_map(cx, founding)),
+            None => Err(no_map(cx, bootstrap)),
         }
     }
 }
 
 /// Why there is no map.
-pub(crate) fn no_map(cx: &Context, founding: &Founding) -> Failure {
+pub(crate) fn no_map(cx: &Context, bootstrap: &Bootstrap) -> Failure {
     let lacking = cx
         .config
         .nodes
         .iter()
-        .filter(|node| **node != cx.config.id && !founding.understands_maps(**node));
+        .filter(|node| **node != cx.config.id && !bootstrap.understands_maps(**node));
     let lacking: Vec<NodeId> = lacking.copied().collect();
     let message = match lacking.as_slice() {
         _ if cx.config.directory.has_map() => {

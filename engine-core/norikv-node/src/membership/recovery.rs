@@ -81,7 +81,7 @@ pub(crate) fn begin(
     if replica.leads() && !recovery.gone.iter().any(votes) {
         return Ok(());
     }
-    // A sleeping replica does not notice that its leader is gone.
+    // A quiesced replica does not notice that its leader is gone.
     let heard = cx.now;
     replicas.input(cx, group, raft::Input::Wake { heard });
     let input = raft::Input::Recover(raft::Recovery {

@@ -34,7 +34,7 @@ impl Node {
     fn unavailability(&self) -> Option<Failure> {
         if self.halted.is_none() && self.cx.is_undecided() {
             let kind = ErrorKind::NoLeader;
-            return Some(self.founding.undecided_failure(&self.cx, kind));
+            return Some(self.bootstrap.undecided_failure(&self.cx, kind));
         }
         (self.halted.is_some() || self.map.is_dismissed()).then(|| self.final_failure(Applied::No))
     }
@@ -53,11 +53,11 @@ impl Node {
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,
             Call::Map => {
-                let map = self.map.answer(&self.cx, &self.founding)?;
+                let map = self.map.answer(&self.cx, &self.bootstrap)?;
                 self.cx.reply_to_host(request, kind, self.cx.now, Ok(map));
             }
             call @ (Call::ChangeMap(_) | Call::Leaders | Call::SetLeaders(_)) => {
-                let peers = (&self.founding, &self.liveness);
+                let peers = (&self.bootstrap, &self.liveness);
                 let (goal, requester) = map_tasks::of_client(&self.cx, peers, request, call)?;
                 self.start_map_task(goal, requester, deadline);
             }
@@ -102,7 +102,7 @@ impl Node {
                 cx,
                 replicas,
                 requests,
-                founding,
+                bootstrap,
                 liveness,
                 map,
                 ..
@@ -114,7 +114,7 @@ impl Node {
                 Action::RetryLater => requests.retry_later(cx, id),
                 Action::RetryIfSafe(reason) => requests.retry_if_safe(id, reason),
                 Action::FindReplica => requests.find_replica(cx, replicas, liveness, map, id),
-                Action::Forward(to) => requests.forward(cx, founding, liveness, id, to),
+                Action::Forward(to) => requests.forward(cx, bootstrap, liveness, id, to),
                 Action::Park => requests.park(cx, replicas, liveness, id),
                 Action::Read => requests.read(cx, replicas, id),
                 Action::Block(lock) => requests.block(replicas, id, &lock),
@@ -152,7 +152,7 @@ impl Node {
         let routes = Routes {
             replicas: &self.replicas,
             term_rounds: &self.term_rounds,
-            founding: &self.founding,
+            bootstrap: &self.bootstrap,
             map: &self.map,
         };
         let requests = register(&mut self.scans, &self.cx, routes, &self.requests);

@@ -36,7 +36,7 @@ impl Node {
         if self.replicas.led(GroupId::MAP).is_some() {
             self.map.broadcast(&mut self.cx);
             match self.map.get() {
-                Some(map) if !self.planner.is_as_planned(&self.cx, &self.founding, map) => {
+                Some(map) if !self.planner.is_as_planned(&self.cx, &self.bootstrap, map) => {
                     self.start_own_task(MapGoal::Plan);
                 }
                 Some(map) if !planner::has_drained_member(map) => {}
@@ -46,7 +46,7 @@ impl Node {
         if readiness::needs_survey(&self.cx, &self.replicas, &self.map, &self.planner) {
             self.start_survey();
         }
-        (self.liveness).report_disk(&mut self.cx, &self.founding, &self.map);
+        (self.liveness).report_disk(&mut self.cx, &self.bootstrap, &self.map);
         self.place_all();
     }
 
@@ -61,7 +61,7 @@ impl Node {
     pub(super) fn handle_map_answer(&mut self, id: MapTaskId, result: Result<Answer, Failure>) {
         let mut next =
             self.map_tasks
-                .handle_answer(&self.cx, &self.founding, &self.map, id, result);
+                .handle_answer(&self.cx, &self.bootstrap, &self.map, id, result);
         while let Some(step) = next {
             match step {
                 TaskStep::Request(request) => return self.start(request),
@@ -70,7 +70,7 @@ impl Node {
                     self.planner.prefer(leaders, stored.revision, expect);
                     self.learn_map(stored.clone());
                     let plan =
-                        |map: &ClusterMap| self.planner.planned(&self.cx, &self.founding, map);
+                        |map: &ClusterMap| self.planner.planned(&self.cx, &self.bootstrap, map);
                     next = self
                         .map_tasks
                         .apply_goal(&self.cx, id, &stored, expect, plan);
@@ -87,7 +87,7 @@ impl Node {
         {
             let goal = self
                 .planner
-                .conclude(&self.cx, &self.founding, &self.map, &members);
+                .conclude(&self.cx, &self.bootstrap, &self.map, &members);
             self.start_own_task(goal);
         }
     }
@@ -129,7 +129,7 @@ impl Node {
             return;
         }
         self.planner.map_changed();
-        let unconnected = self.map.unconnected(&self.cx, &self.founding);
+        let unconnected = self.map.unconnected(&self.cx, &self.bootstrap);
         self.liveness
             .meet(self.cx.now, self.map.nodes(), unconnected);
         self.drain_membership();

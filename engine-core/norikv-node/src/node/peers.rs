@@ -16,7 +16,7 @@ use crate::wire::{Item, Reply, Request};
 
 impl Node {
     pub(super) fn drain_membership(&mut self) {
-        while let Some(member) = self.liveness.poll_change(&mut self.cx, &self.founding) {
+        while let Some(member) = self.liveness.poll_change(&mut self.cx, &self.bootstrap) {
             self.member_changed(member);
         }
     }
@@ -39,19 +39,19 @@ impl Node {
     pub(super) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
         let (cx, version) = (&mut self.cx, self.map.version());
         if !self
-            .founding
+            .bootstrap
             .handle_introduction(cx, version, peer, introduction)
         {
             return self.liveness.disconnect(cx.now, peer);
         }
         // Before parked writes go on, so that they carry their time.
-        (cx.transit).connect(peer, self.founding.boot_of(peer), cx.now);
-        clocks::peer_up(cx, peer, self.founding.is_extended(peer));
+        (cx.transit).connect(peer, self.bootstrap.boot_of(peer), cx.now);
+        clocks::peer_up(cx, peer, self.bootstrap.is_extended(peer));
         if self.liveness.connect(peer) {
             self.resume_all_parked();
         }
         space::peer_up(&mut self.cx, peer);
-        self.map.peer_up(&mut self.cx, &self.founding, peer);
+        self.map.peer_up(&mut self.cx, &self.bootstrap, peer);
         self.snapshots.peer_up(&mut self.cx, peer);
     }
 
@@ -75,7 +75,7 @@ impl Node {
     }
 
     pub(super) fn handle_frame(&mut self, from: NodeId, bytes: &[u8]) {
-        let Some(mut reader) = self.founding.open_frame(&mut self.cx, from, bytes) else {
+        let Some(mut reader) = self.bootstrap.open_frame(&mut self.cx, from, bytes) else {
             return;
         };
         let removed = self.map.was_removed(from);
@@ -95,7 +95,7 @@ impl Node {
         // A founder may lead before the next report of a clock comes.
         if cx.is_undecided() && !matches!(item, Item::Clock { .. }) {
             return self
-                .founding
+                .bootstrap
                 .handle_item_while_undecided(cx, version, from, item);
         }
         match item {
@@ -126,7 +126,7 @@ impl Node {
                 lifecycle::answer_member_query(cx, replicas, from, group);
             }
             Item::Introduction { bytes, asks } => self
-                .founding
+                .bootstrap
                 .handle_reintroduction(cx, version, from, &bytes, asks),
             Item::MapRevision { revision } => self.map.handle_revision(cx, from, revision),
             Item::Map { bytes } => self.handle_map(from, &bytes),

@@ -55,7 +55,7 @@ impl Node {
                 self.advance(PendingId(proposal.0), Action::Change);
             }
             raft::Output::ReadReady { read, index } => {
-                let peers = (&self.founding, &self.map);
+                let peers = (&self.bootstrap, &self.map);
                 if !(self.lifecycle).leadership_confirmed(cx, replicas, peers, read) {
                     let request = PendingId(read.0);
                     let action = self.requests.read_ready(replicas, request, index);
@@ -68,7 +68,7 @@ impl Node {
                 }
             }
             raft::Output::ExportSnapshot { to } => {
-                let peers = (&self.liveness, &self.founding);
+                let peers = (&self.liveness, &self.bootstrap);
                 self.snapshots.offer(cx, replicas, peers, group, to);
             }
             raft::Output::InstallSnapshot { snapshot } => {
@@ -117,7 +117,7 @@ impl Node {
                 self.start(NewRequest::tick_if_ahead(&self.cx, &self.replicas, group));
             }
             raft::Event::PeerLostEntries { peer, acknowledged }
-                if self.founding.is_extended(peer) =>
+                if self.bootstrap.is_extended(peer) =>
             {
                 lifecycle::report_lost_entries(&mut self.cx, replica, peer, acknowledged);
             }

@@ -20,14 +20,14 @@ impl Node {
     /// map, this is the highest version that all initial members support.
     #[must_use]
     pub fn cluster_version(&self) -> u16 {
-        self.map.serving_version(&self.cx, &self.founding)
+        self.map.serving_version(&self.cx, &self.bootstrap)
     }
 
     /// The clients' access rules. Once the node has a map, they change only with
     /// [`Output::Map`](crate::io::Output::Map).
     #[must_use]
     pub fn access(&self) -> KnownAccess {
-        self.map.access(&self.cx, &self.founding)
+        self.map.access(&self.cx, &self.bootstrap)
     }
 
     /// When the request behind an [`Output::Read`](crate::io::Output::Read) times out; `None` if it

@@ -86,6 +86,7 @@ impl LocalReplicas {
         }
     }
 
+    /// Whether the group's applies are held back, for a repair of its storage.
     pub(crate) fn is_held(&self, group: GroupId) -> bool {
         self.holds.held.iter().any(|(own, _)| *own == group)
     }

@@ -28,11 +28,11 @@ pub(crate) struct LocalReplica {
     /// From Raft's last event. It may lag within one drain; a refusal by Raft then corrects it.
     pub(crate) role: Role,
     pub(crate) term: Term,
-    /// Node 0: none. An `Option` would cost every sleeping replica 8 bytes.
+    /// Node 0: none. An `Option` would cost every quiesced replica 8 bytes.
     leader: NodeId,
     /// The last entry applied.
     pub(crate) applied: Version,
-    /// `None` for most sleeping replicas: it is then derived from `applied`.
+    /// `None` for most quiesced replicas: it is then derived from `applied`.
     pub(crate) bookkeeping: Option<Box<Bookkeeping>>,
     /// Proposals in the log, by index and term. One index may have several, of different terms.
     pub(crate) proposals: BTreeMap<(LogIndex, Term), PendingId>,
@@ -43,10 +43,10 @@ pub(crate) struct LocalReplica {
     pub(crate) unflushed_bytes: u64,
     /// The deadline of its Raft, as registered with the node; [`Mono::MAX`]: none.
     pub(crate) deadline: Mono,
-    pub(crate) asleep: bool,
+    pub(crate) is_quiesced: bool,
     pub(crate) time: GroupTime,
     pub(crate) time_history: TimeHistory,
-    /// The leader that this node watches while the group sleeps; node 0: none.
+    /// The leader that this node watches while the group is quiesced; node 0: none.
     pub(crate) watched_leader: NodeId,
 }
 
@@ -109,7 +109,7 @@ impl LocalReplica {
             retention,
             unflushed_bytes: 0,
             deadline: Mono::MAX,
-            asleep: false,
+            is_quiesced: false,
             time,
             time_history: TimeHistory::new(now),
             watched_leader: NodeId(0),
@@ -178,7 +178,7 @@ impl LocalReplica {
         self.time_history.note(time, now);
     }
 
-    /// Frees the memory that a sleeping replica does not need.
+    /// Frees the memory that a quiesced replica does not need.
     pub(crate) fn trim(&mut self) {
         if self.proposals.is_empty() {
             self.proposals = BTreeMap::new();

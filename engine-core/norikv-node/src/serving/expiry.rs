@@ -1,7 +1,7 @@
 //! The leader of a group proposes the entries that announce expired values.
 //!
 //! A *sweep* reads the timers that are due, and proposes [`Operation::Expire`] for their keys. The
-//! read is local, so a group sleeps until a timer is due.
+//! read is local, so a group is quiesced until a timer is due.
 //!
 //! **Invariant: the state here only decides when to read.** The entry checks each timer again, so a
 //! sweep may be stale, lost or repeated.

@@ -34,7 +34,7 @@ use crate::base::context::Context;
 use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::liveness::Liveness;
 use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::response::Response;
@@ -108,14 +108,14 @@ impl TermRounds {
         &mut self,
         cx: &mut Context,
         replicas: &mut LocalReplicas,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         liveness: &Liveness,
         requests: &mut Requests,
     ) -> bool {
         let Some(round) = &mut self.round else {
             let has_requests = !self.waiting.is_empty();
             if has_requests {
-                self.begin(cx, replicas, founding, liveness);
+                self.begin(cx, replicas, bootstrap, liveness);
             }
             return has_requests;
         };
@@ -158,7 +158,7 @@ impl TermRounds {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         liveness: &Liveness,
     ) {
         assert!(self.round.is_none(), "one round runs at a time");
@@ -185,7 +185,7 @@ impl TermRounds {
         // Leaving a peer out is safe, since it still counts towards the size of a majority.
         peers.retain(|&node| {
             let may_respond = !liveness.is_down(node) && !liveness.is_silent(node);
-            node != cx.config.id && may_respond && founding.reads(node, Item::TERMS)
+            node != cx.config.id && may_respond && bootstrap.reads(node, Item::TERMS)
         });
         for &node in &peers {
             cx.frames.push(node, Lane::Control, &Item::AskTerms(id));

@@ -38,7 +38,7 @@ pub(crate) struct Introduction {
 
 /// The fields that every introduction has.
 #[derive(Serialize, Deserialize)]
-struct Founding {
+struct Bootstrap {
     nodes: Vec<NodeId>,
     groups: u32,
     replication: u32,
@@ -89,7 +89,7 @@ impl Introduction {
             items,
             boot,
         } = self.clone();
-        let founding = Founding {
+        let bootstrap = Bootstrap {
             nodes,
             groups,
             replication,
@@ -99,7 +99,7 @@ impl Introduction {
         };
         let mut bytes = Vec::new();
         append(&mut bytes, &FORMAT);
-        append(&mut bytes, &founding);
+        append(&mut bytes, &bootstrap);
         if version_max > 1 {
             let founders = directory.map_founders;
             append(
@@ -117,7 +117,7 @@ impl Introduction {
     /// `None` if the bytes are malformed or of another format.
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let (format, rest) = postcard::take_from_bytes::<u16>(bytes).ok()?;
-        let (founding, rest) = postcard::take_from_bytes::<Founding>(rest).ok()?;
+        let (bootstrap, rest) = postcard::take_from_bytes::<Bootstrap>(rest).ok()?;
         let (map, rest) = match rest {
             [] => {
                 let founders = Vec::new();
@@ -137,14 +137,14 @@ impl Introduction {
         let (items, rest) = take_appended(rest)?;
         let (boot, _later_fields) = take_appended(rest)?;
         (format == FORMAT).then_some(Self {
-            nodes: founding.nodes,
-            groups: founding.groups,
-            replication: founding.replication,
+            nodes: bootstrap.nodes,
+            groups: bootstrap.groups,
+            replication: bootstrap.replication,
             beginning,
             directory: Directory {
-                id: founding.id,
-                standing: founding.standing,
-                founders: founding.founders,
+                id: bootstrap.id,
+                standing: bootstrap.standing,
+                founders: bootstrap.founders,
                 map_founders: map.founders,
             },
             version_max: map.version_max,

@@ -18,7 +18,7 @@ pub(crate) struct TimeHistory {
     newest: Sample,
     /// The stamp that was committed [`SLEEP_SAMPLE_AGE`] before the newest sample.
     floor: WallMs,
-    /// The samples between `floor` and `newest`; `None` while the group sleeps.
+    /// The samples between `floor` and `newest`; `None` while the group is quiesced.
     earlier: Option<Box<Samples>>,
 }
 
@@ -80,7 +80,7 @@ impl TimeHistory {
         self.at(now - Duration::from_millis(age_ms.saturating_add(drift)))
     }
 
-    /// Frees the samples that a sleeping group does not need.
+    /// Frees the samples that a quiesced group does not need.
     pub(crate) fn trim(&mut self) {
         if let Some(earlier) = self.earlier.take() {
             let at = self.newest.at - SLEEP_SAMPLE_AGE;
@@ -124,7 +124,7 @@ impl Samples {
     }
 }
 
-/// A sleeping group keeps its newest sample, and one from this long before it.
+/// A quiesced group keeps its newest sample, and one from this long before it.
 const SLEEP_SAMPLE_AGE: Duration = Duration::from_secs(60);
 /// Of three successive samples the outer two are at least this far apart.
 const STEP: Duration = Duration::from_millis(10);

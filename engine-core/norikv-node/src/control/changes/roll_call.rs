@@ -57,7 +57,7 @@ impl Changes {
             return false;
         }
         if began == cx.now {
-            // The voters answer heartbeats, and a sleeping leader sends none.
+            // The voters answer heartbeats, and a quiesced leader sends none.
             replicas.input(cx, group, raft::Input::Wake { heard: began });
         }
         true

@@ -13,7 +13,7 @@ use super::Snapshots;
 use crate::Lane;
 use crate::base::context::Context;
 use crate::config::SnapshotOptions;
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::liveness::Liveness;
 use crate::replicas::LocalReplicas;
 use crate::wire::{Item, SnapshotOffer, SnapshotProgress, SnapshotState};
@@ -95,7 +95,7 @@ impl Snapshots {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        (liveness, founding): (&Liveness, &Founding),
+        (liveness, bootstrap): (&Liveness, &Bootstrap),
         group: GroupId,
         to: NodeId,
     ) {
@@ -113,7 +113,7 @@ impl Snapshots {
             sent: cx.now,
             last_contact: cx.now,
         };
-        if founding.reads(to, Item::SIZE) {
+        if bootstrap.reads(to, Item::SIZE) {
             let size = cx.volumes.size_of(group, true);
             cx.frames.push(to, Lane::Snapshot, &Item::Size(size));
         }

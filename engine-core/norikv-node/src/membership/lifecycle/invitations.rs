@@ -11,7 +11,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
 use super::Lifecycle;
 use crate::base::context::Context;
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::map::MapCopy;
 use crate::replicas::LocalReplicas;
 use crate::wire::Item;
@@ -95,7 +95,7 @@ impl Lifecycle {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        (founding, map): (&Founding, &MapCopy),
+        (bootstrap, map): (&Bootstrap, &MapCopy),
         read: raft::ReadId,
     ) -> bool {
         let Some(Invitation { group, node, boot }) = self.invitations.by_read.remove(&read) else {
@@ -109,7 +109,7 @@ impl Lifecycle {
         if is_learner && replica.is_configuration_applied() {
             let status = replica.raft.status();
             let (term, index) = (status.term, status.last.index);
-            let has_maps = founding.understands_maps(node) && cx.config.directory.has_map();
+            let has_maps = bootstrap.understands_maps(node) && cx.config.directory.has_map();
             let item = if has_maps {
                 Item::Invite {
                     group,
@@ -119,7 +119,7 @@ impl Lifecycle {
             } else {
                 Item::Join { group, index, boot }
             };
-            if founding.reads(node, Item::SIZE) {
+            if bootstrap.reads(node, Item::SIZE) {
                 let is_needed = configuration.is_some_and(|it| map.lacks_voters(cx, group, it));
                 let size = cx.volumes.size_of(group, is_needed);
                 cx.frames.push(node, Lane::Control, &Item::Size(size));

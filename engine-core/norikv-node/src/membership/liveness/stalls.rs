@@ -19,7 +19,7 @@ use norikv_types::{Mono, NodeId};
 
 use super::Liveness;
 use crate::base::context::Context;
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::map::MapCopy;
 use crate::wire::{DiskReport, Item};
 use crate::{Event, Lane};
@@ -67,12 +67,12 @@ impl Liveness {
     pub(crate) fn handle_disk_wait(
         &mut self,
         cx: &mut Context,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         map: &MapCopy,
         wait: Duration,
     ) -> bool {
         let event = self.stalls.measure(cx.now, wait);
-        self.report_disk(cx, founding, map);
+        self.report_disk(cx, bootstrap, map);
         let Some(event) = event else {
             return false;
         };
@@ -83,14 +83,14 @@ impl Liveness {
     }
 
     /// Tells the peers why this node should not lead, if there is a reason.
-    pub(crate) fn report_disk(&self, cx: &mut Context, founding: &Founding, map: &MapCopy) {
+    pub(crate) fn report_disk(&self, cx: &mut Context, bootstrap: &Bootstrap, map: &MapCopy) {
         let report = DiskReport {
             is_slow: cx.now < self.stalls.slow_until,
             is_damaged: self.damage.is_some(),
         };
         if report != DiskReport::default() || cx.now < self.stalls.probation_until {
             for peer in map.nodes() {
-                if !self.is_down(*peer) && founding.reads(*peer, Item::DISK) {
+                if !self.is_down(*peer) && bootstrap.reads(*peer, Item::DISK) {
                     cx.frames.push(*peer, Lane::Control, &Item::Disk(report));
                 }
             }

@@ -1,7 +1,7 @@
 //! Tracks a replica's configurations and its outputs in flight.
 //!
 //! **Invariant: a replica drops this state only when [`LocalReplica::bookkeeping`] can derive it
-//! from the applied index.** Most sleeping replicas therefore need no memory for it.
+//! from the applied index.** Most quiesced replicas therefore need no memory for it.
 
 use alloc::vec::Vec;
 
@@ -49,7 +49,7 @@ impl Bookkeeping {
 }
 
 impl LocalReplica {
-    /// A copy of the bookkeeping. After sleep it is derived from the applied index.
+    /// A copy of the bookkeeping. After quiescence it is derived from the applied index.
     pub(crate) fn bookkeeping(&self) -> Bookkeeping {
         match &self.bookkeeping {
             Some(bookkeeping) => Bookkeeping::clone(bookkeeping),

@@ -21,7 +21,7 @@ use crate::Lane;
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
 use crate::command::Command;
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::liveness::Liveness;
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
@@ -82,7 +82,7 @@ impl Requests {
     pub(crate) fn forward(
         &mut self,
         cx: &mut Context,
-        founding: &Founding,
+        bootstrap: &Bootstrap,
         liveness: &Liveness,
         id: PendingId,
         to: NodeId,
@@ -94,7 +94,7 @@ impl Requests {
         {
             return Action::Park;
         }
-        if matches!(pending.work, Work::ScanShards { .. }) && !founding.understands_maps(to) {
+        if matches!(pending.work, Work::ScanShards { .. }) && !bootstrap.understands_maps(to) {
             let message = format!("{to} runs an older release, which cannot list single shards");
             return Action::reject(ErrorKind::NoLeader, message);
         }

@@ -13,7 +13,7 @@ use super::gather::LocalRead;
 use super::merge::share;
 use super::{ScanClient, ScatterGather};
 use crate::base::context::Context;
-use crate::membership::bootstrap::Founding;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::map::MapCopy;
 use crate::replicas::LocalReplicas;
 use crate::serving::requests::{Client, NewRequest};
@@ -25,7 +25,7 @@ use crate::wire::{GroupsScan, Item, Work};
 pub(crate) struct Routes<'a> {
     pub(crate) replicas: &'a LocalReplicas,
     pub(crate) term_rounds: &'a TermRounds,
-    pub(crate) founding: &'a Founding,
+    pub(crate) bootstrap: &'a Bootstrap,
     pub(crate) map: &'a MapCopy,
 }
 
@@ -85,7 +85,7 @@ impl ScatterGather {
             let first_placed = || routes.map.plan_of(cx, group).first().copied();
             let node = routes.replicas.leader_of(group).or_else(first_placed)?;
             let has_rounds =
-                routes.founding.reads(node, Item::TERMS) && self.may_batch_at(cx, node);
+                routes.bootstrap.reads(node, Item::TERMS) && self.may_batch_at(cx, node);
             (has_rounds && is_remote_at(group, node)).then_some((group, node))
         };
         while !groups.is_empty() {

@@ -1,7 +1,7 @@
 //! Finds the groups whose writes this node may miss.
 //!
 //! A follower loses a leader that it does not hear, and a leader steps down without a majority.
-//! Both hold for sleeping groups too (`liveness`). So a replica with a leader learns of every write.
+//! Both hold for quiesced groups too (`liveness`). So a replica with a leader learns of every write.
 //! For a group without a replica here, the answers of other nodes prove the same.
 
 use alloc::collections::BTreeMap;
