@@ -10,31 +10,41 @@ extern crate alloc;
 #[cfg(test)]
 extern crate std;
 
+// The API. Start at `node::Node`, which dispatches every input.
 pub mod adapters;
-mod base;
-mod beginning;
 pub mod command;
-pub mod compat;
 pub mod config;
-mod control;
-mod directory;
-mod disk;
-mod error;
-mod event;
 pub mod health;
 pub mod host;
 pub mod inspect;
 pub mod io;
-mod membership;
-mod mismatch;
 pub mod node;
 pub mod ports;
+
+// The protocols. Each uses only those to its right, which a test in `xtask` checks:
+// node → control → transactions → serving → disk → membership → replicas → base
+mod base;
+mod control;
+mod disk;
+mod membership;
 mod replicas;
-mod response;
 mod serving;
-mod state_machine;
 mod transactions;
+
+// Applies committed entries, on the host's apply worker.
+mod state_machine;
+
+// Types and encodings that the modules above share.
+mod beginning;
+mod directory;
+mod error;
+mod event;
+mod mismatch;
+mod response;
 mod wire;
+
+// The deprecated API of the first releases.
+pub mod compat;
 
 pub use beginning::Beginning;
 pub use command::CommandError;
@@ -48,8 +58,10 @@ pub use ports::{
     PortError, PortErrorKind, Pressure, ReplicatedLog, Router, Staging,
 };
 
-// Released paths. Today's types of these names are in the modules above and in `norikv-protocol`.
+// Released paths, hidden so that the documentation shows one API. The current types of these names
+// are in the modules above and in `norikv-protocol`.
 #[expect(deprecated, reason = "the released paths stay available")]
+#[doc(hidden)]
 pub use compat::{
     calls::{Admin, Answer, Call, Failure, Replicas, WatchPage},
     command::{Command, Decided, Operation, Outcome},
@@ -60,6 +72,7 @@ pub use compat::{
     status::{GroupStatus, MapStatus, NodeStatus, ReplicaStatus},
     storage::{Query, Storage},
 };
+#[doc(hidden)]
 pub use norikv_protocol::{
     Change, Check, Compare, Consistency, Expect, Item, KnownAccess, Member, MemberState, Page,
     Step, StepAnswer, Transaction, WatchEvent,

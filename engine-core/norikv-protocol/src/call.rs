@@ -20,9 +20,9 @@ pub enum Call {
     Delete(Delete),
     /// Adds to a number.
     Increment(Increment),
-    /// Runs a transaction.
+    /// Runs a transaction in [an older subset](crate::txn_subsets) of its language.
     Transact(Transact),
-    /// Changes values or their expiry in place.
+    /// Changes values or their expiry in place; also [an older subset](crate::txn_subsets).
     Edit(Edit),
     /// Removes the keys of one step through a range.
     DeleteRange(DeleteRange),
@@ -42,7 +42,7 @@ pub enum Call {
     Map,
     /// Changes the cluster's map. Answered by the changed map; replicas move afterwards.
     ChangeMap(MapChange),
-    /// Runs a transaction in the whole language.
+    /// Runs a transaction in the whole language. Build it with [`Execute::into_call`].
     Execute(Execute),
     /// Finds a position in each group.
     Cut(Cut),

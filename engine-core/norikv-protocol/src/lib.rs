@@ -10,15 +10,14 @@ mod answer;
 mod call;
 mod compaction;
 mod cut;
-mod edit;
 mod failure;
 mod member;
 mod ranges;
 mod reads;
 mod replica;
 mod status;
-mod transaction;
 mod txn;
+pub mod txn_subsets;
 mod values;
 mod writes;
 
@@ -28,20 +27,22 @@ pub use answer::{Answer, Holder, Replicas, WatchPage};
 pub use call::Call;
 pub use compaction::Compaction;
 pub use cut::{Cut, GroupPosition};
-pub use edit::{
-    Action, Condition, Edit, EditPlan, EditResult, EditState, EditStatus, EditStep, Evaluation,
-    Guard,
-};
 pub use failure::Failure;
 pub use member::{Member, MemberState};
 pub use ranges::{Bounds, Count, DeleteRange, Listing, Position, Walk, Walked};
 pub use reads::{Get, Scan, ScanShards, Watch};
 pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
 pub use status::{GroupStatus, LockStatus, MapStatus, NodeStatus, RepairState, WaitingMove};
-pub use transaction::{Check, Compare, Step, StepAnswer, Transaction};
 pub use txn::{
-    Comparison, Effect, Execute, Executed, Refusal, Relation, StepResult, Test, Txn, TxnStep,
-    parse_float, parse_integer,
+    Action, Comparison, EditState, EditStatus, Effect, Execute, Executed, Refusal, Relation,
+    StepResult, Test, Txn, TxnStep, parse_float, parse_integer,
 };
 pub use values::{Change, Consistency, Expect, Item, Page, WatchEvent};
-pub use writes::{Delete, Expiry, Idempotency, Increment, Put, Transact};
+pub use writes::{Delete, Expiry, Idempotency, Increment, Put};
+
+// Released paths, hidden so that the documentation shows one language for transactions.
+#[doc(hidden)]
+pub use txn_subsets::{
+    Check, Compare, Condition, Edit, EditPlan, EditResult, EditStep, Evaluation, Guard, Step,
+    StepAnswer, Transact, Transaction,
+};

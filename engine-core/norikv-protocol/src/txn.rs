@@ -4,9 +4,11 @@
 //! calls it for keys of one group, and a coordinator for keys of several. [`Transaction`] and
 //! [`EditPlan`](crate::EditPlan) are two subsets that older clusters know; both convert into it.
 
+mod action;
 mod convert;
 mod evaluate;
 mod numbers;
+mod state;
 
 use alloc::vec::Vec;
 
@@ -14,11 +16,13 @@ use bytes::Bytes;
 use norikv_types::{LogIndex, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
+pub use self::action::{Action, EditStatus};
 pub use self::evaluate::{Effect, Refusal};
 pub use self::numbers::{parse_float, parse_integer};
+pub use self::state::EditState;
 #[cfg(doc)]
 use crate::Transaction;
-use crate::{Action, EditStatus, Expiry, Idempotency};
+use crate::{Expiry, Idempotency};
 
 /// Runs a [`Txn`] atomically. Its keys and values have at most 2 MiB.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,7 +70,8 @@ pub enum Test {
     Absent,
     /// It has exactly this version.
     Version(Version),
-    /// See [`Condition::AbsentSince`](crate::Condition::AbsentSince).
+    /// It is absent, and was neither written nor deleted after this index of its group's log. The
+    /// removal of another key also fails this, one time in 65,536, or in 64 if the keys share a tag.
     AbsentSince(LogIndex),
     /// It exists and never expires.
     Permanent,

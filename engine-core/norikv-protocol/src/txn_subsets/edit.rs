@@ -10,8 +10,8 @@ use bytes::Bytes;
 use norikv_types::{LogIndex, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
-pub use self::evaluate::{EditState, Evaluation};
-use crate::{Expiry, Idempotency};
+pub use self::evaluate::Evaluation;
+use crate::{Action, EditStatus, Expiry, Idempotency};
 
 /// Reads and changes keys atomically. Its keys and values have at most 2 MiB.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,8 +71,7 @@ pub enum Condition {
     Absent,
     /// It has exactly this version.
     Version(Version),
-    /// It is absent, and was neither written nor deleted after this index of its group's log. The
-    /// removal of another key also fails this, one time in 65,536, or in 64 if the keys share a tag.
+    /// See [`Test::AbsentSince`](crate::Test::AbsentSince).
     AbsentSince(LogIndex),
     /// It exists and never expires.
     Permanent,
@@ -80,40 +79,6 @@ pub enum Condition {
     ExpiresBefore(Expiry),
     /// It exists and expires later than this.
     ExpiresAfter(Expiry),
-}
-
-/// What an [`EditStep`] does. An expiry that has passed removes the key.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum Action {
-    /// Changes nothing.
-    Keep,
-    /// Stores a value.
-    Put {
-        /// The value.
-        value: Bytes,
-        /// `None` keeps the key's expiry.
-        expiry: Option<Expiry>,
-    },
-    /// Removes the key; skipped if it is absent.
-    Delete,
-    /// Stores the same value with this expiry; skipped if the key is absent.
-    SetExpiry(Expiry),
-    /// Adds bytes at the end of the value. An absent key counts as empty.
-    Append(Bytes),
-    /// Overwrites a part of the value, after padding it with zeros; skipped if `bytes` is empty.
-    Overwrite {
-        /// Where the part starts.
-        offset: u64,
-        /// The new part.
-        bytes: Bytes,
-    },
-    /// Adds to a whole number. An absent key counts as 0.
-    Increment(i64),
-    /// Adds this decimal fraction to another. An absent key counts as 0.
-    IncrementFloat(Bytes),
-    /// Moves the value and its expiry to this key; skipped if the step's key is absent.
-    Rename(Bytes),
 }
 
 /// What an [`EditStep`] did.
@@ -130,22 +95,6 @@ pub struct EditResult {
     pub len: u64,
     /// The time of day at which the value expires after the step.
     pub expires_at: Option<WallMs>,
-}
-
-/// Whether an [`Action`] was carried out. Only `Done` changes anything.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub enum EditStatus {
-    /// It was.
-    Done,
-    /// A guard does not hold, or there is nothing to do.
-    Skipped,
-    /// The value or the amount is not a number of the needed kind.
-    NotANumber,
-    /// The sum is out of range.
-    Overflow,
-    /// The value would exceed the size limit.
-    TooLarge,
 }
 
 impl Edit {
@@ -181,24 +130,6 @@ impl Edit {
     pub const fn with_across_groups(mut self, across_groups: bool) -> Self {
         self.across_groups = across_groups;
         self
-    }
-}
-
-impl Action {
-    /// The value, or part of a value, that it carries.
-    #[must_use]
-    pub const fn value(&self) -> Option<&Bytes> {
-        match self {
-            Self::Put { value: bytes, .. }
-            | Self::Append(bytes)
-            | Self::Overwrite { bytes, .. }
-            | Self::IncrementFloat(bytes) => Some(bytes),
-            Self::Keep
-            | Self::Delete
-            | Self::SetExpiry(_)
-            | Self::Increment(_)
-            | Self::Rename(_) => None,
-        }
     }
 }
 

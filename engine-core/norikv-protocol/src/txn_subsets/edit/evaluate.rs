@@ -3,50 +3,10 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_types::{LogIndex, Version, WallMs};
+use norikv_types::Version;
 
 use super::{EditPlan, EditResult};
-use crate::{Change, Item, Refusal, Txn};
-
-/// The keys before an edit or a transaction.
-pub trait EditState {
-    /// Why a lookup fails.
-    type Error;
-
-    /// The item of `key`, unless it is absent or has expired.
-    ///
-    /// # Errors
-    /// If the state cannot be read.
-    fn get(&self, key: &Bytes) -> Result<Option<Item>, Self::Error>;
-
-    /// Whether the absent `key` may have existed after `index`.
-    ///
-    /// # Errors
-    /// If the state cannot be read.
-    fn existed_after(&self, key: &Bytes, index: LogIndex) -> Result<bool, Self::Error>;
-
-    /// The time by which values expire.
-    fn now(&self) -> WallMs;
-
-    /// How far that time is ahead of the time of day, in milliseconds.
-    fn lead_ms(&self) -> u64 {
-        0
-    }
-
-    /// The size limit of a value.
-    fn value_bytes_max(&self) -> u32;
-
-    /// [`now`](Self::now) and [`lead_ms`](Self::lead_ms) for one key. Each group has its own time.
-    fn clock_of(&self, key: &Bytes) -> (WallMs, u64) {
-        let _ = key;
-        (self.now(), self.lead_ms())
-    }
-
-    /// The length of a value. A state may leave out the bytes of a value that no step needs.
-    fn len_of(&self, item: &Item) -> u64 {
-        item.value.len() as u64
-    }
-}
+use crate::{Change, EditState, Refusal, Txn};
 
 /// What an edit does to a state.
 #[derive(Debug, Clone, PartialEq, Eq)]

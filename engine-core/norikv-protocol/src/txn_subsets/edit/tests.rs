@@ -2,7 +2,7 @@ use alloc::vec;
 use core::convert::Infallible;
 
 use super::*;
-use crate::{Change, Item};
+use crate::{Change, EditState, Item};
 
 /// At the time 100, `a` has the value `41` until 200.
 struct State;
