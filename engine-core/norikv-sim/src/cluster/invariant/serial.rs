@@ -4,6 +4,7 @@
 //!   writes, or seen one expire.
 //! - Its outcome and its writes are those that the model computes from the client's request.
 //! - Each group stores exactly its part, once, and the home keeps the decision until then.
+//! - An `Abort` returns the commit record if there is one. Otherwise the attempt can never commit.
 //! - A read that begins later shows the parts that it covers, and a cut has all of them or none.
 //!
 //! This needs no search, so it covers runs of any length.
@@ -153,7 +154,10 @@ impl Serial {
             (Operation::Commit(commit), Outcome::Committed { .. }) => {
                 self.commit(at, command, commit, model)?;
             }
-            (operation, Outcome::Unlocked { lock, .. }) => {
+            (operation, Outcome::Unlocked { lock, decision }) => {
+                if let Operation::Abort(attempt) = operation {
+                    self.check_abort(*attempt, *lock, decision)?;
+                }
                 self.unlock((group, at), operation, *lock)?;
             }
             (Operation::Forget(indexes), _) => {
@@ -249,6 +253,26 @@ impl Serial {
             step: self.step,
             parts,
         });
+        Ok(())
+    }
+
+    /// Participants act on the outcome of an `Abort`, so it must be true and final.
+    fn check_abort(
+        &self,
+        attempt: AttemptId,
+        released: Option<LogIndex>,
+        commit_record: &[command::Part],
+    ) -> Result<(), String> {
+        if commit_record.is_empty() == self.decisions.contains(&attempt) {
+            return Err("it misreports whether the attempt has a commit record".into());
+        }
+        let can_commit = self
+            .locks
+            .iter()
+            .any(|lock| lock.attempt == attempt && lock.group == attempt.home);
+        if can_commit && released.is_none() {
+            return Err("it reports an abort, but the attempt can still commit".into());
+        }
         Ok(())
     }
 
