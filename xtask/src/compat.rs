@@ -2,10 +2,11 @@
 //!
 //! **Invariant: a release's program never changes.** If it fails to compile, the library is wrong.
 //!
-//! `xtask/compat/COMMIT/` holds the program of a release, one file for each library. The program
+//! `xtask/compat/COMMIT.tar.gz` holds the program of a release, one file for each library. It is
+//! unpacked into the target directory, where the compiler's errors point. The program
 //! names every public path and signature, matches every closed enum, builds every closed struct and
 //! variant, and implements every trait. It uses only public paths, so an item may move if its old
-//! path re-exports it. `coverage.txt` in that folder counts the items and lists those left out.
+//! path re-exports it. `coverage.txt` in the archive counts the items and lists those left out.
 //!
 //! `cargo xtask compat --generate COMMIT` writes the program of a new release.
 //!
@@ -16,12 +17,13 @@
 mod generate;
 mod workspace;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
-use xshell::Shell;
+use xshell::{Shell, cmd};
 
 use self::workspace::{Outcome, Workspace};
+use crate::tools;
 
 /// Options of `cargo xtask compat`.
 #[derive(Debug, Default, clap::Args)]
@@ -48,18 +50,23 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<()> {
 /// Whether the programs compile. Checks `only` those crates, or all if it is empty.
 pub(crate) fn passes(shell: &Shell, only: &[String]) -> Result<bool> {
     let (mut passed, mut failed) = (0, 0);
-    for folder in shell.read_dir(FOLDER)? {
-        if !folder.join(DEPENDENCIES).exists() {
+    for archive in shell.read_dir(FOLDER)? {
+        let name = archive.file_name().unwrap_or_default().to_string_lossy();
+        let Some(release) = name.strip_suffix(".tar.gz") else {
             continue;
-        }
-        let release = folder.file_name().unwrap_or_default().to_string_lossy();
-        let mut crates = crates_of(shell, &folder)?;
+        };
+        let unpacked = shell.create_dir(programs(shell))?;
+        shell.remove_path(unpacked.join(release))?;
+        cmd!(shell, "tar -xzf {archive} -C {unpacked}")
+            .quiet()
+            .run()?;
+        let mut crates = crates_of(shell, &unpacked.join(release))?;
         crates.retain(|name| only.is_empty() || only.contains(name));
         if crates.is_empty() {
             continue;
         }
-        for outcome in Workspace::for_release(shell, &release)?.check(&crates)? {
-            report(&release, &outcome);
+        for outcome in Workspace::for_release(shell, release)?.check(&crates)? {
+            report(release, &outcome);
             passed += usize::from(outcome.compiled);
             failed += usize::from(!outcome.compiled);
         }
@@ -70,6 +77,11 @@ pub(crate) fn passes(shell: &Shell, only: &[String]) -> Result<bool> {
     }
     println!("{passed} passed, {failed} failed");
     Ok(failed == 0)
+}
+
+/// Holds a directory with the unpacked program of each release.
+fn programs(shell: &Shell) -> PathBuf {
+    tools::target_dir(shell).join("compat/programs")
 }
 
 /// The crates that have a file in a release's `folder`.
@@ -98,7 +110,7 @@ fn report(release: &str, outcome: &Outcome) {
     }
 }
 
-/// Holds the generator and a folder for each release.
+/// Holds the generator and an archive for each release.
 const FOLDER: &str = "xtask/compat";
 /// The file with the `[dependencies]` of a release's program.
 const DEPENDENCIES: &str = "dependencies.toml";

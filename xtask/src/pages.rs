@@ -260,7 +260,7 @@ fn every_page_that_a_file_names_exists() {
     let made_up = missing(&["xtask/src/pages.rs"]);
     assert!(made_up.contains(&"xtask/src/pages.rs:docs/c.md".to_owned()));
 
-    let others = missing(&[":!xtask/src/pages.rs", ":!xtask/compat"]);
+    let others = missing(&[":!xtask/src/pages.rs"]);
     assert_none("no such page", &others);
 }
 

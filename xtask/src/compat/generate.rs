@@ -15,7 +15,7 @@ use super::workspace::{self, Outcome, Workspace};
 use super::{DEPENDENCIES, FOLDER};
 use crate::tools;
 
-/// Writes `xtask/compat/COMMIT/`.
+/// Writes `xtask/compat/COMMIT.tar.gz`.
 pub(super) fn run(shell: &Shell, commit: &str) -> Result<()> {
     let revision = format!("{commit}^{{commit}}");
     let release = cmd!(shell, "git rev-parse --verify --short=8 {revision}").read()?;
@@ -43,7 +43,8 @@ pub(super) fn run(shell: &Shell, commit: &str) -> Result<()> {
 
     let target = tools::target_dir(shell);
     let (json, built) = (target.join("doc"), target.join("compat/generator"));
-    let program = Path::new(FOLDER).join(&release);
+    let programs = super::programs(shell);
+    let program = programs.join(&release);
     shell.remove_path(&program)?;
     shell.create_dir(&program)?;
     let manifest = format!("{FOLDER}/generator/Cargo.toml");
@@ -62,6 +63,11 @@ pub(super) fn run(shell: &Shell, commit: &str) -> Result<()> {
     let file = program.join("coverage.txt");
     let coverage = shell.read_file(&file)? + &count_guesses(shell, &program, &crates)?;
     shell.write_file(file, &coverage)?;
+    cmd!(
+        shell,
+        "tar -czf {FOLDER}/{release}.tar.gz -C {programs} {release}"
+    )
+    .run()?;
     print!("{coverage}");
     Ok(())
 }
@@ -100,7 +106,7 @@ fn disable_wrong_guesses(shell: &Shell, release: &str, crates: &[String]) -> Res
         }
         let mut stuck = 0;
         for outcome in &failed {
-            let file = format!("{FOLDER}/{release}/{}.rs", outcome.name);
+            let file = super::programs(shell).join(format!("{release}/{}.rs", outcome.name));
             let before = shell.read_file(&file)?;
             let after = comment_out_failed_guesses(&before, outcome);
             if after == before {

@@ -39,7 +39,7 @@ pub(super) struct Outcome {
 impl<'a> Workspace<'a> {
     /// The workspace with the program of `release`.
     pub(super) fn for_release(shell: &'a Shell, release: &str) -> Result<Self> {
-        let program = Path::new(FOLDER).join(release);
+        let program = super::programs(shell).join(release);
         let dependencies = shell.read_file(program.join(DEPENDENCIES))?;
         let mut examples = String::new();
         for name in super::crates_of(shell, &program)? {
