@@ -312,3 +312,20 @@ const CRATE_PARTS: [&str; 6] = [
     "How it works",
     "Recipes",
 ];
+
+#[test]
+fn each_top_level_readme_lists_its_directories() {
+    let shell = tools::at_root().expect("the repository's root");
+    for parent in ["engine-core", "host-native", "host-wasm"] {
+        let readme = shell
+            .read_file(format!("{parent}/README.md"))
+            .expect("a README");
+        for path in shell.read_dir(parent).expect("a directory") {
+            let cell = format!("| `{}` |", path.file_name().unwrap_or_default().display());
+            assert!(
+                path.is_file() || readme.contains(&cell),
+                "{parent}/README.md lacks {cell}"
+            );
+        }
+    }
+}
