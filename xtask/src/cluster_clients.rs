@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
-use crate::{artifacts, setup, tools};
+use crate::{artifacts, tools};
 
 pub(crate) const FOLDER: &str = "host-native/clients";
 const PYTHON: &str = "host-native/clients/python";
@@ -36,12 +36,12 @@ pub(crate) fn check_typescript(shell: &Shell) -> Result<()> {
 
 /// Runs the TypeScript client under Deno, Bun and Chromium.
 pub(crate) fn in_other_runtimes(shell: &Shell) -> Result<()> {
-    let (norikv, find) = (artifacts::norikv(shell)?, setup::FIND_CHROMIUM);
+    let norikv = artifacts::norikv(shell)?;
     tools::ensure_npm(shell, TYPESCRIPT)?;
     let _dir = shell.push_dir(TYPESCRIPT);
     cmd!(shell, "npm run --silent build").run()?;
     let tests = cmd!(shell, "npm run --silent test:runtimes")
-        .env("CHROMIUM", cmd!(shell, "sh -c {find}").read()?)
+        .env("CHROMIUM", tools::chromium(shell)?)
         .env("NORIKV_BIN", norikv);
     Ok(tests.run()?)
 }

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use wasm_bindgen_cli_support::Bindgen;
 use xshell::{Shell, cmd};
 
-use crate::{setup, tools};
+use crate::tools;
 
 pub(crate) const FOLDER: &str = "host-wasm/norikv-js";
 
@@ -53,11 +53,10 @@ fn build_and_pack(shell: &Shell) -> Result<PathBuf> {
 
 /// Runs an npm script of the built package, with Chromium and the native crate's example.
 pub(crate) fn run(shell: &Shell, script: &str) -> Result<()> {
-    let find = setup::FIND_CHROMIUM;
     let examples = crate::artifacts::programs(shell).join("examples");
     let _dir = shell.push_dir(FOLDER);
     let script = cmd!(shell, "npm run --silent {script}")
-        .env("CHROMIUM", cmd!(shell, "sh -c {find}").read()?)
+        .env("CHROMIUM", tools::chromium(shell)?)
         .env("NORIKV_NPM", tools::target_dir(shell).join("npm"))
         .env("EXAMPLES", examples);
     Ok(script.run()?)

@@ -5,10 +5,11 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use xshell::{Shell, cmd};
 
 use crate::artifacts::{self, Part};
+use crate::tools;
 
 /// Hunts the mutants called `names`, or all if there are none, and prints the table. Also puts
 /// the table into `page`.
@@ -26,12 +27,11 @@ pub(crate) fn run(shell: &Shell, names: &[String], max: u64, page: Option<&str>)
 /// seeds that fail without a mutant: each may be a real fault.
 pub(crate) fn check(shell: &Shell) -> Result<()> {
     let hunt = hunt(shell);
-    let hunt = cmd!(shell, "nice -n 19 {hunt} --limits");
-    let output = hunt.ignore_status().output()?;
-    let said = [output.stdout, output.stderr].concat();
-    let said = String::from_utf8_lossy(&said);
-    ensure!(output.status.success(), "the hunt failed:\n{said}");
-    for line in said.lines().filter(|it| it.contains("without a mutant")) {
+    let output = tools::capture(cmd!(shell, "nice -n 19 {hunt} --limits"))?;
+    for line in output
+        .lines()
+        .filter(|line| line.contains("without a mutant"))
+    {
         println!("mutants: {line}");
     }
     Ok(())
@@ -43,7 +43,7 @@ fn hunt(shell: &Shell) -> PathBuf {
 
 #[test]
 fn planted_bugs_are_only_in_files_of_their_own() {
-    let shell = crate::tools::at_root().expect("the repository's root");
+    let shell = tools::at_root().expect("the repository's root");
     let found = cmd!(
         shell,
         "git grep --untracked -l -F breaks(Mutant -- engine-core/*/src/*.rs"

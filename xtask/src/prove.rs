@@ -402,7 +402,7 @@ impl Run<'_> {
 
     /// The page's own tests: they start the built page, drive it and keep a screenshot.
     fn in_chromium(&self) -> Result<()> {
-        let (shell, find) = (self.shell, setup::FIND_CHROMIUM);
+        let shell = self.shell;
         self.components.finish()?;
         page::build(shell, Build::Release)?;
         self.build_programs()?;
@@ -410,7 +410,7 @@ impl Run<'_> {
         let components = tools::target_dir(shell).join("components");
         let _dir = shell.push_dir("web-demo");
         let tests = cmd!(shell, "npm run --silent test")
-            .env("CHROMIUM", cmd!(shell, "sh -c {find}").read()?)
+            .env("CHROMIUM", tools::chromium(shell)?)
             .env("NORIKV_COMPONENTS", components)
             .env("EXAMPLES", programs.join("examples"))
             .env("NORIKV_BIN", programs.join("norikv"))

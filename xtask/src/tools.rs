@@ -6,8 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use anyhow::{Context, Result, bail};
-use xshell::{PushEnv, Shell, cmd};
+use anyhow::{Context, Result, bail, ensure};
+use xshell::{Cmd, PushEnv, Shell, cmd};
 
 use crate::setup;
 
@@ -37,6 +37,21 @@ pub(crate) fn without_debug_info(shell: &Shell) -> [PushEnv<'_>; 3] {
         shell.push_env("CARGO_PROFILE_DEV_STRIP", "false"),
         shell.push_env("CARGO_INCREMENTAL", "0"),
     ]
+}
+
+/// The path of Chromium.
+pub(crate) fn chromium(shell: &Shell) -> Result<String> {
+    let find = setup::FIND_CHROMIUM;
+    Ok(cmd!(shell, "sh -c {find}").read()?)
+}
+
+/// Runs `command`, and returns all of its output. If it fails, that output is in the error.
+pub(crate) fn capture(command: Cmd<'_>) -> Result<String> {
+    let shown = command.to_string();
+    let output = command.ignore_status().output()?;
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    ensure!(output.status.success(), "`{shown}` failed:\n{text}");
+    Ok(text)
 }
 
 /// Cargo's target directory.

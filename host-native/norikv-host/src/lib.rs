@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod local;
+mod owned_runtime;
 mod server;
 mod telemetry;
 mod traffic;

@@ -13,10 +13,11 @@ use futures::future::try_join_all;
 use norikv_client::{Client, Config};
 use norikv_placement::Placement;
 use tempfile::TempDir;
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Builder;
 
 use crate::config::{FILE_NAME, NodeFile, Tuning, check_groups};
 use crate::folders;
+use crate::owned_runtime::OwnedRuntime;
 use crate::server::{Server, Start};
 
 /// A cluster on free ports of 127.0.0.1, with its data in a temporary folder. It requires no TLS and
@@ -56,7 +57,7 @@ struct Member {
 
 /// The runtime of the nodes' sockets and background tasks.
 #[derive(Debug)]
-struct Background(Option<Runtime>);
+struct Background(OwnedRuntime);
 
 impl Options {
     /// `nodes` nodes with the defaults of `norikv dev`, in the system's folder for temporary files.
@@ -202,7 +203,7 @@ impl Background {
             .thread_name("norikv-local")
             .enable_all()
             .build();
-        Ok(Self(Some(
+        Ok(Self(OwnedRuntime::new(
             runtime.context("starting a thread for the nodes")?,
         )))
     }
@@ -211,19 +212,10 @@ impl Background {
     async fn start(&self, start: Start) -> Result<Server> {
         let mut started = pin!(start.run());
         poll_fn(|cx| {
-            let _entered = self.0.as_ref().map(Runtime::enter);
+            let _entered = self.0.handle().enter();
             started.as_mut().poll(cx)
         })
         .await
-    }
-}
-
-impl Drop for Background {
-    fn drop(&mut self) {
-        // Dropping a runtime normally blocks, which is not allowed in async code.
-        if let Some(runtime) = self.0.take() {
-            runtime.shutdown_background();
-        }
     }
 }
 

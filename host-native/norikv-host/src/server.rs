@@ -114,7 +114,7 @@ impl Server {
                 "could not transfer the leadership of all groups in time"
             );
         }
-        self.close().await
+        self.drain_and_close().await
     }
 
     /// Serves the metrics until a monitor has read them once more. Await it after a failed node has
@@ -133,8 +133,13 @@ impl Server {
 
     /// Like [`stop`](Self::stop), without the handover.
     pub(crate) async fn close(mut self) -> Result<()> {
-        let (node, failure) = (self.service.file.node, self.handle().failure());
         self.turn_unready().await;
+        self.drain_and_close().await
+    }
+
+    async fn drain_and_close(mut self) -> Result<()> {
+        let node = self.service.file.node;
+        let failure = self.handle().failure();
         self.stop.send_replace(true);
         let served = async { while self.listeners.join_next().await.is_some() {} };
         if tokio::time::timeout(DRAIN_TIMEOUT, served).await.is_err() {

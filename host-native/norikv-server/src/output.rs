@@ -120,19 +120,24 @@ fn escape(bytes: &[u8], kept: &[char]) -> String {
 
 /// The beginning of [`text`], short enough for a table.
 pub(crate) fn excerpt(bytes: &[u8]) -> String {
-    // A character takes at most four bytes.
-    let shown = &bytes[..bytes.len().min(LETTERS_MAX * 4)];
-    let text = text(shown);
-    match text.char_indices().nth(LETTERS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None if shown.len() < bytes.len() => format!("{text}…"),
-        None => text,
-    }
+    let (text, is_cut) = truncate(bytes);
+    if is_cut { text + "…" } else { text }
 }
 
 /// Whether the [`excerpt`] of `bytes` leaves something out.
 pub(crate) fn is_cut(bytes: &[u8]) -> bool {
-    bytes.len() > LETTERS_MAX * 4 || text(bytes).chars().count() > LETTERS_MAX
+    truncate(bytes).1
+}
+
+/// The first characters of `bytes` as text, and whether there are more.
+fn truncate(bytes: &[u8]) -> (String, bool) {
+    // A character takes at most four bytes.
+    let shown = &bytes[..bytes.len().min(LETTERS_MAX * 4)];
+    let text = text(shown);
+    match text.char_indices().nth(LETTERS_MAX) {
+        Some((end, _)) => (text[..end].to_owned(), true),
+        None => (text, shown.len() < bytes.len()),
+    }
 }
 
 /// Says on standard error that values were cut, and how to see all of them.

@@ -92,7 +92,8 @@ const SERVER: [&str; 15] = [
 ];
 
 /// The modules of `norikv-host`, the lowest first.
-const HOST: [&str; 10] = [
+const HOST: [&str; 11] = [
+    "owned_runtime",
     "atomic_file",
     "config",
     "health",

@@ -95,12 +95,7 @@ fn cargo(shell: &Shell, arguments: &[impl AsRef<OsStr> + AsRef<str>]) -> Result<
     if let Some(root) = value(arguments, "--root") {
         return outside::installed::run(shell, command, Path::new(root));
     }
-    let command = command.arg("--quiet");
-    let shown = command.to_string();
-    let output = command.ignore_status().output()?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "`{shown}` failed:\n{said}");
-    Ok(())
+    tools::capture(command.arg("--quiet")).map(drop)
 }
 
 /// The only package that the pages run with features.

@@ -194,18 +194,26 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
 
 /** Returns `undefined` if the lock is held. */
 function take(claim: Claim, idempotency: IdempotencyKey): Promise<Version | undefined> {
-  const { cluster, key, owner, ttlMs } = claim;
-  const put = { ...keys.put(key, owner, { ifAbsent: true, ttlMs }), idempotency };
+  const { cluster } = claim;
+  const put = putIf(claim, { ifAbsent: true }, idempotency);
   const limits = { queue: cluster.lockQueue, attemptTimeoutMs: attemptTimeoutMs(claim) };
   return unless("precondition_failed", call(cluster, put, limits));
 }
 
 /** Returns `undefined` if the lock has changed. It does not queue, since the lock could expire. */
 function extend(claim: Claim, ifVersion: Version, idempotency: IdempotencyKey, leftMs: number) {
-  const { cluster, key, owner, ttlMs } = claim;
-  const put = { ...keys.put(key, owner, { ifVersion, ttlMs }), idempotency };
+  const { cluster } = claim;
+  const put = putIf(claim, { ifVersion }, idempotency);
   const timeoutMs = Math.min(cluster.timeoutMs, leftMs);
   return unless("precondition_failed", retry(cluster, put, timeoutMs, attemptTimeoutMs(claim)));
+}
+
+function putIf(
+  { key, owner, ttlMs }: Claim,
+  condition: { ifAbsent: true } | { ifVersion: Version },
+  idempotency: IdempotencyKey,
+) {
+  return { ...keys.put(key, owner, { ...condition, ttlMs }), idempotency };
 }
 
 /** A put must get past a frozen node well within the TTL. */

@@ -71,6 +71,13 @@ test("32 locks are taken at once, and the queue does not count against their TTL
   assert.equal(seen.length, 4 * 32);
 });
 
+/** The reply of a node at which the lock is free, or held by another client. Watches stay silent. */
+function lockReply(request: { url: string; method: string }, isFree: boolean) {
+  if (request.url.startsWith("/watch")) return freeze;
+  if (request.method !== "GET") return isFree ? written(2) : refuse("precondition_failed");
+  return isFree ? refuse("not_found") : json("other", 200, { etag: '"1-1"', "norikv-ttl-ms": "1" });
+}
+
 test("only 32 waiters have a watch, and the others still get their locks", async (t) => {
   const watches: AbortSignal[] = [];
   let openMax = 0;
@@ -81,14 +88,10 @@ test("only 32 waiters have a watch, and the others still get their locks", async
     return fetch(url, init);
   });
   const waiters = new Set<string | null>();
-  const held = json("other", 200, { etag: '"1-1"', "norikv-ttl-ms": "1" });
   const { endpoint } = await node(t, (response, request) => {
     // The keys are free once every waiter has read its key.
     if (request.method === "GET" && request.query.has("key")) waiters.add(request.query.get("key"));
-    const [read, put] =
-      waiters.size < 40 ? [held, refuse("precondition_failed")] : [refuse("not_found"), written(2)];
-    const reply = request.url.startsWith("/watch") ? freeze : request.method === "GET" ? read : put;
-    reply(response, request);
+    lockReply(request, waiters.size >= 40)(response, request);
   });
   await lockMany(new Client(endpoint, options), 40);
   assert.equal(openMax, 32);
@@ -102,18 +105,13 @@ test("a waiter starts its watch once another waiter's has ended", async (t) => {
     return fetch(url, init);
   });
   const reads = new Map<string | null, number>();
-  const held = json("other", 200, { etag: '"1-1"', "norikv-ttl-ms": "1" });
   const { endpoint } = await node(t, (response, request) => {
     const key = request.query.get("key");
     if (key && request.method === "GET") reads.set(key, (reads.get(key) ?? 0) + 1);
     // The last waiter gets its lock long after the 32 that have a watch.
     const wasEarly = [...watched].slice(0, 32).includes(key);
     const isFree = reads.size > 32 && (wasEarly || (reads.get(key) ?? 0) > 20);
-    const [read, put] = isFree
-      ? [refuse("not_found"), written(2)]
-      : [held, refuse("precondition_failed")];
-    const reply = request.url.startsWith("/watch") ? freeze : request.method === "GET" ? read : put;
-    reply(response, request);
+    lockReply(request, isFree)(response, request);
   });
   await lockMany(new Client(endpoint, options), 33);
   assert.equal(watched.size, 33);

@@ -44,11 +44,12 @@ impl fmt::Display for Outage {
 impl Survey {
     /// The outages, the worst first.
     pub fn outages(&self) -> Vec<Outage> {
+        let slow_links = self.slow_links();
         let outage = |condition| {
             let groups = self
                 .groups
                 .iter()
-                .filter(|group| self.suffers(group, condition));
+                .filter(|group| self.suffers(group, condition, &slow_links));
             let groups = Vec::from_iter(groups.map(|group| group.group));
             (!groups.is_empty()).then(|| Outage {
                 condition,
@@ -66,18 +67,15 @@ impl Survey {
         causes.into_iter().filter_map(outage).collect()
     }
 
-    fn suffers(&self, group: &GroupHealth, cause: Cause) -> bool {
+    fn suffers(&self, group: &GroupHealth, cause: Cause, slow_links: &[[NodeId; 2]]) -> bool {
         match cause {
             Cause::NoMajority => group.condition() == Condition::NoMajority,
             Cause::Stalled => group.waits_for_disks(),
             Cause::Unknown => group.condition() == Condition::Unknown,
             Cause::NoLeader => group.condition() == Condition::NoLeader,
-            Cause::TimesOut => {
-                let links = self.slow_links();
-                links
-                    .iter()
-                    .any(|[_, leader]| group.leader == Some(*leader))
-            }
+            Cause::TimesOut => slow_links
+                .iter()
+                .any(|[_, leader]| group.leader == Some(*leader)),
             Cause::Full => {
                 let mut full = self.disks.iter().filter(|(_, disk)| disk.is_full());
                 let votes = full.any(|(node, _)| group.members.is_voter(NodeId(*node)));

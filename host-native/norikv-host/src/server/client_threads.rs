@@ -4,46 +4,39 @@ use std::io;
 use std::num::NonZeroUsize;
 
 use norikv_runtime::RuntimeHandle;
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::runtime::{Builder, Handle};
+
+use crate::owned_runtime::OwnedRuntime;
 
 /// The threads for clients. Dropping this drops their connections.
 pub(super) struct ClientThreads {
     handle: Handle,
     /// `None` if the node's thread serves the clients.
-    own: Option<Runtime>,
+    _runtime: Option<OwnedRuntime>,
 }
 
 impl ClientThreads {
     /// Starts the `configured` number of threads, or as many as suit this machine.
     pub(super) fn start(configured: Option<u8>, node: &RuntimeHandle) -> io::Result<Self> {
-        let own = match configured.map_or_else(default_threads, usize::from) {
+        let runtime = match configured.map_or_else(default_threads, usize::from) {
             0 => None,
             threads => {
                 let mut builder = Builder::new_multi_thread();
                 builder.worker_threads(threads).thread_name("norikv-client");
-                Some(builder.enable_all().build()?)
+                Some(OwnedRuntime::new(builder.enable_all().build()?))
             }
         };
-        let handle = own
+        let handle = runtime
             .as_ref()
-            .map_or_else(|| node.executor(), Runtime::handle);
+            .map_or_else(|| node.executor(), OwnedRuntime::handle);
         Ok(Self {
             handle: handle.clone(),
-            own,
+            _runtime: runtime,
         })
     }
 
     pub(super) const fn handle(&self) -> &Handle {
         &self.handle
-    }
-}
-
-impl Drop for ClientThreads {
-    fn drop(&mut self) {
-        // Dropping a runtime normally blocks, which is not allowed in async code.
-        if let Some(own) = self.own.take() {
-            own.shutdown_background();
-        }
     }
 }
 
