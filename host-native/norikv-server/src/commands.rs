@@ -34,10 +34,10 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::CommandFactory;
 use norikv_client::{Bounds, Client, Config, Consistency, Expiry, Security};
+use norikv_host::folders::AUTHORITY;
 use norikv_transport_quic::Authority;
 
 use crate::cli::{Bench, Cli, Command, Freshness, Range, Target};
-use crate::folders::AUTHORITY;
 use crate::{output, token};
 
 /// Carries out a command line.
@@ -68,7 +68,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             outcome
         }
         Command::Config { config } => {
-            let own = || target.data_dir.join(crate::config::FILE_NAME);
+            let own = || target.data_dir.join(norikv_host::config::FILE_NAME);
             config::run(&config.unwrap_or_else(own), output)
         }
         Command::Cert(args) => cert::run(args),

@@ -12,11 +12,10 @@ use std::path::Path;
 use anyhow::{Context, Result, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use norikv_host::config::{NodeFile, PeerEntry};
 use norikv_transport_quic::{CredentialTexts, Credentials};
 use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
-
-use crate::config::{NodeFile, PeerEntry};
 
 /// The contents of an invitation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,7 +78,7 @@ impl Invitation {
     pub(crate) fn settle(&self, file: &NodeFile, folder: &Path) -> Result<()> {
         let credentials = Credentials::from_pem(&self.authorities, &self.certificate, &self.key)?;
         credentials.check_node(NodeId(self.node))?;
-        crate::folders::write(folder, file, &credentials)
+        norikv_host::folders::write(folder, file, &credentials)
     }
 
     /// Adds the new node's credentials.
@@ -98,7 +97,7 @@ impl Invitation {
 /// # Errors
 /// When the folder is in use. The error names the existing node or cluster and suggests a fix.
 pub(crate) fn check_vacant(folder: &Path) -> Result<()> {
-    let file = folder.join(crate::config::FILE_NAME);
+    let file = folder.join(norikv_host::config::FILE_NAME);
     ensure!(
         !file.exists(),
         "{} already exists; start its node with: {} start --config {}",
@@ -107,7 +106,7 @@ pub(crate) fn check_vacant(folder: &Path) -> Result<()> {
         crate::shell::path(&file)
     );
     ensure!(
-        !folder.join(crate::folders::MADE).exists(),
+        !folder.join(norikv_host::folders::MADE).exists(),
         "{} holds a whole cluster; name another folder with --data-dir",
         folder.display()
     );

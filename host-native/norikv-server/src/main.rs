@@ -24,7 +24,6 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
-use norikv_host::{atomic_file, config, folders, health};
 
 use cli::Cli;
 

@@ -9,10 +9,10 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow};
 use norikv_api::{BearerToken, CreateTokenBody};
+use norikv_host::folders::private_file;
 use norikv_placement::{Scope, TokenId};
 
 use crate::cli::Target;
-use crate::folders::private_file;
 
 /// The token for the cluster that the command line selects, if there is one.
 ///

@@ -5,9 +5,9 @@
 
 use anyhow::Result;
 use norikv_client::Client;
+use norikv_host::health::Survey;
 
 use super::manifest::Manifest;
-use crate::health::Survey;
 
 /// How far the groups of a new cluster are ahead of its clocks.
 #[derive(Debug, Clone, Copy, Default)]

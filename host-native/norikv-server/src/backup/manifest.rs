@@ -3,13 +3,13 @@
 use anyhow::{Result, bail, ensure};
 use bytes::Bytes;
 use norikv_api::{HashedTokenBody, VersionBody, cursor};
+use norikv_host::config::Begin;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::cut::CutKind;
 use super::errors::Damage;
 use super::names;
-use crate::config::Begin;
 
 /// Describes one backup. It is written after all of its objects are stored, and never changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,7 +16,7 @@ impl ObjectNames {
     /// Creates the names for a new backup, in a folder with a random name.
     pub(super) fn draw() -> Result<Self> {
         Ok(Self {
-            folder: crate::config::draw()?,
+            folder: norikv_host::config::draw()?,
             next: Arc::default(),
         })
     }

@@ -8,12 +8,12 @@ use anyhow::{Result, bail, ensure};
 use norikv_client::{
     Check, Client, Compare, Consistency, Error, Expect, Expiry, Item, PutOptions, Step, Transaction,
 };
+use norikv_host::config;
 use norikv_placement::{Placement, shard_of};
 use norikv_types::{ErrorKind, GroupId, Version};
 use serde::Serialize;
 use tokio::task::JoinSet;
 
-use crate::config;
 use crate::pacing::Window;
 use crate::records::Record;
 

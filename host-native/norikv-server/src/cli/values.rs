@@ -5,9 +5,8 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
+use norikv_host::config::check_groups;
 use norikv_types::Version;
-
-use crate::config::check_groups;
 
 /// Parses a number of groups. The shards must divide evenly among them.
 pub(super) fn groups(text: &str) -> Result<u32, String> {

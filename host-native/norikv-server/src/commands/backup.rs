@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use norikv_client::Client;
+use norikv_host::config::Begin;
 
 use crate::backup::{self, Catalog, Choice, Keys, Manifest, Request, Series, Store};
 use crate::cli::Backup;
-use crate::config::Begin;
 use crate::output::Output;
 use bar::Bar;
 

@@ -3,11 +3,12 @@
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
+use norikv_host::config;
+use norikv_host::folders;
 use norikv_transport_quic::Authority;
 
 use crate::cli::Cert;
-use crate::config;
-use crate::{folders, output};
+use crate::output;
 
 pub(super) fn run(args: Cert) -> Result<ExitCode> {
     match args {

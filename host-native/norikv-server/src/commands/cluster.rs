@@ -13,13 +13,13 @@ use std::process::ExitCode;
 use anyhow::Result;
 use norikv_api::MapChangeBody;
 use norikv_client::Client;
+use norikv_host::health::moves::{self, Moves};
+use norikv_host::health::{Survey, first_answer, format_groups};
 use norikv_node::config::CLUSTER_VERSION_MAX;
 use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use crate::cli::{Cluster, Setting, Target};
-use crate::health::moves::{self, Moves};
-use crate::health::{Survey, first_answer, format_groups};
 use crate::output::{self, Output};
 
 #[derive(Serialize)]

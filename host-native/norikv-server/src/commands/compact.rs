@@ -12,9 +12,9 @@ use futures::future::join_all;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
 use norikv_api::{ClusterBody, CompactionBody, CompactionState};
 use norikv_client::Client;
+use norikv_host::health;
 use serde_json::json;
 
-use crate::health;
 use crate::output::{self, Output};
 
 pub(super) async fn run(client: &Client, only: Option<u64>, output: Output) -> Result<ExitCode> {

@@ -4,12 +4,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
+use norikv_host::config::environment::{KEYS, Overrides, variable};
 use norikv_placement::NodeEntry;
 use norikv_types::NodeId;
 use serde::Serialize;
 use toml::{Table, Value};
 
-use crate::config::environment::{KEYS, Overrides, variable};
 use crate::log;
 use crate::output::{self, Output};
 

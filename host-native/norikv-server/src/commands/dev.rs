@@ -15,11 +15,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use fs4::TryLockError;
 use norikv_client::{Client, Config};
+use norikv_host::config::Begin;
 use serde::Serialize;
 
 use crate::cli::{Dev, DevMore, Target};
 use crate::commands::signals::StopSignals;
-use crate::config::Begin;
 use crate::output::{self, Output};
 use crate::shell;
 use layout::Layout;

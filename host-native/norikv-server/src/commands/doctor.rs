@@ -17,11 +17,11 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use norikv_client::Error;
+use norikv_host::config::{self, NodeFile};
+use norikv_host::health::{Finding, Survey};
 use norikv_types::ErrorKind::{Forbidden, Unauthenticated};
 
 use crate::cli::{Doctor, Target};
-use crate::config::{self, NodeFile};
-use crate::health::{Finding, Survey};
 use crate::output::{self, Output};
 
 /// Checks the node folders in `--data-dir`, then the cluster. The cluster is reached through

@@ -6,11 +6,11 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
 use norikv_api::HostPort;
+use norikv_host::config::{Advertise, Begin, FILE_NAME, FoundingAccess};
+use norikv_host::folders::{self, Issuing, Site};
 use norikv_placement::Scope;
 
 use crate::cli::Init;
-use crate::config::{Advertise, Begin, FILE_NAME, FoundingAccess};
-use crate::folders::{self, Issuing, Site};
 use crate::{output, shell, token};
 
 /// Writes the folders. The logs of the cluster's groups start after the position `begin`.

@@ -10,12 +10,13 @@ use std::path::Path;
 use anyhow::Result;
 use norikv_api::ClusterBody;
 use norikv_client::Client;
+use norikv_host::atomic_file;
+use norikv_host::config::{self, NodeFile};
+use norikv_host::folders::AUTHORITY;
+use norikv_host::health::first_answer;
 use serde::{Deserialize, Serialize};
 
-use crate::config::{self, NodeFile};
-use crate::folders::AUTHORITY;
-use crate::health::first_answer;
-use crate::{atomic_file, token};
+use crate::token;
 
 /// The file `members`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,13 +8,13 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use norikv_api::Text;
+use norikv_host::config::{self, NodeFile};
+use norikv_host::health::first_answer;
 use norikv_placement::{Placement, shard_of};
 use norikv_types::NodeId;
 use serde::Serialize;
 
 use crate::cli::Target;
-use crate::config::{self, NodeFile};
-use crate::health::first_answer;
 use crate::output::{self, Output};
 
 #[derive(Serialize)]

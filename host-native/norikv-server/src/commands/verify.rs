@@ -10,11 +10,11 @@ use anyhow::{Context, Result, bail, ensure};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use nori_env::{BlockStore, DirStore, Entropy, IoErrorKind, OsEntropy, Owner};
 use nori_lsm::{Error, Progress, Verified, verify_log, verify_store};
+use norikv_host::config::{self, FILE_NAME};
 use norikv_node::PortErrorKind;
 use norikv_runtime::{find_log_loss, log_loss_remedy};
 use serde::Serialize;
 
-use crate::config::{self, FILE_NAME};
 use crate::output::{self, Output};
 
 #[derive(Serialize)]

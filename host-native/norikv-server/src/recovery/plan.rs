@@ -5,12 +5,12 @@ use std::fmt;
 
 use anyhow::{Result, anyhow};
 use norikv_api::{ClusterBody, VersionBody};
+use norikv_host::health::{name_groups, status_of};
 use norikv_node::health::{Loss, RecoveryPlan, RecoveryStep};
 use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use super::{format_nodes, numbers};
-use crate::health::{name_groups, status_of};
 use crate::output;
 
 /// The plan of a recovery.

@@ -6,11 +6,11 @@ use anyhow::{Context, Result, bail, ensure};
 use futures::future::join_all;
 use norikv_api::{ClusterBody, MapBody, MapChangeBody, RecoverBody};
 use norikv_client::{Client, Consistency};
+use norikv_host::health::{self, name_groups};
 use norikv_node::health::{Loss, RecoveryStep};
 use norikv_types::ErrorKind;
 
 use super::plan::Plan;
-use crate::health::{self, name_groups};
 
 /// The answers of all nodes that are not gone.
 pub(crate) struct Survey {

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use norikv_host::atomic_file;
 
-use crate::atomic_file;
 use crate::backup::Manifest;
 
 /// Replaces the file. `last` is the newest backup, and `failures` have followed it.

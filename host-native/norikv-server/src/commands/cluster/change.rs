@@ -6,9 +6,9 @@ use std::process::ExitCode;
 use anyhow::Result;
 use norikv_api::{MapBody, MapChangeBody};
 use norikv_client::Client;
+use norikv_host::health::moves::stall_reason;
 use norikv_placement::AccessMode;
 
-use crate::health::moves::stall_reason;
 use crate::output::{self, Output};
 
 /// Changes the map and prints the consequences.

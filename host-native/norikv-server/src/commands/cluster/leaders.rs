@@ -6,11 +6,11 @@ use std::time::Duration;
 use anyhow::Result;
 use norikv_api::{LeadersBody, MapBody};
 use norikv_client::Client;
+use norikv_host::health::moves::stall_reason;
+use norikv_host::health::{Finding, Survey};
 use norikv_placement::Leaders;
 
 use crate::cli::LeadersArgs;
-use crate::health::moves::stall_reason;
-use crate::health::{Finding, Survey};
 use crate::output::{self, Output};
 
 /// Stores the preference, and says what follows from it.

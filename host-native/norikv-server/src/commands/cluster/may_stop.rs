@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use norikv_client::Client;
+use norikv_host::health::Survey;
 
 use crate::cli::MayStop;
-use crate::health::Survey;
 use crate::output::{self, Output};
 
 pub(super) async fn run(client: &Client, args: &MayStop, output: Output) -> Result<ExitCode> {

@@ -4,6 +4,8 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
 use norikv_client::{Client, Config};
+use norikv_host::config;
+use norikv_host::folders;
 
 use super::keep_running;
 use super::layout::{Layout, NodeLayout};
@@ -12,8 +14,6 @@ use crate::commands::cluster::invite;
 use crate::commands::security;
 use crate::commands::signals::StopSignals;
 use crate::commands::start::join;
-use crate::config;
-use crate::folders;
 use crate::output::Output;
 use norikv_host::ports::Ports;
 

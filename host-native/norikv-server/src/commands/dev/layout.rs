@@ -4,10 +4,10 @@ use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow, bail};
+use norikv_host::config::{self, Begin, FILE_NAME, NodeFile};
+use norikv_host::folders;
 use norikv_placement::Placement;
 
-use crate::config::{self, Begin, FILE_NAME, NodeFile};
-use crate::folders;
 use norikv_host::listen::Listen;
 
 /// A cluster on this machine.

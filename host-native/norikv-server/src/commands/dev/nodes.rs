@@ -10,13 +10,13 @@ use std::process::{Output, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
+use norikv_host::config::FILE_NAME;
 use rustix::process::Signal;
 use serde::Serialize;
 use tokio::process::{ChildStdin, Command};
 use tokio::sync::mpsc;
 
 use super::layout::{Layout, NodeLayout};
-use crate::config::FILE_NAME;
 use crate::shell;
 
 /// The processes of a cluster.
@@ -145,7 +145,7 @@ impl Nodes {
             .arg("--config")
             .arg(&config)
             .arg("--until-stdin-ends")
-            .envs(crate::config::environment::layout_variables().map(|name| (name, "")))
+            .envs(norikv_host::config::environment::layout_variables().map(|name| (name, "")))
             .stdin(Stdio::piped())
             // The node reports its last error here, since the disk with its log may be full.
             .stdout(Stdio::piped())

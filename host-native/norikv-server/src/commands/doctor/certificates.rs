@@ -4,10 +4,10 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use norikv_host::certificates::{CERTIFICATE_FILE, earliest_expiry};
+use norikv_host::health::certificates::{describe, ends_soon};
 use norikv_transport_quic::Credentials;
 
 use super::Finding;
-use crate::health::certificates::{describe, ends_soon};
 
 /// Checks every certificate in a node's `tls` folder.
 pub(super) fn check(folder: &Path) -> Vec<Finding> {

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use norikv_host::config::NodeFile;
+
 use super::Finding;
-use crate::config::NodeFile;
 use crate::output;
 
 pub(super) fn check(path: &Path) -> Finding {

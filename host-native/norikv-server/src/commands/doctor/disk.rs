@@ -4,8 +4,9 @@ use std::path::Path;
 
 use rustix::fs::statfs;
 
+use norikv_host::health::{check_space, disk_of};
+
 use super::Finding;
-use crate::health::{check_space, disk_of};
 
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let place = folder.display();

@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use norikv_host::health::{Finding, Outage};
 
-use crate::health::{Finding, Outage};
 use crate::output::{self, Output};
 
 pub(super) fn print(

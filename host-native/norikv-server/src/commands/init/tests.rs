@@ -1,5 +1,6 @@
+use norikv_host::config::NodeFile;
+
 use super::*;
-use crate::config::NodeFile;
 
 fn init(nodes: &[&str]) -> (tempfile::TempDir, Result<ExitCode>) {
     let folder = tempfile::tempdir().unwrap();

@@ -6,11 +6,11 @@ use std::process::ExitCode;
 use anyhow::Result;
 use norikv_api::{ClusterBody, GroupBody, ReplicaBody, ReplicasBody};
 use norikv_client::{Client, Error};
+use norikv_host::health::{Survey, first_answer};
 use norikv_placement::{Placement, SHARD_COUNT};
 use norikv_types::{ErrorKind, GroupId, NodeId, Remedy, ShardId};
 use serde::Serialize;
 
-use crate::health::{Survey, first_answer};
 use crate::output::{self, Output};
 
 #[derive(Serialize)]

@@ -9,10 +9,10 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use norikv_client::{BearerToken, Client, Config, Error, Security};
+use norikv_host::config::{Advertise, FILE_NAME, NodeFile, Tuning};
 use norikv_types::ErrorKind;
 
 use crate::cli::Join;
-use crate::config::{Advertise, FILE_NAME, NodeFile, Tuning};
 use crate::invitation::{self, Invitation};
 
 /// Writes the folder of the invited node, unless an earlier start has, and returns its

@@ -11,14 +11,15 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use norikv_api::CreateTokenBody;
 use norikv_api::token_recovery::{ChallengeBody, ProofBody};
 use norikv_client::{Client, Config, Error};
+use norikv_host::config::{self, NodeFile};
+use norikv_host::folders;
 use norikv_placement::Scope;
 use norikv_transport_quic::Authority;
 use norikv_types::ErrorKind::{NotFound, PreconditionFailed, Unauthenticated};
 
 use crate::cli::{RecoverToken, Target};
-use crate::config::{self, NodeFile};
 use crate::output::{self, Output};
-use crate::{commands, folders, token};
+use crate::{commands, token};
 
 pub(super) async fn run(target: &Target, args: RecoverToken, output: Output) -> Result<()> {
     let folder = (args.authority).unwrap_or_else(|| target.data_dir.join(folders::AUTHORITY));

@@ -1,5 +1,6 @@
+use norikv_host::health::certificates::DAY;
+
 use super::*;
-use crate::health::certificates::DAY;
 
 #[test]
 fn certificate_is_flagged_a_month_before_expiry() {
