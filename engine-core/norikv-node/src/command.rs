@@ -35,7 +35,7 @@ pub use self::outcome::{Decided, Outcome};
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Command {
-    /// The wall clock of the leader that proposed it; 0 if the leader did not know the time.
+    /// The leader's estimate of the group's time; 0 if the leader did not know the time.
     pub stamp: WallMs,
     /// What it does.
     pub operation: Operation,
@@ -89,7 +89,7 @@ impl Command {
             since,
             tenant: self.tenant,
             tracked: self.tracked,
-            is_transactional: self.operation.kind().is_transactional(),
+            is_format_6: self.operation.kind().is_format_6(),
         };
         let mut bytes = Vec::with_capacity(self.operation.bytes() + 96);
         bytes.extend_from_slice(head.encode().as_bytes());
@@ -120,7 +120,7 @@ impl Command {
         let (head, body) = Head::split(bytes).ok_or(malformed)?;
         match postcard::take_from_bytes::<(Operation, _)>(body) {
             Ok(((operation, idempotency), []))
-                if operation.kind().is_transactional() == head.is_transactional =>
+                if operation.kind().is_format_6() == head.is_format_6 =>
             {
                 Ok(Self::with_head(head, operation, idempotency))
             }
@@ -132,7 +132,7 @@ impl Command {
     pub(crate) fn decode_shared(bytes: &Bytes) -> Result<Self, CommandError> {
         type Fields<'a> = (&'a [u8], &'a [u8], Expect, Option<u64>, Option<&'a [u8]>);
         if let Some((head, body)) = Head::split(bytes)
-            && !head.is_transactional
+            && !head.is_format_6
             && let Some((Kind::Put, fields)) = Kind::split(body)
             && let Ok((fields, [])) = postcard::take_from_bytes::<Fields<'_>>(fields)
         {

@@ -107,8 +107,8 @@ impl Response {
     /// Converts the response for a receiver that takes an [`Answer`].
     ///
     /// # Panics
-    /// For a response that never leaves the node. Only a scan asks for one, and a peer cannot: such
-    /// work has no wire format.
+    /// For a response that never leaves the node. Only a scan's requests get one: a peer cannot ask
+    /// for local work, which has no wire format.
     pub(crate) fn into_answer(self) -> Answer {
         let encoded = match self {
             Self::Answer(answer) => return answer,

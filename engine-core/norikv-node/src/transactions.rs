@@ -19,10 +19,12 @@
 //! other participants  Lock ─┘                         └─► Finish ────────────┘
 //! ```
 //!
-//! **Invariant: an attempt has committed if and only if its `Commit` was applied while the coordinator
-//! group still held its lock.** `Commit` and `Abort` both release that lock, so the first in the log
-//! wins. Unlike in textbook two-phase commit, a prepare carries no writes: they are computed from
-//! what the prepares have read, and become durable with the commit record.
+//! **Invariant: an attempt commits only by a `Commit` that is applied while the coordinator group still
+//! holds its lock.** `Commit` and `Abort` both release that lock, so the first in the log wins. A
+//! `Commit` whose idempotency key is already recorded, or has expired, acts as an abort.
+//!
+//! Unlike in textbook two-phase commit, a prepare carries no writes. They are computed from what the
+//! prepares have read, and become durable with the commit record.
 //!
 //! The coordinator keeps its state only in memory. If it dies, the locks and the commit record are
 //! still replicated, and the groups' leaders resolve them: see `coordinator/recovery.rs`.

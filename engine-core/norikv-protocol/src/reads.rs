@@ -17,7 +17,7 @@ pub struct Get {
     pub consistency: Consistency,
 }
 
-/// Reads the keys that begin with a prefix, in byte order, consistent per group.
+/// Reads the keys that begin with a prefix, in byte order. A page shows each group at one position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Scan {

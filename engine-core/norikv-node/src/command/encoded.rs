@@ -17,7 +17,7 @@ pub(crate) enum Purpose {
     Write,
     /// It takes a lock. If it `waits`, it queues for its keys like a write.
     Lock { waits: bool },
-    /// It releases a lock. Others wait for it, so nothing may hold it back or refuse it.
+    /// It releases a lock. Others wait for it, so only Raft's limit on uncommitted bytes rejects it.
     Unlock,
     /// It never waits for a lock, and never lacks space.
     Upkeep,

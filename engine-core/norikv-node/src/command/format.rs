@@ -32,7 +32,7 @@ pub(super) struct Head {
     /// See [`Command::tracked`](super::Command::tracked).
     pub(super) tracked: bool,
     /// Whether it has format 6. It is then tracked too.
-    pub(super) is_transactional: bool,
+    pub(super) is_format_6: bool,
 }
 
 /// The time in a head.
@@ -72,7 +72,7 @@ impl Head {
     pub(super) fn encode(&self) -> Written {
         let (format, write): (u8, fn(&Self, &mut Written)) =
             match (self.tracked, self.tenant, self.since) {
-                _ if self.is_transactional => (v6::FORMAT, v6::write),
+                _ if self.is_format_6 => (v6::FORMAT, v6::write),
                 (true, ..) => (v5::FORMAT, v5::write),
                 (false, Some(_), _) => (v4::FORMAT, v4::write),
                 (false, None, Some(_)) => (v3::FORMAT, v3::write),

@@ -1,23 +1,6 @@
-//! What a command does.
+//! What a command does. [`crate::serving`] lists the steps for adding an operation.
 //!
-//! **Invariant: no match on an operation or its kind has a wildcard arm.** So the compiler shows each
-//! place that must decide about a new one.
-//!
-//! # Adding an operation
-//! A new change of a value is best added as an `Action` of `norikv_protocol::Txn`, which then works in
-//! transactions and across groups too. For a write of another kind, follow `Increment`:
-//!
-//! 1. In `norikv-protocol`, add its `Call` and `Answer`. `Call::requirement` must name an unreleased
-//!    cluster version: an older replica would skip the entry as malformed, and diverge.
-//! 2. Accept the call in `serving/limits.rs`, convert it in `serving/calls.rs`, and count it in
-//!    `base/context/metrics.rs`. `Call` is `#[non_exhaustive]`, so the compiler does not find these.
-//! 3. Append a variant to [`Operation`], to [`Kind`] and, if needed, to `Outcome`. Never reorder them: a
-//!    variant's position is its stored tag. Add a command format in `format.rs`.
-//! 4. Follow the compiler through `command/`, `state_machine/` and `disk/space.rs`. The operation runs in
-//!    `state_machine/operate.rs`, and may depend only on the command and the stored state.
-//! 5. Convert its outcome in `serving/requests/outcome.rs`, and a new answer in `wire/result.rs`.
-//! 6. Add it to `docs/formats/state.md`, to the simulator's workload, model and trace encoding, and to
-//!    the transports.
+//! **Invariant: variants are only appended.** A variant's position is its tag in the log.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -138,9 +121,24 @@ impl Kind {
         Some((postcard::from_bytes(tag).ok()?, fields))
     }
 
-    /// Whether it has format 6.
-    pub(super) const fn is_transactional(self) -> bool {
-        self as u8 >= Self::Execute as u8
+    /// Whether its command must have format 6. A new kind needs a new format instead.
+    pub(super) const fn is_format_6(self) -> bool {
+        match self {
+            Self::Put
+            | Self::Delete
+            | Self::Increment
+            | Self::Transaction
+            | Self::Tick
+            | Self::Edit
+            | Self::DeleteRange
+            | Self::Expire => false,
+            Self::Execute
+            | Self::Lock
+            | Self::Commit
+            | Self::Abort
+            | Self::Finish
+            | Self::Forget => true,
+        }
     }
 }
 

@@ -26,9 +26,9 @@ pub enum Outcome {
     },
     /// The idempotency key was used for another request; nothing changed.
     IdempotencyMismatch,
-    /// The entry holds no command: a leader's first entry.
+    /// The entry holds no command.
     Noop,
-    /// The entry was applied before a restart; nothing changed.
+    /// The storage already includes the entry, after a restart or a repair; nothing changed.
     Skipped,
     /// The bytes are not a command of a known format; nothing changed. The same on every replica.
     Malformed,

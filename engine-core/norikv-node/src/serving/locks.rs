@@ -115,7 +115,7 @@ impl KnownLocks {
         overdue
     }
 
-    /// Makes the coordinator's next tick list the group's items again.
+    /// Makes the coordinator's next cleanup list the group's items again.
     pub(crate) fn mark_stale(&mut self, group: GroupId) {
         if group != GroupId::MAP && !self.stale.contains(&group) {
             self.stale.push(group);

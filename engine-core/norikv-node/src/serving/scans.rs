@@ -1,7 +1,8 @@
 //! Scans by scatter-gather: requests a partial page of every group, and merges these into one page.
 //!
-//! **A scan has its consistency level within each group; it is no snapshot across groups.** That
-//! takes a cut (`transactions/cuts.rs`).
+//! **A linearizable scan reads each key linearizably; a page is no snapshot.** Its groups are read at
+//! different times. Even within one group, it may lack a concurrent transaction across groups and yet
+//! show a later write (`requests/locked.rs`). A snapshot takes a cut (`transactions/cuts.rs`).
 //!
 //! The groups that one node serves are read together, so that it reads only the values that its page
 //! needs. `scatter` chooses one of these routes for each group:
@@ -10,8 +11,8 @@
 //! |---|---|---|
 //! | has a current replica here | one `ConfirmGroups` for all: a [term round](super::term_rounds) | a local read |
 //! | is served here without a round | a `Confirm` each: the check that a get would make | a local read |
-//! | is served by a known node | one `ScanGroups` per node, which becomes a scan there | |
-//! | none of these | a `Scan` or `List` each, routed like a get | |
+//! | has a known leader or replica elsewhere | one `ScanGroups` per node, which becomes a scan there | |
+//! | none of these, or is the only one on its node | a `Scan` or `List` each, routed like a get | |
 //!
 //! A scan has at most one *local read*:
 //!
@@ -24,7 +25,7 @@
 //! **Invariant: a group's keys, values and cursor position come from one view of the storage, which
 //! has all that was applied when the group was confirmed.** So the page shows every write that the
 //! confirmation covers, and a watch from its cursor gets every change that it does not show. Like any
-//! read, a local read also waits for the transactions whose locks it meets (`requests/locked.rs`).
+//! read, a local read also waits for the locks that its first lookup meets.
 
 mod gather;
 mod merge;

@@ -10,8 +10,8 @@
 //!                             └── timeout, or no majority ─────┴── timeout ──► NotServedHere
 //! ```
 //!
-//! **Invariant: a confirmed replica has applied every write that was acknowledged before the request
-//! arrived.** For each group:
+//! **Invariant: a confirmed replica has applied every entry that its group had committed when the
+//! request arrived.** For each group:
 //!
 //! 1. The round began after the request arrived, so every report in it is newer than the request.
 //! 2. A majority of the voters reported the leader's term. Terms never decrease, so no later leader had

@@ -1,16 +1,13 @@
 //! A group's locks and commit records in memory, so that a request checks them without a lookup.
 //!
 //! The apply worker changes the table while readers on other threads use older views of the storage.
-//! So the [`Claim`] on a key outlives its stored lock at both ends:
+//! So a [`Claim`] on a key is *added* before its lock is stored. It is marked as *released* before the
+//! release is stored, and *purged* only afterwards.
 //!
-//! ```text
-//! held ── the prepare's batch is written ── … ──► released ── that batch is written ──► purged
-//! ```
+//! **Invariant: a reader that takes its view and copies the claims under the table's mutex has every
+//! lock of that view.** Each claim says between which indexes it holds, so the reader can ignore the rest.
 //!
-//! **Invariant: the table has every lock of every view that is taken while its mutex is held.** Each
-//! claim says between which indexes it holds, so a read finds exactly those of its view.
-//!
-//! A lock on a key blocks every write of the key. It blocks a read if it writes the key, or once the
+//! Every lock blocks writes of its key. A write lock also blocks reads; a read lock does so once the
 //! value that it saw has expired.
 
 use alloc::collections::BTreeMap;
@@ -203,18 +200,18 @@ impl LockTable {
 
 impl Claim {
     /// The claim as the holder of a key in a view where `group` has `record`. `None` if a read need
-    /// not wait for it. With `is_exclusive`, the read waits for locks that only read too.
+    /// not wait for it.
     pub(crate) fn holder(
         self,
         group: GroupId,
         record: GroupRecord,
-        is_exclusive: bool,
+        waits_for_read_locks: bool,
     ) -> Option<Holder> {
         let read_at = record.applied.index;
         let now = record.stamp;
         let is_held =
             self.lock <= read_at && self.released_at.is_none_or(|released| read_at < released);
-        (is_held && (is_exclusive || self.blocks_read(now))).then(|| {
+        (is_held && (waits_for_read_locks || self.blocks_read(now))).then(|| {
             let mut holder = Holder::new(group, self.lock, self.attempt.home, read_at);
             holder.has_expired = self.has_expired(now);
             holder

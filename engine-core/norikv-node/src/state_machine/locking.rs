@@ -3,6 +3,7 @@
 //!
 //! ```text
 //! coordinator group   nothing ── Lock ──► lock ─┬─ Commit ──► commit record ── Forget ──► nothing
+//!                                               ├─ Commit, if no other group writes ───► nothing
 //!                                               └─ Abort, or Finish without writes ─────► nothing
 //! other participant   nothing ── Lock ──► lock ─── Finish, with or without writes ──────► nothing
 //! ```
@@ -10,13 +11,15 @@
 //! **Invariant: a locked key changes only by the entry that releases its lock.** A blocked command
 //! changes nothing, and its idempotency key is not remembered.
 //!
-//! Commands arrive late, twice, and out of order. One that does not fit the stored state changes
-//! nothing. It must not panic: every replica would apply it again at every restart.
+//! Commands arrive late, twice, and out of order. A late `Lock` locks again, until recovery releases it.
+//! Any other command that does not fit the stored state changes nothing. None may panic: every replica
+//! would apply it again at every restart.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use nori_env::sync::MutexGuard;
 use norikv_protocol::Refusal;
 use norikv_types::LogIndex;
 
@@ -35,11 +38,11 @@ use crate::command::{
     Access, AttemptId, Commit, Lock, Operation, Outcome, Reading, Seen, Unresolved, Writes,
 };
 
-impl<V: StateView> StateMachine<'_, V> {
+impl<'a, V: StateView> StateMachine<'a, V> {
     /// Reads the table of locks, unless it is in memory. Returns whether any key is locked.
     pub(super) fn load_locks(&self) -> Result<bool, PortError> {
         {
-            let table = self.locks.lock();
+            let table = self.table();
             if table.is_loaded() {
                 return Ok(table.has_locks());
             }
@@ -47,7 +50,7 @@ impl<V: StateView> StateMachine<'_, V> {
         // Readers must not wait for the disk meanwhile.
         let loaded = LockTable::load(self.view, self.group, self.record.applied.index.prev())?;
         let has_locks = loaded.has_locks();
-        *self.locks.lock() = loaded;
+        *self.table() = loaded;
         Ok(has_locks)
     }
 
@@ -65,7 +68,7 @@ impl<V: StateView> StateMachine<'_, V> {
     }
 
     pub(super) fn blocked_at(&self, key: &Bytes, writes: bool) -> Option<Outcome> {
-        let claim = self.locks.lock().blocker(key, writes, self.record.stamp)?;
+        let claim = self.table().blocker(key, writes, self.record.stamp)?;
         Some(Outcome::Blocked {
             key: key.clone(),
             lock: claim.lock,
@@ -76,7 +79,7 @@ impl<V: StateView> StateMachine<'_, V> {
     /// The outcome of a leader's first entry. It lists the locks and commit records to recover.
     pub(super) fn begin_term(&self) -> Result<Outcome, PortError> {
         self.load_locks()?;
-        let unresolved = self.locks.lock().unresolved();
+        let unresolved = self.table().unresolved();
         Ok(if unresolved.is_empty() {
             Outcome::Noop
         } else {
@@ -125,7 +128,7 @@ impl<V: StateView> StateMachine<'_, V> {
         };
         self.changes
             .put(lock_key(self.group, at.index), encode_lock(&record));
-        self.locks.lock().add_lock(at.index, record);
+        self.table().add_lock(at.index, record);
         Ok(Outcome::Locked(Box::new(Reading {
             attempt,
             lock: at.index,
@@ -157,7 +160,7 @@ impl<V: StateView> StateMachine<'_, V> {
             };
             let key = commit_record_key(self.group, attempt.at.index);
             self.changes.put(key, encode_commit_record(&record));
-            self.locks.lock().add_commit_record(attempt);
+            self.table().add_commit_record(attempt);
         }
         Ok(Outcome::Committed { attempt, is_kept })
     }
@@ -199,7 +202,7 @@ impl<V: StateView> StateMachine<'_, V> {
 
     /// Removes the commit records at `indexes`, and lists what the group still holds.
     pub(super) fn forget(&mut self, indexes: &[LogIndex]) -> Outcome {
-        let mut table = self.locks.lock();
+        let mut table = self.table();
         for &index in indexes {
             if table.get(index).is_some_and(Unresolved::is_commit_record) {
                 table.remove(index, self.record.applied.index);
@@ -207,6 +210,11 @@ impl<V: StateView> StateMachine<'_, V> {
             }
         }
         Outcome::Unresolved(table.unresolved())
+    }
+
+    /// The group's locks in memory. Readers wait while the guard lives.
+    fn table(&self) -> MutexGuard<'a, LockTable> {
+        self.locks.lock()
     }
 
     fn read_for_prepare(&self, access: &Access) -> Result<Seen, PortError> {
@@ -234,7 +242,7 @@ impl<V: StateView> StateMachine<'_, V> {
 
     fn find(&self, attempt: AttemptId, index: LogIndex) -> Option<Unresolved> {
         // The term matters: another leader may have put another prepare at the same index.
-        let stored = self.locks.lock().get(index);
+        let stored = self.table().get(index);
         stored.filter(|stored| stored.attempt == attempt)
     }
 
@@ -242,7 +250,7 @@ impl<V: StateView> StateMachine<'_, V> {
     fn unlock(&mut self, attempt: AttemptId, index: LogIndex) -> bool {
         let is_held = self.find(attempt, index).is_some_and(Unresolved::is_lock);
         if is_held {
-            self.locks.lock().remove(index, self.record.applied.index);
+            self.table().remove(index, self.record.applied.index);
             self.changes.delete(lock_key(self.group, index));
         }
         is_held

@@ -1,5 +1,7 @@
-//! Pages of keys: a merge of sorted sources, which are the index, and the shards of the groups that
-//! it lacks.
+//! Reads a page of keys in byte order. Values are stored by shard, so this merges sorted sources: the
+//! node's key index (`index.rs`), and each shard of the groups that are not indexed yet.
+//!
+//! With a delimiter, keys that share a common prefix are listed once. The API calls that a *folder*.
 //!
 //! **Invariant: a page's keys, values and cursor come from one view.**
 
@@ -42,7 +44,7 @@ pub(crate) struct ScanQuery<'a> {
 
 /// The page that `query` asks for among the keys of `groups`, which ascend and come with their shards.
 ///
-/// Costs one seek in the index, and a lookup for each value in the page. A group that the index lacks
+/// Costs one seek in the key index, and a lookup for each value in the page. A group that the index lacks
 /// costs a seek for each shard, or for each run of empty shards. So do all groups if the index has
 /// mostly keys of others. A folder costs a seek in each source that has keys in it.
 ///
@@ -55,6 +57,7 @@ pub(crate) fn scan<V: StateView>(
 ) -> Result<Page, PortError> {
     let groups = groups.into_iter();
     let mut uses_index = true;
+    // A second pass reads the shards instead, if the key index had mostly keys of other groups.
     loop {
         let mut merge = Merge {
             view,
@@ -66,15 +69,16 @@ pub(crate) fn scan<V: StateView>(
         };
         let mut page = Page::default();
         page.cursor.reserve(groups.size_hint().0);
-        let tagged = shard_of_prefix(query.prefix);
+        let only_shard = shard_of_prefix(query.prefix);
         for (group, mut shards) in groups.clone() {
-            let GroupState { record, is_indexed } = read_position(view, group, &mut page)?;
-            // A single shard has its values at hand, and only the index is without them.
-            if is_indexed && uses_index && (tagged.is_none() || !query.listing.has_values()) {
+            let GroupState { record, is_indexed } = add_to_cursor(view, group, &mut page)?;
+            // If the prefix lies in one shard, that is the cheaper source of values. The key index is
+            // cheaper for keys alone.
+            if is_indexed && uses_index && (only_shard.is_none() || !query.listing.has_values()) {
                 merge.indexed.add(shards, record.stamp);
                 continue;
             }
-            if let Some(only) = tagged.filter(|_| needs_index(&shards)) {
+            if let Some(only) = only_shard.filter(|_| needs_index(&shards)) {
                 shards = shards.start.max(only)..shards.end.min(ShardId(only.0 + 1));
             }
             merge.open_shards(shards, record.stamp)?;
@@ -104,7 +108,7 @@ pub(crate) fn scan_shards<V: StateView>(
     query: &ScanQuery<'_>,
 ) -> Result<Page, PortError> {
     let mut page = Page::default();
-    let now = read_position(view, group, &mut page)?.record.stamp;
+    let now = add_to_cursor(view, group, &mut page)?.record.stamp;
     let mut bytes = 0;
     let mut next = shards.start.0;
     let mut after = query.after;
@@ -115,7 +119,7 @@ pub(crate) fn scan_shards<V: StateView>(
             continue;
         };
         while let Some((item, size)) = source.next(query, &mut IndexedGroups::default())? {
-            if !query.make_room(&mut page, &mut bytes, size) {
+            if !query.try_reserve(&mut page, &mut bytes, size) {
                 return Ok(page);
             }
             page.items.push(item);
@@ -129,7 +133,7 @@ pub(crate) fn scan_shards<V: StateView>(
 }
 
 /// Reads the state of `group`, and adds its applied index to the page's cursor.
-fn read_position<V: StateView>(
+fn add_to_cursor<V: StateView>(
     view: &V,
     group: GroupId,
     page: &mut Page,
@@ -161,7 +165,7 @@ impl ScanQuery<'_> {
 
     /// Counts an item of `size` in a page that has `bytes`. If the page is full, sets `more` and
     /// returns false.
-    fn make_room(&self, page: &mut Page, bytes: &mut u64, size: u64) -> bool {
+    fn try_reserve(&self, page: &mut Page, bytes: &mut u64, size: u64) -> bool {
         *bytes = bytes.saturating_add(size);
         let is_full =
             page.items.len() as u64 >= u64::from(self.limit) || *bytes > u64::from(self.bytes_max);
@@ -222,7 +226,7 @@ impl<V: StateView> Merge<'_, V> {
             let rest = folder.map(|folder| query.span(Some(folder)));
             // Several sources may list the same folder.
             if (page.items.last()).is_none_or(|last| last.key != head.item.key) {
-                if !query.make_room(page, &mut bytes, head.size) {
+                if !query.try_reserve(page, &mut bytes, head.size) {
                     break;
                 }
                 page.items.push(match source.place {
@@ -233,6 +237,7 @@ impl<V: StateView> Merge<'_, V> {
             if let Some(rest) = rest {
                 match Source::open(self.view, source.place, &rest) {
                     Some(after_folder) => *source = after_folder,
+                    // The range ends with this folder, for every source.
                     None => break,
                 }
             }

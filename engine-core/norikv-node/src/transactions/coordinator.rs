@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! a client's request ──► Attempt ─── committed ──────────┐
-//!                                                        ├─► Delivery ──► Forget, at the next tick
+//!                                                        ├─► Delivery ──► Forget, at the next cleanup
 //! an old lock or ──────► Recovery ── the commit record ──┘
 //! commit record                      is this group's
 //! ```
@@ -53,7 +53,7 @@ pub(crate) struct Coordinator {
     /// The groups that did not respond to an attempt's latest request.
     unresponsive: Vec<GroupId>,
     /// `None` while there is nothing to forget or to recover.
-    next_tick: Option<Mono>,
+    next_cleanup: Option<Mono>,
 }
 
 /// What a task borrows from the rest of the node.
@@ -147,18 +147,18 @@ impl Coordinator {
         );
     }
 
-    /// Arms the timer if a tick would have work. An idle node thus has no timer.
+    /// Arms the timer if a cleanup would have work. An idle node thus has no timer.
     pub(crate) fn schedule(&mut self, cx: &Context, requests: &Requests) {
         let has_work = !requests.locks.is_empty() || !self.to_forget.is_empty();
-        if self.next_tick.is_none() && has_work {
-            self.next_tick = Some(cx.now + TICK);
+        if self.next_cleanup.is_none() && has_work {
+            self.next_cleanup = Some(cx.now + CLEANUP_INTERVAL);
         }
     }
 
     /// Removes the delivered commit records, and starts to recover the old locks and commit records.
     pub(crate) fn handle_timeout(&mut self, env: &mut Env<'_>, cluster_version: u16) {
         let cx = env.cx;
-        if self.next_tick.take_if(|at| *at <= cx.now).is_none() {
+        if self.next_cleanup.take_if(|at| *at <= cx.now).is_none() {
             return;
         }
         let mut to_forget = core::mem::take(&mut self.to_forget);
@@ -191,8 +191,8 @@ impl Coordinator {
             .lock_age
             .set(i64::try_from(age_seconds).unwrap_or(i64::MAX));
         if age_seconds > 0 {
-            // Even if the lock ends now, one more tick must reset the gauge.
-            self.next_tick = Some(cx.now + TICK);
+            // Even if the lock ends now, one more cleanup must reset the gauge.
+            self.next_cleanup = Some(cx.now + CLEANUP_INTERVAL);
         }
         self.attempts.trim();
         self.deliveries.trim();
@@ -200,7 +200,7 @@ impl Coordinator {
     }
 
     pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
-        self.next_tick
+        self.next_cleanup
     }
 
     fn advance_attempt(
@@ -313,7 +313,7 @@ impl Env<'_> {
 
     /// Schedules another recovery of a lock or a commit record, if its group is still led here.
     fn recover_later(&mut self, group: GroupId, index: LogIndex) {
-        let delay = self.cx.config.resolve_locks_after.max(TICK);
+        let delay = self.cx.config.resolve_locks_after.max(CLEANUP_INTERVAL);
         self.requests
             .locks
             .recover_at(group, index, self.cx.now + delay);
@@ -341,7 +341,7 @@ fn overloaded() -> Failure {
 }
 
 /// Delivered commit records are collected for this long, so that one `Forget` removes many.
-const TICK: Duration = Duration::from_millis(100);
+const CLEANUP_INTERVAL: Duration = Duration::from_millis(100);
 /// The timeout of all prepares of an ordered attempt together, and of each later command.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Beyond these limits, attempts are rejected. Deliveries and recoveries always run: they free locks.

@@ -1,7 +1,8 @@
-//! Takes cuts: one position in each group, which together show no transaction in part. The leader
-//! of group 0 serves all cuts, so that concurrent requests share the work.
+//! Takes cuts: one position in each group, at which no transaction is half applied. That is all that
+//! [`Cut::WholeTransactions`] promises. For [`Cut::Moment`], all groups also were there at one time.
+//! The leader of group 0 serves all cuts, so that concurrent requests share the work.
 //!
-//! A *round* reads the position of every group linearizably. A *comparison* is two consecutive
+//! A *round* reads the position of every group linearizably. A *comparison* checks two consecutive
 //! rounds, the "double collect" of atomic snapshots. **Invariant: a cut is the first of two rounds
 //! that [agree](rounds_agree), and both began after the request arrived.**
 //!
@@ -14,7 +15,8 @@
 //! ```
 //!
 //! The rounds of a busy cluster never agree, so a second comparison pauses the leaders' writes
-//! (`serving/requests/pause.rs`). A pause only makes agreement likely; safety never depends on it.
+//! (`serving/requests/pause.rs`). It adds rounds until two agree or the pause times out. One more round
+//! then resumes the leaders. A pause only makes agreement likely; safety never depends on it.
 //!
 //! A [`Cut::Probe`] is a single round, and is independent of these states.
 
@@ -244,8 +246,8 @@ impl Cuts {
                     .iter()
                     .filter_map(|id| wanted_cut(requests, *id));
                 if is_paused && wanted.any(|cut| !rounds_agree(cut, &first, &second)) {
-                    // Commands that release locks pass a pause. They will soon have drained, so this
-                    // round becomes the first of another pair.
+                    // Commands that release locks are exempt from a pause. They will soon have drained,
+                    // so this round becomes the first of another pair.
                     self.begin_second_round(cx, requests, comparison, second);
                 } else {
                     self.end_comparison(cx, requests, comparison, Ok((&first, &second)));
@@ -256,6 +258,8 @@ impl Cuts {
             }
             (Purpose::Resume { paused_at, timeout }, result) => {
                 let length = match result {
+                    // No pause outlasts its timeout, but it may begin a message delay late. The
+                    // duration of this round estimates that delay.
                     Ok(_) => cx
                         .now
                         .since(paused_at)
@@ -363,13 +367,13 @@ fn rounds_agree(cut: &Cut, first: &[Position], second: &[Position]) -> bool {
         #[cfg(feature = "mutants")]
         let (first, second) = &mutants::misread_rounds(*first, *second);
         let is_unchanged = match cut {
-            // A transaction that `first` includes anywhere had prepared everywhere before the second
-            // round. If no group has prepared since `first`, that includes all of those prepares.
+            // If `first` contains a write of a transaction, all of its prepares were applied before the
+            // second round. No group has prepared since `first`, so `first` contains them all.
             Cut::WholeTransactions => second.last_lock <= first.index,
             // If no group has moved, all were at these positions between the two rounds.
             _ => second.index == first.index,
         };
-        // Without a lock, the group has also finished every transaction that it has prepared.
+        // And if `first` holds no lock, each prepare in it has been finished.
         is_unchanged && !first.is_locked
     })
 }
@@ -383,7 +387,7 @@ fn wanted_cut(requests: &Requests, id: PendingId) -> Option<&Cut> {
     }
 }
 
-/// The empty prefix makes the read wait for every lock that it finds in the group.
+/// The read waits for all locks that its first lookup meets. Later ones set `is_locked`.
 const fn read_position(pause: PauseOrder) -> Work {
     Work::Position {
         prefix: Bytes::new(),

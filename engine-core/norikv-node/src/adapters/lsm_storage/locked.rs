@@ -68,7 +68,7 @@ impl Inner {
         &'a self,
         groups: &'a [GroupId],
         covered: Covered<'_>,
-        is_exclusive: bool,
+        waits_for_read_locks: bool,
     ) -> Result<(LsmView<'a>, Vec<Holder>, LogIndex), PortError> {
         // The first group stands apart, so that a get allocates nothing.
         let mut tables = groups.iter().map(|group| self.replica(*group).locks.lock());
@@ -90,7 +90,7 @@ impl Inner {
                 let applied = view.group(group)?.record.applied.index;
                 claims_in(&LockTable::load(&view, group, applied)?)
             };
-            add_holders(&view, group, claims, is_exclusive, &mut holders)?;
+            add_holders(&view, group, claims, waits_for_read_locks, &mut holders)?;
         }
         Ok((view, holders, last_lock))
     }
@@ -100,12 +100,12 @@ fn add_holders(
     view: &LsmView<'_>,
     group: GroupId,
     claims: Vec<Claim>,
-    is_exclusive: bool,
+    waits_for_read_locks: bool,
     holders: &mut Vec<Holder>,
 ) -> Result<(), PortError> {
     if !claims.is_empty() {
         let record = view.group(group)?.record;
-        let holder = |claim: Claim| claim.holder(group, record, is_exclusive);
+        let holder = |claim: Claim| claim.holder(group, record, waits_for_read_locks);
         holders.extend(claims.into_iter().filter_map(holder));
     }
     Ok(())

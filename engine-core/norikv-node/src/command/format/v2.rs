@@ -12,7 +12,7 @@ pub(super) fn read(rest: &mut &[u8]) -> Option<Head> {
         since: None,
         tenant: None,
         tracked: false,
-        is_transactional: false,
+        is_format_6: false,
     })
 }
 

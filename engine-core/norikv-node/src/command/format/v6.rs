@@ -8,7 +8,7 @@ pub(super) const FORMAT: u8 = 6;
 
 pub(super) fn read(rest: &mut &[u8]) -> Option<Head> {
     let mut head = v5::read(rest)?;
-    head.is_transactional = true;
+    head.is_format_6 = true;
     Some(head)
 }
 

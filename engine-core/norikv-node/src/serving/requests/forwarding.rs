@@ -2,7 +2,8 @@
 //!
 //! ```text
 //! Forwarded ─┬─ reply ──► Finish, or RetryLater if the peer is not the leader
-//!            └─ the connection is lost, or the peer is silent ──► RetryIfSafe
+//!            ├─ the connection is lost ──► RetryIfSafe
+//!            └─ the peer is silent, or no longer leads ──► Retry if repeatable; otherwise it waits on
 //! ```
 //!
 //! **Invariant: a request is carried out at most once between two restarts of this node**, however

@@ -11,6 +11,10 @@
 //! their transactions can have been acknowledged before the read began. It ignores later locks, so
 //! a stream of transactions cannot starve it. The exception is a lock whose value has expired: its
 //! transaction saw the value alive, and may still commit.
+//!
+//! This makes the read of each key linearizable, but not that of a range as a whole. A repeated lookup
+//! may return the old value under a later lock, together with another key that was written after that
+//! lock's transaction had committed. Both writes are concurrent with the read.
 
 use core::ops::ControlFlow::{self, Break, Continue};
 

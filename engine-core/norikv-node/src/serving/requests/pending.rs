@@ -55,7 +55,7 @@ pub(super) struct Waits {
     pub(super) coordinator_group: Option<GroupId>,
     /// It is a read: the position at which each group with locks was first looked up, ascending.
     pub(super) first_lookup: Vec<(GroupId, LogIndex)>,
-    /// Its deadline was moved forward, so that its failure arrives in time.
+    /// Its deadline was moved earlier, so that its failure arrives in time.
     pub(super) ends_early: bool,
 }
 

@@ -1,15 +1,17 @@
 //! The commands that wait at a leader for a lock to end.
 //!
 //! ```text
-//! its entry met a lock ───────────► Blocked ─┐ the lock has ended, and no  ┌─ a write ───► leaves
-//! an earlier waiter has its key ──► Behind ──┴─ earlier waiter has its key ┴─ a prepare ─► Woken
+//! its entry met a lock ───────────► Blocked ─┬── free ──┬─ a write ────► leaves the queue
+//! an earlier waiter has its key ──► Behind ──┘          └─ a prepare ──► Woken, until its request ends
 //! ```
 //!
-//! A woken prepare leaves when its request ends. Either kind may be blocked again.
+//! A waiter is free once its lock has ended and no earlier waiter shares a key with it. It is then
+//! proposed, and may be blocked again.
 //!
-//! **Invariant: commands that share a key are proposed in the order of their arrival.** A new one
-//! queues behind those that wait, so none starves. There is no deadlock: a plain write holds no lock,
-//! a release never queues, and a prepare queues only if its attempt locks groups in ascending order.
+//! **Invariant: while a command is queued, no later write or prepare that names one of its keys is
+//! proposed.** One that is already in the log may still overtake it, and so may a range deletion, which
+//! names no key. There is no deadlock: a plain write holds no lock, a release never queues, and a
+//! prepare queues only if its attempt locks groups in ascending order.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;

@@ -68,6 +68,7 @@ impl Requests {
         let is_local = pending.work.is_local();
         let unless_local = |action| {
             if is_local {
+                // Only a scan gets here. The other local work is a sweep, which was checked above.
                 Action::Finish(Ok(Response::NotServedHere))
             } else {
                 action
@@ -269,7 +270,7 @@ impl Requests {
     fn propose(&mut self, cx: &mut Context, replicas: &mut LocalReplicas, id: PendingId) -> Action {
         let pending = &mut self.table[id];
         let group = pending.group;
-        // Back pressure never rejects the release of a lock, for which other requests wait.
+        // The storage's back pressure never rejects the release of a lock, for which others wait.
         if let Err(failure) = replicas.check_storage(cx, group)
             && pending.work.purpose() != Some(Purpose::Unlock)
         {

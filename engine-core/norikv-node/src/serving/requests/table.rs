@@ -191,7 +191,7 @@ impl PendingRequests {
         changing.any(|pending| pending.client != Client::Internal && adds(pending))
     }
 
-    /// A group's requests that wait for the local replica, except those with a lookup in flight.
+    /// A group's requests that are neither forwarded nor being looked up.
     pub(crate) fn of_group_here(&self, group: GroupId) -> Vec<PendingId> {
         let here = |pending: &PendingRequest| {
             pending.group == group

@@ -7,12 +7,13 @@
 //!    └──────────────────────────┴──────────► Aborted ◄─────────┘
 //! ```
 //!
-//! The first attempt prepares all participants in parallel, and aborts at a conflict. A retry
-//! prepares them in ascending order and waits for their locks, which cannot deadlock. So without
-//! faults a transaction needs two attempts at most.
+//! A request's first attempt prepares all participants in parallel, and aborts at a conflict. After any
+//! retry it prepares them in ascending order and waits for their locks, which cannot deadlock. So only
+//! a fault, or the pause of a cut, causes a third attempt.
 //!
-//! **Invariant: an attempt sends each prepare and its `Commit` at most once, and returns an evaluated
-//! result only after that `Commit` has succeeded.**
+//! **Invariant: an attempt never resends a command whose outcome is unknown, and returns an evaluated
+//! result only after its `Commit` has succeeded.** A command that was overwritten in the log is
+//! proposed again. And a duplicated frame can still run twice if its receiver restarts in between.
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
@@ -368,8 +369,8 @@ impl Attempt {
                     reply: reply(&self.plan, outcome),
                 }
             }
-            // Recovery has aborted the attempt, or another attempt with the same idempotency key has
-            // committed. This was the only `Commit` of the attempt, so none can succeed any more.
+            // Recovery has aborted the attempt, or its idempotency key is already recorded or has
+            // expired. This was the only `Commit` of the attempt, so none can succeed any more.
             Ok(Response::Unlocked { .. }) => Progress::Aborted(Action::RetryLater),
             Err(failure) if failure.applied == Applied::No => {
                 self.abort_after(env.cx, group, failure)
@@ -382,16 +383,17 @@ impl Attempt {
 
     /// Aborts because a request to `group` has failed. No `Commit` of the attempt can be applied.
     fn abort_after(&self, cx: &Context, group: GroupId, mut failure: Failure) -> Progress {
-        // An ascending attempt can succeed where a parallel one was rejected. It asks the coordinator
-        // group first, which may have stored the result. And it lets each prepare read all bytes that
-        // the earlier ones have left, instead of an equal share.
+        // An ascending attempt can succeed where a parallel one was rejected. It prepares the
+        // coordinator group first, which may have stored the result. And it lets each prepare read all
+        // bytes that the earlier ones have left, instead of an equal share.
         let may_succeed_in_order = self.order == PrepareOrder::Parallel
             && (group != self.plan.coordinator_group() || failure.kind == ErrorKind::TooLarge);
         if (may_succeed_in_order || is_unreachable(&failure)) && self.has_time_to_retry(cx.now) {
             return Progress::Aborted(Action::RetryLater);
         }
         // A prepare with an unknown outcome has at most taken a lock, so this attempt wrote nothing.
-        // But if the idempotency key has expired, an earlier attempt may have committed.
+        // That says nothing about earlier attempts: whoever has retried remembers their unknown
+        // outcomes. Only an expired idempotency key is reported as unknown here.
         if failure.kind != ErrorKind::IdempotencyExpired {
             failure.applied = Applied::No;
         }
