@@ -54,10 +54,12 @@ fn build_and_pack(shell: &Shell) -> Result<PathBuf> {
 /// Runs an npm script of the built package, with Chromium and the native crate's example.
 pub(crate) fn run(shell: &Shell, script: &str) -> Result<()> {
     let examples = crate::artifacts::programs(shell).join("examples");
+    // Before changing the directory, to which the default target directory is relative.
+    let tarballs = tools::target_dir(shell).join("npm");
     let _dir = shell.push_dir(FOLDER);
     let script = cmd!(shell, "npm run --silent {script}")
         .env("CHROMIUM", tools::chromium(shell)?)
-        .env("NORIKV_NPM", tools::target_dir(shell).join("npm"))
+        .env("NORIKV_NPM", tarballs)
         .env("EXAMPLES", examples);
     Ok(script.run()?)
 }
