@@ -41,6 +41,7 @@ cases! {
     a_second_vote_in_a_term_is_reported: second_vote => "voted-twice",
     a_leader_without_a_majority_is_reported: few_votes => "elected-by-few",
     a_leader_that_overwrites_its_log_is_reported: overwrite => "leader-overwrote",
+    different_entries_with_one_version_are_reported: different_entries => "log-mismatch",
     a_change_of_two_voters_at_once_is_reported: two_voters_at_once => "unsafe-change",
     a_change_before_the_first_commit_is_reported: early_change => "unsafe-change",
     a_write_acknowledged_by_a_minority_is_reported: early_ack => "acknowledged-too-early",
@@ -129,6 +130,17 @@ fn overwrite(broken: bool) -> Checked {
     persist_entry(&mut invariants, 1, entry(1, Payload::Noop))?;
     let index = if broken { 1 } else { 2 };
     persist_entry(&mut invariants, 1, entry(index, Payload::Noop))
+}
+
+fn different_entries(broken: bool) -> Checked {
+    let command = |text| entry(1, Payload::Command(Bytes::from_static(text)));
+    let mut invariants = begun();
+    persist_entry(&mut invariants, 2, command(b"a"))?;
+    persist_entry(
+        &mut invariants,
+        3,
+        command(if broken { b"b" } else { b"a" }),
+    )
 }
 
 /// The voters 1, 2 and 3 gain node 4, or also lose node 3 without a joint configuration.
