@@ -1,6 +1,7 @@
 //! The client, and its calls for single keys.
 
 mod attempts;
+mod backoff;
 mod batch;
 mod execute;
 mod expiry;
@@ -75,6 +76,7 @@ struct Inner {
     routes: Option<Mutex<Routes>>,
     /// The number of groups in the cluster, cached by the first call that needs it.
     group_count: OnceLock<usize>,
+    overload_retries: backoff::OverloadRetries,
 }
 
 /// One call, as it is sent over HTTP in every attempt.
@@ -150,6 +152,7 @@ impl Client {
                 usable: OnceLock::new(),
                 routes: routes.map(Mutex::new),
                 group_count: OnceLock::new(),
+                overload_retries: backoff::OverloadRetries::new(),
             }),
         }
     }

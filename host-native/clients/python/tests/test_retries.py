@@ -2,6 +2,7 @@ import asyncio
 import os
 import pickle
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -215,3 +216,16 @@ def test_forked_child_has_its_own_connection(node: MakeNode) -> None:
         db.get("after")
     ports = {seen.query["key"]: seen.port for seen in shared.seen}
     assert ports["before"] == ports["after"] != ports["child"]
+
+
+def test_overloaded_call_backs_off_before_it_asks_any_node(
+    connect: Connect, node: MakeNode
+) -> None:
+    times: list[float] = []
+
+    def note_time() -> None:
+        times.append(time.monotonic())
+
+    busy = node(after(note_time, refusal("overloaded")))
+    connect(busy, node(after(note_time, written()))).put("k", "v")
+    assert times[1] - times[0] >= 0.125

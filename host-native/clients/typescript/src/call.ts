@@ -9,8 +9,11 @@ import type { Cluster } from "./cluster.ts";
 import { NoriKVError, hasCode, isTransient, uncertain } from "./error.ts";
 import { Exchange, type FetchResponse } from "./exchange.ts";
 import type { Queue } from "./queue.ts";
-import { backoffMs, sleep, stopwatch } from "./time.ts";
+import { backoffMs, sleep, stopwatch, withJitter } from "./time.ts";
 import { type Query, hex, queryString } from "./wire.ts";
+
+const OVERLOAD_DELAY_MS = 250;
+const OVERLOAD_RETRIES_MAX = 8;
 
 export class IdempotencyKey {
   ageMs = stopwatch();
@@ -75,7 +78,10 @@ export async function retry<T>(
   const elapsedMs = stopwatch();
   const leftMs = () => timeoutMs - elapsedMs();
   let last: NoriKVError | undefined;
+  let overloads = 0;
   for (let attempts = 1, silences = 0; ; attempts++) {
+    const isOverloadRetry = last?.code === "overloaded";
+    if (isOverloadRetry) cluster.overloadRetries++;
     const silenceMs = Math.min(cluster.silenceMs(silences, attemptTimeoutMs), leftMs());
     const exchange = new Exchange(cluster.pick(), () => Math.min(silenceMs, leftMs()));
     try {
@@ -87,7 +93,8 @@ export async function retry<T>(
       if (!(error instanceof NoriKVError)) throw error;
       if (idempotency && error.applied !== "no") idempotency.maybeApplied = true;
       const ranOut = exchange.wasSilent || error.code === "timed_out";
-      silences += Number(ranOut);
+      // A longer timeout also lets the request wait longer for admission.
+      silences += Number(ranOut || error.code === "overloaded");
       // The deadline can leave the last attempt a few milliseconds. That says nothing about the
       // node, and must not hide an earlier cause.
       const wasCutShort = ranOut && silenceMs < attemptTimeoutMs / 2;
@@ -100,12 +107,28 @@ export async function retry<T>(
         throw outcome(error, idempotency);
       }
       if (!last || !wasCutShort) last = error;
+    } finally {
+      if (isOverloadRetry) cluster.overloadRetries--;
     }
     // Each node gets one attempt without a delay.
     const retries = attempts - cluster.origins.length;
-    if (retries >= 0) await sleep(Math.min(backoffMs(retries), leftMs()));
+    if (last.code === "overloaded") await waitAfterOverload(cluster, overloads++, leftMs());
+    else if (retries >= 0) await sleep(Math.min(backoffMs(retries), leftMs()));
     if (leftMs() <= 0) throw outcome(last, idempotency);
   }
+}
+
+/**
+ * Backs off, and then waits until few other rejected calls are retrying. So each rejection lowers the
+ * client's concurrency. Half of `leftMs` remains for the attempt.
+ */
+async function waitAfterOverload(cluster: Cluster, earlier: number, leftMs: number): Promise<void> {
+  const limitMs = Math.min(Math.max(leftMs / 2, OVERLOAD_DELAY_MS), leftMs);
+  const waitedMs = stopwatch();
+  do {
+    const delayMs = withJitter(OVERLOAD_DELAY_MS * 2 ** Math.min(earlier, 3));
+    await sleep(Math.min(delayMs, limitMs - waitedMs()));
+  } while (cluster.overloadRetries >= OVERLOAD_RETRIES_MAX && waitedMs() < limitMs);
 }
 
 async function attempt<T>(

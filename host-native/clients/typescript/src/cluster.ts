@@ -42,6 +42,8 @@ export class Cluster {
   readonly lockQueue = new Queue();
   /** How many waiters for a lock have a watch. */
   lockWatches = 0;
+  /** The attempts in progress of calls that were rejected as `overloaded`. */
+  overloadRetries = 0;
   /** The time since a call last got a result. */
   sinceServedMs = () => Infinity;
   readonly #avoidedUntil = new Map<string, number>();

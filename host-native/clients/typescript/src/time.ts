@@ -27,7 +27,12 @@ export function backgroundTimer(run: () => void, ms: number): ReturnType<typeof 
   return timer;
 }
 
-/** The delay after `failures` failures. Chance keeps clients from retrying in step. */
+/** The delay after `failures` failures. */
 export function backoffMs(failures: number): number {
-  return Math.min(10 * 2 ** failures, 250) * (0.5 + Math.random() / 2);
+  return withJitter(Math.min(10 * 2 ** failures, 250));
+}
+
+/** Keeps clients that failed together from retrying together. */
+export function withJitter(ms: number): number {
+  return ms * (0.5 + Math.random() / 2);
 }

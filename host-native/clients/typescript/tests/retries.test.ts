@@ -137,3 +137,11 @@ test("an error names the arguments of the client", async (t) => {
     await assert.rejects(new Client(endpoint).count(), { code, message: expected });
   }
 });
+
+test("an overloaded call backs off before it asks any node", async (t) => {
+  const busy = await node(t, refuse("overloaded"));
+  const other = await node(t, written(1));
+  const started = performance.now();
+  await new Client([busy.endpoint, other.endpoint]).put("k", "v");
+  assert.ok(performance.now() - started >= 120);
+});

@@ -94,6 +94,8 @@ impl Client {
         // The link that the previous attempt used. The next attempt avoids it.
         let mut previous_link: Option<Arc<Link>> = None;
         let (mut attempts, mut silences) = (0, 0);
+        let mut overload_waits = 0;
+        let mut retry_turn = None;
         while now < deadline {
             let remaining = deadline - now;
             // If every node seems silent, the line may be too slow for the request.
@@ -104,7 +106,8 @@ impl Client {
             let timeouts = Timeouts {
                 silence,
                 total: remaining,
-                node_ms: node_timeout_ms(silence).filter(|_| silences > 0 && !is_short),
+                node_ms: node_timeout_ms(silence)
+                    .filter(|_| (silences > 0 && !is_short) || overload_waits > 0),
             };
             let (at, preferred) = self.preferred();
             let is_new = |route: &Route| {
@@ -124,6 +127,8 @@ impl Client {
                         .await
                 }
             };
+            drop(retry_turn.take());
+            let is_overloaded = matches!(&answered, Err(AttemptError::Refused(body)) if body.code == ErrorKind::Overloaded);
             match answered {
                 Ok(output) => return Ok(output),
                 Err(AttemptError::Foreign(error)) => return Err(error),
@@ -159,9 +164,12 @@ impl Client {
             }
             attempts += 1;
             previous_link = route.map(|route| route.link);
-            // The first attempts, one per endpoint, have no delay. Later ones back off
-            // exponentially.
-            if attempts >= config.endpoints.len() {
+            if is_overloaded {
+                retry_turn =
+                    Box::pin(self.inner.overload_retries.wait(overload_waits, deadline)).await;
+                overload_waits += 1;
+            } else if attempts >= config.endpoints.len() {
+                // The first attempts, one per endpoint, have no delay.
                 tokio::time::sleep(backoff.min(remaining)).await;
                 backoff = (backoff * 2).min(config.backoff_max);
             }

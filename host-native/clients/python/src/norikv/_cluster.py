@@ -29,6 +29,8 @@ _FINAL_CODES = {"precondition_failed", "idempotency_mismatch", "not_a_number", "
 _AVOID_SECONDS = 10.0
 _DOUBLINGS_MAX = 4
 _TIMEOUT_MS_MAX = 60_000
+_OVERLOAD_DELAY = 0.25
+_OVERLOAD_RETRIES_MAX = 8
 
 
 @dataclass(eq=False)
@@ -66,6 +68,8 @@ class Cluster:
         self.timeout = timeout
         # A node that hangs must leave time for another one.
         self.attempt_timeout = min(attempt_timeout, timeout / min(len(self.nodes), 2))
+        # The calls that were rejected as `overloaded`, and have another attempt in progress.
+        self.overload_retries: set[Attempts] = set()
         self._token = settings.token
         self._preferred = 0
         self._served_at = -math.inf
@@ -97,6 +101,8 @@ class Cluster:
                 timeout = await attempts.next()
                 node = self.choose()
                 try:
+                    if attempts.overloads > 0:
+                        self.overload_retries.add(attempts)
                     reply = await self._exchange(node, request, timeout, attempts.deadline)
                     with expecting_norikv(node):
                         result = parse(reply)
@@ -110,6 +116,8 @@ class Cluster:
                         self._served_at = time.monotonic()
                         raise
                     attempts.failed(node, error)
+                finally:
+                    self.overload_retries.discard(attempts)
         except Error as error:
             if write is None and error.applied != "no":
                 raise type(error)(error.code, error.message, "no", error.next) from None
@@ -224,6 +232,8 @@ class Attempts:
 
     def __init__(self, cluster: Cluster, timeout: float, attempt_timeout: float) -> None:
         self.deadline = time.monotonic() + timeout
+        # How many attempts in a row were rejected as `overloaded`.
+        self.overloads = 0
         self._cluster = cluster
         self._timeout = timeout
         self._attempt_timeout = attempt_timeout
@@ -236,7 +246,9 @@ class Attempts:
     async def next(self) -> float:
         """Waits until the next attempt is due, and returns its timeout."""
         nodes = len(self._cluster.nodes)
-        if self._failures >= nodes:
+        if self.overloads > 0:
+            await self._wait_after_overload()
+        elif self._failures >= nodes:
             await self._cluster.runtime.sleep(backoff(self._failures - nodes))
         remaining = self.deadline - time.monotonic()
         causes = "; ".join(f"{node.url}: {cause}" for node, cause in self._causes.items())
@@ -255,6 +267,7 @@ class Attempts:
     def failed(self, node: Node, error: Error) -> None:
         self._cluster.leave(node)
         self._failures += 1
+        self.overloads = self.overloads + 1 if error.code == "overloaded" else 0
         if isinstance(error, NoAnswer):
             node.failed_at = time.monotonic()
             self._timeouts += error.timed_out
@@ -264,14 +277,33 @@ class Attempts:
             if error.timed_out and node in self._causes:
                 return
         else:
-            self._timeouts += error.code == "timed_out"
+            # A longer timeout also lets the request wait longer for admission.
+            self._timeouts += error.code in ("timed_out", "overloaded")
             self._code = error.code
         self._causes[node] = error.message
 
+    async def _wait_after_overload(self) -> None:
+        """Backs off, and then waits until few other rejected calls are retrying.
+
+        So each rejection lowers the client's concurrency. Half of the time remains for the attempt.
+        """
+        now = time.monotonic()
+        until = min(now + max((self.deadline - now) / 2, _OVERLOAD_DELAY), self.deadline)
+        delay = _OVERLOAD_DELAY * (1 << min(self.overloads - 1, 3))
+        while (remaining := until - time.monotonic()) > 0:
+            await self._cluster.runtime.sleep(min(_with_jitter(delay), remaining))
+            if len(self._cluster.overload_retries) < _OVERLOAD_RETRIES_MAX:
+                return
+
 
 def backoff(retries: int) -> float:
-    """Seconds before a retry. The jitter keeps clients that failed together apart."""
-    return random.SystemRandom().uniform(0.5, 1) * 0.01 * (1 << min(retries, 5))
+    """Seconds before a retry."""
+    return _with_jitter(0.01 * (1 << min(retries, 5)))
+
+
+def _with_jitter(seconds: float) -> float:
+    """Keeps clients that failed together from retrying together."""
+    return random.SystemRandom().uniform(0.5, 1) * seconds
 
 
 @contextlib.contextmanager
