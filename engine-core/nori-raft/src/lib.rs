@@ -29,7 +29,7 @@
 //!    watch its leader's node, and feed [`Input::Wake`] when that node falls silent or has
 //!    restarted.
 //! 10. Messages may be lost, duplicated, reordered and delayed, but the transport must prove their
-//!     sender.
+//!     sender. If it lets heartbeats overtake entries, see [`Raft::is_loss_probe`].
 //!
 //! # Source layout
 //! Each module uses only modules that are listed in an earlier item.
@@ -70,7 +70,7 @@ pub use protocol::{
 };
 pub use raft::{Common, Raft};
 pub use replica::Replica;
-pub use replication::next_beat;
+pub use replication::{SendWindow, next_beat};
 
 // The types of other crates that appear in this crate's signatures.
 pub use bytes::Bytes;

@@ -12,6 +12,7 @@ mod election;
 mod fetch;
 mod follower;
 mod leader;
+mod load;
 mod membership;
 #[cfg(feature = "mutants")]
 mod mutants;
@@ -41,7 +42,7 @@ use crate::protocol::{
 use crate::quiescence::Quiescence;
 use crate::reads::{FollowerReads, clock_jumped};
 use crate::repair::Repair;
-use crate::replication::FollowerState;
+use crate::replication::{FollowerState, Unlimited};
 
 pub use self::dormant::Common;
 pub(crate) use self::dormant::Dormant;
@@ -246,10 +247,7 @@ impl Raft {
     /// batch their writes and messages.
     #[inline]
     pub fn poll_output(&mut self) -> Option<Output> {
-        if self.outbox.is_empty() && (self.dirty || self.is_quiescent()) {
-            self.refill();
-        }
-        self.outbox.pop()
+        self.poll_output_within(&mut Unlimited)
     }
 
     /// The time at which to feed [`Input::Timeout`], or `None` if no timer is running.

@@ -5,13 +5,15 @@
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
+use core::time::Duration;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
 
 use crate::protocol::{
-    Config, Configuration, ElectionStatus, Error, Input, Output, Restored, Role, Status,
+    Append, Config, Configuration, ElectionStatus, Error, Input, Output, Restored, Role, Status,
 };
 use crate::raft::{Common, Dormant, Raft};
+use crate::replication::{SendWindow, Unlimited};
 
 /// A [`Raft`] that takes a compact form while it sleeps. Its contract is that of [`Raft`].
 #[derive(Debug)]
@@ -97,16 +99,57 @@ impl Replica {
 
     /// See [`Raft::poll_output`].
     pub fn poll_output(&mut self) -> Option<Output> {
+        self.poll_output_within(&mut Unlimited)
+    }
+
+    /// See [`Raft::poll_output_within`].
+    pub fn poll_output_within(&mut self, window: &mut dyn SendWindow) -> Option<Output> {
         let State::Active(raft) = &mut self.state else {
             return None;
         };
-        let output = raft.poll_output();
+        let output = raft.poll_output_within(window);
         if output.is_none()
             && let Some(dormant) = Dormant::pack(raft, &self.common)
         {
             self.state = State::Dormant(dormant.into());
         }
         output
+    }
+
+    /// See [`Raft::resume_sending`].
+    pub fn resume_sending(&mut self) {
+        if let State::Active(raft) = &mut self.state {
+            raft.resume_sending();
+        }
+    }
+
+    /// See [`Raft::excuse_delay`].
+    pub fn excuse_delay(&mut self, now: Mono, delay: Duration) {
+        if let State::Active(raft) = &mut self.state {
+            raft.excuse_delay(now, delay);
+        }
+    }
+
+    /// See [`Raft::tolerate_silence`].
+    pub fn tolerate_silence(&mut self, peer: NodeId, until: Mono) {
+        if let State::Active(raft) = &mut self.state {
+            raft.tolerate_silence(peer, until);
+        }
+    }
+
+    /// See [`Raft::inflight_bytes`].
+    #[must_use]
+    pub fn inflight_bytes(&self, peer: NodeId) -> u64 {
+        match &self.state {
+            State::Active(raft) => raft.inflight_bytes(peer),
+            State::Dormant(_) => 0,
+        }
+    }
+
+    /// See [`Raft::is_loss_probe`].
+    #[must_use]
+    pub fn is_loss_probe(&self, peer: NodeId, append: &Append) -> bool {
+        matches!(&self.state, State::Active(raft) if raft.is_loss_probe(peer, append))
     }
 
     /// See [`Raft::poll_timeout`].

@@ -12,12 +12,14 @@
 mod append;
 mod follower;
 mod heartbeat;
+mod loss;
 #[cfg(feature = "mutants")]
 pub(crate) mod mutants;
 mod peers;
 mod progress;
 mod reply;
 mod snapshot;
+mod window;
 
 use alloc::vec::Vec;
 
@@ -31,6 +33,8 @@ pub(crate) use self::append::AppendSender;
 pub(crate) use self::follower::{FollowerState, rejection_hint};
 pub use self::heartbeat::next_beat;
 pub(crate) use self::reply::check_reply;
+pub use self::window::SendWindow;
+pub(crate) use self::window::Unlimited;
 
 /// A leader's replication of its log.
 #[derive(Debug)]
@@ -177,6 +181,16 @@ impl Replication {
     /// Whether no command is uncommitted and every peer holds the log up to `last`.
     pub(crate) fn is_quiet(&self, last: LogIndex) -> bool {
         self.uncommitted_bytes == 0 && self.peers.iter().all(|peer| peer.match_index == last)
+    }
+
+    pub(crate) fn inflight_bytes(&self, id: NodeId, config: &Config) -> u64 {
+        self.peer(id).map_or(0, |peer| peer.inflight_bytes(config))
+    }
+
+    /// Whether the entry at `index` was streamed to a peer that has not acknowledged it.
+    pub(crate) fn is_in_flight(&self, id: NodeId, index: LogIndex) -> bool {
+        self.peer(id)
+            .is_some_and(|peer| peer.state() == PeerState::Replicate && index > peer.match_index)
     }
 
     pub(crate) fn peer_ids(&self) -> impl Iterator<Item = NodeId> {

@@ -89,6 +89,8 @@ pub struct RaftOptions {
     pub clock_drift_ppm: u32,
     /// The maximum number of appends in flight to one follower.
     pub inflight_messages_max: u32,
+    /// The bytes of entries in flight to one peer, over all groups, at which no further append is sent.
+    pub peer_inflight_bytes_max: u64,
     /// The maximum payload of one append, in bytes.
     pub append_bytes_max: u32,
     /// The limit on the payload bytes of a leader's uncommitted entries. It also limits the entries
@@ -130,6 +132,9 @@ pub struct Limits {
     pub scan_bytes_max: u32,
     /// The maximum number of calls in progress on this node, including forwarded calls.
     pub calls_max: u32,
+    /// The bytes of requests of one class that may always be in progress at one leader. Admission
+    /// control allows more once it has seen the leader serve more.
+    pub admission_bytes_min: u64,
 }
 
 /// Limits and timeouts of snapshot transfers.
@@ -230,7 +235,7 @@ impl NodeConfig {
 /// | 2 | the cluster has a map with tokens, which a group of its own replicates; commands of format 3 |
 /// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
 /// | 4 | every member reports its disk, and answers for its health over the peers' connection; commands of format 6, and cuts |
-/// | 5 | every member accepts a token as the cursor of an HTTP scan |
+/// | 5 | every member accepts a token as the cursor of an HTTP scan; a node reports forwarded requests that are blocked |
 pub const CLUSTER_VERSION_MAX: u16 = 5;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;
@@ -253,6 +258,7 @@ impl Default for RaftOptions {
             quiesce_after: None,
             clock_drift_ppm: 10_000,
             inflight_messages_max: 64,
+            peer_inflight_bytes_max: 8 << 20,
             append_bytes_max: 512 << 10,
             uncommitted_bytes_max: 64 << 20,
             lease_reads: true,
@@ -280,6 +286,7 @@ impl Default for Limits {
             scan_items_max: 10_000,
             scan_bytes_max: 1 << 20,
             calls_max: 65_536,
+            admission_bytes_min: 128 << 10,
         }
     }
 }

@@ -10,7 +10,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_placement::ClusterMap;
-use norikv_protocol::{Answer, Call, Failure};
+use norikv_protocol::{Answer, Call, Failure, Source};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +22,7 @@ use crate::{Directory, Event, Origin, PortError, Pressure};
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Input {
-    /// A client asks for something.
+    /// A call that starts at once. A server passes its clients' calls as [`Input::ClientCall`].
     Call {
         /// The host's id for it; not in use by another call.
         request: RequestId,
@@ -203,7 +203,7 @@ pub enum Input {
     },
     /// About how many bytes each stored group takes, ascending. Without any report they count as empty.
     GroupBytes(Vec<(GroupId, u64)>),
-    /// The [forward lane](Lane::Forward) to a peer is full and the host holds its further frames
+    /// The [forward](Lane::Forward) or snapshot lane to a peer is full and the host holds its further frames
     /// back, or that has ended. Meanwhile the node sends that peer no new request, and starts none
     /// of its requests. [`Input::PeerDown`] ends it too.
     Congested {
@@ -220,6 +220,19 @@ pub enum Input {
         /// The message. The node does not interpret it.
         bytes: Bytes,
     },
+    /// A call that passes admission control: under overload it waits for its turn, or is rejected.
+    ClientCall {
+        /// The host's id for it; not in use by another call.
+        request: RequestId,
+        /// Who sent it.
+        source: Source,
+        /// What it asks for.
+        call: Call,
+        /// When the caller stops waiting.
+        deadline: Mono,
+    },
+    /// The clients of these calls have left. Those that still wait for admission fail now.
+    Abandoned(Vec<RequestId>),
 }
 
 /// An output of a node. After every input drain them all, in order.
@@ -367,6 +380,9 @@ pub enum Output {
         /// The message.
         bytes: Bytes,
     },
+    /// An [`Input::ClientCall`] waits for a leader or a lock, perhaps until its deadline. The host
+    /// should let other calls use what it has reserved for this one. At most once for each call.
+    Blocked(RequestId),
 }
 
 /// A host's id for a call.
@@ -403,7 +419,7 @@ pub enum Lane {
     Control,
     /// Log entries and their acknowledgements.
     Append,
-    /// Chunks of snapshots: bulk.
+    /// Bulk data: chunks of snapshots, and large responses to forwarded calls.
     Snapshot,
     /// Calls carried out for another node, and their answers.
     Forward,

@@ -22,7 +22,7 @@ use norikv_types::{GroupId, Mono};
 use crate::adapters::{PlacementRouter, SwimMembership};
 use crate::base::clocks;
 use crate::base::context::{Context, all_groups};
-use crate::base::pauses::PAUSE_MIN;
+use crate::base::pauses::DELAY_MIN;
 use crate::config::NodeConfig;
 use crate::control::changes::Changes;
 use crate::control::map_tasks::MapTasks;
@@ -176,32 +176,32 @@ impl Node {
             self.replicas
                 .input_where(&mut self.cx, &raft::Input::ClockJumped, |_| true);
         }
-        if now.since(self.cx.now) >= PAUSE_MIN {
+        if now.since(self.cx.now) >= DELAY_MIN {
             let due = self.poll_timeout();
-            self.cx.pauses.note_gap(self.cx.now, now, due);
+            if let Some(delay) = self.cx.pauses.note_gap(self.cx.now, now, due) {
+                self.replicas.excuse_delay(now, delay);
+                self.liveness.excuse_delay(now, delay);
+            }
         }
         self.cx.now = self.cx.now.max(now);
-        if self.halted.is_some() {
-            match input {
-                Input::Call {
-                    request,
-                    call,
-                    deadline,
-                } => self.handle_call(request, call, deadline),
-                Input::Frame { from, bytes, .. } => {
-                    self.requests.refuse_all(&mut self.cx, from, &bytes);
-                }
-                _ => {}
-            }
-            return;
-        }
+        let is_halted = self.halted.is_some();
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         match input {
             Input::Call {
                 request,
                 call,
                 deadline,
-            } => self.handle_call(request, call, deadline),
+            } => self.handle_call(request, None, call, deadline),
+            Input::ClientCall {
+                request,
+                source,
+                call,
+                deadline,
+            } => self.handle_call(request, Some(source), call, deadline),
+            Input::Frame { from, bytes, .. } if is_halted => {
+                self.requests.refuse_all(cx, from, &bytes);
+            }
+            _ if is_halted => {}
             Input::Frame { from, bytes, .. } => self.handle_frame(from, &bytes),
             Input::Datagram { from, .. } if !self.bootstrap.accepts(from) => {}
             Input::Datagram { from, bytes } => {
@@ -261,7 +261,7 @@ impl Node {
                     self.map.poll_soon(cx.now);
                 }
             }
-            Input::Pressure(pressure) => replicas.set_pressure(pressure),
+            Input::Pressure(pressure) => replicas.set_pressure(cx.now, pressure),
             Input::Expiring { group, at } => {
                 self.start(NewRequest::tick_if_due(&self.cx, &self.replicas, group, at));
             }
@@ -298,6 +298,7 @@ impl Node {
                     self.snapshots.note_stuck(cx, replicas, group);
                 }
             }
+            Input::Abandoned(calls) => self.requests.drop_abandoned(calls),
             Input::GroupBytes(bytes) => cx.volumes.group_bytes = bytes,
             Input::Congested { peer, is_congested } => {
                 self.liveness.set_congested(peer, is_congested);
@@ -345,6 +346,8 @@ impl Node {
     fn handle_timeout(&mut self) {
         self.cx.trim();
         self.requests.handle_timeout(&self.cx);
+        self.liveness
+            .tolerate_late_peers(&self.cx, &mut self.replicas);
         self.replicas.handle_timeout(&mut self.cx);
         for (node, heard) in self.liveness.handle_timeout(&self.cx) {
             self.liveness
@@ -377,6 +380,8 @@ impl Node {
             loop {
                 if let Some((id, action)) = self.requests.pop_deferred() {
                     self.advance(id, action);
+                } else if let Some(id) = self.requests.pop_blocked() {
+                    self.report_blocked(id);
                 } else if let Some(group) = self.replicas.pop_dirty() {
                     self.drain_raft(group);
                 } else if !self.advance_term_round() {

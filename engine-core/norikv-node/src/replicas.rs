@@ -7,6 +7,7 @@ mod holds;
 mod local_replica;
 mod release;
 mod retention;
+mod send_windows;
 mod skip;
 
 use alloc::boxed::Box;
@@ -15,6 +16,7 @@ use alloc::format;
 use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use nori_raft::{self as raft, Entries};
 use norikv_protocol::Failure;
@@ -23,6 +25,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version, Wa
 use self::holds::Holds;
 pub(crate) use self::local_replica::LocalReplica;
 use self::local_replica::common_of;
+use self::send_windows::SendWindows;
 use self::skip::Skips;
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
@@ -34,7 +37,8 @@ use crate::command::Decided;
 use crate::config::NodeConfig;
 use crate::host::{Stored, mark_missing_up_to};
 use crate::io::Output;
-use crate::{Beginning, Error, Event, PortError, Pressure};
+use crate::wire::Item;
+use crate::{Beginning, Error, Event, Lane, PortError, Pressure};
 
 /// The replicas on this node.
 #[derive(Debug)]
@@ -52,9 +56,11 @@ pub(crate) struct LocalReplicas {
     unflushed_bytes: u64,
     /// A flush was requested, and none has completed since.
     flush_requested: bool,
-    pressure: Pressure,
+    /// Since when the storage has not been able to apply writes.
+    stalled_since: Option<Mono>,
     skips: Skips,
     holds: Holds,
+    send_windows: SendWindows,
 }
 
 /// The consequences of a batch of applied entries.
@@ -84,9 +90,10 @@ impl LocalReplicas {
             leader_hints: BTreeMap::new(),
             unflushed_bytes: 0,
             flush_requested: false,
-            pressure: Pressure::None,
+            stalled_since: None,
             skips: Skips::default(),
             holds: Holds::default(),
+            send_windows: SendWindows::new(config.raft.peer_inflight_bytes_max),
         };
         if let Some(map) = &config.map {
             replicas.raise_floor(cx, map);
@@ -158,6 +165,7 @@ impl LocalReplicas {
         let replica = self.by_group.remove(&group)?;
         self.dirty.retain(|dirty| *dirty != group);
         self.holds.forget(group);
+        self.send_windows.settle(group, |_| 0);
         self.deadlines.remove(&(replica.deadline, group));
         self.unflushed_bytes -= replica.unflushed_bytes;
         if replica.is_quiesced {
@@ -240,11 +248,61 @@ impl LocalReplicas {
 
     /// Takes the next group whose Raft may have outputs.
     pub(crate) fn pop_dirty(&mut self) -> Option<GroupId> {
-        self.dirty.pop_front()
+        self.dirty.pop_front().or_else(|| {
+            let group = self.send_windows.next_turn()?;
+            if let Some(replica) = self.by_group.get_mut(&group) {
+                replica.raft.resume_sending();
+            }
+            Some(group)
+        })
     }
 
     pub(crate) fn poll_output(&mut self, group: GroupId) -> Option<raft::Output> {
-        self.by_group.get_mut(&group)?.raft.poll_output()
+        let raft = &mut self.by_group.get_mut(&group)?.raft;
+        let output = raft.poll_output_within(&mut self.send_windows.of(group));
+        if output.is_none() {
+            self.send_windows
+                .settle(group, |peer| raft.inflight_bytes(peer));
+        }
+        output
+    }
+
+    /// Sends a Raft's message. Heartbeats, votes and acknowledgements must not wait behind entries.
+    pub(crate) fn send(
+        &self,
+        cx: &mut Context,
+        group: GroupId,
+        to: NodeId,
+        message: raft::Message,
+    ) {
+        let is_loss_probe = |append| {
+            self.get(group)
+                .is_some_and(|replica| replica.raft.is_loss_probe(to, append))
+        };
+        let lane = match &message.body {
+            #[cfg(feature = "mutants")]
+            raft::Body::Append(_) if mutants::queues_heartbeats_behind_entries() => Lane::Append,
+            raft::Body::Append(append) if !append.entries.is_empty() || is_loss_probe(append) => {
+                Lane::Append
+            }
+            raft::Body::Entries(_) => Lane::Append,
+            _ => Lane::Control,
+        };
+        cx.frames.push(to, lane, &Item::Raft { group, message });
+    }
+
+    /// See [`raft::Raft::excuse_delay`]. Deadlines only move later, and an early timeout is harmless.
+    pub(crate) fn excuse_delay(&mut self, now: Mono, delay: Duration) {
+        for replica in self.by_group.values_mut() {
+            replica.raft.excuse_delay(now, delay);
+        }
+    }
+
+    /// See [`raft::Raft::tolerate_silence`].
+    pub(crate) fn tolerate_silence(&mut self, peer: NodeId, until: Mono) {
+        for replica in self.by_group.values_mut() {
+            replica.raft.tolerate_silence(peer, until);
+        }
     }
 
     /// Registers the deadline of a drained Raft. Returns the replica.
@@ -274,6 +332,7 @@ impl LocalReplicas {
 
     /// Times out every Raft whose deadline has come.
     pub(crate) fn handle_timeout(&mut self, cx: &mut Context) {
+        self.send_windows.trim();
         while let Some(&(deadline, group)) = self.deadlines.first()
             && deadline <= cx.now
         {
@@ -416,8 +475,9 @@ impl LocalReplicas {
         };
     }
 
-    pub(crate) const fn set_pressure(&mut self, pressure: Pressure) {
-        self.pressure = pressure;
+    pub(crate) fn set_pressure(&mut self, now: Mono, pressure: Pressure) {
+        self.stalled_since =
+            (pressure == Pressure::Stop).then(|| self.stalled_since.unwrap_or(now));
     }
 
     pub(crate) fn get_mut(&mut self, group: GroupId) -> Option<&mut LocalReplica> {
@@ -512,7 +572,11 @@ impl LocalReplicas {
 
     /// Refuses a write if the leader's storage has fallen behind.
     pub(crate) fn check_storage(&self, cx: &Context, group: GroupId) -> Result<(), Failure> {
-        if self.pressure == Pressure::Stop {
+        // A short stall is only latency, to which admission control adapts.
+        if self
+            .stalled_since
+            .is_some_and(|since| cx.now.since(since) >= STALL_MAX)
+        {
             let message = "the leader's storage is overloaded; slow down";
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
@@ -543,3 +607,6 @@ fn insert_sorted(groups: &mut VecDeque<GroupId>, group: GroupId) {
         groups.insert(place, group);
     }
 }
+
+/// How long the storage may stall before writes are rejected.
+const STALL_MAX: Duration = Duration::from_secs(2);

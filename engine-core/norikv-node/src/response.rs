@@ -8,7 +8,8 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
 
-use norikv_protocol::{Answer, Failure};
+use bytes::Bytes;
+use norikv_protocol::{Answer, Failure, StepAnswer};
 use norikv_types::{Applied, ErrorKind, LogIndex, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -133,6 +134,37 @@ impl Response {
         };
         let bytes = postcard::to_extend(&encoded, Vec::new());
         Answer::Internal(bytes.expect("a vector grows as needed").into())
+    }
+}
+
+/// The size of the keys and values that `answer` returns. A watch's events do not count.
+pub(crate) fn payload_bytes(answer: &Answer) -> usize {
+    match answer {
+        Answer::Value { value, .. } | Answer::Internal(value) => value.len(),
+        Answer::Page(page) => page
+            .items
+            .iter()
+            .map(|item| item.key.len() + item.value.len())
+            .sum(),
+        Answer::Transacted { answers, .. } => {
+            let sizes = answers.iter().map(|answer| match answer {
+                StepAnswer::Value { value, .. } => value.len(),
+                StepAnswer::Done | StepAnswer::Absent => 0,
+            });
+            sizes.sum()
+        }
+        Answer::Edited { results, .. } => results
+            .iter()
+            .flat_map(|result| &result.value)
+            .map(Bytes::len)
+            .sum(),
+        Answer::Executed(executed) => executed
+            .results
+            .iter()
+            .flat_map(|result| &result.value)
+            .map(Bytes::len)
+            .sum(),
+        _ => 0,
     }
 }
 

@@ -127,6 +127,8 @@ pub(crate) enum Item {
     AskTerms(TermRound),
     /// The answer to `AskTerms`, ascending by group.
     Terms(TermRound, Vec<ReplicaTerm>),
+    /// The receiver's [`Request`] waits for a leader or a lock. From cluster version 5 on.
+    Blocked { boot: u64, token: u64 },
 }
 
 impl Item {
@@ -139,7 +141,7 @@ impl Item {
     /// The number of [`Item::Terms`].
     pub(crate) const TERMS: u16 = 25;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 26;
+    pub(crate) const COUNT: u16 = 27;
 }
 
 /// Names a round in which a node asks for its peers' terms.
@@ -370,6 +372,14 @@ impl Work {
     /// What a write means for locks.
     pub(crate) fn purpose(&self) -> Option<Purpose> {
         self.command().map(|command| Command::purpose(command))
+    }
+
+    /// Whether the cluster needs it to make progress in `group`. Load never rejects such work.
+    pub(crate) fn is_essential(&self, group: GroupId) -> bool {
+        group == GroupId::MAP
+            || self.is_admin()
+            || matches!(self, Self::Resolve(_))
+            || matches!(self.purpose(), Some(Purpose::Unlock | Purpose::Upkeep))
     }
 
     pub(crate) const fn is_watch(&self) -> bool {

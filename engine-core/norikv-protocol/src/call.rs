@@ -53,6 +53,15 @@ pub enum Call {
 }
 
 impl Call {
+    /// Whether it inspects or changes the cluster instead of its keys. Load never rejects such a call.
+    #[must_use]
+    pub const fn is_administrative(&self) -> bool {
+        matches!(
+            self,
+            Self::Admin(_) | Self::Map | Self::ChangeMap(_) | Self::Leaders | Self::SetLeaders(_)
+        )
+    }
+
     /// Whether it goes through a group's log. A transaction does, even if it only reads.
     #[must_use]
     pub const fn is_write(&self) -> bool {

@@ -15,6 +15,7 @@ mod member;
 mod ranges;
 mod reads;
 mod replica;
+mod source;
 mod status;
 mod txn;
 pub mod txn_subsets;
@@ -32,6 +33,7 @@ pub use member::{Member, MemberState};
 pub use ranges::{Bounds, Count, DeleteRange, Listing, Position, Walk, Walked};
 pub use reads::{Get, Scan, ScanShards, Watch};
 pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
+pub use source::Source;
 pub use status::{GroupStatus, LockStatus, MapStatus, NodeStatus, RepairState, WaitingMove};
 pub use txn::{
     Action, Comparison, EditState, EditStatus, Effect, Execute, Executed, Refusal, Relation,

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 use norikv_sim::gossip::{self, GossipConfig};
 use norikv_sim::storage::{self, StorageConfig};
-use norikv_sim::{SimConfig, run};
+use norikv_sim::{SimConfig, overload, run};
 use norikv_types::{Mutant, World};
 
 /// The result for one mutant.
@@ -156,6 +156,7 @@ fn broken_by(world: World, seed: u64) -> Option<Broken> {
             let report = gossip::run(&GossipConfig::standard(seed));
             report.violation.as_ref().map(Broken::new)
         }
+        World::Overload => overload::run(seed).as_ref().err().map(Broken::new),
         _ => None,
     });
     match panic::catch_unwind(run) {

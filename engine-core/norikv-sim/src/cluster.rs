@@ -19,6 +19,7 @@ mod minimise;
 mod nemesis;
 mod operator;
 mod outputs;
+pub mod overload;
 mod packet;
 mod plan;
 mod planned;

@@ -23,8 +23,8 @@ pub use cluster::{
     Action, ClientCounters, Clients, Coverage, Deal, Disk, DiskView, Entry, EventView, FaultKind,
     Goal, Happened, Incident, LogCell, LogColumn, MessageView, Minimised, NodeView,
     OperatorCounters, Phase, Report, Salvaged, SimConfig, Simulation, Sizes, Step, StepKind,
-    Summary, Task, TransactionState, View, Violation, Wanted, Worker, minimise, playback, run,
-    run_seed,
+    Summary, Task, TransactionState, View, Violation, Wanted, Worker, minimise, overload, playback,
+    run, run_seed,
 };
 pub use recording::{Record, RecordKind, Recording, RecordingError, Records};
 pub use scenario::{Scenario, ScenarioError, World};

@@ -28,6 +28,8 @@ pub enum World {
     Gossip,
     /// None: simulated runs trigger it too rarely, or tolerate it. A test of its crate catches it.
     Unit,
+    /// Whole nodes with slow links and disks, under more load than they can serve.
+    Overload,
 }
 
 /// Whether the rule `mutant` is broken in this thread.
@@ -517,6 +519,16 @@ mutants! {
     SealSharesSector: "nori-wal", Cluster, "writes a seal into the sector of the records that it proves";
     /// The node then votes for a candidate that lacks the entries that it had acknowledged.
     MissingLogIsEmpty: "nori-raft-wal", Cluster, "treats a log whose files were deleted as empty";
+    /// The queues then grow until every request times out.
+    AdmitsEverything: "norikv-node", Overload, "starts every request at once";
+    /// The copies then fill the link to a follower that is merely slow.
+    ResendsQueuedEntries: "nori-raft", Overload, "resends entries after one election timeout";
+    /// The backlog of all groups then waits in the transport's queue.
+    IgnoresSendWindow: "norikv-node", Overload, "limits the entries in flight only per group";
+    /// A full link then looks like a dead leader.
+    HeartbeatsQueueBehindEntries: "norikv-node", Overload, "sends heartbeats in the stream of entries";
+    /// Requests for a lost group then use up the capacity of the healthy ones.
+    BlockedRequestKeepsSlot: "norikv-node", Overload, "counts a request without a leader as load";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -1,4 +1,4 @@
-//! Holds back the frames for which a peer's forward lane has no room.
+//! Holds back the frames for which a peer's forward or snapshot lane has no room.
 //!
 //! **Invariant: a forwarded request or its answer is lost only with its connection.** While frames
 //! wait here, the node starts no request to or from that peer. So a backlog holds at most the
@@ -9,13 +9,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
+use norikv_node::Lane;
 use norikv_node::io::Input;
 use norikv_transport_quic::SendError;
 use norikv_types::NodeId;
 
 /// The waiting frames of each congested peer, in order.
 #[derive(Debug, Default)]
-pub(crate) struct Backlog(BTreeMap<NodeId, VecDeque<Bytes>>);
+pub(crate) struct Backlog(BTreeMap<NodeId, VecDeque<(Lane, Bytes)>>);
 
 impl Backlog {
     /// How often to [`retry`](Self::retry). A full lane takes several times as long to drain.
@@ -29,17 +30,18 @@ impl Backlog {
     pub(crate) fn send(
         &mut self,
         peer: NodeId,
+        lane: Lane,
         frame: Bytes,
-        send: impl Fn(NodeId, Bytes) -> Result<(), SendError>,
+        send: impl Fn(NodeId, Lane, Bytes) -> Result<(), SendError>,
     ) -> Option<Input> {
         if let Some(waiting) = self.0.get_mut(&peer) {
-            waiting.push_back(frame);
+            waiting.push_back((lane, frame));
             return None;
         }
-        if !is_full(send(peer, frame.clone())) {
+        if !is_full(send(peer, lane, frame.clone())) {
             return None;
         }
-        self.0.insert(peer, [frame].into());
+        self.0.insert(peer, [(lane, frame)].into());
         let is_congested = true;
         Some(Input::Congested { peer, is_congested })
     }
@@ -47,12 +49,12 @@ impl Backlog {
     /// Passes on the frames that fit by now. Adds an input for each congestion that ends.
     pub(crate) fn retry(
         &mut self,
-        send: impl Fn(NodeId, Bytes) -> Result<(), SendError>,
+        send: impl Fn(NodeId, Lane, Bytes) -> Result<(), SendError>,
         inputs: &mut Vec<Input>,
     ) {
         self.0.retain(|&peer, waiting| {
-            while let Some(frame) = waiting.front() {
-                if is_full(send(peer, frame.clone())) {
+            while let Some((lane, frame)) = waiting.front() {
+                if is_full(send(peer, *lane, frame.clone())) {
                     return true;
                 }
                 waiting.pop_front();

@@ -20,12 +20,13 @@ use norikv_transport_quic::{Inbound, Refusal, SendError};
 use norikv_types::{Mono, NodeId};
 use slab::Slab;
 use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::sync::oneshot;
 use tokio::task::{spawn_blocking, yield_now};
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use crate::backlog::Backlog;
 use crate::disk_calls::DiskCalls;
-use crate::inbox::{Message, Reply};
+use crate::inbox::{Message, Progress, Reply};
 use crate::peers::Peers;
 use crate::shared::Shared;
 use crate::stores::{Settle, StoreMap};
@@ -95,22 +96,31 @@ impl EventLoop {
         while self.turn(&mut alarm).await == Turn::Continue {}
     }
 
-    /// Waits for an input, feeds it and those queued behind it to the node, then sends the outputs.
-    /// One drain for many inputs lets the node batch writes and frames.
+    /// Feeds the node all that has arrived, then its timeout, and sends the outputs. One drain for
+    /// many inputs lets the node batch writes and frames.
+    ///
+    /// So no heartbeat is still queued when an election timer is checked. A turn stays short: admission
+    /// control only queues the calls beyond its windows.
     async fn turn(&mut self, alarm: &mut Alarm<'_>) -> Turn {
-        let mut next = Some(self.wait(alarm).await);
+        let deadline = self.node.poll_timeout();
+        let mut first = self.wait(alarm, deadline).await;
+        // Read before the sockets, so that a pause of this thread cannot come between the two.
+        let is_due = deadline.is_some_and(|deadline| deadline <= self.clock.now());
         Self::gather(&self.inbox).await;
-        let mut inputs = 0;
-        while let Some(message) = next.take().or_else(|| self.inbox.try_recv().ok()) {
-            if self.take(message) == Turn::Stop {
+        let inputs = usize::from(first.is_some()) + self.inbox.len();
+        for _ in 0..inputs {
+            let message = first.take().or_else(|| self.inbox.try_recv().ok());
+            if message.is_some_and(|message| self.take(message) == Turn::Stop) {
                 return Turn::Stop;
             }
-            inputs += 1;
-            if inputs >= BATCH_MAX {
-                break;
-            }
         }
-        self.shared.metrics.loop_inputs.record(inputs);
+        if is_due {
+            self.feed(Input::Timeout);
+        }
+        self.shared
+            .metrics
+            .loop_inputs
+            .record(inputs as u64 + u64::from(is_due));
         self.drain().await;
         Turn::Continue
     }
@@ -128,12 +138,12 @@ impl EventLoop {
         }
     }
 
-    /// The next message; a timeout if the node's deadline comes first.
-    async fn wait(&mut self, alarm: &mut Alarm<'_>) -> Message {
+    /// The next message; `None` if the node's `deadline` or a retry of the backlog comes first.
+    async fn wait(&mut self, alarm: &mut Alarm<'_>, deadline: Option<Mono>) -> Option<Message> {
         loop {
-            let (deadline, now) = (self.node.poll_timeout(), self.clock.now());
+            let now = self.clock.now();
             if deadline.is_some_and(|deadline| deadline <= now) {
-                return Message::Inputs(vec![Input::Timeout]);
+                return None;
             }
             if let Some(deadline) = deadline.filter(|_| deadline != alarm.set_to) {
                 let wait = deadline.since(now).min(WAIT_MAX);
@@ -144,8 +154,8 @@ impl EventLoop {
             let retry = async { sleep(Backlog::RETRY_INTERVAL).await };
             tokio::select! {
                 biased;
-                message = self.inbox.recv() => return message.unwrap_or(Message::Stop),
-                () = retry, if !self.backlog.is_empty() => return Message::Inputs(Vec::new()),
+                message = self.inbox.recv() => return Some(message.unwrap_or(Message::Stop)),
+                () = retry, if !self.backlog.is_empty() => return None,
                 () = &mut alarm.timer, if deadline.is_some() => alarm.set_to = None,
             }
         }
@@ -155,6 +165,7 @@ impl EventLoop {
         match message {
             Message::Call {
                 mut call,
+                source,
                 queued_at,
                 deadline,
                 reply,
@@ -164,10 +175,18 @@ impl EventLoop {
                     *age_ms = age_ms.saturating_add(u64::try_from(waited).unwrap_or(u64::MAX));
                 }
                 let request = RequestId(self.waiting.insert(reply) as u64);
-                self.feed(Input::Call {
-                    request,
-                    call,
-                    deadline,
+                self.feed(match source {
+                    Some(source) => Input::ClientCall {
+                        request,
+                        source,
+                        call,
+                        deadline,
+                    },
+                    None => Input::Call {
+                        request,
+                        call,
+                        deadline,
+                    },
                 });
             }
             Message::Inputs(inputs) => self.handle_results(inputs),
@@ -265,6 +284,9 @@ impl EventLoop {
             self.shared.set_time(now, self.node.wall());
             let wait = Input::DiskWait(self.disk_calls.step(elapsed));
             self.node.handle_input(now, wait);
+            let abandoned = self.waiting.iter().filter(|(_, reply)| reply.is_closed());
+            let abandoned = abandoned.map(|(slot, _)| RequestId(slot as u64)).collect();
+            self.node.handle_input(now, Input::Abandoned(abandoned));
         }
         self.node.handle_input(now, input);
     }
@@ -327,7 +349,14 @@ impl EventLoop {
                 let slot = usize::try_from(request.0).unwrap_or(usize::MAX);
                 if let Some(reply) = self.waiting.try_remove(slot) {
                     // The caller may have gone away.
-                    let _gone = reply.send(result);
+                    let _gone = reply.send(Progress::Done(result));
+                }
+            }
+            Task::Blocked(request) => {
+                let slot = usize::try_from(request.0).unwrap_or(usize::MAX);
+                if let Some(reply) = self.waiting.get_mut(slot) {
+                    let (next, receiver) = oneshot::channel();
+                    let _gone = core::mem::replace(reply, next).send(Progress::Blocked(receiver));
                 }
             }
             Task::Event(event) => self.emit_event(event),
@@ -380,16 +409,15 @@ impl EventLoop {
             match sent {
                 // The node may still send to a removed member for a moment.
                 Ok(()) | Err(SendError::NotConnected(_) | SendError::UnknownPeer(_)) => {}
-                Err(SendError::Full(_)) if lane == Lane::Forward => {}
+                Err(SendError::Full(_)) if matches!(lane, Lane::Forward | Lane::Snapshot) => {}
                 Err(error) => tracing::warn!(lane = lane.word(), %error, "frame not sent"),
             }
             sent
         };
-        let forward = |to, frame| send(to, Lane::Forward, frame);
-        self.backlog.retry(forward, &mut self.out.results);
+        self.backlog.retry(send, &mut self.out.results);
         for (to, lane, frame) in self.out.frames.drain(..) {
-            if lane == Lane::Forward {
-                let congested = self.backlog.send(to, frame, forward);
+            if matches!(lane, Lane::Forward | Lane::Snapshot) {
+                let congested = self.backlog.send(to, lane, frame, send);
                 self.out.results.extend(congested);
             } else {
                 let _logged = send(to, lane, frame);
@@ -432,10 +460,8 @@ const NEWCOMER_PERIOD: Duration = Duration::from_secs(5);
 const WAIT_MAX: Duration = Duration::from_secs(3_600);
 /// How long the node waits for the write of a new map.
 const MAP_WRITE_WAIT: Duration = Duration::from_secs(1);
-/// How often the node gets the time of day and the disk's wait, while it has inputs.
+/// How often the node gets the time of day, the disk's wait and the abandoned calls, while it has inputs.
 const WALL_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum number of times that the sockets are read before a turn, as long as they deliver
 /// more input.
 const GATHER_ROUNDS: u32 = 3;
-/// Maximum inputs of a turn, so that outputs are sent even if the inbox never empties.
-const BATCH_MAX: u64 = 256;

@@ -10,7 +10,7 @@ use nori_env::Clock;
 use nori_observe::Meter;
 use norikv_node::io::Input;
 use norikv_protocol::{
-    Answer, Call, Compaction, Failure, KnownAccess, Member, MemberState, NodeStatus,
+    Answer, Call, Compaction, Failure, KnownAccess, Member, MemberState, NodeStatus, Source,
 };
 use norikv_transport_quic::{Credentials, PeerStats};
 use norikv_types::{Applied, ErrorKind, NodeId, WallMs};
@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, oneshot};
 
-use crate::inbox::{Inbox, Message};
+use crate::inbox::{Inbox, Message, Progress};
 use crate::shared::Shared;
 use crate::transport::Transport;
 use crate::{Notice, RecentEvent};
@@ -77,6 +77,31 @@ impl RuntimeHandle {
     /// `timeout`, the call fails with `TimedOut`. In that case, `applied` is `Unknown` for a write
     /// that was already proposed.
     pub async fn execute(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        self.submit(None, call, timeout, || {}).await
+    }
+
+    /// Like [`execute`](Self::execute), for a client's call, which must pass admission control.
+    /// `on_blocked` runs if the call begins to wait for a leader or a lock.
+    ///
+    /// # Errors
+    /// Also `Overloaded`, if the call was not admitted in time.
+    pub async fn execute_for(
+        &self,
+        source: Source,
+        call: Call,
+        timeout: Duration,
+        on_blocked: impl FnMut(),
+    ) -> Result<Answer, Failure> {
+        self.submit(Some(source), call, timeout, on_blocked).await
+    }
+
+    async fn submit(
+        &self,
+        source: Option<Source>,
+        call: Call,
+        timeout: Duration,
+        mut on_blocked: impl FnMut(),
+    ) -> Result<Answer, Failure> {
         let inner = &*self.0;
         let write = call.is_write();
         let stopped = |applied| {
@@ -92,22 +117,31 @@ impl RuntimeHandle {
         }
         let before = inner.calls.fetch_add(1, Ordering::AcqRel);
         let _guard = CallGuard(&inner.calls);
-        if before >= inner.calls_max {
+        if before >= inner.calls_max && !call.is_administrative() {
             let message = format!("too many calls ({before}) are in progress on {}", inner.id);
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
-        let (reply, answer) = oneshot::channel();
+        let (reply, mut progress) = oneshot::channel();
         let queued_at = inner.clock.now();
         inner.inbox.put(Message::Call {
             call,
+            source,
             queued_at,
             deadline: queued_at + timeout,
             reply,
         });
-        match answer.await {
-            Ok(result) => result,
-            // The loop ended while the call was in progress, or still queued.
-            Err(_gone) => Err(stopped(if write { Applied::Unknown } else { Applied::No })),
+        loop {
+            match progress.await {
+                Ok(Progress::Done(result)) => return result,
+                Ok(Progress::Blocked(next)) => {
+                    on_blocked();
+                    progress = next;
+                }
+                // The loop ended while the call was in progress, or still queued.
+                Err(_gone) => {
+                    return Err(stopped(if write { Applied::Unknown } else { Applied::No }));
+                }
+            }
         }
     }
 

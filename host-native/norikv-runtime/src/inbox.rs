@@ -5,7 +5,7 @@
 //! calls, flow-control credits limit frames, and the number of outstanding tasks limits results.
 
 use norikv_node::io::Input;
-use norikv_protocol::{Answer, Call, Failure, NodeStatus};
+use norikv_protocol::{Answer, Call, Failure, NodeStatus, Source};
 use norikv_transport_quic::Inbound;
 use norikv_types::Mono;
 use tokio::sync::mpsc::UnboundedSender;
@@ -18,6 +18,8 @@ pub(crate) enum Message {
     Call {
         /// The call.
         call: Call,
+        /// Who sent it; `None` for a call of the host itself.
+        source: Option<Source>,
         /// When it came. Its wait in this queue adds to the age of its idempotency key.
         queued_at: Mono,
         /// When the caller stops waiting.
@@ -37,7 +39,15 @@ pub(crate) enum Message {
     Stop,
 }
 
-pub(crate) type Reply = oneshot::Sender<Result<Answer, Failure>>;
+pub(crate) type Reply = oneshot::Sender<Progress>;
+
+/// What a caller hears of its call.
+#[derive(Debug)]
+pub(crate) enum Progress {
+    /// The call waits for a leader or a lock. Its result will come through this channel.
+    Blocked(oneshot::Receiver<Self>),
+    Done(Result<Answer, Failure>),
+}
 
 /// The sending side of the queue.
 #[derive(Debug, Clone)]

@@ -57,7 +57,7 @@ pub trait Transport: Send + Sync + fmt::Debug {
     /// Queues a frame.
     ///
     /// # Errors
-    /// When the frame was not queued. After [`SendError::Full`] on the forward lane, the runtime
+    /// When the frame was not queued. After [`SendError::Full`] on the forward or snapshot lane, the runtime
     /// sends it again.
     fn send(&self, to: NodeId, lane: Lane, frame: Bytes) -> Result<(), SendError>;
 

@@ -27,13 +27,13 @@ pub(crate) const fn of_number(number: u8) -> Option<Lane> {
     }
 }
 
-/// Priority of the lane's stream when bandwidth is limited. A higher priority is sent first.
+/// Priority of the lane's stream when bandwidth is limited. A higher priority is sent first, and
+/// streams of equal priority take turns. Only control frames are few enough to go first: any other
+/// lane could starve those below it.
 pub(crate) const fn priority(lane: Lane) -> i32 {
     match lane {
-        Lane::Control => 3,
-        Lane::Append => 2,
-        Lane::Forward => 1,
-        Lane::Snapshot => 0,
+        Lane::Control => 1,
+        Lane::Append | Lane::Forward | Lane::Snapshot => 0,
     }
 }
 

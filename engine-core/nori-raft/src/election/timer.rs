@@ -110,6 +110,21 @@ impl ElectionTimer {
         self.wait_fraction(config, now, 4);
     }
 
+    /// This replica did not run for `delay`, and so could not hear its leader.
+    pub(crate) fn excuse(&mut self, delay: Duration) {
+        self.deadline += delay;
+    }
+
+    /// Does not campaign before `until`, and not at the same moment as the other followers.
+    pub(crate) fn hold_until(&mut self, config: &Config, until: Mono) {
+        if self.deadline < until {
+            self.deadline = until
+                + self
+                    .prng
+                    .duration(Duration::ZERO, config.election_timeout_min / 4);
+        }
+    }
+
     /// Delays this replica's campaign after it granted a pre-vote, because a second campaign now
     /// would split the vote.
     pub(crate) fn postpone(&mut self, config: &Config, now: Mono) {

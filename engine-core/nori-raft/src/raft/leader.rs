@@ -153,7 +153,9 @@ impl Raft {
         if !replication.has_quorum(self.membership.current(), &self.config, self.now) {
             return self.become_follower(self.term, None);
         }
-        replication.review_peers(&self.config, self.now);
+        if let Some((replication, mut sender)) = self.replication() {
+            replication.review_peers(&mut sender);
+        }
         if !self.ask_to_quiesce() {
             self.quiescence.cancel_request();
             self.begin_round();

@@ -7,6 +7,7 @@ use super::Raft;
 use super::mutants;
 use super::role::RoleState;
 use crate::protocol::{Body, Entries, HardState, Message, Output, Persist};
+use crate::replication::SendWindow;
 
 impl Raft {
     /// Sends a message once the current term and vote are durable.
@@ -40,9 +41,9 @@ impl Raft {
     }
 
     /// Produces more outputs once all earlier ones are handed out.
-    pub(super) fn refill(&mut self) {
+    pub(super) fn refill(&mut self, window: &mut dyn SendWindow) {
         if core::mem::take(&mut self.dirty) {
-            self.flush();
+            self.flush(window);
         }
         if self.outbox.is_empty() && self.is_quiescent() {
             self.trim();
@@ -50,7 +51,7 @@ impl Raft {
     }
 
     /// Turns the inputs since the last flush into writes, messages and entries to apply.
-    fn flush(&mut self) {
+    fn flush(&mut self, window: &mut dyn SendWindow) {
         while self.durability.is_staged() {
             self.persist();
         }
@@ -63,7 +64,7 @@ impl Raft {
         self.request_read_index();
         let durable = self.durability.durable_index();
         if let Some((replication, mut sender)) = self.replication() {
-            replication.replicate(durable, &mut sender);
+            replication.replicate(durable, &mut sender, window);
         }
         let agreed = self.follower.received_index().max(self.commit_index);
         self.repair

@@ -7,7 +7,7 @@ use crate::protocol::SnapshotMeta;
 
 fn settings(id: u64) -> Config {
     let mut config = Config::new(NodeId(id), (1..=3).map(NodeId), id);
-    config.quiesce_after = Some(core::time::Duration::from_millis(100));
+    config.quiesce_after = Some(Duration::from_millis(100));
     config
 }
 
@@ -117,7 +117,7 @@ fn dormant_group_resumes_without_an_election() {
     let leader = group.leader();
     let before: Vec<Status> = group.replicas.iter().map(Replica::status).collect();
     for number in 0..20 {
-        group.now += core::time::Duration::from_secs(60);
+        group.now += Duration::from_secs(60);
         let proposal = crate::ProposalId(number);
         let command = bytes::Bytes::from_static(b"command");
         group.input(leader, Input::Propose { proposal, command });

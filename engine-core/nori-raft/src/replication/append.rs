@@ -2,8 +2,8 @@
 
 use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
 
-use super::Replication;
-use super::progress::{Peer, Progress};
+use super::progress::{PROBE_BYTES_MAX, Peer, Progress};
+use super::{Replication, SendWindow};
 use crate::log::Log;
 use crate::protocol::{Append, Body, Config, Entries, Entry, Outbox, Output, Reader};
 
@@ -24,7 +24,12 @@ impl Replication {
     /// Sends every peer its missing entries, as far as its window allows. `durable` is the leader's
     /// durable index.
     #[inline]
-    pub(crate) fn replicate(&mut self, durable: LogIndex, sender: &mut AppendSender<'_>) {
+    pub(crate) fn replicate(
+        &mut self,
+        durable: LogIndex,
+        sender: &mut AppendSender<'_>,
+        window: &mut dyn SendWindow,
+    ) {
         let last = sender.log.last_index();
         for peer in &mut self.peers {
             // A witness gets only entries that are durable on the leader. Otherwise a crash could
@@ -35,7 +40,22 @@ impl Replication {
             } else {
                 last
             };
-            sender.replicate(peer, last);
+            sender.replicate(peer, last, window);
+        }
+    }
+
+    /// Drops removed members whose time is up, and sends the loss probes that are due.
+    pub(crate) fn review_peers(&mut self, sender: &mut AppendSender<'_>) {
+        self.forget_removed(sender.now);
+        for peer in &mut self.peers {
+            if peer.detect_losses(sender.config, sender.now) {
+                let index = peer.next_index().prev();
+                match sender.log.term(index) {
+                    Some(term) => sender.send(peer.id, Version { term, index }, Entries::new()),
+                    // What the peer needs next is compacted, so it gets a snapshot in any case.
+                    None => peer.probe_from(peer.confirmed_index().next(), false),
+                }
+            }
         }
     }
 
@@ -90,7 +110,7 @@ impl Replication {
 impl AppendSender<'_> {
     /// Sends `peer` a probe, or entries up to `last` until its window is full.
     #[inline]
-    fn replicate(&mut self, peer: &mut Peer, last: LogIndex) {
+    fn replicate(&mut self, peer: &mut Peer, last: LogIndex, window: &mut dyn SendWindow) {
         let bytes_max = u64::from(self.config.append_bytes_max);
         loop {
             let (next, streams) = match &peer.progress {
@@ -121,7 +141,8 @@ impl AppendSender<'_> {
             let recent_from = self.log.recent_from();
             if streams && next < recent_from {
                 // Only one stretch at a time is read back for a peer.
-                if peer.fetching.is_none() {
+                if peer.fetching.is_none() && window.admits(peer.id) {
+                    window.charge(peer.id, bytes_max);
                     peer.fetching = Some(next);
                     self.outbox.push(Output::FetchEntries {
                         reader: Reader::Peer(peer.id),
@@ -132,14 +153,31 @@ impl AppendSender<'_> {
                 }
                 return;
             }
-            // A probe carries entries only if they are in memory.
-            let (entries, bytes) = if next >= recent_from && next <= last {
-                self.log.share_prefix(next, last, bytes_max)
-            } else {
-                (Entries::new(), 0)
-            };
-            self.send_entries(peer, Version { term, index }, entries, bytes);
+            let prev = Version { term, index };
+            if !streams {
+                let entries = self.probe_entries(next, last);
+                return self.send_entries(peer, prev, entries, 0);
+            }
+            if !window.admits(peer.id) {
+                return;
+            }
+            let (entries, bytes) = self.log.share_prefix(next, last, bytes_max);
+            window.charge(peer.id, bytes);
+            self.send_entries(peer, prev, entries, bytes);
         }
+    }
+
+    /// The entries that a probe carries to save a round trip. No window counts them, and they may be
+    /// rejected, so they must be small and in memory.
+    fn probe_entries(&mut self, next: LogIndex, last: LogIndex) -> Entries {
+        if (self.log.recent_from()..=last).contains(&next) {
+            let bytes_max = PROBE_BYTES_MAX.min(self.config.append_bytes_max.into());
+            let (entries, bytes) = self.log.share_prefix(next, last, bytes_max);
+            if bytes <= PROBE_BYTES_MAX {
+                return entries;
+            }
+        }
+        Entries::new()
     }
 
     /// Sends the entries after `prev`, and counts their `bytes` against the peer's window.

@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 
-use norikv_types::Mono;
+use norikv_types::{Mono, NodeId};
 
 use super::Replication;
 use super::progress::Peer;
@@ -18,11 +18,17 @@ impl Replication {
         due
     }
 
-    /// Drops removed members whose time is up, and probes peers that missed entries.
-    pub(crate) fn review_peers(&mut self, config: &Config, now: Mono) {
-        self.forget_removed(now);
+    /// The leader did not run for `delay`, so its peers had nothing to respond to.
+    pub(crate) fn excuse(&mut self, delay: Duration, now: Mono) {
         for peer in &mut self.peers {
-            peer.detect_losses(config, now);
+            peer.last_contact = now.min(peer.last_contact + delay);
+        }
+    }
+
+    /// Makes check-quorum count `id` as if it had responded `at` that time.
+    pub(crate) fn assume_contact(&mut self, id: NodeId, at: Mono) {
+        if let Some(peer) = self.peer_mut(id) {
+            peer.last_contact = peer.last_contact.max(at);
         }
     }
 

@@ -84,3 +84,8 @@ pub(super) fn assume_durable(received_index: LogIndex) -> Option<LogIndex> {
 pub(super) fn accepts_stale_transfer() -> bool {
     breaks(Mutant::StaleTransferHeeded)
 }
+
+/// Treats entries as lost as soon as they are late.
+pub(super) fn resends_queued_entries() -> bool {
+    breaks(Mutant::ResendsQueuedEntries)
+}

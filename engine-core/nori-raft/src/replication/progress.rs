@@ -11,6 +11,7 @@ use alloc::collections::VecDeque;
 
 use norikv_types::{LogIndex, Mono, NodeId};
 
+use super::loss::{LossAction, LossTimer};
 #[cfg(feature = "mutants")]
 use super::mutants;
 use crate::protocol::{Config, Entries, PeerState, PeerStatus};
@@ -36,6 +37,7 @@ pub(super) struct Peer {
     /// When it last answered, or when the leader was elected or woke.
     pub(super) last_contact: Mono,
     pub(super) progress: Progress,
+    pub(super) loss_timer: LossTimer,
     /// It gets entries without their commands.
     pub(super) witness: bool,
     /// Set if the peer was removed. It gets entries until this time, so that it learns of its
@@ -58,7 +60,6 @@ pub(super) enum Progress {
     Replicate {
         next_index: LogIndex,
         inflight: Inflight,
-        last_sent: Mono,
     },
     Snapshot(SnapshotTransfer),
 }
@@ -80,14 +81,23 @@ pub(super) struct Inflight {
     /// Last index and size of each, in order.
     messages: VecDeque<(LogIndex, u64)>,
     bytes: u64,
+    /// Whether any append of this stream was acknowledged.
+    is_established: bool,
 }
 
 impl Inflight {
     /// Whether one more message may leave.
     pub(super) fn has_capacity(&self, config: &Config) -> bool {
+        // A stream starts slowly. If a burst overflowed the transport's queue, the same burst would
+        // lose its first append again, for ever.
+        let bytes_max = if self.is_established {
+            config.inflight_bytes_max
+        } else {
+            config.inflight_bytes_max.min(PROBE_BYTES_MAX)
+        };
         self.messages.is_empty()
             || (self.messages.len() < config.inflight_messages_max as usize
-                && self.bytes < config.inflight_bytes_max)
+                && self.bytes < bytes_max)
     }
 
     pub(super) fn add(&mut self, last: LogIndex, bytes: u64) {
@@ -106,6 +116,7 @@ impl Inflight {
         {
             self.messages.pop_front();
             self.bytes -= bytes;
+            self.is_established = true;
         }
     }
 }
@@ -126,6 +137,7 @@ impl Peer {
                 next_index,
                 waiting: false,
             },
+            loss_timer: LossTimer::new(now),
             witness: false,
             remove_at: None,
             fetching: None,
@@ -215,16 +227,17 @@ impl Peer {
 
     /// Entries up to `end`, or a probe, were sent to it.
     pub(super) fn sent(&mut self, end: LogIndex, bytes: u64, now: Mono) {
+        if !self.has_unconfirmed_entries() {
+            self.loss_timer.start(now);
+        }
         match &mut self.progress {
             Progress::Probe { waiting, .. } => *waiting = true,
             Progress::Replicate {
                 next_index,
                 inflight,
-                last_sent,
             } => {
                 inflight.add(end, bytes);
                 *next_index = end.next();
-                *last_sent = now;
             }
             Progress::Snapshot(_) => {}
         }
@@ -287,18 +300,33 @@ impl Peer {
         }
     }
 
-    /// Probes again if the peer answers, but never received entries that were sent a while ago.
-    pub(super) fn detect_losses(&mut self, config: &Config, now: Mono) {
-        if let Progress::Replicate {
-            next_index,
-            last_sent,
-            ..
-        } = &self.progress
-        {
-            let received = self.received_index.max(self.match_index);
-            if received.next() < *next_index && now >= *last_sent + config.election_timeout_min {
-                self.probe_from(received.next(), false);
-            }
+    /// Checks on the entries in flight. Returns whether a loss probe is due.
+    pub(super) fn detect_losses(&mut self, config: &Config, now: Mono) -> bool {
+        if !self.has_unconfirmed_entries() {
+            return false;
+        }
+        let action = self.loss_timer.check(config, now);
+        if action == LossAction::Resend {
+            self.probe_from(self.confirmed_index().next(), false);
+        }
+        action == LossAction::Probe
+    }
+
+    /// Up to here the peer has received the log. A slow disk does not delay this.
+    pub(super) fn confirmed_index(&self) -> LogIndex {
+        self.received_index.max(self.match_index)
+    }
+
+    fn has_unconfirmed_entries(&self) -> bool {
+        self.state() == PeerState::Replicate && self.confirmed_index().next() < self.next_index()
+    }
+
+    /// The entries that are not acknowledged. Those being read back count as a full append.
+    pub(super) fn inflight_bytes(&self, config: &Config) -> u64 {
+        let fetching = self.fetching.map_or(0, |_| config.append_bytes_max.into());
+        match &self.progress {
+            Progress::Replicate { inflight, .. } => inflight.bytes + fetching,
+            Progress::Probe { .. } | Progress::Snapshot(_) => fetching,
         }
     }
 
@@ -350,10 +378,12 @@ impl Peer {
         self.progress = Progress::Replicate {
             next_index,
             inflight: Inflight::default(),
-            last_sent: self.last_contact,
         };
     }
 }
+
+/// How much is sent on trust: with a probe, and at the start of a stream.
+pub(super) const PROBE_BYTES_MAX: u64 = 16 << 10;
 
 #[cfg(test)]
 mod tests;

@@ -36,6 +36,7 @@ impl Replication {
         };
         let start = log.start().index;
         let (state, matched, answered) = (peer.state(), peer.match_index, peer.acked_round);
+        let confirmed = peer.confirmed_index();
         match reply.outcome {
             // It answers an append of an earlier term.
             AppendOutcome::Outdated => return Advance::default(),
@@ -69,6 +70,9 @@ impl Replication {
             }
         }
         peer.answered(reply.round, now);
+        if peer.confirmed_index() > confirmed {
+            peer.loss_timer.note_progress(now);
+        }
         if peer.match_index > matched {
             peer.match_round = round;
         }

@@ -17,6 +17,7 @@ use super::transit::Transit;
 use super::volumes::Volumes;
 use crate::config::NodeConfig;
 use crate::io::Output;
+use crate::response::payload_bytes;
 use crate::wire::{FrameWriter, Item, Reply, Request};
 use crate::{Error, Event, FoundingRole, Lane, RequestId, Router};
 
@@ -111,13 +112,18 @@ impl Context {
         leader: Option<NodeId>,
         result: Result<Answer, Failure>,
     ) {
+        // Small requests and replies must not wait behind a large one.
+        let lane = match &result {
+            Ok(answer) if payload_bytes(answer) > SMALL_REPLY_BYTES_MAX => Lane::Snapshot,
+            _ => Lane::Forward,
+        };
         let reply = Reply {
             token,
             boot,
             leader,
             result: result.into(),
         };
-        self.frames.push(peer, Lane::Forward, &Item::Reply(reply));
+        self.frames.push(peer, lane, &Item::Reply(reply));
     }
 
     /// Refuses a request that `peer` forwarded, and names the group's `leader`.
@@ -168,16 +174,6 @@ impl Context {
             bytes_max,
         });
     }
-
-    /// Sends a Raft message. Log entries are bulk; heartbeats, votes and commits must not wait
-    /// behind them.
-    pub(crate) fn send_raft(&mut self, to: NodeId, group: GroupId, message: raft::Message) {
-        let lane = match &message.body {
-            raft::Body::Append(append) if !append.entries.is_empty() => Lane::Append,
-            _ => Lane::Control,
-        };
-        self.frames.push(to, lane, &Item::Raft { group, message });
-    }
 }
 
 /// All groups that `router` can have. The map's group is last.
@@ -188,3 +184,4 @@ pub(crate) fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> +
 /// The capacity that the output queue retains. A start or failover of many groups briefly needs
 /// more.
 const OUTBOX_IDLE_CAPACITY: usize = 128;
+const SMALL_REPLY_BYTES_MAX: usize = 16 << 10;

@@ -196,3 +196,23 @@ pub(crate) fn misread_rounds(mut first: Position, second: Position) -> (Position
 pub(crate) fn scans_without_round() -> bool {
     breaks(Mutant::ScanWithoutRound)
 }
+
+/// Starts a request although its gate is closed.
+pub(crate) fn admits_everything() -> bool {
+    breaks(Mutant::AdmitsEverything)
+}
+
+/// The size of a window that never fills.
+pub(crate) fn unlimited_send_window() -> Option<u64> {
+    breaks(Mutant::IgnoresSendWindow).then_some(u64::MAX)
+}
+
+/// Sends every append in the traffic class of entries.
+pub(crate) fn queues_heartbeats_behind_entries() -> bool {
+    breaks(Mutant::HeartbeatsQueueBehindEntries)
+}
+
+/// Lets a request that waits for a leader or a lock keep its admission slot.
+pub(crate) fn blocked_request_keeps_slot() -> bool {
+    breaks(Mutant::BlockedRequestKeepsSlot)
+}

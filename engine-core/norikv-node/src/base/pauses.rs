@@ -3,6 +3,8 @@
 //! **Invariant: a request that is read soon after a pause counts as having arrived when the pause
 //! began.** The node cannot tell such a request from a new one. Its client may have given up, repeated
 //! the write elsewhere and written a newer value.
+//!
+//! Peers' messages wait in the sockets too. So a pause is *excused*: it does not count as their silence.
 
 use core::time::Duration;
 
@@ -17,15 +19,35 @@ pub(crate) struct Pauses {
     began: Mono,
     /// By this time the node has read everything that arrived during the pause.
     drained_at: Mono,
+    /// The time up to which the allowance for excuses is spent.
+    excused_until: Mono,
 }
 
 impl Pauses {
     /// Notes that the node had no input between `previous` and `now`. `due` is its next deadline: an
-    /// idle node has no inputs either, but it meets its deadlines.
-    pub(crate) fn note_gap(&mut self, previous: Mono, now: Mono, due: Option<Mono>) {
-        if due.is_none_or(|due| now.since(due) < PAUSE_MIN) {
-            return;
+    /// idle node has no inputs either, but it meets its deadlines. Returns the delay to excuse.
+    pub(crate) fn note_gap(
+        &mut self,
+        previous: Mono,
+        now: Mono,
+        due: Option<Mono>,
+    ) -> Option<Duration> {
+        let delay = now.since(due?.max(previous));
+        if delay >= PAUSE_MIN {
+            self.note_pause(previous, now);
         }
+        (delay >= DELAY_MIN).then(|| self.excuse(now, delay))
+    }
+
+    /// At most half of all time is excused, so a node that is always late still detects a dead peer.
+    fn excuse(&mut self, now: Mono, delay: Duration) -> Duration {
+        let allowance = (now.since(self.excused_until) / 2).min(EXCUSE_MAX);
+        let excused = delay.min(allowance);
+        self.excused_until = now - allowance.saturating_sub(excused) * 2;
+        excused
+    }
+
+    fn note_pause(&mut self, previous: Mono, now: Mono) {
         if previous >= self.drained_at {
             self.began = previous;
         }
@@ -48,6 +70,10 @@ impl Pauses {
 }
 
 /// A shorter delay is ordinary scheduling.
-pub(crate) const PAUSE_MIN: Duration = Duration::from_millis(250);
+pub(crate) const DELAY_MIN: Duration = Duration::from_millis(20);
+/// After a longer pause, the peers have moved on without this node.
+const EXCUSE_MAX: Duration = Duration::from_secs(1);
+/// A shorter delay does not add to the age of requests.
+const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// A node reads its backlog in less time than the pause took, and within this time.
 const DRAIN_MAX: Duration = Duration::from_secs(5);

@@ -16,8 +16,12 @@ pub(crate) enum Purpose {
     /// A lock can block it.
     Write,
     /// It takes a lock. If it `waits`, it queues for its keys like a write.
-    Lock { waits: bool },
-    /// It releases a lock. Others wait for it, so only Raft's limit on uncommitted bytes rejects it.
+    Lock {
+        waits: bool,
+        /// Whether its attempt has prepared the coordinator group before.
+        holds_locks: bool,
+    },
+    /// It releases a lock. Others wait for it, so load never rejects it.
     Unlock,
     /// It never waits for a lock, and never lacks space.
     Upkeep,
@@ -35,8 +39,11 @@ impl Command {
             | Kind::Execute => Purpose::Write,
             Kind::Lock => {
                 let first = postcard::take_from_bytes::<(u64, Option<AttemptId>, bool)>(fields);
-                let waits = first.is_ok_and(|((.., waits), _)| waits);
-                Purpose::Lock { waits }
+                let (_, attempt, waits) = first.map(|(fields, _)| fields).unwrap_or_default();
+                Purpose::Lock {
+                    waits,
+                    holds_locks: attempt.is_some(),
+                }
             }
             Kind::Commit | Kind::Abort | Kind::Finish => Purpose::Unlock,
             Kind::Tick | Kind::Expire | Kind::Forget => Purpose::Upkeep,

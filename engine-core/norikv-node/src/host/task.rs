@@ -56,6 +56,8 @@ pub enum Task {
     Event(Event),
     /// [`Output::FromHost`], for the host.
     FromHost { from: NodeId, bytes: Bytes },
+    /// [`Output::Blocked`], for the caller.
+    Blocked(RequestId),
 }
 
 /// [`Output::Persist`], for the [`LogWorker`](super::LogWorker).
@@ -192,6 +194,7 @@ pub fn route(output: Output) -> Task {
         Output::Send { to, lane, frame } => Task::Send { to, lane, frame },
         Output::Datagram { to, packet } => Task::Datagram { to, packet },
         Output::Reply { request, result } => Task::Reply { request, result },
+        Output::Blocked(request) => Task::Blocked(request),
         Output::Event(event) => Task::Event(event),
         Output::FromHost { from, bytes } => Task::FromHost { from, bytes },
     }

@@ -1,7 +1,7 @@
 //! Tracks which peers are reachable: by their connections, by their `Alive` items, and by SWIM.
 //!
 //! **Invariant: a quiesced replica is woken when its leader's node is silent for the shortest
-//! election timeout, has restarted, or loses its connection to this node. A quiesced leader is woken
+//! election timeout plus [some slack](jitter), has restarted, or loses its connection to this node. A quiesced leader is woken
 //! when it loses its majority.** For this each node sends `Alive` with its boot number in every
 //! heartbeat interval. The same frame carries the heartbeats of all groups that the node leads;
 //! quiesced groups cost nothing more.
@@ -10,18 +10,21 @@
 //! the connection to a dead machine is given up only seconds later.
 
 mod damage;
+mod jitter;
 mod links;
 mod stalls;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_protocol::{Member, MemberState};
 use norikv_types::{GroupId, Mono, NodeId};
 
+use self::jitter::Slack;
 use self::stalls::Stalls;
 use super::bootstrap::Bootstrap;
 use super::map::MapCopy;
@@ -57,6 +60,7 @@ struct PeerLiveness {
     /// The boot number in its last `Alive`.
     boot: Option<u64>,
     at: Mono,
+    slack: Slack,
     /// When its silence was noticed. This node may have been paused itself and have unread messages
     /// from the peer, so it waits briefly before it marks the peer as silent.
     suspected_at: Option<Mono>,
@@ -71,6 +75,7 @@ impl PeerLiveness {
         Self {
             boot: None,
             at: now,
+            slack: Slack(Duration::ZERO),
             suspected_at: None,
             silent: false,
             quiesced: 0,
@@ -82,7 +87,7 @@ impl PeerLiveness {
         let expects_messages = self.quiesced > 0 || self.boot.is_some();
         (expects_messages && !self.silent).then(|| match self.suspected_at {
             Some(at) => at + options.heartbeat_interval / 8,
-            None => self.at + silence_timeout(options),
+            None => self.at + silence_timeout(options) + self.slack.0,
         })
     }
 
@@ -228,6 +233,13 @@ impl Liveness {
         });
     }
 
+    /// This node did not run for `delay`, and so could not hear its peers.
+    pub(crate) fn excuse_delay(&mut self, now: Mono, delay: Duration) {
+        for peer in self.heard.values_mut().filter(|peer| !peer.silent) {
+            peer.at = now.min(peer.at + delay);
+        }
+    }
+
     /// Marks and returns the peers that have just become silent, each with the time of its last
     /// message.
     fn mark_silent_peers(&mut self, options: &RaftOptions, now: Mono) -> Vec<(NodeId, Mono)> {
@@ -238,7 +250,7 @@ impl Liveness {
             }
             if heard.suspected_at.is_some() {
                 heard.silent = true;
-                silent.push((*node, heard.at));
+                silent.push((*node, heard.at + heard.slack.0));
             } else {
                 heard.suspected_at = Some(now);
             }
@@ -290,6 +302,9 @@ impl Liveness {
             .heard
             .entry(from)
             .or_insert_with(|| PeerLiveness::new(now));
+        if heard.boot == Some(boot) {
+            heard.slack.observe(&cx.config.raft, now.since(heard.at));
+        }
         heard.record_message(now);
         let restarted = heard.boot.replace(boot) != Some(boot);
         #[cfg(feature = "mutants")]
@@ -393,7 +408,7 @@ pub(crate) fn wake_challenged_leader(
 
 /// How long a node may be silent before the groups that it leads are woken. Their election timeouts
 /// then count from its last message, so quiescence delays no election.
-const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
+const fn silence_timeout(options: &RaftOptions) -> Duration {
     options.election_timeout_min
 }
 

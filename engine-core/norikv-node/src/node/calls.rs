@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use norikv_protocol::{Answer, Call, Failure};
+use norikv_protocol::{Answer, Call, Failure, Source};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono};
 
 use super::Node;
@@ -19,13 +19,19 @@ use crate::serving::{calls, limits};
 use crate::{PortError, ReadToken, RequestId};
 
 impl Node {
-    pub(super) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
+    pub(super) fn handle_call(
+        &mut self,
+        request: RequestId,
+        source: Option<Source>,
+        call: Call,
+        deadline: Mono,
+    ) {
         let kind = CallKind::of(&call);
         let now = self.cx.now;
         if let Some(failure) = self.unavailability() {
             let result = Err(failure);
             self.cx.outbox.push_back(Output::Reply { request, result });
-        } else if let Err(failure) = self.start_call(request, kind, call, deadline) {
+        } else if let Err(failure) = self.start_call(request, source, kind, call, deadline) {
             self.cx.reply_to_host(request, kind, now, Err(failure));
         }
     }
@@ -43,13 +49,14 @@ impl Node {
     fn start_call(
         &mut self,
         request: RequestId,
+        source: Option<Source>,
         kind: CallKind,
         call: Call,
         deadline: Mono,
     ) -> Result<(), Failure> {
         let version = self.cluster_version();
         limits::check(&self.cx, version, &call)?;
-        limits::check_load(&self.cx, self.call_count(), matches!(call, Call::Watch(_)))?;
+        limits::check_load(&self.cx, self.call_count(), &call)?;
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,
             Call::Map => {
@@ -65,12 +72,12 @@ impl Node {
                 self.start_watch(Watch::of_host(&self.cx, request, deadline, watch));
             }
             Call::Scan(scan) => self.scatter(|scans, cx, routes, _| {
-                scans.start(cx, routes, version, request, scan, deadline)
+                scans.start(cx, routes, version, (request, source), scan, deadline)
             }),
             call => {
                 let (group, work) = calls::work_of(&self.cx, version, call);
                 let client = Client::Host(request, kind);
-                self.start(NewRequest::new(group, work, client, deadline));
+                self.start(NewRequest::new(group, work, client, deadline).sent_by(source));
             }
         }
         Ok(())
@@ -112,12 +119,13 @@ impl Node {
                 Action::Resume => requests.resume(id),
                 Action::Retry => requests.retry(id),
                 Action::RetryLater => requests.retry_later(cx, id),
+                Action::RetryAt(at) => requests.retry_at(id, at),
                 Action::RetryIfSafe(reason) => requests.retry_if_safe(id, reason),
                 Action::FindReplica => requests.find_replica(cx, replicas, liveness, map, id),
                 Action::Forward(to) => requests.forward(cx, bootstrap, liveness, id, to),
                 Action::Park => requests.park(cx, replicas, liveness, id),
                 Action::Read => requests.read(cx, replicas, id),
-                Action::Block(lock) => requests.block(replicas, id, &lock),
+                Action::Block(lock) => requests.block(cx, replicas, id, &lock),
                 Action::Tick => requests.await_tick(cx, id),
                 Action::Change => self
                     .changes
@@ -142,6 +150,17 @@ impl Node {
                 Action::Wait => return,
             };
         }
+    }
+
+    /// Tells the client of a blocked request. A scan or a transaction is blocked with its request.
+    pub(super) fn report_blocked(&mut self, id: PendingId) {
+        let version = self.map.version();
+        let parent = match self.requests.report_blocked(&mut self.cx, version, id) {
+            Some(Client::Scan(scan)) => self.scans.report_blocked(&mut self.cx, scan),
+            Some(Client::Coordinator(task)) => self.coordinator.request_of(task),
+            _ => None,
+        };
+        self.requests.note_blocked(parent);
     }
 
     /// Starts the requests of the scan that `register` adds.
@@ -198,7 +217,8 @@ impl Node {
             requests,
             ..
         } = self;
-        let Some((pending, result)) = requests.finish(cx, replicas, id, result) else {
+        let Some((pending, result)) = requests.finish(cx, replicas, &self.liveness, id, result)
+        else {
             return;
         };
         let group = pending.group;
@@ -223,6 +243,9 @@ impl Node {
                 self.coordinate(|coordinator, env| {
                     coordinator.handle_response(env, task, group, result);
                 });
+            }
+            Client::Probe => {
+                self.coordinate(|coordinator, env| coordinator.handle_probe(env, group, result));
             }
             Client::Forget if result.is_err() => requests.locks.mark_stale(group),
             Client::Cut(round) => self

@@ -103,6 +103,7 @@ impl Node {
             Item::Raft { group, message } => self.handle_raft_message(from, group, message),
             Item::Request(request) => self.handle_request(from, request),
             Item::Reply(reply) => self.handle_reply(from, reply),
+            Item::Blocked { boot, token } => self.requests.handle_blocked(cx, boot, token),
             Item::Chunk(chunk) => self.snapshots.handle_chunk(cx, from, chunk),
             Item::Fetch(fetch) => self.snapshots.handle_fetch(cx, replicas, from, &fetch),
             Item::Alive { boot } => self.liveness.handle_alive(cx, replicas, from, boot),

@@ -31,7 +31,7 @@ impl Node {
         match output {
             raft::Output::Persist(persist) => replicas.persist(cx, group, persist),
             raft::Output::Send { to, .. } if self.map.was_removed(to) => {}
-            raft::Output::Send { to, message } => cx.send_raft(to, group, message),
+            raft::Output::Send { to, message } => replicas.send(cx, group, to, message),
             raft::Output::Apply { entries } => {
                 self.watches.begin_apply(group, &entries);
                 replicas.apply(cx, group, entries);
@@ -89,6 +89,8 @@ impl Node {
             raft::Event::RoleChanged { role, .. } => {
                 if led && role != raft::Role::Leader {
                     self.snapshots.abandon_offers(group);
+                    self.requests
+                        .note_blocked(replica.proposals.values().copied());
                 }
                 self.resume_parked(group);
                 self.promote_learners(group);

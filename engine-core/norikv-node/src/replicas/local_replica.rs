@@ -280,6 +280,8 @@ fn settings(config: &NodeConfig, founders: &[NodeId], seed: u64) -> raft::Config
     settings.heartbeat_interval = options.heartbeat_interval;
     settings.clock_drift_ppm = options.clock_drift_ppm;
     settings.inflight_messages_max = options.inflight_messages_max;
+    // A replica that has stopped responding must leave room for the peer's other replicas.
+    settings.inflight_bytes_max = (options.peer_inflight_bytes_max / 2).max(1);
     settings.append_bytes_max = options.append_bytes_max;
     settings.uncommitted_bytes_max = options.uncommitted_bytes_max;
     settings.quiesce_after = options.quiesce_after;

@@ -19,7 +19,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 
 use crate::PortError;
 use crate::base::context::Context;
-use crate::command::{Command, Purpose};
+use crate::command::Command;
 use crate::wire::{Request, Work};
 
 /// Checks a call in a cluster of this `version`.
@@ -172,7 +172,14 @@ fn check_cursor(cx: &Context, cursor: &[(GroupId, LogIndex)]) -> Result<(), Fail
 }
 
 /// Refuses a call if too many `calls` are in progress.
-pub(crate) fn check_load(cx: &Context, calls: usize, is_watch: bool) -> Result<(), Failure> {
+pub(crate) fn check_load(cx: &Context, calls: usize, call: &Call) -> Result<(), Failure> {
+    if call.is_administrative() {
+        return Ok(());
+    }
+    check_call_count(cx, calls, matches!(call, Call::Watch(_)))
+}
+
+fn check_call_count(cx: &Context, calls: usize, is_watch: bool) -> Result<(), Failure> {
     if is_watch {
         return check_watch_load(cx, calls);
     }
@@ -212,12 +219,10 @@ pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Re
         let message = "the group does not exist here";
         return Err(Failure::refused(ErrorKind::Internal, message));
     }
-    check_load(cx, calls, request.work.is_watch()).or_else(|failure| match &request.work {
-        // Other calls wait for the lock that it releases.
-        Work::Write { command, .. } if Command::purpose(command) == Purpose::Unlock => Ok(()),
-        Work::Resolve(_) => Ok(()),
-        _ => Err(failure),
-    })
+    match check_call_count(cx, calls, request.work.is_watch()) {
+        Err(_) if request.work.is_essential(request.group) => Ok(()),
+        verdict => verdict,
+    }
 }
 
 /// Refuses a watch sooner than other calls. Watches never end, so they could keep a node full.

@@ -13,6 +13,7 @@
 //! **Invariant: this is only a cache, which decides when to recover a lock and when to retry a blocked
 //! write.** The stored locks in `state_machine/lock_table.rs` decide every outcome.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -29,6 +30,8 @@ pub(crate) struct KnownLocks {
     known: Vec<Known>,
     /// The groups of which this node may have missed an outcome.
     stale: Vec<GroupId>,
+    /// How long the last few locks of each group were held, the newest first.
+    hold_times: BTreeMap<GroupId, [Duration; 3]>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -36,6 +39,8 @@ struct Known {
     group: GroupId,
     unresolved: Unresolved,
     learned_at: Mono,
+    /// When its coordinator group was last known to be available.
+    confirmed_at: Mono,
     recovery: RecoveryState,
 }
 
@@ -65,7 +70,7 @@ impl KnownLocks {
                     self.add(cx, group, Unresolved::lock(*lock, *attempt));
                 }
                 Outcome::Committed { attempt, is_kept } => {
-                    self.remove(group, attempt.at.index);
+                    self.note_released(cx.now, group, attempt.at.index);
                     has_released = true;
                     if *is_kept {
                         self.add(cx, group, Unresolved::commit_record(*attempt));
@@ -74,7 +79,7 @@ impl KnownLocks {
                 Outcome::Unlocked {
                     lock: Some(lock), ..
                 } => {
-                    self.remove(group, *lock);
+                    self.note_released(cx.now, group, *lock);
                     has_released = true;
                 }
                 Outcome::Unresolved(stored) => {
@@ -92,6 +97,13 @@ impl KnownLocks {
     pub(crate) fn remove(&mut self, group: GroupId, index: LogIndex) {
         if let Ok(position) = self.position_of(group, index) {
             self.known.remove(position);
+        }
+    }
+
+    /// Notes that the lock's coordinator group has responded.
+    pub(crate) fn confirm(&mut self, now: Mono, group: GroupId, index: LogIndex) {
+        if let Ok(position) = self.position_of(group, index) {
+            self.known[position].confirmed_at = now;
         }
     }
 
@@ -126,10 +138,11 @@ impl KnownLocks {
         core::mem::take(&mut self.stale)
     }
 
-    /// Drops a group that is no longer led here. Its next leader recovers what is left.
+    /// Forgets a group that is no longer led here. Its locks stay stored, for its next leader.
     pub(crate) fn remove_group(&mut self, group: GroupId) {
         self.known.retain(|known| known.group != group);
         self.stale.retain(|stale| *stale != group);
+        self.hold_times.remove(&group);
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
@@ -139,6 +152,21 @@ impl KnownLocks {
     pub(crate) fn is_held(&self, group: GroupId, lock: LogIndex) -> bool {
         self.position_of(group, lock)
             .is_ok_and(|position| self.known[position].unresolved.is_lock())
+    }
+
+    /// Whether recovery has asked about the lock, and has had no response for an election timeout. A
+    /// wrong verdict only costs a waiter its place in the queue.
+    pub(crate) fn is_orphaned(&self, cx: &Context, group: GroupId, lock: LogIndex) -> bool {
+        let timeout = cx.config.resolve_locks_after + cx.config.raft.election_timeout_max;
+        self.position_of(group, lock)
+            .is_ok_and(|position| cx.now.since(self.known[position].confirmed_at) > timeout)
+    }
+
+    /// The median of the last locks, so that one slow transaction does not count.
+    pub(crate) fn usual_hold_time(&self, group: GroupId) -> Duration {
+        let mut times = self.hold_times.get(&group).copied().unwrap_or_default();
+        times.sort_unstable();
+        times[1]
     }
 
     /// The oldest lock of each group.
@@ -161,6 +189,14 @@ impl KnownLocks {
     pub(crate) fn longest_held(&self, now: Mono) -> Duration {
         let oldest = self.oldest(now).into_iter();
         oldest.map(|lock| lock.age).max().unwrap_or_default()
+    }
+
+    fn note_released(&mut self, now: Mono, group: GroupId, lock: LogIndex) {
+        if let Ok(position) = self.position_of(group, lock) {
+            let times = self.hold_times.entry(group).or_default();
+            times.rotate_right(1);
+            times[0] = now.since(self.known.remove(position).learned_at);
+        }
     }
 
     /// Adopts the complete list of what `group` has `stored`, which is ascending by index.
@@ -187,6 +223,7 @@ impl KnownLocks {
                 group,
                 unresolved,
                 learned_at: cx.now,
+                confirmed_at: cx.now,
                 recovery: RecoveryState::ScheduledAt(cx.now + cx.config.resolve_locks_after),
             };
             self.known.insert(position, known);

@@ -8,7 +8,7 @@
 //!                   ├─ read ───► AwaitsReadIndex ──► AwaitsApply ──► Reading ────────► Finish
 //! New ── Dispatch ──┼─ leader is elsewhere ──► Forwarded ── reply ───────────────────► Finish
 //!          ▲        ├─ another module runs it: Preparing, Committing, Cutting, … ────► Finish
-//!          │        └─ not now: Parked (no leader), Queued (lock), Paused (cut) ─┐
+//!          │        └─ not now: AwaitsAdmission, Parked, Queued or Paused ───────┐
 //!          ├──────────────────────────────── Resume ◄────────────────────────────┘
 //!          └── Retry, at once or after Backoff ◄── rejected, overwritten, or lost
 //! ```
@@ -26,6 +26,8 @@
 //! | `pending` | a request, and its stages |
 //! | `table`, `by_number` | all requests, by id, deadline and stage |
 //! | `routing` | serves a request here, or picks the node that does |
+//! | `admission` | queues or rejects clients' requests under overload |
+//! | `blocked` | frees the slots of requests that wait for a leader or a lock |
 //! | `forwarding` | requests that are sent to peers, and those that come from them |
 //! | `relays` | reaches a leader through another node |
 //! | `reads` | lookups in the storage once a read index is applied |
@@ -35,6 +37,8 @@
 //! | `outcome` | turns the outcome of an applied entry into a response |
 
 mod action;
+mod admission;
+mod blocked;
 mod by_number;
 mod forwarding;
 mod locked;
@@ -55,10 +59,11 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use nori_raft as raft;
-use norikv_protocol::Failure;
-use norikv_types::{Applied, ErrorKind, GroupId, Mono, Version};
+use norikv_protocol::{Failure, Source};
+use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId, Version};
 
 pub(crate) use self::action::Action;
+use self::admission::Admission;
 pub(crate) use self::by_number::ByNumber;
 use self::forwarding::SeenRequests;
 pub(crate) use self::outcome::response_of;
@@ -74,6 +79,7 @@ use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::base::time::offset::Offset;
+use crate::membership::liveness::Liveness;
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
 use crate::wire::{PauseOrder, Work};
@@ -82,6 +88,8 @@ use crate::wire::{PauseOrder, Work};
 #[derive(Debug, Default)]
 pub(crate) struct Requests {
     table: PendingRequests,
+    admission: Admission,
+    newly_blocked: VecDeque<PendingId>,
     seen: SeenRequests,
     /// For groups whose replica here has no leader that can be reached.
     relays: BTreeMap<GroupId, Relay>,
@@ -112,6 +120,8 @@ pub(crate) struct NewRequest {
     pub(crate) work: Work,
     pub(crate) client: Client,
     pub(crate) deadline: Mono,
+    /// Set if the request must pass admission control.
+    source: Option<Source>,
 }
 
 impl NewRequest {
@@ -121,7 +131,12 @@ impl NewRequest {
             work,
             client,
             deadline,
+            source: None,
         }
+    }
+
+    pub(crate) fn sent_by(self, source: Option<Source>) -> Self {
+        Self { source, ..self }
     }
 }
 
@@ -208,9 +223,30 @@ impl Requests {
             return self.resume(id);
         }
         let doublings = (pending.retries - 2).min(BACKOFF_DOUBLINGS_MAX);
+        self.back_off(id, cx.now + BACKOFF_MIN * (1 << doublings))
+    }
+
+    pub(crate) fn retry_at(&mut self, id: PendingId, at: Mono) -> Action {
+        self.table[id].retries += 1;
+        self.back_off(id, at)
+    }
+
+    fn back_off(&mut self, id: PendingId, until: Mono) -> Action {
+        self.note_blocked([id]);
+        self.sleep_until(id, until)
+    }
+
+    /// Waits for room on a congested link. The request is part of that load, so it keeps its slot.
+    fn wait_for_link(&mut self, cx: &Context, id: PendingId) -> Action {
+        let pending = &mut self.table[id];
+        let doublings = pending.retries.min(BACKOFF_DOUBLINGS_MAX);
+        pending.retries += 1;
+        self.sleep_until(id, cx.now + BACKOFF_MIN * (1 << doublings))
+    }
+
+    fn sleep_until(&mut self, id: PendingId, until: Mono) -> Action {
         self.table.set_stage(id, Stage::Backoff);
-        self.table
-            .set_timer(cx.now + BACKOFF_MIN * (1 << doublings), id);
+        self.table.set_timer(until, id);
         Action::Wait
     }
 
@@ -259,6 +295,9 @@ impl Requests {
     ) -> Option<Action> {
         let pending = self.table.get(id)?;
         Some(match reason {
+            raft::Refusal::Overloaded if pending.work.is_essential(pending.group) => {
+                Action::RetryLater
+            }
             raft::Refusal::Overloaded => Action::reject(
                 ErrorKind::Overloaded,
                 "too many bytes are uncommitted; slow down",
@@ -286,7 +325,7 @@ impl Requests {
             Some((Stage::Parked, Client::Peer { .. })) => {
                 Action::reject(ErrorKind::NoLeader, "no leader is known")
             }
-            Some((Stage::Backoff | Stage::Parked, _)) => Action::Dispatch,
+            Some((Stage::Backoff | Stage::Parked | Stage::AwaitsAdmission, _)) => Action::Dispatch,
             Some((Stage::Changing, _)) => Action::Change,
             // Timers are not cancelled, so the request may have moved on or ended.
             _ => Action::Wait,
@@ -339,6 +378,7 @@ impl Requests {
         &mut self,
         cx: &Context,
         replicas: &mut LocalReplicas,
+        liveness: &Liveness,
         id: PendingId,
         mut result: Result<Response, Failure>,
     ) -> Option<(PendingRequest, Result<Response, Failure>)> {
@@ -366,6 +406,11 @@ impl Requests {
                 _ => {}
             }
         }
+        if let Err(failure) = blocked::check_room_for_response(pending, liveness) {
+            result = Err(failure);
+        }
+        let stage = pending.stage;
+        self.finish_admission(cx, id, &result);
         let pending = self.table.remove(id)?;
         // It may have been all that held back the writes behind it.
         if !self.queue.is_empty() && self.queue.remove(pending.group, id) {
@@ -393,7 +438,18 @@ impl Requests {
             if pending.may_be_applied && failure.applied == Applied::No && !is_decided {
                 failure.applied = Applied::Unknown;
             }
-            failure.leader = failure.leader.or_else(|| replicas.leader_of(pending.group));
+            // Hosts report the leader that a timeout names as slow. So it must be the one that had the
+            // request all along, and not the successor of a dead one.
+            let awaited = match stage {
+                Stage::Forwarded { to, .. } => to,
+                _ => cx.config.id,
+            };
+            let may_name = |leader: &NodeId| {
+                failure.kind != ErrorKind::TimedOut || (*leader == awaited && pending.retries == 0)
+            };
+            failure.leader = failure
+                .leader
+                .or_else(|| replicas.leader_of(pending.group).filter(may_name));
             failure
         });
         Some((pending, result))
@@ -424,6 +480,7 @@ impl Requests {
     pub(crate) fn handle_timeout(&mut self, cx: &Context) {
         self.end_long_pauses(cx);
         self.deferred.shrink_to(0);
+        self.newly_blocked.shrink_to(0);
         self.table.trim();
     }
 

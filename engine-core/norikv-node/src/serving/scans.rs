@@ -35,7 +35,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use norikv_protocol::{Answer, Failure, Page, Scan};
+use norikv_protocol::{Answer, Failure, Page, Scan, Source};
 use norikv_types::{GroupId, LogIndex, Mono};
 
 use self::gather::{LocalRead, Progress};
@@ -47,6 +47,7 @@ use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
 use crate::base::ids::{PendingId, ScanId};
+use crate::io::Output;
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
 use crate::wire::{GroupsScan, Work};
@@ -95,6 +96,8 @@ enum ScanClient {
         cursor: Vec<(GroupId, LogIndex)>,
         /// Whether every member serves requests for several groups.
         is_batched: bool,
+        /// Whether the host expects an [`Output::Blocked`], and has not got one.
+        reports_block: bool,
     },
     /// A [`Work::ScanGroups`], usually another node's.
     Peer(PendingId),
@@ -107,7 +110,7 @@ impl Scans {
         cx: &Context,
         routes: Routes<'_>,
         cluster_version: u16,
-        request: RequestId,
+        (request, source): (RequestId, Option<Source>),
         call: Scan,
         deadline: Mono,
     ) -> Vec<NewRequest> {
@@ -129,10 +132,34 @@ impl Scans {
             started: cx.now,
             cursor: call.cursor,
             is_batched,
+            reports_block: source.is_some(),
         };
         let bytes_max = u64::from(cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
         let scan = self.insert(client, query, deadline, bytes_max);
-        scan.scatter(cx, routes)
+        let requests = scan.scatter(cx, routes).into_iter();
+        requests.map(|request| request.sent_by(source)).collect()
+    }
+
+    /// A request of the scan is blocked. Tells the host, or returns the peer's request.
+    pub(crate) fn report_blocked(&mut self, cx: &mut Context, id: ScanId) -> Option<PendingId> {
+        // A wider scan holds the pages of its other groups, and so still needs the host's reservation.
+        let scan = self
+            .by_id
+            .get_mut(&id)
+            .filter(|scan| scan.query.groups.len() == 1)?;
+        match &mut scan.client {
+            ScanClient::Peer(request) => Some(*request),
+            ScanClient::Host {
+                request,
+                reports_block,
+                ..
+            } => {
+                if core::mem::take(reports_block) {
+                    cx.outbox.push_back(Output::Blocked(*request));
+                }
+                None
+            }
+        }
     }
 
     /// Registers the scan that a [`Work::ScanGroups`] asks for, and returns its first requests.

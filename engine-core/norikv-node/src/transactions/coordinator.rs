@@ -11,17 +11,19 @@
 //! returns exactly one result, to [`Coordinator::handle_response`].
 //!
 //! **Invariant: a lock is released only after the coordinator group's log has decided its attempt, or
-//! by the attempt itself once no `Commit` of it can succeed.** No timeout releases a lock.
+//! by the attempt itself if no `Commit` that relies on it can succeed.** No timeout releases a lock.
 
 mod attempt;
 mod delivery;
 mod plan;
 mod recovery;
+mod rounds;
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_protocol::Failure;
+use bytes::Bytes;
+use norikv_protocol::{Consistency, Failure};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 
 use self::attempt::{Attempt, Progress};
@@ -52,6 +54,8 @@ pub(crate) struct Coordinator {
     to_forget: Vec<(GroupId, Vec<LogIndex>)>,
     /// The groups that did not respond to an attempt's latest request.
     unresponsive: Vec<GroupId>,
+    /// The groups with a [`Client::Probe`] in progress.
+    probed: Vec<GroupId>,
     /// `None` while there is nothing to forget or to recover.
     next_cleanup: Option<Mono>,
 }
@@ -80,6 +84,10 @@ impl Coordinator {
         }
         let task = self.next_task();
         match Attempt::start(env, task, request, &self.unresponsive) {
+            // Attempts that wait for an unavailable group must leave room for the others.
+            Ok(attempt) if attempt.is_probing() && self.is_half_full() => {
+                Action::Finish(Err(overloaded()))
+            }
             Ok(attempt) => {
                 self.held_bytes += attempt.held_bytes();
                 self.attempts.insert(task.0, attempt);
@@ -147,6 +155,30 @@ impl Coordinator {
         );
     }
 
+    /// Aborts the attempts that wait in `group` if its probe has failed.
+    pub(crate) fn handle_probe(
+        &mut self,
+        env: &mut Env<'_>,
+        group: GroupId,
+        result: Result<Response, Failure>,
+    ) {
+        self.probed.retain(|other| *other != group);
+        let Some(failure) = result.err().filter(is_unreachable) else {
+            return;
+        };
+        let stalled = self
+            .attempts
+            .select(|attempt| attempt.stalled_in(env.cx.now) == Some(group));
+        for task in Vec::from_iter(stalled.map(|(task, _)| TaskId(*task))) {
+            self.handle_response(env, task, group, Err(failure.clone()));
+        }
+    }
+
+    /// The client's request for which `task` runs, if it is an attempt.
+    pub(crate) fn request_of(&self, task: TaskId) -> Option<PendingId> {
+        self.attempts.get(task.0).map(|attempt| attempt.request)
+    }
+
     /// Arms the timer if a cleanup would have work. An idle node thus has no timer.
     pub(crate) fn schedule(&mut self, cx: &Context, requests: &Requests) {
         let has_work = !requests.locks.is_empty() || !self.to_forget.is_empty();
@@ -186,6 +218,8 @@ impl Coordinator {
             self.recoveries
                 .insert(task.0, Recovery::start(env, task, lock));
         }
+        env.requests.review_queue(cx);
+        self.probe_stalled_attempts(env);
         let age_seconds = env.requests.locks.longest_held(cx.now).as_secs();
         cx.metrics
             .lock_age
@@ -201,6 +235,31 @@ impl Coordinator {
 
     pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
         self.next_cleanup
+    }
+
+    /// A prepare may wait until the client's deadline. If its group fails meanwhile, the attempt must not
+    /// keep its other locks for so long.
+    fn probe_stalled_attempts(&mut self, env: &mut Env<'_>) {
+        let cx = env.cx;
+        let timeout = cx.config.raft.election_timeout_max * 2;
+        let before = cx.now - cx.config.raft.election_timeout_min;
+        for (_, attempt) in self
+            .attempts
+            .select(|attempt| attempt.stalled_in(before).is_some())
+        {
+            if let Some(group) = attempt.stalled_in(before)
+                && !self.probed.contains(&group)
+            {
+                self.probed.push(group);
+                // No transaction can lock the empty key.
+                let get = Work::Get {
+                    key: Bytes::new(),
+                    consistency: Consistency::Linearizable,
+                };
+                let probe = NewRequest::new(group, get, Client::Probe, cx.now + timeout);
+                env.requests.start_later(cx, probe);
+            }
+        }
     }
 
     fn advance_attempt(
@@ -283,6 +342,10 @@ impl Coordinator {
         TaskId(self.last_task)
     }
 
+    fn is_half_full(&self) -> bool {
+        self.task_count() >= TASKS_MAX / 2 || self.held_bytes > HELD_BYTES_MAX / 2
+    }
+
     fn task_count(&self) -> usize {
         self.attempts.len() + self.deliveries.len() + self.recoveries.len()
     }
@@ -342,7 +405,7 @@ fn overloaded() -> Failure {
 
 /// Delivered commit records are collected for this long, so that one `Forget` removes many.
 const CLEANUP_INTERVAL: Duration = Duration::from_millis(100);
-/// The timeout of all prepares of an ordered attempt together, and of each later command.
+/// The timeout of a command for which no client waits. Recovery repeats what has failed.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Beyond these limits, attempts are rejected. Deliveries and recoveries always run: they free locks.
 const TASKS_MAX: usize = 4_096;

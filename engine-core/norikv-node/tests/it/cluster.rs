@@ -40,6 +40,8 @@ pub(crate) struct Cluster {
     pub(crate) events: Vec<(NodeId, Event)>,
     /// The messages between hosts, with sender and receiver.
     pub(crate) host_messages: Vec<(NodeId, NodeId, Bytes)>,
+    /// The calls that were reported as blocked.
+    pub(crate) blocked: BTreeSet<RequestId>,
     boots: u64,
     pub(crate) duplicate_ppm: u32,
     pub(crate) delay_max: Duration,
@@ -117,6 +119,7 @@ impl Cluster {
             requests: 0,
             events: Vec::new(),
             host_messages: Vec::new(),
+            blocked: BTreeSet::new(),
             boots: 0,
             duplicate_ppm: 0,
             delay_max: Duration::from_millis(3),
@@ -447,6 +450,7 @@ impl Cluster {
                     assert!(before.is_none(), "{request:?} was answered twice");
                 }
                 Task::Event(event) => self.events.push((id, event)),
+                Task::Blocked(request) => assert!(self.blocked.insert(request), "reported twice"),
                 Task::FromHost { from, bytes } => self.host_messages.push((from, id, bytes)),
                 task => panic!("the test cluster cannot run {task:?}"),
             }
@@ -641,6 +645,26 @@ impl Cluster {
                 deadline,
             },
         );
+        request
+    }
+
+    /// Like [`begin`](Self::begin), for a call of `tenant` that must pass admission control.
+    pub(crate) fn begin_for(
+        &mut self,
+        tenant: &str,
+        at: NodeId,
+        call: Call,
+        timeout: Duration,
+    ) -> RequestId {
+        self.requests += 1;
+        let request = RequestId(self.requests);
+        let input = Input::ClientCall {
+            request,
+            source: norikv_protocol::Source::new(norikv_placement::Tenant::named(tenant), 0),
+            call,
+            deadline: self.now + timeout,
+        };
+        self.input(at, input);
         request
     }
 

@@ -59,7 +59,7 @@ fn run(cluster: &mut Cluster, txn: Txn) -> Result<Answer, Failure> {
     cluster.call(FIRST, Call::Execute(Execute::new(txn)))
 }
 
-fn holds_lock(cluster: &Cluster, group: u32) -> bool {
+pub(crate) fn holds_lock(cluster: &Cluster, group: u32) -> bool {
     let leader = cluster.leader(GroupId(group));
     leader.is_some_and(|node| (cluster.status(node).locks.iter()).any(|lock| lock.group.0 == group))
 }
@@ -291,10 +291,10 @@ fn dead_group_holds_no_healthy_key() {
 /// Cuts the coordinator off after `steps`, for longer than its commit waits. Returns the other number.
 fn number_after_a_long_cut(steps: u32) -> i64 {
     let mut cluster = cluster(3, 9, |_| {});
-    let (coordinator, request, other) = lock_other(&mut cluster, 20 * SECOND);
+    let (coordinator, request, other) = lock_other(&mut cluster, 8 * SECOND);
     (0..steps).for_each(|_| cluster.step());
     cluster.partition(&[coordinator]);
-    cluster.run_for(7 * SECOND);
+    cluster.run_for(SECOND * 15 / 2);
     cluster.heal();
     let result = cluster.finish(request);
     let number = number(&mut cluster, coordinator, other);

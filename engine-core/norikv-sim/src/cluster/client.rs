@@ -472,8 +472,9 @@ impl Simulation {
                 process.calls.insert(request);
                 self.feed(
                     host,
-                    Input::Call {
+                    Input::ClientCall {
                         request,
+                        source: norikv_protocol::Source::default(),
                         call,
                         deadline,
                     },

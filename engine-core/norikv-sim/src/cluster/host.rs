@@ -276,6 +276,10 @@ impl Host {
             after_ms => Some(Duration::from_millis(after_ms)),
         };
         node_config.raft.append_bytes_max = config.storage.append_bytes_max;
+        // The windows keep their default ratios to an append, so that small runs fill them too.
+        let append_bytes = u64::from(config.storage.append_bytes_max);
+        node_config.raft.peer_inflight_bytes_max = append_bytes * 16;
+        node_config.limits.admission_bytes_min = append_bytes / 4;
         // Groups are small here, so chunks are small too: a transfer needs several of them.
         node_config.snapshot.chunk_bytes = 512;
         node_config.snapshot.streams_max = 2;

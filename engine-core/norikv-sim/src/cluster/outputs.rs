@@ -15,7 +15,7 @@ use crate::cluster::host::{Queues, RecoveredGroup, Worker};
 use crate::cluster::invariant::{Lease, bounded, lease};
 use crate::cluster::simulation::SimEvent;
 use crate::cluster::view::Happened;
-use crate::cluster::{Simulation, Violation, frame};
+use crate::cluster::{Simulation, Violation, frame, overload};
 
 impl Simulation {
     /// Carries out the outputs of a node until there are none left.
@@ -171,14 +171,23 @@ impl Simulation {
     }
 
     fn execute(&mut self, host: usize, output: Output) {
-        let id = self.hosts[host].id;
         if let (true, Output::Persist { group, persist }) = (self.events.is_playback, &output) {
             for entry in persist.rewrites.iter().chain(&persist.entries) {
                 self.hosts[host].recent_entries.record(*group, entry);
             }
         }
         let task = route(output);
+        match &mut self.diverted {
+            Some(diverted) if overload::diverts(&task) => diverted.push((host, task)),
+            _ => self.run_task(host, task),
+        }
+    }
+
+    pub(crate) fn run_task(&mut self, host: usize, task: Task) {
+        let id = self.hosts[host].id;
         match task {
+            // A simulated host reserves nothing for a call.
+            Task::Blocked(_) => {}
             Task::Send { to, lane, frame } => match &mut self.backlog {
                 Some(backlog) if lane == Lane::Forward => backlog.push((host, to, frame)),
                 _ => self.send(host, to, Some(lane), frame),

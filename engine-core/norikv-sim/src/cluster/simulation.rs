@@ -10,6 +10,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_node::adapters::PlacementRouter;
+use norikv_node::host::Task;
 use norikv_node::io::Input;
 use norikv_node::{Directory, PortErrorKind, Router};
 use norikv_testkit::{Message, Network, Schedule};
@@ -54,6 +55,8 @@ pub struct Simulation {
     pub(crate) network: Network<Packet>,
     /// While the forward lanes are narrow: the frames that wait, with sender and receiver.
     pub(crate) backlog: Option<Vec<(usize, NodeId, Bytes)>>,
+    /// In a run under [overload](super::overload): the tasks that its driver carries out, by host.
+    pub(crate) diverted: Option<Vec<(usize, Task)>>,
     pub(crate) schedule: Schedule<SimEvent>,
     pub(crate) prng: Prng,
     pub(crate) router: PlacementRouter,
@@ -180,6 +183,7 @@ impl Simulation {
             hosts,
             network: Network::new(config.links, prng.fork()),
             backlog: None,
+            diverted: None,
             schedule: Schedule::new(),
             tags: Tags::new(|key| router.group_of(router.shard_of(key))),
             router,

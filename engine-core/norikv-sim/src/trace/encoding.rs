@@ -103,6 +103,7 @@ impl Encode for Input {
             Self::Damage(damage) => put!(out; 29_u8, damage),
             Self::NotApplied { group, entries, error } => put!(out; 30_u8, group, entries, error),
             Self::GroupBytes(bytes) => put!(out; 31_u8, bytes),
+            Self::ClientCall { request, source, call, deadline } => put!(out; 32_u8, request, u64::from_be_bytes(source.tenant.to_bytes()), source.connection, call, deadline),
             other => unknown(other),
         }
     }
@@ -131,6 +132,7 @@ impl Encode for Output {
             Self::Datagram { to, packet } => put!(out; 16_u8, to, packet),
             Self::Reply { request, result } => put!(out; 17_u8, request, result),
             Self::Event(event) => put!(out; 18_u8, event),
+            Self::Blocked(request) => put!(out; 19_u8, request),
             other => unknown(other),
         }
     }

@@ -4,6 +4,7 @@ mod control;
 mod gossip;
 mod incidents;
 mod minimise;
+mod overload;
 mod playback;
 mod regressions;
 mod scenarios;

@@ -90,20 +90,38 @@ fn inflight_window_limits_messages_and_bytes_but_always_admits_one() {
 }
 
 #[test]
-fn lost_append_is_detected_after_a_timeout() {
+fn late_entries_are_resent_only_after_a_rejection() {
     let config = Config::new(NodeId(1), [NodeId(1), NodeId(2)], 0);
     let mut peer = probing(1);
     accept(&mut peer, 1, 4, 4);
-    if let Progress::Replicate { next_index, .. } = &mut peer.progress {
-        *next_index = LogIndex(9);
-    }
-    peer.detect_losses(&config, Mono::ZERO);
-    assert_eq!(peer.state(), PeerState::Replicate, "give it time");
-    peer.detect_losses(&config, Mono::ZERO + config.election_timeout_min);
-    assert_eq!(
-        (peer.state(), peer.next_index()),
-        (PeerState::Probe, LogIndex(5))
-    );
+    peer.sent(LogIndex(8), 100, Mono::ZERO);
+    assert!(!peer.detect_losses(&config, Mono::ZERO), "give it time");
+    // A reply to a heartbeat that has overtaken the entries.
+    accept(&mut peer, 2, 4, 4);
+    assert!(peer.detect_losses(&config, Mono::ZERO + config.election_timeout_min));
+    assert_eq!(peer.next_index(), LogIndex(9));
+    assert_eq!(peer.inflight_bytes(&config), 100);
+
+    peer.rejected(LogIndex(8), LogIndex(4));
+    assert_eq!(peer.next_index(), LogIndex(5));
+    assert_eq!(peer.inflight_bytes(&config), 0);
+}
+
+#[test]
+fn resends_without_evidence_back_off() {
+    let config = Config::new(NodeId(1), [NodeId(1), NodeId(2)], 0);
+    let mut peer = probing(1);
+    let mut now = Mono::ZERO;
+    let timeouts_until_resend = [(); 5].map(|()| {
+        accept(&mut peer, 1, 4, 4);
+        peer.sent(LogIndex(8), 100, now);
+        (1..1_000).find(|_| {
+            now += config.election_timeout_min;
+            peer.detect_losses(&config, now);
+            peer.state() == PeerState::Probe
+        })
+    });
+    assert_eq!(timeouts_until_resend, [32, 64, 128, 256, 256].map(Some));
 }
 
 #[test]

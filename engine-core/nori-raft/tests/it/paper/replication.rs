@@ -252,7 +252,7 @@ fn a_follower_refuses_proposals_and_names_the_leader() {
 }
 
 #[test]
-fn lost_append_is_detected_from_received_index_and_resent() {
+fn lost_append_is_detected_by_a_loss_probe_and_resent() {
     let mut bench = Bench::leader(3);
     bench.receive(2, 1, accepted(1, 1, 1));
     bench.propose(1);
@@ -266,12 +266,10 @@ fn lost_append_is_detected_from_received_index_and_resent() {
         let body = accepted(round, 1, 1);
         again.extend(appends_to(&bench.receive(2, 1, body), 2).iter().copied());
     }
-    assert!(
-        again
-            .iter()
-            .any(|(prev, count, _)| (*prev, *count) == (1, 1)),
-        "{again:?}"
-    );
+    assert!(again.iter().all(|(_, count, _)| *count == 0), "{again:?}");
+    assert!(again.contains(&(2, 0, 6)), "{again:?}");
+    let outputs = bench.receive(2, 1, rejected(6, 2, (1, 1)));
+    assert_eq!(appends_to(&outputs, 2), [(1, 1, 7)]);
 }
 
 #[test]

@@ -29,6 +29,10 @@ pub(crate) struct NodeMetrics {
     requests: BTreeMap<(CallKind, &'static str), Counter>,
     durations: BTreeMap<CallKind, Histogram>,
     pub(crate) calls: Gauge,
+    pub(crate) admission_queued: Gauge,
+    pub(crate) admission_wait: Histogram,
+    pub(crate) admission_rejected: Counter,
+    pub(crate) lock_queue_rejected: Counter,
     pub(crate) forwarded: Counter,
     pub(crate) proposals: Counter,
     pub(crate) applied: Counter,
@@ -101,6 +105,23 @@ impl NodeMetrics {
                 "norikv_calls",
                 "Calls in progress, including forwarded ones.",
             )?,
+            admission_queued: gauge(
+                "norikv_admission_queued",
+                "Requests that wait for admission.",
+            )?,
+            admission_wait: meter.timer(
+                "norikv_admission_wait_seconds",
+                "Queueing delay of the requests that were not admitted at once.",
+                &[],
+            )?,
+            admission_rejected: counter(
+                "norikv_admission_rejected",
+                "Requests that admission control rejected.",
+            )?,
+            lock_queue_rejected: counter(
+                "norikv_lock_queue_rejected",
+                "Transactions that were rejected because too many others waited for their keys.",
+            )?,
             forwarded: counter("norikv_forwarded", "Requests passed on to another node.")?,
             proposals: counter("norikv_proposals", "Writes handed to Raft here.")?,
             applied: counter("norikv_applied", "Log entries applied.")?,
@@ -139,7 +160,7 @@ impl NodeMetrics {
             )?,
             transaction_conflicts: counter(
                 "norikv_transaction_conflicts",
-                "Such attempts that met a lock or a pause, and started again.",
+                "Such attempts that met a lock or a pause.",
             )?,
             locks_recovered: counter(
                 "norikv_locks_recovered",

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use bytes::Bytes;
 use norikv_protocol::Failure;
-use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId};
 
 use crate::command::AttemptId;
 use crate::response::Response;
@@ -23,6 +23,8 @@ pub(crate) enum Action {
     Retry,
     /// Like `Retry`, with exponential backoff from the second retry on.
     RetryLater,
+    /// Like `Retry`, at this time.
+    RetryAt(Mono),
     /// The outcome of its attempt will never be known, for this reason. Retry it if that is safe,
     /// and fail it otherwise.
     RetryIfSafe(&'static str),

@@ -11,6 +11,7 @@
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
+use core::ops::ControlFlow::Break;
 use core::time::Duration;
 
 use norikv_protocol::{Answer, Failure};
@@ -104,8 +105,11 @@ impl Requests {
             let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
             return Action::Finish(Err(failure));
         }
+        if let Break(action) = self.admit(cx, id, to) {
+            return action;
+        }
         if liveness.is_congested(to) {
-            return Action::RetryLater;
+            return self.wait_for_link(cx, id);
         }
         self.send(cx, id, to);
         Action::Wait

@@ -77,6 +77,7 @@ impl Requests {
         replica.reads.insert((next_index, id));
         self.table.set_stage(id, Stage::AwaitsApply(next_index));
         self.table.end_early(id);
+        self.note_blocked([id]);
         Break(Action::Wait)
     }
 }

@@ -9,6 +9,7 @@ use core::time::Duration;
 use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 
 use super::NewRequest;
+use super::admission::Ticket;
 use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
@@ -45,6 +46,9 @@ pub(crate) struct PendingRequest {
     /// What the write stores by its last measurement; 0 without one.
     pub(super) written_bytes: u64,
     pub(super) waits: Waits,
+    pub(super) ticket: Ticket,
+    /// Its client wants to know if it is blocked, and has not been told.
+    pub(super) reports_block: bool,
     pub(crate) stage: Stage,
 }
 
@@ -67,6 +71,7 @@ impl PendingRequest {
             work,
             client,
             deadline,
+            source,
         } = request;
         // The key has aged in transit, and in the socket while this process was paused. Too low an
         // age could let a group apply a retry whose key it has forgotten.
@@ -79,6 +84,13 @@ impl PendingRequest {
             group,
             key_age_ms: work.key_age_ms().map(|age| age.saturating_add(delay_ms)),
             is_age_estimated: unread_ms > 0,
+            ticket: match (source, &work) {
+                // Cuts limit their own rate.
+                (None, _) | (_, Work::Cut(_)) => Ticket::NotNeeded,
+                (_, work) if work.is_local() => Ticket::NotNeeded,
+                (Some(source), _) => Ticket::Needed(source),
+            },
+            reports_block: source.is_some() || !matches!(client, Client::Host(..)),
             work,
             client,
             started: cx.now,
@@ -163,6 +175,8 @@ pub(crate) enum Client {
     Coordinator(TaskId),
     /// A `Forget` of the coordinator. If it fails, the leader lists the group's commit records again.
     Forget,
+    /// The coordinator, which checks that a group in which attempts wait is still available.
+    Probe,
     /// A round of a cut.
     Cut(RoundId),
     /// Reads of the group that wait for a tick.
@@ -186,6 +200,8 @@ pub(crate) enum Client {
 pub(crate) enum Stage {
     /// Not dispatched yet.
     New,
+    /// Waits for its turn at a gate of admission control.
+    AwaitsAdmission,
     /// Waits for a reachable leader.
     Parked,
     /// Waits briefly after a failed attempt.

@@ -11,9 +11,12 @@
 //! **Invariant: while a command is queued, no later write or prepare that names one of its keys is
 //! proposed.** One that is already in the log may still overtake it, and so may a range deletion, which
 //! names no key. There is no deadlock: a plain write holds no lock, a release never queues, and a
-//! prepare queues only if its attempt locks groups in ascending order.
+//! prepare queues only if its attempt holds no lock in a higher group. `shedding` has the exceptions for
+//! a queue that is too long, or does not move.
 
-use alloc::collections::BTreeSet;
+mod shedding;
+
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::ControlFlow::{self, Break, Continue};
 
@@ -33,8 +36,9 @@ use crate::wire::Work;
 pub(super) struct Queue {
     /// Ascending by group and id, which is the order of arrival.
     waiters: Vec<Waiter>,
-    /// The hash of each key of each waiter. A collision only makes a command wait.
-    by_key: BTreeSet<(u64, PendingId)>,
+    /// The hash of each key of each waiter, and whether that is a prepare. A collision only makes a
+    /// command wait.
+    by_key: BTreeMap<(u64, PendingId), bool>,
 }
 
 #[derive(Debug)]
@@ -68,31 +72,42 @@ impl Queue {
     /// The first waiter for `key`, if it arrived before `id`.
     fn first_before(&self, id: PendingId, key: u64) -> Option<PendingId> {
         let mut earlier = self.by_key.range((key, PendingId(0))..(key, id));
-        earlier.next().map(|(_, first)| *first)
+        earlier.next().map(|((_, first), _)| *first)
+    }
+
+    /// The most prepares that wait ahead of `id` for any one of `keys`.
+    fn prepares_before(&self, id: PendingId, keys: &[u64]) -> u32 {
+        let count = |key: &u64| {
+            let earlier = self.by_key.range((*key, PendingId(0))..(*key, id));
+            earlier.map(|(_, is_prepare)| u32::from(*is_prepare)).sum()
+        };
+        keys.iter().map(count).max().unwrap_or(0)
     }
 
     fn insert(&mut self, waiter: Waiter) {
         self.remove(waiter.group, waiter.id);
         for key in &waiter.keys {
-            self.by_key.insert((*key, waiter.id));
+            self.by_key.insert((*key, waiter.id), waiter.is_prepare);
         }
         let (Ok(position) | Err(position)) = self.position_of(waiter.group, waiter.id);
         self.waiters.insert(position, waiter);
     }
 
-    /// Returns whether the request was a waiter.
+    /// Returns whether the request was first in line for a key, so that another may go on now.
     pub(super) fn remove(&mut self, group: GroupId, id: PendingId) -> bool {
         let Ok(position) = self.position_of(group, id) else {
             return false;
         };
+        let mut was_first = false;
         for key in self.waiters.remove(position).keys {
+            was_first |= self.first_before(id, key).is_none();
             self.by_key.remove(&(key, id));
         }
         assert!(
             !self.is_empty() || self.by_key.is_empty(),
             "every key belongs to a waiter"
         );
-        true
+        was_first
     }
 
     /// The waiter at `position`, unless that is past the last one of `group`.
@@ -132,6 +147,7 @@ impl Requests {
     /// safely be proposed again.
     pub(crate) fn block(
         &mut self,
+        cx: &Context,
         replicas: &LocalReplicas,
         id: PendingId,
         lock: &BlockingLock,
@@ -139,7 +155,10 @@ impl Requests {
         let pending = &mut self.table[id];
         let group = pending.group;
         let command = pending.work.command().expect("only a write has an entry");
-        if Command::purpose(command) == (Purpose::Lock { waits: false }) {
+        if matches!(
+            Command::purpose(command),
+            Purpose::Lock { waits: false, .. }
+        ) {
             return Action::CONFLICT;
         }
         // Only the leader tracks locks, so nothing would wake the command here.
@@ -151,6 +170,10 @@ impl Requests {
         keys.push(xxh3_64(&lock.key));
         pending.waits.coordinator_group = Some(lock.coordinator_group);
         self.enqueue(id, keys, State::Blocked(lock.index));
+        if self.locks.is_orphaned(cx, group, lock.index) {
+            self.step_aside(cx, group, id);
+            self.wake_queue(group);
+        }
         // A later entry of the same batch may have released the lock already.
         if !self.locks.is_held(group, lock.index) {
             self.wake_queue(group);
@@ -159,7 +182,7 @@ impl Requests {
     }
 
     /// Queues a command behind the waiters that share a key with it.
-    pub(super) fn wait_behind_queue(&mut self, id: PendingId) -> ControlFlow<Action> {
+    pub(super) fn wait_behind_queue(&mut self, cx: &Context, id: PendingId) -> ControlFlow<Action> {
         let pending = &self.table[id];
         // A transaction across groups does not queue itself, but its prepares may.
         let Work::Write { command, .. } = &pending.work else {
@@ -175,8 +198,14 @@ impl Requests {
         if !self.queue.is_behind(id, &keys) {
             return Continue(());
         }
-        if purpose == (Purpose::Lock { waits: false }) {
+        if matches!(purpose, Purpose::Lock { waits: false, .. }) {
             return Break(Action::CONFLICT);
+        }
+        if matches!(purpose, Purpose::Lock { .. })
+            && let Some(rejection) =
+                self.reject_if_hopeless(cx, id, self.queue.prepares_before(id, &keys))
+        {
+            return Break(rejection);
         }
         self.enqueue(id, keys, State::Behind);
         Break(Action::Wait)
@@ -197,14 +226,19 @@ impl Requests {
     /// Dispatches the waiters of `group` that nothing holds back any more.
     pub(crate) fn wake_queue(&mut self, group: GroupId) {
         let mut position = self.queue.start_of(group);
+        let start = position;
         while let Some(waiter) = self.queue.get(group, position) {
+            // In the long queue of a hot key, this saves nearly all lookups.
+            let follows_same_keys = position > start
+                && !waiter.keys.is_empty()
+                && self.queue.waiters[position - 1].keys == waiter.keys;
             let is_free = match waiter.state {
                 State::Blocked(lock) => !self.locks.is_held(group, lock),
                 State::Behind => true,
                 State::Woken => false,
             };
             let id = waiter.id;
-            if !is_free || self.queue.is_behind(id, &waiter.keys) {
+            if !is_free || follows_same_keys || self.queue.is_behind(id, &waiter.keys) {
                 position += 1;
                 continue;
             }
@@ -240,7 +274,7 @@ impl Requests {
         debug_assert!(
             !matches!(
                 purpose,
-                Some(Purpose::Unlock | Purpose::Lock { waits: false })
+                Some(Purpose::Unlock | Purpose::Lock { waits: false, .. })
             ),
             "a command with {purpose:?} could deadlock in the queue"
         );
@@ -253,6 +287,7 @@ impl Requests {
         });
         self.table.set_stage(id, Stage::Queued);
         self.table.end_early(id);
+        self.note_blocked([id]);
     }
 }
 

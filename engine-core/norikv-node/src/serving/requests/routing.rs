@@ -9,6 +9,7 @@
 //!
 //! The replica's role is only a hint here. Raft checks it again for each proposal and read index.
 
+use alloc::format;
 use alloc::vec::Vec;
 use core::ops::ControlFlow::{self, Break, Continue};
 
@@ -24,7 +25,7 @@ use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::base::time::offset::Offset;
-use crate::command::{Command, Purpose};
+use crate::command::Command;
 use crate::disk::space::{self, Admission, Growth};
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
@@ -52,7 +53,7 @@ impl Requests {
             if mutants::drops_congested_answer() {
                 return Action::Wait;
             }
-            return Action::RetryLater;
+            return self.wait_for_link(cx, id);
         }
         let replica = replicas.get(pending.group);
         let leads = replica.is_some_and(LocalReplica::leads);
@@ -89,7 +90,10 @@ impl Requests {
         match (local_consistency, replica.leader()) {
             (Some(Consistency::StaleOk), _) => Action::Read,
             _ if leads => self.serve_as_leader(cx, replicas, liveness, id, growth),
-            (Some(Consistency::Follower), Some(_)) => self.submit(cx, replicas, id),
+            (Some(Consistency::Follower), Some(_)) => match self.admit(cx, id, cx.config.id) {
+                Continue(()) => self.submit(cx, replicas, id),
+                Break(action) => action,
+            },
             (_, Some(leader)) if leader != cx.config.id => unless_local(Action::Forward(leader)),
             _ => unless_local(Action::Park),
         }
@@ -103,6 +107,9 @@ impl Requests {
         id: PendingId,
         growth: Option<Growth>,
     ) -> Action {
+        if let Break(action) = self.admit(cx, id, cx.config.id) {
+            return action;
+        }
         let pending = &self.table[id];
         // A leader that cannot apply its log hands over, which is itself an admin request.
         if let Some(error) = replicas.stuck_at(pending.group)
@@ -117,7 +124,7 @@ impl Requests {
         if !pending.work.is_write() {
             return self.submit(cx, replicas, id);
         }
-        if let Break(action) = self.wait_for_turn(id) {
+        if let Break(action) = self.wait_for_turn(cx, id) {
             return action;
         }
         let pending = &self.table[id];
@@ -137,12 +144,12 @@ impl Requests {
     }
 
     /// Holds a write back while its group is paused, or while earlier writes wait for its keys.
-    fn wait_for_turn(&mut self, id: PendingId) -> ControlFlow<Action> {
+    fn wait_for_turn(&mut self, cx: &Context, id: PendingId) -> ControlFlow<Action> {
         if !self.write_pauses.is_empty() {
             self.wait_if_paused(id)?;
         }
         if !self.queue.is_empty() {
-            self.wait_behind_queue(id)?;
+            self.wait_behind_queue(cx, id)?;
         }
         Continue(())
     }
@@ -208,18 +215,26 @@ impl Requests {
     ) -> Action {
         self.table.set_stage(id, Stage::Parked);
         let pending = &self.table[id];
+        let group = pending.group;
+        let is_essential = pending.work.is_essential(group);
         if matches!(pending.client, Client::Peer { .. }) {
             // The forwarding node can ask other replicas, so do not wait here until the deadline.
             self.table
                 .set_timer(cx.now + cx.config.raft.election_timeout_max * 2, id);
-            return Action::Wait;
+        } else if let Some(replica) = replicas.get(group)
+            // Without a local replica, every reachable node was already considered.
+            && let Some(relay) = self.find_relay(cx, replica, liveness, id)
+        {
+            return Action::Forward(relay);
         }
-        // Without a local replica, every reachable node was already considered.
-        let Some(replica) = replicas.get(pending.group) else {
-            return Action::Wait;
-        };
-        self.find_relay(cx, replica, liveness, id)
-            .map_or(Action::Wait, Action::Forward)
+        // Leave room in the table for the groups that have a leader.
+        let calls_max = cx.config.limits.calls_max;
+        if self.table.len() as u64 > u64::from(calls_max - calls_max / 8) && !is_essential {
+            let message = format!("{group} has no leader, and too many requests are waiting");
+            return Action::reject(ErrorKind::Overloaded, message);
+        }
+        self.note_blocked([id]);
+        Action::Wait
     }
 
     /// Asks the local Raft for a read index, or hands the request to the module that runs it.
@@ -270,9 +285,8 @@ impl Requests {
     fn propose(&mut self, cx: &mut Context, replicas: &mut LocalReplicas, id: PendingId) -> Action {
         let pending = &mut self.table[id];
         let group = pending.group;
-        // The storage's back pressure never rejects the release of a lock, for which others wait.
         if let Err(failure) = replicas.check_storage(cx, group)
-            && pending.work.purpose() != Some(Purpose::Unlock)
+            && !pending.work.is_essential(group)
         {
             return Action::Finish(Err(failure));
         }

@@ -78,7 +78,8 @@ impl PendingRequests {
     /// The stages from which an event of a whole group wakes requests have an index.
     const fn index_of(&mut self, stage: Stage) -> Option<&mut BTreeSet<(GroupId, PendingId)>> {
         match stage {
-            Stage::Parked => Some(&mut self.parked),
+            // Each leader has its own gate, so a new leader concerns both stages.
+            Stage::Parked | Stage::AwaitsAdmission => Some(&mut self.parked),
             Stage::Forwarded { .. } => Some(&mut self.forwarded),
             Stage::Changing => Some(&mut self.changing),
             _ => None,
@@ -130,6 +131,10 @@ impl PendingRequests {
         self.timers.insert((at, id));
     }
 
+    pub(super) fn cancel_timer(&mut self, at: Mono, id: PendingId) {
+        self.timers.remove(&(at, id));
+    }
+
     /// A request whose deadline has come.
     pub(crate) fn expired(&self, now: Mono) -> Option<PendingId> {
         self.deadlines
@@ -155,6 +160,11 @@ impl PendingRequests {
 
     pub(crate) fn parked(&self, group: GroupId) -> Vec<PendingId> {
         of_group(&self.parked, group)
+    }
+
+    pub(super) fn awaiting_admission(&self) -> impl Iterator<Item = PendingId> {
+        let ids = self.parked.iter().map(|(_, id)| *id);
+        ids.filter(|id| self[*id].stage == Stage::AwaitsAdmission)
     }
 
     /// Changes of a group under way here.

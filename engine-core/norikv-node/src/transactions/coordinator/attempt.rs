@@ -3,13 +3,12 @@
 //! ```text
 //! Probing ── all respond ──► Preparing ── all prepared ──► Committing ─┬─► Committed
 //!    │                          │                              │       └─► Unknown
-//!    │ failure                  │ conflict or failure          │ not committed
+//!    │ failure                  │ failure, or a cut            │ not committed
 //!    └──────────────────────────┴──────────► Aborted ◄─────────┘
 //! ```
 //!
-//! A request's first attempt prepares all participants in parallel, and aborts at a conflict. After any
-//! retry it prepares them in ascending order and waits for their locks, which cannot deadlock. So only
-//! a fault, or the pause of a cut, causes a third attempt.
+//! It prepares in [rounds](super::rounds), and survives conflicts. Only a fault, or the pause of a cut,
+//! causes a second attempt.
 //!
 //! **Invariant: an attempt never resends a command whose outcome is unknown, and returns an evaluated
 //! result only after its `Commit` has succeeded.** A command that was overwritten in the log is
@@ -17,11 +16,13 @@
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
+use core::time::Duration;
 
 use norikv_protocol::{Consistency, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, Version};
 
 use super::plan::{Evaluation, Participant, Plan};
+use super::rounds::{Round, Rounds};
 use super::{Env, HeldLock, REQUEST_TIMEOUT, is_unreachable, overloaded};
 use crate::base::context::Context;
 use crate::base::ids::{PendingId, TaskId};
@@ -39,34 +40,33 @@ use crate::wire::Work;
 pub(super) struct Attempt {
     task: TaskId,
     /// The client's request. It may time out while the attempt runs.
-    request: PendingId,
+    pub(super) request: PendingId,
     plan: Plan,
     /// Known once the coordinator group's prepare has a position in the log.
     id: Option<AttemptId>,
-    /// When the prepares began; while probing, when the probes began.
+    /// When the current round began; while probing, when the probes began.
     began: Mono,
     /// Shortly before the client's deadline, so that a failure still reaches the client.
     deadline: Mono,
-    order: PrepareOrder,
+    /// The timeout of a round that does not wait for locks.
+    round_timeout: Duration,
+    rounds: Rounds,
+    has_met_conflict: bool,
     /// The client's command, and the values that the prepares have read.
     held_bytes: u64,
     phase: Phase,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum PrepareOrder {
-    /// The coordinator group, and all others as soon as the attempt has its id. None waits for a lock.
-    Parallel,
-    /// One participant at a time, in ascending order. Each waits for conflicting locks.
-    Ascending,
 }
 
 #[derive(Debug)]
 enum Phase {
     /// Waits for a get from each participant that may be down.
     Probing { outstanding: usize },
-    /// The first `sent` participants have been sent their prepare, and `prepared` have succeeded.
-    Preparing { sent: usize, prepared: usize },
+    /// The round's first `sent` participants have been sent their prepare, and `returned` have responded.
+    Preparing {
+        round: Round,
+        sent: usize,
+        returned: usize,
+    },
     /// The `Commit` is sent.
     Committing {
         /// The client's result, if the commit succeeds.
@@ -106,6 +106,11 @@ impl Attempt {
             let message = "the request is no transaction of this group";
             return Err(Failure::refused(ErrorKind::Internal, message));
         };
+        let mut rounds = Rounds::new(plan.participants.len());
+        if pending.retries > 0 {
+            // Begin with the coordinator group alone. It may have stored an earlier attempt's result.
+            rounds.note_conflict();
+        }
         let mut attempt = Self {
             task,
             request,
@@ -113,10 +118,10 @@ impl Attempt {
             id: None,
             began: env.cx.now,
             deadline: pending.early_deadline(),
-            order: match pending.retries {
-                0 => PrepareOrder::Parallel,
-                _ => PrepareOrder::Ascending,
-            },
+            // Usually only a group without a leader takes this long. Retries allow for slow ones.
+            round_timeout: env.cx.config.raft.election_timeout_max * (2 << pending.retries.min(5)),
+            rounds,
+            has_met_conflict: false,
             held_bytes: command.len() as u64,
             phase: Phase::Probing { outstanding: 0 },
         };
@@ -128,7 +133,8 @@ impl Attempt {
 
     /// One of the attempt's commands is in the local log of `group`, but not committed yet.
     pub(super) fn handle_appended(&mut self, env: &mut Env<'_>, group: GroupId, at: Version) {
-        if self.id.is_some() || self.order == PrepareOrder::Ascending {
+        // The entry of a prepare that waits may be blocked, and so does not name the attempt yet.
+        if self.id.is_some() || self.awaited_group().is_some() {
             return;
         }
         assert_eq!(
@@ -152,21 +158,34 @@ impl Attempt {
     ) -> Progress {
         match (&mut self.phase, result) {
             (Phase::Committing { .. }, result) => self.handle_commit_result(env, group, result),
+            (Phase::Preparing { .. }, Err(failure)) if failure.kind == ErrorKind::TooLarge => {
+                if self.rounds.note_too_large() {
+                    return self.continue_round(env);
+                }
+                self.abort_after(env.cx, group, failure)
+            }
             (_, Err(failure)) => self.abort_after(env.cx, group, failure),
             (Phase::Probing { outstanding }, Ok(_)) => {
                 *outstanding -= 1;
                 if *outstanding == 0 {
-                    self.begin_preparing(env);
+                    self.begin_round(env);
                 }
                 Progress::Waiting
             }
-            (Phase::Preparing { .. }, Ok(response)) => match response {
+            (Phase::Preparing { round, .. }, Ok(response)) => match response {
                 Response::Prepared(reading) => {
                     self.handle_prepared(env, group, *reading, bytes_max)
                 }
                 Response::Conflict => {
-                    env.cx.metrics.transaction_conflicts.add(1);
-                    Progress::Aborted(Action::RetryLater)
+                    if !core::mem::replace(&mut self.has_met_conflict, true) {
+                        env.cx.metrics.transaction_conflicts.add(1);
+                    }
+                    if round.waits {
+                        // A cut has paused the group, and needs this attempt's locks to end.
+                        return Progress::Aborted(Action::RetryLater);
+                    }
+                    self.rounds.note_conflict();
+                    self.continue_round(env)
                 }
                 // An earlier attempt has committed. The coordinator group has recognised the
                 // idempotency key, and has returned the stored result instead of locking.
@@ -195,9 +214,30 @@ impl Attempt {
         }
     }
 
-    /// Whether this is attempt `id`, and too young for recovery to abort it.
+    /// Whether this is attempt `id`, and recovery should let it run.
     pub(super) fn is_in_grace_period(&self, cx: &Context, id: AttemptId) -> bool {
-        self.id == Some(id) && cx.now < self.began + cx.config.resolve_locks_after * GRACE_FACTOR
+        // Tests set the time to zero, so that recovery races with every attempt.
+        self.id == Some(id) && cx.now < self.deadline && !cx.config.resolve_locks_after.is_zero()
+    }
+
+    /// The participant in which the attempt has waited since `before`, while it holds locks.
+    pub(super) fn stalled_in(&self, before: Mono) -> Option<GroupId> {
+        self.awaited_group()
+            .filter(|_| self.id.is_some() && self.began <= before)
+    }
+
+    /// The participant whose prepare may wait for a lock.
+    fn awaited_group(&self) -> Option<GroupId> {
+        match &self.phase {
+            Phase::Preparing { round, .. } if round.waits => {
+                Some(self.plan.participants[round.participants[0]].group)
+            }
+            _ => None,
+        }
+    }
+
+    pub(super) const fn is_probing(&self) -> bool {
+        matches!(self.phase, Phase::Probing { .. })
     }
 
     pub(super) const fn held_bytes(&self) -> u64 {
@@ -221,57 +261,64 @@ impl Attempt {
         }
         self.phase = Phase::Probing { outstanding };
         if outstanding == 0 {
-            self.begin_preparing(env);
+            self.begin_round(env);
         }
     }
 
-    fn begin_preparing(&mut self, env: &mut Env<'_>) {
-        assert!(matches!(self.phase, Phase::Probing { outstanding: 0 }));
+    fn begin_round(&mut self, env: &mut Env<'_>) {
+        let participants = &mut self.plan.participants;
+        let is_prepared = |position: usize| participants[position].reading.is_some();
+        let round = self.rounds.next(participants.len(), is_prepared);
+        // This is safe, since no `Commit` is sent yet, and the one that follows will name new locks. A
+        // late release cannot hit those: it names the index of the old one.
+        for participant in &mut participants[round.release_from..] {
+            if let Some(lock) = lock_of(participant) {
+                env.release(lock);
+            }
+            if let Some(reading) = participant.reading.take() {
+                self.held_bytes -= reading.keys.iter().map(Seen::bytes).sum::<u64>();
+            }
+        }
+        if round.release_from == 0 {
+            self.id = None;
+        }
         self.began = env.cx.now;
         self.phase = Phase::Preparing {
+            round,
             sent: 0,
-            prepared: 0,
+            returned: 0,
         };
         self.send_prepares(env);
     }
 
-    /// Sends the prepares that the attempt's order allows now, if any are left.
+    /// Sends the rest of the round's prepares, or only the coordinator group's if there is no id yet.
     fn send_prepares(&mut self, env: &mut Env<'_>) {
-        let Phase::Preparing { sent, prepared } = &mut self.phase else {
+        let Phase::Preparing { round, sent, .. } = &self.phase else {
             unreachable!("prepares are sent only while preparing");
         };
-        let count = self.plan.participants.len();
-        let first = *sent;
-        if self.order == PrepareOrder::Parallel && self.id.is_some() {
-            *sent = count;
+        let count = round.participants.len();
+        let end = if self.id.is_some() { count } else { 1 };
+        let unread_bytes = Lock::READ_BYTES_MAX.saturating_sub(self.plan.read_bytes());
+        let deadline = if round.waits {
+            self.deadline
         } else {
-            assert_eq!(sent, prepared, "only one prepare is in flight");
-            *sent += 1;
-        }
-        let next = first..*sent;
-        let (read_bytes_max, timeout) = match self.order {
-            // No prepare waits for a lock, so only a group without a leader takes this long.
-            PrepareOrder::Parallel => (
-                Lock::READ_BYTES_MAX / count as u64,
-                env.cx.config.raft.election_timeout_max * 2,
-            ),
-            PrepareOrder::Ascending => (
-                Lock::READ_BYTES_MAX.saturating_sub(self.plan.read_bytes()),
-                REQUEST_TIMEOUT,
-            ),
+            self.deadline.min(self.began + self.round_timeout)
         };
-        let deadline = self.deadline.min(self.began + timeout);
-        for participant in &self.plan.participants[next] {
+        for position in &round.participants[*sent..end] {
+            let participant = &self.plan.participants[*position];
             let prepare = Operation::Lock(Box::new(Lock {
                 fingerprint: self.plan.fingerprint,
                 attempt: self.id,
-                waits: self.order == PrepareOrder::Ascending,
+                waits: round.waits,
                 lead_ms: 0,
-                read_bytes_max,
+                read_bytes_max: unread_bytes / count as u64,
                 stored_bytes: participant.stored_bytes,
                 keys: participant.keys.clone(),
             }));
             self.send_once(env, participant.group, prepare, deadline);
+        }
+        if let Phase::Preparing { sent, .. } = &mut self.phase {
+            *sent = end;
         }
     }
 
@@ -289,21 +336,37 @@ impl Attempt {
         self.held_bytes += reading.keys.iter().map(Seen::bytes).sum::<u64>();
         // Before any abort, so that `roll_back` releases this lock too.
         self.plan.record_prepared(group, reading);
-        if has_other_id || !self.is_awaited(env) {
+        if has_other_id {
             return Progress::Aborted(Action::RetryLater);
         }
         if self.held_bytes > bytes_max {
             return Progress::Aborted(Action::Finish(Err(overloaded())));
         }
-        let Phase::Preparing { sent, prepared } = &mut self.phase else {
+        self.continue_round(env)
+    }
+
+    /// Counts the result of a prepare. After the round's last one, commits or begins the next round.
+    fn continue_round(&mut self, env: &mut Env<'_>) -> Progress {
+        if !self.is_awaited(env) {
+            return Progress::Aborted(Action::RetryLater);
+        }
+        let Phase::Preparing { sent, returned, .. } = &mut self.phase else {
             unreachable!("the caller has matched the phase");
         };
-        *prepared += 1;
-        assert!(prepared <= sent, "each prepare has one result");
-        if *prepared == self.plan.participants.len() {
-            return self.send_commit(env, id);
+        *returned += 1;
+        assert!(returned <= sent, "each prepare has one result");
+        if returned < sent {
+            return Progress::Waiting;
         }
-        self.send_prepares(env);
+        if self
+            .plan
+            .participants
+            .iter()
+            .all(|participant| participant.reading.is_some())
+        {
+            return self.send_commit(env, self.id.expect("a prepare has named the attempt"));
+        }
+        self.begin_round(env);
         Progress::Waiting
     }
 
@@ -331,8 +394,8 @@ impl Attempt {
             writes: coordinator_writes,
             decision: record.clone(),
         }));
-        // Not the client's deadline: the participants need the outcome even if the client has left.
-        let deadline = env.cx.now + REQUEST_TIMEOUT;
+        // The participants need the outcome even if the client has left.
+        let deadline = self.deadline.max(env.cx.now + REQUEST_TIMEOUT);
         self.send_once(env, self.plan.coordinator_group(), commit, deadline);
         env.requests
             .wait_in(self.request, Stage::Committing(self.task));
@@ -383,13 +446,20 @@ impl Attempt {
 
     /// Aborts because a request to `group` has failed. No `Commit` of the attempt can be applied.
     fn abort_after(&self, cx: &Context, group: GroupId, mut failure: Failure) -> Progress {
-        // An ascending attempt can succeed where a parallel one was rejected. It prepares the
-        // coordinator group first, which may have stored the result. And it lets each prepare read all
-        // bytes that the earlier ones have left, instead of an equal share.
-        let may_succeed_in_order = self.order == PrepareOrder::Parallel
-            && (group != self.plan.coordinator_group() || failure.kind == ErrorKind::TooLarge);
-        if (may_succeed_in_order || is_unreachable(&failure)) && self.has_time_to_retry(cx.now) {
-            return Progress::Aborted(Action::RetryLater);
+        if failure.is_locked() {
+            // The lock is orphaned, or the deadline is near. Each retry locks healthy keys again.
+            let retry_at = cx.now + cx.config.raft.election_timeout_max;
+            if self.has_time_to_retry(retry_at) {
+                return Progress::Aborted(Action::RetryAt(retry_at));
+            }
+        } else {
+            // The coordinator group has not responded, and may have stored an earlier attempt's result.
+            let may_be_stored = group != self.plan.coordinator_group()
+                && !self.is_probing()
+                && self.plan.participants[0].reading.is_none();
+            if (may_be_stored || is_unreachable(&failure)) && self.has_time_to_retry(cx.now) {
+                return Progress::Aborted(Action::RetryLater);
+            }
         }
         // A prepare with an unknown outcome has at most taken a lock, so this attempt wrote nothing.
         // That says nothing about earlier attempts: whoever has retried remembers their unknown
@@ -457,6 +527,3 @@ fn reply(plan: &Plan, outcome: &Outcome) -> Action {
     }
     Action::Finish(result)
 }
-
-/// Recovery spares a running attempt for this multiple of `resolve_locks_after`.
-const GRACE_FACTOR: u32 = 10;

@@ -24,7 +24,7 @@
 
 use norikv_protocol::Failure;
 
-use super::{Env, HeldLock};
+use super::{Env, HeldLock, is_unreachable};
 use crate::base::ids::TaskId;
 use crate::command::{AttemptId, CommitRecord, Writes};
 use crate::response::Response;
@@ -72,6 +72,11 @@ impl Recovery {
         result: Result<Response, Failure>,
     ) -> RecoveryProgress {
         let lock = self.lock;
+        if !result.as_ref().is_err_and(is_unreachable) {
+            env.requests
+                .locks
+                .confirm(env.cx.now, lock.group, lock.index);
+        }
         let Ok(Response::Unlocked {
             released,
             commit_record,

@@ -1,0 +1,89 @@
+//! Keeps requests that wait for a leader or a lock from slowing the others down.
+//!
+//! Such a request is *blocked*. It causes no load, but may wait until its deadline. **Invariant: it
+//! holds no slot meanwhile**, neither here nor at the node or host that sent it. The news travels back
+//! along the request's path, once.
+
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
+
+use super::Requests;
+use super::pending::{Client, PendingRequest};
+use crate::Lane;
+use crate::base::context::Context;
+use crate::base::ids::PendingId;
+#[cfg(feature = "mutants")]
+use crate::base::mutants;
+use crate::io::Output;
+use crate::membership::liveness::Liveness;
+use crate::wire::Item;
+
+impl Requests {
+    /// Schedules [`Self::report_blocked`].
+    pub(crate) fn note_blocked(&mut self, ids: impl IntoIterator<Item = PendingId>) {
+        #[cfg(feature = "mutants")]
+        if mutants::blocked_request_keeps_slot() {
+            return;
+        }
+        self.newly_blocked.extend(ids);
+    }
+
+    /// Handles a peer's [`Item::Blocked`].
+    pub(crate) fn handle_blocked(&mut self, cx: &Context, boot: u64, token: u64) {
+        self.note_blocked(
+            self.table
+                .by_token(token)
+                .filter(|_| boot == cx.config.boot),
+        );
+    }
+
+    pub(crate) fn pop_blocked(&mut self) -> Option<PendingId> {
+        self.newly_blocked.pop_front()
+    }
+
+    /// Frees the request's slot, and tells the host or peer that sent it. Returns any other client.
+    pub(crate) fn report_blocked(
+        &mut self,
+        cx: &mut Context,
+        cluster_version: u16,
+        id: PendingId,
+    ) -> Option<Client> {
+        let client = self.table.get(id)?.client;
+        self.release_slot(cx, id, None);
+        if !core::mem::take(&mut self.table[id].reports_block) {
+            return None;
+        }
+        match client {
+            Client::Host(request, _) => cx.outbox.push_back(Output::Blocked(request)),
+            Client::Peer { node, boot, token } if cluster_version >= BLOCKED_VERSION_MIN => {
+                cx.frames
+                    .push(node, Lane::Forward, &Item::Blocked { boot, token });
+            }
+            client => return Some(client),
+        }
+        None
+    }
+}
+
+/// Fails a peer's read that was blocked, if the link to that peer is full. Nothing is reserved for its
+/// response any more, and one release of a lock may wake any number of such reads.
+pub(super) fn check_room_for_response(
+    pending: &PendingRequest,
+    liveness: &Liveness,
+) -> Result<(), Failure> {
+    match pending.client {
+        Client::Peer { node, .. }
+            if !pending.reports_block
+                && pending.work.consistency().is_some()
+                && !pending.work.is_essential(pending.group)
+                && liveness.is_congested(node) =>
+        {
+            let message = "the link from the leader is full; retry later";
+            Err(Failure::refused(ErrorKind::Overloaded, message))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The first cluster version in which every member can read [`Item::Blocked`].
+const BLOCKED_VERSION_MIN: u16 = 5;

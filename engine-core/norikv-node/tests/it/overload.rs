@@ -1,0 +1,177 @@
+//! Admission control, and the difference between load and failure.
+
+use std::time::Duration;
+
+use norikv_node::io::Input;
+use norikv_node::{Lane, RequestId};
+use norikv_protocol::{Call, Consistency, Execute, Get, Scan, Txn, TxnStep};
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term};
+
+use crate::cluster::{Cluster, put};
+use crate::transactions::{FIRST, cluster, key};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// Three nodes whose gates begin with room for one request. Also returns the leader of group 0.
+fn narrow_cluster() -> (Cluster, NodeId) {
+    let cluster = cluster(3, 1, |config| config.limits.admission_bytes_min = 0);
+    let leader = cluster.leader(GroupId(0)).unwrap();
+    (cluster, leader)
+}
+
+fn begin_puts(cluster: &mut Cluster, at: NodeId, count: usize, value: &str) -> Vec<RequestId> {
+    let begin = |nth| cluster.begin_for("bulk", at, put(&key(0, nth), value), 6 * SECOND);
+    (0..count).map(begin).collect()
+}
+
+#[test]
+fn burst_waits_while_other_tenants_and_small_requests_overtake_it() {
+    let (mut cluster, leader) = narrow_cluster();
+    let large = "x".repeat(10_000);
+    let burst = begin_puts(&mut cluster, leader, 60, &large);
+    let other_tenant = cluster.begin_for("app", leader, put(&key(0, 0), &large), SECOND);
+    let small = cluster.begin_for("bulk", leader, put(&key(0, 0), "x"), SECOND);
+    cluster.finish(small).unwrap();
+    cluster.finish(other_tenant).unwrap();
+    assert!(
+        cluster.replies.len() < 10,
+        "{} came first",
+        cluster.replies.len()
+    );
+    for request in burst {
+        cluster.finish(request).unwrap();
+    }
+}
+
+#[test]
+fn request_that_queues_too_long_is_rejected_early_and_never_applied() {
+    let (mut cluster, leader) = narrow_cluster();
+    cluster.stalled = Some(leader);
+    let started = cluster.now;
+    let requests = begin_puts(&mut cluster, leader, 2, "x");
+    let failure = cluster.finish(requests[1]).unwrap_err();
+    assert_eq!(
+        (failure.kind, failure.applied),
+        (ErrorKind::Overloaded, Applied::No)
+    );
+    assert_eq!(cluster.now.since(started), 2 * SECOND);
+
+    cluster.resume_applier();
+    cluster.finish(requests[0]).unwrap();
+    assert_eq!(
+        cluster.get(leader, &key(0, 1), Consistency::Linearizable),
+        None
+    );
+}
+
+#[test]
+fn queued_requests_move_to_a_new_leader_which_is_not_blamed_for_the_old_one() {
+    let (mut cluster, leader) = narrow_cluster();
+    let entry = NodeId(leader.0 % 3 + 1);
+    cluster.pause_during(leader, |cluster| {
+        let requests = begin_puts(cluster, entry, 3, "x");
+        for queued in &requests[1..] {
+            cluster.finish(*queued).unwrap();
+        }
+        let forwarded = cluster.finish(requests[0]).unwrap_err();
+        assert_eq!(
+            (forwarded.applied, forwarded.leader),
+            (Applied::Unknown, None)
+        );
+    });
+}
+
+#[test]
+fn full_node_still_serves_administration() {
+    let mut cluster = cluster(3, 1, |config| config.limits.calls_max = 4);
+    let requests = begin_puts(&mut cluster, FIRST, 5, "x");
+    assert_eq!(
+        cluster.finish(requests[4]).unwrap_err().kind,
+        ErrorKind::Overloaded
+    );
+    cluster.call(FIRST, Call::Map).unwrap();
+}
+
+#[test]
+fn pause_of_all_nodes_causes_no_election() {
+    let mut cluster = cluster(3, 1, |_| {});
+    let before = terms(&cluster);
+    cluster.now += SECOND * 8 / 10;
+    for node in 1..=3 {
+        cluster.input(NodeId(node), Input::Timeout);
+    }
+    cluster.run_for(2 * SECOND);
+    assert_eq!(terms(&cluster), before);
+}
+
+#[test]
+fn leader_whose_heartbeats_have_been_late_gets_more_time() {
+    let mut cluster = cluster(3, 1, |config| config.raft.quiesce_after = Some(60 * SECOND));
+    let leader = cluster.leader(GroupId(0)).unwrap();
+    let before = terms(&cluster);
+    for pause_ms in [140, 140, 140, 140, 140, 140, 600] {
+        cluster.pause(leader, Duration::from_millis(pause_ms));
+        cluster.run_for(SECOND / 5);
+    }
+    assert_eq!(terms(&cluster), before);
+}
+
+#[test]
+fn abandoned_write_leaves_the_queue() {
+    let (mut cluster, leader) = narrow_cluster();
+    let requests = begin_puts(&mut cluster, leader, 2, "x");
+    cluster.input(leader, Input::Abandoned(requests.clone()));
+    cluster.finish(requests[0]).unwrap();
+    assert_eq!(
+        cluster.finish(requests[1]).unwrap_err().applied,
+        Applied::No
+    );
+}
+
+#[test]
+fn burst_with_a_short_timeout_is_not_rejected() {
+    let (mut cluster, leader) = narrow_cluster();
+    cluster.stalled = Some(leader);
+    let requests =
+        [0, 1].map(|nth| cluster.begin_for("app", leader, put(&key(0, nth), "x"), SECOND));
+    cluster.run_for(SECOND / 2);
+    cluster.resume_applier();
+    cluster.finish(requests[1]).unwrap();
+}
+
+#[test]
+fn large_responses_are_throttled_and_delay_no_other_tenant() {
+    let reads: [fn(String) -> Call; 3] = [
+        |key| Call::Get(Get::new(key.into(), Consistency::Linearizable)),
+        |key| Call::Execute(Execute::new(Txn::new(vec![TxnStep::get(key)]))),
+        |key| Call::Scan(Scan::new(key.into(), 1, Consistency::Linearizable)),
+    ];
+    let [large, small] = ["large", "small"].map(|name| format!("{{{}}}{name}", key(0, 0)));
+    for read in reads {
+        let mut cluster = cluster(5, 1, |_| {});
+        let leader = cluster.leader(GroupId(0)).unwrap();
+        let entry = (1..=5)
+            .map(NodeId)
+            .find(|node| !cluster.node(*node).holds(GroupId(0)))
+            .unwrap();
+        cluster.put(entry, &large, &"x".repeat(200_000));
+        let first = cluster.begin_for("bulk", entry, read(large.clone()), SECOND);
+        cluster.finish(first).unwrap();
+
+        // As if the stream of large responses were stuck.
+        cluster.lossy_lanes.insert((leader, entry, Lane::Snapshot));
+        let burst =
+            [(); 5].map(|()| cluster.begin_for("bulk", entry, read(large.clone()), 5 * SECOND));
+        let other = cluster.begin_for("app", entry, read(small.clone()), SECOND);
+        cluster.finish(other).unwrap();
+        assert_eq!(
+            cluster.finish(burst[4]).unwrap_err().kind,
+            ErrorKind::Overloaded
+        );
+    }
+}
+
+fn terms(cluster: &Cluster) -> Vec<Term> {
+    let term = |group| cluster.node(FIRST).replica(GroupId(group)).unwrap().term();
+    (0..8).map(term).collect()
+}
