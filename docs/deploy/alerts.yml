@@ -99,6 +99,24 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail"
           description: "`norikv doctor` names nodes that are away and groups without a majority."
 
+      - alert: NorikvRequestsRejected
+        expr: |-
+          sum by (instance, code) (rate(norikv_responses_total{code=~"unauthenticated|forbidden|overloaded|invalid|too_large"}[5m]))
+            / on (instance) group_left sum by (instance) (rate(norikv_responses_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejects {{ $value | humanizePercentage }} of its requests as {{ $labels.code }}"
+          description: "The audit log names clients without a valid token. For `overloaded`, run `norikv doctor`, and check the rate limit."
+
+      - alert: NorikvRequestsQueue
+        expr: rate(norikv_admission_wait_seconds_sum[5m]) / rate(norikv_admission_wait_seconds_count[5m]) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests wait {{ $value | humanizeDuration }} for admission at {{ $labels.instance }}"
+          description: "Clients send more than the cluster can serve. `norikv doctor` names the saturated resource."
+
       - alert: NorikvLockHeldLong
         expr: norikv_lock_age_seconds > 10
         for: 1m
@@ -108,7 +126,6 @@ groups:
           description: "Requests for these keys time out. `norikv doctor` names the group that decides the transaction; bring back its majority."
 
       - alert: NorikvTransactionsConflict
-        # A transaction that meets a conflict makes a second attempt, which waits its turn. So the share ends near a half.
         expr: |-
           rate(norikv_transaction_conflicts_total[5m]) / rate(norikv_transaction_attempts_total[5m]) > 0.2
             and rate(norikv_transaction_attempts_total[5m]) > 1

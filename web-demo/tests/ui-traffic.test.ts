@@ -52,6 +52,8 @@ withNodes("the traffic of a cluster", async (page, cluster, t) => {
     const { group } = JSON.parse(located) as { group: number };
     await shows(page, "#busiest li:first-child", new RegExp(`Group ${group}\\s+2[34] requests`));
     await shows(page, "#errors", "peak 0.2");
+    await shows(page, "#codes li", /not_a_number\s+1 request/);
+    await shows(page, "#queueing strong", "0 ms");
     await shows(page, "#count strong", /^1$/);
     await shows(page, "#bytes strong", /iB$/);
     await shows(page, "#events li", "became the leader of");

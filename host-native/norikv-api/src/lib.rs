@@ -58,8 +58,8 @@ pub use leaders::LeadersBody;
 pub use map::{GroupPlanBody, InviteBody, MapBody, MapChangeBody, MapMemberBody, MapStatusBody};
 pub use range::{KeyCountBody, KeyRange, RangeDeletedBody};
 pub use status::{
-    ClusterBody, DiskBody, GroupBody, LockBody, MemberBody, PeerBody, ProcessBody, RepairBody,
-    ReplicaBody, ReportBody, WaitingMoveBody,
+    ClusterBody, DiskBody, GroupBody, LoadBody, LockBody, MemberBody, PeerBody, ProcessBody,
+    RepairBody, ReplicaBody, ReportBody, WaitingMoveBody,
 };
 pub use text::Text;
 pub use transaction::{CountedBody, ResultBody, StepBody, StepOp};

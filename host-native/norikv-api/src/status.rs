@@ -122,6 +122,26 @@ pub struct ReportBody {
     /// The oldest lock of each group that it leads and that holds one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub locks: Vec<LockBody>,
+    /// How busy it has lately been; absent in its first seconds, and in older releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load: Option<LoadBody>,
+}
+
+/// A node's load in its last interval of 5 s.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LoadBody {
+    /// The mean queueing delay of the requests that waited for admission.
+    pub queue_delay_ms: u64,
+    /// The requests that admission control has rejected.
+    pub rejected: u64,
+    /// The transactions that were rejected because too many waited for the same keys.
+    pub rejected_for_locks: u64,
+    /// The share of the time in which the node's thread was busy.
+    pub busy_percent: u64,
+    /// The mean time of a write to the log, with its sync.
+    pub log_sync_ms: u64,
 }
 
 /// The oldest lock that a transaction across groups holds in a group.
@@ -205,6 +225,7 @@ impl From<ClusterBody> for ReportBody {
             unheard: Vec::new(),
             timed_out: Vec::new(),
             locks: Vec::new(),
+            load: None,
         }
     }
 }

@@ -4,6 +4,8 @@
 //! then counts with its real size until it is written to the socket. A client that does not read
 //! fills its connection's budget, and only its own reads wait. Watches stop at half of it.
 //!
+//! A read that waits for a leader or a lock gives its room back, so that it delays no other read.
+//!
 //! | part of the node's budget | holds | when it is used up |
 //! |---|---|---|
 //! | a half | requests and unsent answers | the connection that holds most is closed |
@@ -21,17 +23,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
-use norikv_protocol::{Answer, Call, Failure};
+use norikv_placement::Tenant;
+use norikv_protocol::{Answer, Call, Failure, Source};
 use norikv_types::ErrorKind;
 use tokio::sync::{Mutex, MutexGuard, Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
+use self::answers::Pool;
 pub use self::body::Charged;
 pub(crate) use self::body::ChargedBody;
 pub use self::charge::Charge;
 use self::charge::Kind;
 pub(crate) use self::node::NodeBudget;
-use self::node::Usage;
+use self::node::{NodeReservation, Usage};
 pub(crate) use self::streams::OPEN_STREAMS_MAX;
 pub use self::streams::StreamSlot;
 use crate::Service;
@@ -78,6 +82,13 @@ impl Budget {
         uploads.acquire_many_owned(bytes).await.ok()
     }
 
+    /// Lets only a few uploads of the node continue in each round of the scheduler. Otherwise a round
+    /// copies every waiting upload, and the node's heartbeats wait for it on the same thread.
+    pub(crate) async fn pause_upload(self) {
+        let _turn = self.0.usage.node().upload_turns.acquire().await;
+        tokio::task::yield_now().await;
+    }
+
     /// Counts `bytes` of requests until the charge is dropped. Requests never make reads wait: a
     /// read would wait for its own request.
     #[must_use]
@@ -108,36 +119,63 @@ impl Budget {
     pub(crate) async fn call<S: Service>(
         &self,
         node: &S,
+        tenant: Tenant,
         mut call: Call,
         limit: Duration,
     ) -> Result<Answer, Failure> {
         if matches!(call, Call::Watch(_)) {
             return self.watch(node, &call, limit).await;
         }
+        let source = Source::new(tenant, self.0.usage.id());
         let (pool, bytes) = answers::reservation_for(&call);
-        let connection = &*self.0;
-        let mut _reservation = None;
-        if bytes > 0 {
+        if bytes == 0 {
+            return node.call_for(source, call, limit, || {}).await;
+        }
+        loop {
             let started = Instant::now();
-            let mut reservation = pin!(async {
-                let own = connection.reserve(bytes).await;
-                (own, connection.usage.node().reserve(pool, bytes).await)
-            });
-            _reservation = loop {
-                match timeout(limit.max(WAIT_MIN), &mut reservation).await {
-                    Ok(reservation) => break Some(reservation),
-                    // A slow reader gets back-pressure, not errors.
-                    Err(_elapsed) if connection.is_slow_reader() => {}
-                    Err(_elapsed) => return Err(budget_exhausted(limit)),
-                }
-            };
+            let mut reservation = Some(self.reserve_for_read(tenant, pool, bytes, limit).await?);
             if let Some(idempotency) = call.idempotency_mut() {
                 idempotency.add_wait(started.elapsed());
             }
+            let repeatable = (!call.is_write()).then(|| call.clone());
+            let on_blocked = || reservation = None;
+            let mut answer = node.call_for(source, call, limit, on_blocked).await?;
+            let is_unread = || self.0.usage.answers() >= self.0.usage.node().connection_bytes();
+            match repeatable {
+                // Its room has gone to other reads, whose responses the client has yet to take.
+                Some(read) if reservation.is_none() && is_unread() => call = read,
+                _ => {
+                    answers::charge(&mut answer, self);
+                    return Ok(answer);
+                }
+            }
         }
-        let mut answer = node.call(call, limit).await?;
-        answers::charge(&mut answer, self);
-        Ok(answer)
+    }
+
+    /// Waits for room in the budgets of the connection and of the node.
+    async fn reserve_for_read(
+        &self,
+        tenant: Tenant,
+        pool: Pool,
+        bytes: usize,
+        limit: Duration,
+    ) -> Result<(Reservation<'_>, NodeReservation<'_>), Failure> {
+        let connection = &*self.0;
+        let mut reservation = pin!(async {
+            let own = connection.reserve(bytes).await;
+            (
+                own,
+                connection.usage.node().reserve(tenant, pool, bytes).await,
+            )
+        });
+        loop {
+            match timeout(limit.max(WAIT_MIN), &mut reservation).await {
+                Ok(reservation) => return Ok(reservation),
+                // A slow reader gets back-pressure, not errors.
+                Err(_elapsed) if connection.is_slow_reader() => {}
+                Err(_elapsed) => return Err(budget_exhausted(limit)),
+            }
+        }
     }
 
     /// Fetches a page of a watch. A watch waits most of the time, so it reserves nothing.

@@ -41,6 +41,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::budget::NodeBudget;
+use crate::responses::Responses;
 use crate::{Budget, DirectRoutes, Service};
 use http::HttpConnection;
 pub use limits::ConnectionLimits;
@@ -76,6 +77,7 @@ pub async fn serve(
         direct: None,
         open: Gauge::default(),
         refused: Counter::default(),
+        responses: Arc::default(),
     };
     connections.serve(listener, router, stop).await
 }
@@ -90,6 +92,7 @@ pub struct Connections {
     direct: Option<DirectRoutes>,
     open: Gauge,
     refused: Counter,
+    responses: Arc<Responses>,
 }
 
 pub(crate) type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
@@ -119,6 +122,7 @@ impl Connections {
             tls: None,
             operators: Operators::default(),
             direct: None,
+            responses: Arc::new(Responses::register(meter)?),
             open: meter.gauge(
                 "norikv_connections",
                 "Connections of clients that are open.",
@@ -202,7 +206,11 @@ impl Connections {
                 accepted = accept(&listener, &mut failures) => accepted,
                 () = &mut stop => break,
             };
-            let visitor = unauthenticated.visitor(address.ip(), Budget::new(&self.budget));
+            let visitor = unauthenticated.visitor(
+                address.ip(),
+                Budget::new(&self.budget),
+                Arc::clone(&self.responses),
+            );
             let open = self.open.value();
             let (guard, excess) = match self.limits.exceeded_by(open, stream.as_raw_fd()) {
                 None => (Some(ConnectionGuard::new(&self.open)), None),

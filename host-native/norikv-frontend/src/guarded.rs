@@ -14,11 +14,13 @@ use axum::http::Extensions;
 use axum::http::request::Parts;
 use norikv_api::{HealthBody, KeyRange};
 use norikv_placement::{NarrowScope, Token};
-use norikv_protocol::{Admin, Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Watch};
-use norikv_types::{GroupId, NodeId, WallMs};
+use norikv_protocol::{
+    Admin, Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source, Watch,
+};
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId, WallMs};
 
 use crate::connections::Account;
-use crate::{Budget, Caller, RateLimit, Service, Visitor, audit};
+use crate::{Budget, Caller, ClientProtocol, RateLimit, RequestKind, Service, Visitor, audit};
 
 /// The node's service, limited to what one client may do.
 #[derive(Debug)]
@@ -27,6 +29,7 @@ pub struct Guarded<S> {
     pub(crate) caller: Caller,
     /// The client's connection, for the rate limit and the memory budget.
     visitor: Option<Arc<Visitor>>,
+    retries_overload: bool,
 }
 
 impl<S: Service> Guarded<S> {
@@ -37,6 +40,7 @@ impl<S: Service> Guarded<S> {
             service,
             caller,
             visitor: None,
+            retries_overload: false,
         }
     }
 
@@ -45,6 +49,26 @@ impl<S: Service> Guarded<S> {
     pub fn visited_by(self, visitor: Option<&Arc<Visitor>>) -> Self {
         let visitor = visitor.cloned();
         Self { visitor, ..self }
+    }
+
+    /// For clients that do not retry. A call that an overloaded node rejects is repeated for 30 s, which
+    /// slows its connection down.
+    #[must_use]
+    pub const fn retrying_overload(mut self) -> Self {
+        self.retries_overload = true;
+        self
+    }
+
+    /// Counts a response that is no HTTP response of its own: a command's, or one of a stream or a batch.
+    pub fn count_response(
+        &self,
+        protocol: ClientProtocol,
+        kind: RequestKind,
+        error: Option<ErrorKind>,
+    ) {
+        if let Some(visitor) = &self.visitor {
+            visitor.responses.begin(protocol, kind).end(error);
+        }
     }
 
     /// The memory budget of the client's connection, if it came through one.
@@ -143,17 +167,46 @@ impl<S: Service> Service for Guarded<S> {
     async fn call(&self, mut call: Call, timeout: Duration) -> Result<Answer, Failure> {
         let access = self.service.access();
         self.audited(self.caller.authorize(&access, &call, self.cluster_time()))?;
+        let tenant = self.caller.tenant(&access);
         if let Some(idempotency) = call.idempotency_mut() {
-            idempotency.tenant = self.caller.tenant(&access);
+            idempotency.tenant = tenant;
         }
         let change = audit::Change::begin(&call, &self.caller, &access, self.visitor.as_deref());
         let watch = match &call {
             Call::Watch(call) => Some(Call::Watch(Watch::new(call.prefix.clone(), Vec::new(), 0))),
             _ => None,
         };
-        let mut result = match self.budget() {
-            Some(budget) => budget.call(&*self.service, call, timeout).await,
-            None => self.service.call(call, timeout).await,
+        let retry = self
+            .retries_overload
+            .then(|| (call.clone(), tokio::time::Instant::now()));
+        let mut result = loop {
+            let result = match self.budget() {
+                Some(budget) => budget.call(&*self.service, tenant, call, timeout).await,
+                None => {
+                    self.service
+                        .call_for(Source::new(tenant, 0), call, timeout, || {})
+                        .await
+                }
+            };
+            let is_rejected = matches!(
+                result,
+                Err(Failure {
+                    kind: ErrorKind::Overloaded,
+                    applied: Applied::No,
+                    ..
+                })
+            );
+            let Some((original, started)) = retry
+                .as_ref()
+                .filter(|(_, started)| is_rejected && started.elapsed() < OVERLOAD_RETRY_TIME)
+            else {
+                break result;
+            };
+            tokio::time::sleep(OVERLOAD_RETRY_DELAY).await;
+            call = original.clone();
+            if let Some(idempotency) = call.idempotency_mut() {
+                idempotency.add_wait(started.elapsed());
+            }
         };
         if let Some(change) = change {
             change.end(&result);
@@ -211,6 +264,10 @@ impl<S: Service> Service for Guarded<S> {
         self.service.rate_limit()
     }
 
+    fn recent_load(&self) -> Option<norikv_api::LoadBody> {
+        self.service.recent_load()
+    }
+
     fn founders(&self) -> &[NodeId] {
         self.service.founders()
     }
@@ -239,3 +296,6 @@ impl<S: Service> FromRequestParts<Arc<S>> for Guarded<S> {
         Ok(Self::for_request(Arc::clone(service), &parts.extensions))
     }
 }
+
+const OVERLOAD_RETRY_TIME: Duration = Duration::from_secs(30);
+const OVERLOAD_RETRY_DELAY: Duration = Duration::from_millis(250);

@@ -12,14 +12,16 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::http::header::CACHE_CONTROL;
-use axum::http::{HeaderMap, HeaderValue, Response, StatusCode};
+use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode};
 use axum::middleware::{Next, from_fn_with_state};
 use http_body_util::{BodyExt, Collected};
 use norikv_api::ErrorBody;
 use norikv_types::ErrorKind;
 
 use crate::connections::Plaintext;
-use crate::{Caller, Guarded, Service, Visitor, access, audit, origin, reply};
+use crate::{
+    Caller, ClientProtocol, Guarded, RequestKind, Service, Visitor, access, audit, origin, reply,
+};
 
 pub use self::direct::{DirectApi, DirectRoutes};
 
@@ -48,6 +50,12 @@ pub trait Api: Send + Sync + fmt::Debug + 'static {
 
     /// Whether `request` is one of its requests for operators: metrics, or a change to the cluster.
     fn is_for_operators(&self, request: &Request) -> bool;
+
+    /// What a request does with keys, for the metrics; `None` unless it is such a route of this API.
+    fn request_kind(&self, method: &Method, path: &str) -> Option<RequestKind> {
+        let _ = (method, path);
+        None
+    }
 
     /// The format of errors, if `headers` are from one of its clients and that cannot read JSON.
     fn error_format(&self, headers: &HeaderMap) -> Option<ErrorFormat> {
@@ -130,7 +138,14 @@ async fn check_client(
     }
     let why = "this socket does not serve operator requests; use the address of `operators` in the node's norikv.toml";
     let refused = reply::refused(ErrorKind::Forbidden, why);
-    match error_format(&apis, request.headers()) {
+    let format = error_format(&apis, request.headers());
+    if let Some(visitor) = request.extensions().get::<Arc<Visitor>>() {
+        visitor
+            .responses
+            .begin(protocol_of(format), RequestKind::Other)
+            .end(error_of(&refused));
+    }
+    match format {
         Some(format) => reformat(refused, format).await,
         None => refused,
     }
@@ -169,6 +184,13 @@ impl<S: Service> Checks<S> {
         let format = error_format(apis, request.headers());
         let caller = Caller::of(request.headers());
         let path = request.uri().path();
+        let kind = apis
+            .iter()
+            .find_map(|api| api.request_kind(request.method(), path));
+        let kind = kind.unwrap_or(RequestKind::Other);
+        let counted = visitor
+            .as_ref()
+            .map(|visitor| visitor.responses.begin(protocol_of(format), kind));
         let is_file = apis.iter().any(|api| api.is_public_file(path));
         let is_open = is_file || apis.iter().any(|api| api.is_health_check(path));
         let known = if is_file {
@@ -213,6 +235,9 @@ impl<S: Service> Checks<S> {
             (None, Err(failure)) => reply::of_error(&ErrorBody::from(&failure)),
             (None, Ok(())) => route(request, guarded).await,
         };
+        if let Some(counted) = counted {
+            counted.end(error_of(&response));
+        }
         if let Some(format) = format.filter(|_| response.status() != StatusCode::OK) {
             response = reformat(response, format).await;
         }
@@ -222,6 +247,22 @@ impl<S: Service> Checks<S> {
         let cached = response.headers_mut().entry(CACHE_CONTROL);
         cached.or_insert(HeaderValue::from_static("no-cache"));
         response
+    }
+}
+
+/// Only gRPC has an error format of its own.
+fn protocol_of(format: Option<ErrorFormat>) -> ClientProtocol {
+    format.map_or(ClientProtocol::Http, |_| ClientProtocol::Grpc)
+}
+
+fn error_of(response: &Response<Body>) -> Option<ErrorKind> {
+    let status = response.status();
+    match response.extensions().get::<ErrorKind>() {
+        Some(kind) => Some(*kind),
+        None if status.is_client_error() => Some(ErrorKind::Invalid),
+        // A health check that fails.
+        None if status.is_server_error() => Some(ErrorKind::NoLeader),
+        None => None,
     }
 }
 

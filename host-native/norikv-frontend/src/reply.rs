@@ -34,12 +34,13 @@ pub fn json(status: StatusCode, body: &impl serde::Serialize) -> Response<Body> 
     response
 }
 
-/// The response that carries an error.
+/// The response that carries an error. It has the [`ErrorKind`] as an extension, for the metrics.
 #[must_use]
 pub fn of_error(body: &ErrorBody) -> Response<Body> {
     let status =
         StatusCode::from_u16(http_status(body.code)).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let mut response = json(status, body);
+    response.extensions_mut().insert(body.code);
     if status == StatusCode::UNAUTHORIZED {
         let scheme = HeaderValue::from_static("Bearer");
         response.headers_mut().insert(WWW_AUTHENTICATE, scheme);

@@ -34,6 +34,7 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
         .map(|own| (*own).into())
         .collect();
     body.locks = status.locks.iter().map(|own| (*own).into()).collect();
+    body.load = service.recent_load();
     body.unheard = status.unheard.iter().map(|node| node.0).collect();
     let leaders = service.unanswering_leaders().into_iter();
     body.timed_out = leaders.map(|node| node.0).collect();

@@ -4,8 +4,8 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use norikv_api::{DiskBody, HealthBody};
-use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus};
+use norikv_api::{DiskBody, HealthBody, LoadBody};
+use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
 use crate::{Caller, RateLimit, reply};
@@ -21,6 +21,21 @@ pub trait Service: Send + Sync + 'static {
         call: Call,
         timeout: Duration,
     ) -> impl Future<Output = Result<Answer, Failure>> + Send;
+
+    /// Executes a client's call, as `RuntimeHandle::execute_for` does. By default there is no admission
+    /// control, and `on_blocked` never runs.
+    ///
+    /// # Errors
+    /// As [`call`](Self::call).
+    fn call_for(
+        &self,
+        _source: Source,
+        call: Call,
+        timeout: Duration,
+        _on_blocked: impl FnMut() + Send,
+    ) -> impl Future<Output = Result<Answer, Failure>> + Send {
+        self.call(call, timeout)
+    }
 
     /// The node's view of itself and its cluster; `None` when the node has stopped.
     fn status(&self) -> impl Future<Output = Option<NodeStatus>> + Send;
@@ -99,6 +114,11 @@ pub trait Service: Send + Sync + 'static {
     /// The leaders whose answers the node has lately awaited in vain; none by default.
     fn unanswering_leaders(&self) -> Vec<NodeId> {
         Vec::new()
+    }
+
+    /// How busy the node has lately been; unknown by default.
+    fn recent_load(&self) -> Option<LoadBody> {
+        None
     }
 
     /// The host names, without ports, under which browsers may reach the node. IP addresses and

@@ -7,6 +7,7 @@
 
 mod counters;
 mod history;
+mod metered;
 mod summary;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::counters::Counters;
 pub(crate) use self::history::{History, Size};
+pub(crate) use self::metered::Metered;
 pub(crate) use self::summary::Summary;
 
 /// What a node tells its peers. Nodes of different releases exchange it: a new field needs a default.
@@ -35,6 +37,10 @@ struct Sample {
     reads: u64,
     writes: u64,
     errors: u64,
+    #[serde(default)]
+    errors_by_code: BTreeMap<String, u64>,
+    #[serde(default)]
+    queue_delay_ms: u64,
     /// The upper bound of each bucket in microseconds, and its requests. Percentiles cannot be added.
     latency: Vec<(u64, u64)>,
     keys: Option<u64>,
@@ -54,6 +60,8 @@ struct Event {
 /// What a node asks its peers for to get a [`Report`].
 pub(crate) const TOPIC: u8 = 1;
 pub(crate) const INTERVAL_MS: u64 = 5_000;
+/// The period of the busiest groups, and of the errors by code.
+const RECENT_MS: u64 = 60_000;
 const HISTORY_MS: u64 = 15 * 60_000;
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use axum::response::Response;
 use norikv_api::ErrorBody;
 use norikv_protocol::Failure;
 use norikv_types::ErrorKind;
@@ -49,6 +50,21 @@ pub(crate) fn with_details(code: Code, body: ErrorBody) -> Status {
     let reason = body.code.code().to_uppercase();
     let details = ErrorDetails::with_error_info(reason, DOMAIN, known);
     Status::with_error_details(code, sizes::fit_text(body.message), details)
+}
+
+/// Gives a failed response its [`ErrorKind`] as an extension, by which the port counts it.
+pub(crate) async fn mark_with_kind(mut response: Response) -> Response {
+    if let Some(status) = Status::from_header_map(response.headers()) {
+        let reason = status
+            .get_details_error_info()
+            .map(|info| info.reason.to_lowercase());
+        let kind = reason.and_then(|reason| serde_json::from_value(reason.into()).ok());
+        // tonic itself rejects only malformed requests.
+        response
+            .extensions_mut()
+            .insert(kind.unwrap_or(ErrorKind::Invalid));
+    }
+    response
 }
 
 /// The error that terminates a long-lived stream when the server stops.

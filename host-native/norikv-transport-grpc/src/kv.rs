@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use norikv_api::cursor;
-use norikv_frontend::{Charge, Pages, Service, defaults};
+use norikv_frontend::{Charge, ClientProtocol, Pages, RequestKind, Service, defaults};
 use norikv_protocol::WatchPage;
 use tonic::{Extensions, Request, Response, Status, Streaming};
 
@@ -101,8 +101,13 @@ impl<S: Service> Kv for GrpcService<S> {
     ) -> Result<Response<BatchResponse>, Status> {
         let (metadata, extensions, request) = request.into_parts();
         let batch = requests::batch(request, deadline::of(&metadata)).map_err(errors::invalid)?;
-        let answers = batch.execute(&self.node(&extensions)).await;
+        let node = self.node(&extensions);
+        let answers = batch.execute(&node).await;
         let answers = answers.map_err(|why| errors::with_details(errors::code(why.code), *why))?;
+        for answer in &answers {
+            let error = answer.as_ref().err().map(|error| error.code);
+            node.count_response(ClientProtocol::Grpc, RequestKind::Write, error);
+        }
         let results = answers
             .into_iter()
             .map(|answer| answer.map_err(sizes::fit_error).into())

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{Stream, StreamExt, future, stream};
-use norikv_frontend::{Guarded, Service};
+use norikv_frontend::{ClientProtocol, Guarded, RequestKind, Service};
 use norikv_protocol::Failure;
 use norikv_types::ErrorKind;
 use prost::Message;
@@ -89,7 +89,12 @@ async fn execute_one<S: Service>(node: &Guarded<S>, operation: Operation) -> Out
     let timeout_ms = u64::from(operation.timeout_ms);
     let timeout = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms));
     let timeout = deadline::clamp(timeout);
-    let answer = match operation.request {
+    let kind = match operation.request {
+        Some(operation::Request::Get(_) | operation::Request::Scan(_)) => RequestKind::Read,
+        Some(_) => RequestKind::Write,
+        None => RequestKind::Other,
+    };
+    let result = match operation.request {
         Some(operation::Request::Put(put)) => ask(node, put, timeout, Answer::Put).await,
         Some(operation::Request::Get(get)) => ask(node, get, timeout, Answer::Get).await,
         Some(operation::Request::Delete(delete)) => {
@@ -104,10 +109,12 @@ async fn execute_one<S: Service>(node: &Guarded<S>, operation: Operation) -> Out
         Some(operation::Request::Scan(scan)) => ask(node, scan, timeout, Answer::Scan).await,
         None => {
             let why = "the operation is empty, or this version does not support it";
-            let failure = Failure::refused(ErrorKind::Invalid, why);
-            Answer::Error(errors::message(&failure))
+            Err(Failure::refused(ErrorKind::Invalid, why))
         }
     };
+    let error = result.as_ref().err().map(|failure| failure.kind);
+    node.count_response(ClientProtocol::Grpc, kind, error);
+    let answer = result.unwrap_or_else(|failure| Answer::Error(errors::message(&failure)));
     Outcome {
         id: operation.id,
         answer: Some(answer),
@@ -119,14 +126,9 @@ async fn ask<S: Service, A: UnaryRequest>(
     request: A,
     timeout: Duration,
     answer: impl FnOnce(A::Response) -> Answer,
-) -> Answer {
-    if let Err(failure) = node.count_request() {
-        return Answer::Error(errors::message(&failure));
-    }
-    match requests::ask(node, request, timeout).await {
-        Ok(response) => answer(response),
-        Err(failure) => Answer::Error(errors::message(&failure)),
-    }
+) -> Result<Answer, Failure> {
+    node.count_request()?;
+    requests::ask(node, request, timeout).await.map(answer)
 }
 
 /// Maximum number of in-flight requests per stream.

@@ -7,11 +7,11 @@ use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::CONTENT_TYPE;
-use axum::http::{Extensions, HeaderMap, Response, StatusCode};
-use axum::middleware::map_request;
+use axum::http::{Extensions, HeaderMap, Method, Response, StatusCode};
+use axum::middleware::{map_request, map_response};
 use axum::response::IntoResponse;
 use norikv_api::ErrorBody;
-use norikv_frontend::{Api, ErrorFormat, Guarded, Service};
+use norikv_frontend::{Api, ErrorFormat, Guarded, RequestKind, Service};
 use tonic::server::NamedService;
 use tonic::{Code, Status};
 use tonic_health::pb::health_server::HealthServer;
@@ -41,7 +41,19 @@ impl<S: Service> GrpcService<S> {
 
 impl Api for Grpc {
     fn routes<S: Service>(&self, service: &Arc<S>) -> Router<Arc<S>> {
-        routes(service).route_layer(map_request(uploads::prepare))
+        routes(service)
+            .route_layer(map_request(uploads::prepare))
+            .route_layer(map_response(errors::mark_with_kind))
+    }
+
+    fn request_kind(&self, _method: &Method, path: &str) -> Option<RequestKind> {
+        match path.strip_prefix("/norikv.v1.")?.split_once('/')?.1 {
+            "Get" | "GetMany" | "Scan" | "List" | "Count" => Some(RequestKind::Read),
+            "Put" | "Delete" | "Increment" | "Transact" | "Execute" | "Remove" | "DeleteRange"
+            | "SetExpiry" => Some(RequestKind::Write),
+            "Batch" => Some(RequestKind::Batch),
+            _ => None,
+        }
     }
 
     fn is_health_check(&self, path: &str) -> bool {

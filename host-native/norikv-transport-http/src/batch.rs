@@ -4,7 +4,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{Response, StatusCode};
 use norikv_api::batch::{BatchBody, BatchedBody};
-use norikv_frontend::{Batch, Guarded, Service};
+use norikv_frontend::{Batch, ClientProtocol, Guarded, RequestKind, Service};
 
 use crate::query::Query;
 use crate::request::{Refused, idempotency, invalid, read_body};
@@ -18,6 +18,10 @@ pub(crate) async fn post<S: Service>(service: Guarded<S>, request: Request) -> R
     };
     match batch.execute(&service).await {
         Ok(answers) => {
+            for answer in &answers {
+                let error = answer.as_ref().err().map(|error| error.code);
+                service.count_response(ClientProtocol::Http, RequestKind::Write, error);
+            }
             let results = answers.into_iter().map(Into::into).collect();
             reply::json(StatusCode::OK, &BatchedBody { results })
         }

@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{Method, Response, StatusCode, Uri};
 use axum::routing::{get, post, put};
-use norikv_frontend::{Api, DirectApi, Guarded, Service};
+use norikv_frontend::{Api, DirectApi, Guarded, RequestKind, Service};
 use norikv_types::ErrorKind;
 
 use crate::transactions::{increment, transact};
@@ -66,6 +66,16 @@ impl Api for Http {
             .route("/metrics/cluster", get(health::metrics::<S>))
             .route("/openapi.json", get(openapi::document))
             .fallback(unknown_path)
+    }
+
+    fn request_kind(&self, method: &Method, path: &str) -> Option<RequestKind> {
+        match path.split('/').nth(1)? {
+            "kv" | "ttl" | "count" if method.is_safe() => Some(RequestKind::Read),
+            "get" => Some(RequestKind::Read),
+            "kv" | "ttl" | "incr" | "txn" => Some(RequestKind::Write),
+            "batch" => Some(RequestKind::Batch),
+            _ => None,
+        }
     }
 
     fn is_health_check(&self, path: &str) -> bool {

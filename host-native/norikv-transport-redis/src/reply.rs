@@ -19,8 +19,8 @@ pub(crate) enum Protocol {
 pub(crate) enum Reply {
     /// A word, such as `OK`.
     Simple(&'static str),
-    /// The first word is the kind of error.
-    Error(String),
+    /// The kind is for the metrics. Clients read it from the first word of the text.
+    Error(ErrorKind, String),
     Integer(i64),
     Bulk(Bytes),
     Null,
@@ -36,7 +36,7 @@ impl Reply {
 
     /// An error of the general kind `ERR`.
     pub(crate) fn error(why: impl core::fmt::Display) -> Self {
-        Self::Error(format!("ERR {why}"))
+        Self::Error(ErrorKind::Invalid, format!("ERR {why}"))
     }
 
     /// The error of a command that had changed some keys when it met `failure`.
@@ -46,9 +46,10 @@ impl Reply {
         }
         let is_full = failure.kind == ErrorKind::NoSpace;
         let (word, why) = (if is_full { "OOM" } else { "ERR" }, failure.message);
-        Self::Error(format!(
-            "{word} this was done for only some keys: {why}; repeat it for the others"
-        ))
+        Self::Error(
+            failure.kind,
+            format!("{word} this was done for only some keys: {why}; repeat it for the others"),
+        )
     }
 
     pub(crate) fn text(text: impl Into<String>) -> Self {
@@ -58,6 +59,13 @@ impl Reply {
     /// An integer reply for a length or count.
     pub(crate) fn count(count: impl TryInto<i64>) -> Self {
         Self::Integer(count.try_into().unwrap_or(i64::MAX))
+    }
+
+    pub(crate) const fn error_kind(&self) -> Option<ErrorKind> {
+        match self {
+            Self::Error(kind, _) => Some(*kind),
+            _ => None,
+        }
     }
 
     /// The approximate size in bytes.
@@ -75,7 +83,7 @@ impl Reply {
         match self {
             Self::Simple(word) => line(out, '+', word),
             // A line break would end the error early.
-            Self::Error(why) => line(out, '-', why.replace(['\r', '\n'], " ")),
+            Self::Error(_, why) => line(out, '-', why.replace(['\r', '\n'], " ")),
             Self::Integer(number) => line(out, ':', number),
             Self::Bulk(bytes) => {
                 line(out, '$', bytes.len());
@@ -122,23 +130,29 @@ impl From<Failure> for Reply {
             ..
         } = failure;
         if applied != Applied::No {
-            return Self::error(format_args!(
-                "it is unknown whether this was done: {message}; read the key before you repeat it"
-            ));
+            return Self::Error(
+                kind,
+                format!(
+                    "ERR it is unknown whether this was done: {message}; read the key before you repeat it"
+                ),
+            );
         }
         let word = match kind {
-            ErrorKind::NotANumber => return Self::error(NOT_AN_INTEGER),
-            ErrorKind::Overflow => return Self::error(OVERFLOW),
+            ErrorKind::NotANumber => return Self::Error(kind, format!("ERR {NOT_AN_INTEGER}")),
+            ErrorKind::Overflow => return Self::Error(kind, format!("ERR {OVERFLOW}")),
             // Redis answers so at `maxmemory`, where reads and deletes pass too.
             ErrorKind::NoSpace => {
-                return Self::Error(format!("OOM {message}; delete keys, or enlarge the disk"));
+                return Self::Error(
+                    kind,
+                    format!("OOM {message}; delete keys, or enlarge the disk"),
+                );
             }
             ErrorKind::Unauthenticated => "NOAUTH Authentication required; send a token with AUTH:",
             ErrorKind::Forbidden => "NOPERM",
             // The node's message may name an option that Redis clients neither have nor need.
             ErrorKind::SeveralGroups => {
                 let why = Failure::upgrade_needed("a transaction across groups", 4).message;
-                return Self::Error(format!("CROSSSLOT {why}"));
+                return Self::Error(kind, format!("CROSSSLOT {why}"));
             }
             ErrorKind::NotLeader
             | ErrorKind::NoLeader
@@ -146,7 +160,7 @@ impl From<Failure> for Reply {
             | ErrorKind::TimedOut => "TRYAGAIN",
             _ => "ERR",
         };
-        Self::Error(format!("{word} {message}"))
+        Self::Error(kind, format!("{word} {message}"))
     }
 }
 

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::join_all;
 use norikv_api::BearerToken;
-use norikv_frontend::{Budget, Caller, Guarded, Service, Visitor, accepts_plaintext};
+use norikv_frontend::{
+    Budget, Caller, ClientProtocol, Guarded, RequestKind, Service, Visitor, accepts_plaintext,
+};
 use norikv_protocol::{Admin, Call, Execute, Failure};
 use norikv_types::{ErrorKind, GroupId};
 
@@ -42,7 +44,7 @@ pub(crate) struct Session<S> {
 impl<S: Service> Session<S> {
     pub(crate) fn new(service: Arc<S>, groups: u32, is_plaintext: bool, id: i64) -> Self {
         Self {
-            node: Guarded::new(Arc::clone(&service), Caller::Anybody),
+            node: Guarded::new(Arc::clone(&service), Caller::Anybody).retrying_overload(),
             service,
             groups,
             offers_flush: false,
@@ -95,6 +97,22 @@ impl<S: Service> Session<S> {
         reply.encode(self.protocol, out);
     }
 
+    fn respond(&self, kind: RequestKind, reply: &Reply, out: &mut Vec<u8>) {
+        self.node
+            .count_response(ClientProtocol::Redis, kind, reply.error_kind());
+        self.encode(reply, out);
+    }
+
+    /// A transaction counts once, at `EXEC`.
+    fn kind_of(&self, command: Option<&Command>) -> RequestKind {
+        match command {
+            Some(Command::Exec | Command::Flush) => RequestKind::Write,
+            Some(Command::Data(data)) if self.queue.is_none() => kind_of_data(data),
+            Some(Command::Scan(_) | Command::Keys(_) | Command::CountKeys) => RequestKind::Read,
+            _ => RequestKind::Other,
+        }
+    }
+
     /// Runs `commands` in order and appends their answers to `out`, until `out` is worth sending.
     /// Returns whether the client has sent `QUIT`.
     ///
@@ -107,6 +125,7 @@ impl<S: Service> Session<S> {
     ) -> bool {
         while let Some(command) = commands.next_if(|_| out.len() < SEND_BYTES) {
             let is_last = matches!(command, Ok(Command::Quit));
+            let kind = self.kind_of(command.as_ref().ok());
             let admitted = match command {
                 Ok(command) => self.admit(command).await,
                 Err(refusal) => Err(refusal),
@@ -117,14 +136,18 @@ impl<S: Service> Session<S> {
                 Ok(Command::Data(first)) => {
                     let batch = gather(first, commands);
                     let runs = batch.iter().map(|data| self.run_counted(data));
-                    for reply in join_all(runs).await {
-                        self.encode(&reply.unwrap_or_else(|error| error), out);
+                    for (data, reply) in batch.iter().zip(join_all(runs).await) {
+                        self.respond(
+                            kind_of_data(data),
+                            &reply.unwrap_or_else(|error| error),
+                            out,
+                        );
                     }
                     continue;
                 }
                 Ok(command) => self.dispatch(command).await.unwrap_or_else(|error| error),
             };
-            self.encode(&reply, out);
+            self.respond(kind, &reply, out);
             if is_last {
                 return true;
             }
@@ -154,7 +177,7 @@ impl<S: Service> Session<S> {
                        `redis-cli --tls --cacert FILE`, and trust the cluster's authority";
             self.node
                 .log_refusal(&Failure::refused(ErrorKind::Forbidden, why));
-            return Err(Reply::Error(why.to_owned()));
+            return Err(Reply::Error(ErrorKind::Forbidden, why.to_owned()));
         }
         match command {
             Command::Auth(_) | Command::Hello(_) | Command::Reset | Command::Quit => {}
@@ -207,7 +230,7 @@ impl<S: Service> Session<S> {
                 let watched = core::mem::take(&mut self.watched);
                 if queue.is_refused {
                     let why = "EXECABORT Transaction discarded because of previous errors.";
-                    return Reply::Error(why.to_owned());
+                    return Reply::Error(ErrorKind::Invalid, why.to_owned());
                 }
                 // A transaction counts against the rate limit once, at `EXEC`. If `MULTI` were
                 // rejected instead, the commands pipelined after it would run outside a
@@ -311,17 +334,17 @@ impl<S: Service> Session<S> {
         let token = core::str::from_utf8(token).ok();
         let token = token.and_then(|token| BearerToken::parse(token).ok());
         let caller = token.map_or(Caller::Unreadable, Caller::Bearer);
-        let node = Guarded::new(Arc::clone(&self.service), caller);
+        let node = Guarded::new(Arc::clone(&self.service), caller).retrying_overload();
         let node = node.visited_by(self.visitor.as_ref());
         match self.check(&node).await.map_err(Reply::from) {
             Ok(()) => {
                 self.node = node;
                 Ok(())
             }
-            Err(Reply::Error(why)) if why.starts_with("NOAUTH") => {
+            Err(Reply::Error(ErrorKind::Unauthenticated, _)) => {
                 let why = "WRONGPASS the cluster does not know this token: it is misspelt, has expired or was revoked; \
                            `norikv token create` makes one";
-                Err(Reply::Error(why.to_owned()))
+                Err(Reply::Error(ErrorKind::Unauthenticated, why.to_owned()))
             }
             Err(why) => Err(why),
         }
@@ -336,6 +359,7 @@ impl<S: Service> Session<S> {
             Some(b"3") => Protocol::Resp3,
             Some(_) => {
                 return Err(Reply::Error(
+                    ErrorKind::Invalid,
                     "NOPROTO unsupported protocol version".to_owned(),
                 ));
             }
@@ -384,6 +408,14 @@ impl<S: Service> Session<S> {
                 )));
             }
         })
+    }
+}
+
+fn kind_of_data(data: &Data) -> RequestKind {
+    if data.txn.writes() {
+        RequestKind::Write
+    } else {
+        RequestKind::Read
     }
 }
 

@@ -1,16 +1,19 @@
 //! The size of a call's answer: at most, and as it arrives.
 
 use bytes::Bytes;
+use norikv_placement::shard_of_prefix;
 use norikv_protocol::{Answer, Call, Change, Step, StepAnswer};
 
 use super::Budget;
 
 /// The part of the node's budget in which a read reserves room. Scans have their own, since they
 /// may queue for seconds.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Pool {
     Values,
     Pages,
+    /// Most of `Pages`. A scan of all groups keeps its room while it waits for an unavailable one.
+    PagesOfAllGroups,
 }
 
 /// The room that `call` needs before it starts. A plain write and a step of a walk have small
@@ -27,6 +30,9 @@ pub(super) fn reservation_for(call: &Call) -> (Pool, usize) {
         }
         Call::Execute(call) if call.txn.steps().any(|step| step.reads) => {
             (Pool::Values, VALUE_BYTES_MAX)
+        }
+        Call::Scan(scan) if shard_of_prefix(&scan.prefix).is_none() => {
+            (Pool::PagesOfAllGroups, 8 * VALUE_BYTES_MAX)
         }
         Call::Scan(_) => (Pool::Pages, 8 * VALUE_BYTES_MAX),
         Call::ScanShards(_) => (Pool::Pages, 2 * VALUE_BYTES_MAX),

@@ -39,6 +39,21 @@ impl Service for Node {
         })
     }
 
+    /// The key `lost` has no leader.
+    async fn call_for(
+        &self,
+        _source: Source,
+        call: Call,
+        timeout: Duration,
+        mut on_blocked: impl FnMut() + Send,
+    ) -> Result<Answer, Failure> {
+        if call.keys().any(|key| key == b"lost") {
+            on_blocked();
+            return std::future::pending().await;
+        }
+        self.call(call, timeout).await
+    }
+
     async fn status(&self) -> Option<NodeStatus> {
         None
     }
@@ -64,13 +79,18 @@ fn connections() -> ([Budget; 3], Gauge) {
 async fn get(budget: &Budget) -> Result<Answer, Failure> {
     let (key, consistency) = ("k".into(), Consistency::Linearizable);
     budget
-        .call(&Node, Call::Get(Get::new(key, consistency)), SOON)
+        .call(
+            &Node,
+            Tenant::ANONYMOUS,
+            Call::Get(Get::new(key, consistency)),
+            SOON,
+        )
         .await
 }
 
 async fn scan(budget: &Budget) -> Result<Answer, Failure> {
     let call = Call::Scan(Scan::new(Bytes::new(), 1, Consistency::Linearizable));
-    budget.call(&Node, call, SOON).await
+    budget.call(&Node, Tenant::ANONYMOUS, call, SOON).await
 }
 
 fn is_evicted(budget: &Budget) -> bool {
@@ -128,7 +148,9 @@ async fn watches_woken_together_stay_within_budget_and_all_get_a_page() {
     let ([budget, ..], held) = connections();
     let watch = Call::Watch(Watch::new(Bytes::new(), Vec::new(), 1));
     let watches = (0..20).map(|_| async {
-        let page = budget.call(&Node, watch.clone(), SOON).await;
+        let page = budget
+            .call(&Node, Tenant::ANONYMOUS, watch.clone(), SOON)
+            .await;
         assert!(page.is_ok() && held.value() <= 4 << 20, "{}", held.value());
         // The client reads the page a moment later.
         tokio::task::yield_now().await;
@@ -141,7 +163,7 @@ async fn watches_woken_together_stay_within_budget_and_all_get_a_page() {
 async fn unread_watches_leave_room_for_gets() {
     let ([budget, ..], _) = connections();
     let watch = Call::Watch(Watch::new(Bytes::new(), Vec::new(), 1));
-    let watches = (0..20).map(|_| budget.call(&Node, watch.clone(), SOON));
+    let watches = (0..20).map(|_| budget.call(&Node, Tenant::ANONYMOUS, watch.clone(), SOON));
     let mut unread = pin!(futures::future::join_all(watches));
     assert!(unread.as_mut().now_or_never().is_none());
     assert!(get(&budget).now_or_never().is_some_and(|got| got.is_ok()));
@@ -154,7 +176,12 @@ async fn edit_waits_for_room_only_if_it_returns_values() {
     for reads in [false, true] {
         let mut step = EditStep::new("k".into(), Action::Delete);
         step.reads = reads;
-        let call = budget.call(&Node, Call::Edit(Edit::new(vec![step])), SOON);
+        let call = budget.call(
+            &Node,
+            Tenant::ANONYMOUS,
+            Call::Edit(Edit::new(vec![step])),
+            SOON,
+        );
         assert_eq!(call.now_or_never().is_none(), reads);
     }
 }
@@ -169,4 +196,37 @@ fn transaction_reserves_room_for_its_reads_and_its_answer_counts() {
     result.value = Some(vec![0; 100].into());
     let executed = Executed::new(Version::default(), true, vec![result; 2]);
     assert_eq!(answers::size(&mut Answer::Executed(executed)), 200);
+}
+
+#[tokio::test]
+async fn blocked_reads_leave_room_for_others() {
+    let ([budget, ..], _) = connections();
+    let lost = Call::Get(Get::new("lost".into(), Consistency::Linearizable));
+    let read = |_| {
+        budget
+            .call(&Node, Tenant::ANONYMOUS, lost.clone(), SOON)
+            .boxed()
+    };
+    let mut blocked = Vec::from_iter((0..20).map(read));
+    assert!(blocked.iter_mut().all(|read| read.now_or_never().is_none()));
+    assert!(matches!(get(&budget).now_or_never(), Some(Ok(_))));
+}
+
+#[tokio::test]
+async fn tenants_take_turns_at_a_full_pool() {
+    let ([budget, ..], _) = connections();
+    let reserve = |name, bytes| {
+        budget
+            .0
+            .usage
+            .node()
+            .reserve(Tenant::named(name), Pool::Values, bytes)
+            .boxed()
+    };
+    let everything = reserve("bulk", 7 * MIB).await;
+    let mut waiting = Vec::from_iter((0..20).map(|_| reserve("bulk", MIB)));
+    waiting.push(reserve("app", MIB));
+    assert!(waiting.iter_mut().all(|read| read.now_or_never().is_none()));
+    drop(everything);
+    assert!(waiting.pop().unwrap().now_or_never().is_some());
 }

@@ -19,14 +19,15 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::either::Either;
 
+use super::framing::Framing;
 use super::lingering::Unread;
 use super::overflow::Excess;
 use super::tls::{self, Certificate, Plaintext, Stream};
 use super::upload::Upload;
 use super::{ConnectionLimits, Visitor, host, settings};
-use crate::DirectRoutes;
 use crate::budget::ChargedBody;
 use crate::watch::Stopping;
+use crate::{ClientProtocol, DirectRoutes, RequestKind};
 
 /// A connection that was accepted.
 pub(super) struct HttpConnection {
@@ -131,6 +132,13 @@ impl HttpConnection {
         };
         let refusal = self.excess.as_ref().and_then(|it| it.refusal(&request));
         let refusal = refusal.or_else(|| host::refusal(&mut request));
+        if let Some(refusal) = &refusal {
+            // It never reaches the port's checks, which count all other responses.
+            let protocol = Framing::of(request.headers())
+                .map_or(ClientProtocol::Http, |_| ClientProtocol::Grpc);
+            let counted = self.visitor.responses.begin(protocol, RequestKind::Other);
+            counted.end(refusal.extensions().get().copied());
+        }
         let visitor = Arc::clone(&self.visitor);
         let answer = match (refusal, &self.direct) {
             (Some(refusal), _) => Either::Left(std::future::ready(refusal).boxed().map(Ok)),

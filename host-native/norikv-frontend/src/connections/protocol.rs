@@ -81,7 +81,11 @@ impl Connections {
             let guard = ConnectionGuard::new(&self.open);
             let (limits, tls) = (self.limits, self.tls.clone());
             let (protocol, ended) = (Arc::clone(&protocol), all_ended.subscribe());
-            let visitor = unauthenticated.visitor(address.ip(), Budget::new(&self.budget));
+            let visitor = unauthenticated.visitor(
+                address.ip(),
+                Budget::new(&self.budget),
+                Arc::clone(&self.responses),
+            );
             let mut stopped = stopped.clone();
             tokio::spawn(async move {
                 let unread = Unread::always();

@@ -17,6 +17,7 @@ pub(super) fn response(exceeded: LimitExceeded, headers: &HeaderMap) -> Response
         // gRPC clients read no JSON. After status 14, `UNAVAILABLE`, they may try another node.
         let status = Response::builder()
             .header(CONTENT_TYPE, "application/grpc")
+            .extension(ErrorKind::Overloaded)
             .header("grpc-status", "14")
             .header("grpc-message", exceeded.to_string());
         return status.body(Body::empty()).unwrap_or_default();

@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::Budget;
+use crate::responses::Responses;
 
 /// One semaphore per address. Clones share them.
 #[derive(Debug, Clone, Default)]
@@ -28,16 +29,23 @@ pub struct Visitor {
     /// The client's slot, held until its first authorised request.
     slot: Mutex<Option<OwnedSemaphorePermit>>,
     budget: Budget,
+    pub(crate) responses: Arc<Responses>,
 }
 
 impl UnauthenticatedSlots {
     /// Creates the state for a client at `address`. The client has no slot yet.
-    pub(super) fn visitor(&self, address: IpAddr, budget: Budget) -> Arc<Visitor> {
+    pub(super) fn visitor(
+        &self,
+        address: IpAddr,
+        budget: Budget,
+        responses: Arc<Responses>,
+    ) -> Arc<Visitor> {
         Arc::new(Visitor {
             unauthenticated: self.clone(),
             address: network(address),
             slot: Mutex::default(),
             budget,
+            responses,
         })
     }
 

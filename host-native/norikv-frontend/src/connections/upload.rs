@@ -4,7 +4,8 @@
 //! which the node waits for the client. A body that is still read after its response has begun is
 //! a stream, and may pause between two messages.
 //!
-//! The large uploads of a connection take turns. Flow control holds back those that wait.
+//! The large uploads of a connection take turns. Flow control holds back those that wait. The uploads
+//! of all connections also pause regularly, so that they cannot monopolise a thread.
 
 use std::error::Error;
 use std::pin::Pin;
@@ -20,6 +21,7 @@ use hyper::body::{Frame, SizeHint};
 use norikv_protocol::Failure;
 use norikv_types::ErrorKind;
 use tokio::sync::OwnedSemaphorePermit;
+use tokio::task::JoinHandle;
 use tokio::time::{Sleep, sleep};
 
 use super::Boxed;
@@ -43,6 +45,9 @@ pub(super) struct Upload<B> {
     budget: Budget,
     turn: Weak<Turn>,
     admission: Option<Boxed<Option<OwnedSemaphorePermit>>>,
+    pause: Option<JoinHandle<()>>,
+    /// `received` at the last pause.
+    paused_at: usize,
     /// Counts what HTTP/2 may buffer while the body is not read.
     window: Charge,
     timeout: Duration,
@@ -64,6 +69,8 @@ impl<B: HttpBody> Upload<B> {
             budget: budget.clone(),
             turn: Arc::downgrade(&turn),
             admission: None,
+            pause: None,
+            paused_at: 0,
             window: budget.charge_request(0),
             timeout,
             timer: None,
@@ -102,6 +109,17 @@ impl<B: HttpBody> Upload<B> {
         Poll::Ready(())
     }
 
+    fn poll_pause(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        if self.received - self.paused_at >= PAUSE_AFTER_BYTES {
+            // In a task of its own, the pause ends even if this body is not polled again.
+            let start = || tokio::spawn(self.budget.clone().pause_upload());
+            let _stopping = ready!(Pin::new(self.pause.get_or_insert_with(start)).poll(cx));
+            self.pause = None;
+            self.paused_at = self.received;
+        }
+        Poll::Ready(())
+    }
+
     fn poll_stalled(&mut self, cx: &mut Context<'_>) -> Poll<Stalled> {
         if self.is_stream()
             && self
@@ -137,6 +155,7 @@ impl<B: HttpBody<Data = Bytes, Error = BoxError> + Unpin> HttpBody for Upload<B>
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
+        ready!(self.poll_pause(cx));
         ready!(self.poll_turn(cx));
         let Poll::Ready(frame) = Pin::new(&mut self.body).poll_frame(cx)? else {
             return self.poll_stalled(cx).map(|why| Some(Err(why.into())));
@@ -182,3 +201,4 @@ impl Error for Stalled {}
 const SMALL_BYTES: usize = 16 << 10;
 /// No protocol reads a larger request.
 const LARGEST_BYTES: usize = 4 << 20;
+const PAUSE_AFTER_BYTES: usize = 128 << 10;

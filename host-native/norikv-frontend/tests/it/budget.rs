@@ -87,6 +87,8 @@ async fn a_full_node_closes_the_connection_with_the_largest_unfinished_request()
         stream.write_all(head.as_bytes()).await.unwrap();
         stream.write_all(&vec![0; bytes]).await.unwrap();
         streams.push(stream);
+        // Uploads take turns, so the first is the largest only once the server has read it.
+        server.wait_until_holding(2 * MIB - 1).await;
     }
     let mut byte = [0];
     let read = tokio::time::timeout(Duration::from_secs(60), streams[0].read(&mut byte));

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use axum::Router;
 use axum::routing::{get, put};
 use futures::future::join_all;
-use nori_observe::Meter;
+use nori_observe::{Meter, Sample, Value};
 use norikv_api::ErrorBody;
 use norikv_frontend::{ConnectionLimits, Connections, DirectRoutes, Port, Service};
 use norikv_protocol::Answer;
@@ -84,6 +84,23 @@ impl Server {
 
     pub(crate) async fn connect(&self) -> TcpStream {
         TcpStream::connect(self.address).await.unwrap()
+    }
+
+    /// Waits until the server holds at least `bytes` for its clients.
+    pub(crate) async fn wait_until_holding(&self, bytes: usize) {
+        let bytes = i64::try_from(bytes).unwrap();
+        let holds = |sample: &Sample| {
+            sample.name() == "norikv_client_memory_bytes"
+                && matches!(sample.value(), Value::Gauge(held) if *held >= bytes)
+        };
+        let poll = async {
+            while !self.meter.snapshot().iter().any(holds) {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(60), poll)
+            .await
+            .unwrap();
     }
 
     fn metrics(&self) -> String {

@@ -2,6 +2,7 @@
 
 mod clocks;
 mod groups;
+mod load;
 mod nodes;
 pub(super) mod space;
 mod versions;
@@ -68,6 +69,7 @@ impl Survey {
         findings.push(clocks::check(self));
         findings.extend(clocks::check_groups(&self.seconds_ahead));
         findings.push(versions::check(self));
+        findings.extend(load::check(&self.reports));
         findings.extend(groups::check(self));
         findings
     }

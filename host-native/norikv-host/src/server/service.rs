@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
-use norikv_api::{HealthBody, MapBody, ReportBody};
+use norikv_api::{HealthBody, LoadBody, MapBody, ReportBody};
 use norikv_client::{Client, Config, Security};
 use norikv_frontend::{Caller, RateLimit, Service};
-use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus};
+use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source};
 use norikv_runtime::{Runtime, RuntimeHandle};
 use norikv_transport_quic::Credentials;
 use norikv_types::{ErrorKind, NodeId};
@@ -162,6 +162,16 @@ impl Node {
 
 impl Service for Node {
     async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        self.call_for(Source::default(), call, timeout, || {}).await
+    }
+
+    async fn call_for(
+        &self,
+        source: Source,
+        call: Call,
+        timeout: Duration,
+        on_blocked: impl FnMut() + Send,
+    ) -> Result<Answer, Failure> {
         // A watch waits by design, and a change of members may take long.
         let is_prompt = !matches!(call, Call::Watch(_) | Call::Admin(_) | Call::ChangeMap(_));
         let start = Instant::now();
@@ -170,10 +180,11 @@ impl Service for Node {
             .as_ref()
             .map(|telemetry| (telemetry, telemetry.started(&call)));
         let request = self.traffic.counters.begin(&call, start);
-        let result = self.handle.execute(call, timeout).await;
-        if let Some(request) = request {
-            request.end(&result);
-        }
+        let result = self
+            .handle
+            .execute_for(source, call, timeout, on_blocked)
+            .await;
+        drop(request);
         if let Some((telemetry, started)) = traced {
             telemetry.finished(started, &result);
         }
@@ -262,6 +273,10 @@ impl Service for Node {
 
     fn unanswering_leaders(&self) -> Vec<NodeId> {
         self.timeouts.leaders(Instant::now())
+    }
+
+    fn recent_load(&self) -> Option<LoadBody> {
+        self.traffic.recent_load()
     }
 
     fn names(&self) -> &[String] {

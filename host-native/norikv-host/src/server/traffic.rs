@@ -7,11 +7,12 @@ use std::time::Duration;
 use anyhow::Result;
 use futures::future::join_all;
 use nori_observe::{Sample, Value};
+use norikv_api::LoadBody;
 use norikv_runtime::RuntimeHandle;
 use norikv_types::NodeId;
 
 use super::gauges::{KEYS, STORE_BYTES};
-use crate::traffic::{Counters, History, INTERVAL_MS, Report, Size, Summary, TOPIC};
+use crate::traffic::{Counters, History, INTERVAL_MS, Metered, Report, Size, Summary, TOPIC};
 
 pub(super) struct Traffic {
     handle: RuntimeHandle,
@@ -43,9 +44,19 @@ impl Traffic {
                 keys: gauge(&metrics, KEYS),
                 bytes: gauge(&metrics, STORE_BYTES),
             };
-            self.history().add(end_ms, self.counters.totals(), size);
+            let busy = self
+                .handle
+                .executor()
+                .metrics()
+                .worker_total_busy_duration(0);
+            let totals = self.counters.totals(Metered::of(&metrics, busy));
+            self.history().add(end_ms, totals, size);
             wait_ms = end_ms + INTERVAL_MS - now_ms;
         }
+    }
+
+    pub(super) fn recent_load(&self) -> Option<LoadBody> {
+        self.history().load
     }
 
     pub(super) fn report(&self) -> Report {

@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use norikv_api::LoadBody;
 use norikv_runtime::RecentEvent;
 
 use super::counters::Totals;
-use super::{Event, HISTORY_MS, Report, Sample};
+use super::{Event, HISTORY_MS, RECENT_MS, Report, Sample};
 use crate::health::name_groups;
 
 #[derive(Debug, Default)]
 pub(crate) struct History {
     last: Totals,
+    /// Of the last interval.
+    pub(crate) load: Option<LoadBody>,
     samples: VecDeque<Sample>,
     /// The end of each recent interval, and the requests for each group in it. With 1,024 groups
     /// these are most of the bytes, so they cover only a minute.
@@ -32,18 +35,20 @@ impl History {
         // A clock that went back leaves samples in the future.
         let is_within = |span_ms: u64, end_ms: u64| end_ms < at_ms && at_ms - end_ms < span_ms;
         (self.samples).retain(|sample| is_within(HISTORY_MS, sample.at_ms));
-        (self.groups).retain(|(end_ms, _)| is_within(GROUPS_MS, *end_ms));
+        (self.groups).retain(|(end_ms, _)| is_within(RECENT_MS, *end_ms));
 
         let last = &self.last;
-        let latency = now.latency.iter();
-        let latency =
-            latency.map(|(bound, count)| (*bound, count - last.latency.get(bound).unwrap_or(&0)));
+        let errors_by_code =
+            BTreeMap::from_iter(increases(&now.metered.errors, &last.metered.errors));
+        let load = self.load.insert(now.metered.load_since(&last.metered));
         self.samples.push_back(Sample {
             at_ms,
-            reads: now.reads - last.reads,
-            writes: now.writes - last.writes,
-            errors: now.errors - last.errors,
-            latency: latency.filter(|(_, count)| *count > 0).collect(),
+            reads: now.metered.reads - last.metered.reads,
+            writes: now.metered.writes - last.metered.writes,
+            errors: errors_by_code.values().sum(),
+            errors_by_code,
+            queue_delay_ms: load.queue_delay_ms,
+            latency: increases(&now.latency, &last.latency).collect(),
             keys: size.keys,
             bytes: size.bytes,
         });
@@ -68,6 +73,16 @@ impl History {
     }
 }
 
+/// The counts that have grown since `last`, and by how much.
+fn increases<K: Clone + Ord>(
+    now: &BTreeMap<K, u64>,
+    last: &BTreeMap<K, u64>,
+) -> impl Iterator<Item = (K, u64)> {
+    now.iter()
+        .map(|(key, count)| (key.clone(), count - last.get(key).unwrap_or(&0)))
+        .filter(|(_, increase)| *increase > 0)
+}
+
 fn phrase(event: RecentEvent) -> Event {
     Event {
         at_ms: event.at.0,
@@ -76,5 +91,3 @@ fn phrase(event: RecentEvent) -> Event {
         is_fault: event.is_fault,
     }
 }
-
-const GROUPS_MS: u64 = 60_000;

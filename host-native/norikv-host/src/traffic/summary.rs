@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use super::{HISTORY_MS, INTERVAL_MS, Report, Sample};
+use super::{HISTORY_MS, INTERVAL_MS, RECENT_MS, Report, Sample};
 
 #[derive(Debug, Serialize)]
 pub(crate) struct Summary {
@@ -21,6 +21,8 @@ pub(crate) struct Summary {
     pub(super) missing: Vec<u64>,
     /// The oldest first. An interval that no node has counted has none.
     pub(super) points: Vec<Point>,
+    /// The errors of the last minute, the most frequent first.
+    pub(super) errors: Vec<ErrorCount>,
     /// The groups with the most requests in the last minute.
     pub(super) busiest: Vec<Busy>,
     /// The sum over all groups, of which these are a share.
@@ -39,6 +41,8 @@ pub(super) struct Point {
     pub(super) writes: u64,
     pub(super) errors: u64,
     pub(super) p99_us: Option<u64>,
+    /// At the node where it is longest.
+    queue_delay_ms: u64,
     pub(super) keys: Option<u64>,
     pub(super) bytes: Option<u64>,
 }
@@ -46,6 +50,12 @@ pub(super) struct Point {
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Busy {
     pub(super) group: u32,
+    pub(super) requests: u64,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct ErrorCount {
+    pub(super) code: String,
     pub(super) requests: u64,
 }
 
@@ -90,6 +100,11 @@ impl Summary {
             points: (intervals.iter())
                 .map(|(at_ms, samples)| Point::of(*at_ms, samples))
                 .collect(),
+            errors: count_errors(
+                intervals
+                    .range(now_ms.saturating_sub(RECENT_MS)..)
+                    .flat_map(|(_, samples)| samples.iter().copied()),
+            ),
             busiest,
             group_requests,
             events: merge_events(&answers),
@@ -107,6 +122,7 @@ impl Point {
             writes: all().map(|sample| sample.writes).sum(),
             errors: all().map(|sample| sample.errors).sum(),
             p99_us: p99(samples),
+            queue_delay_ms: all().map(|sample| sample.queue_delay_ms).max().unwrap_or(0),
             // Each node estimates the whole cluster, and one without replicas says 0.
             keys: all().filter_map(|sample| sample.keys).max(),
             bytes: all().map(|sample| sample.bytes).sum(),
@@ -124,6 +140,20 @@ fn p99(samples: &[&Sample]) -> Option<u64> {
         seen += count;
         (seen >= rank).then_some(*bound)
     })
+}
+
+fn count_errors<'a>(samples: impl Iterator<Item = &'a Sample>) -> Vec<ErrorCount> {
+    let mut by_code = BTreeMap::new();
+    for (code, requests) in samples.flat_map(|sample| &sample.errors_by_code) {
+        *by_code.entry(code.clone()).or_insert(0) += requests;
+    }
+    let mut errors = Vec::from_iter(
+        by_code
+            .into_iter()
+            .map(|(code, requests)| ErrorCount { code, requests }),
+    );
+    errors.sort_by_key(|error| Reverse(error.requests));
+    errors
 }
 
 fn merge_events(reports: &[(u64, &Report)]) -> Vec<SharedEvent> {

@@ -1,8 +1,7 @@
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use norikv_protocol::{Call, Consistency, Failure, Get, Watch};
-use norikv_types::ErrorKind;
+use norikv_protocol::{Call, Consistency, Get, Watch};
 
 use super::summary::Busy;
 use super::*;
@@ -19,25 +18,49 @@ fn report_of(samples: impl IntoIterator<Item = Sample>) -> Report {
 }
 
 #[test]
-fn errors_are_failures_and_abandoned_requests_but_no_answers() {
+fn errors_are_failures_rejections_and_abandoned_requests_for_keys() {
+    let meter = nori_observe::Meter::new();
+    for (kind, code, count) in [
+        ("read", "ok", 1),
+        ("read", "not_found", 2),
+        ("write", "precondition_failed", 4),
+        ("write", "cancelled", 8),
+        ("read", "unauthenticated", 16),
+        ("other", "unauthenticated", 32),
+    ] {
+        let labels = [("kind", kind), ("code", code)];
+        meter
+            .counter("norikv_responses", "Responses.", &labels)
+            .unwrap()
+            .add(count);
+    }
+    let totals = Counters::new(1)
+        .unwrap()
+        .totals(Metered::of(&meter.snapshot(), Duration::ZERO));
+    let mut history = History::default();
+    history.add(5_000, totals, Size::default());
+    let summary = Summary::of(1, 8_000, &[(1, Some(history.report(Vec::new())))].into());
+    let point = &summary.points[0];
+    assert_eq!((point.reads, point.writes, point.errors), (19, 12, 24));
+    let errors = Vec::from_iter(
+        summary
+            .errors
+            .iter()
+            .map(|error| (&*error.code, error.requests)),
+    );
+    assert_eq!(errors, [("unauthenticated", 16), ("cancelled", 8)]);
+}
+
+#[test]
+fn only_reads_and_writes_count_for_their_groups() {
     let counters = Counters::new(4).unwrap();
     let begin = |call: &Call| counters.begin(call, Instant::now());
-    for kind in [
-        ErrorKind::NotFound,
-        ErrorKind::PreconditionFailed,
-        ErrorKind::TimedOut,
-    ] {
-        begin(&get("a"))
-            .unwrap()
-            .end(&Err(Failure::refused(kind, "")));
-    }
-    drop(begin(&get("a")));
+    assert!(begin(&get("a")).is_some());
     assert!(begin(&Call::Map).is_none());
     assert!(begin(&Call::Watch(Watch::new(Bytes::new(), Vec::new(), 0))).is_none());
-    let mut totals = counters.totals();
-    totals.groups.sort_unstable();
-    assert_eq!((totals.reads, totals.writes, totals.errors), (4, 0, 2));
-    assert_eq!(totals.groups, [0, 0, 0, 4]);
+    let mut groups = counters.totals(Metered::default()).groups;
+    groups.sort_unstable();
+    assert_eq!(groups, [0, 0, 0, 1]);
 }
 
 #[test]
@@ -47,11 +70,22 @@ fn an_hour_with_1024_groups_keeps_fifteen_minutes_and_no_key() {
         for nth in 0..20 {
             drop(counters.begin(&get(format!("secret:{interval}:{nth}")), Instant::now()));
         }
-        history.add(interval * INTERVAL_MS, counters.totals(), Size::default());
+        history.add(
+            interval * INTERVAL_MS,
+            counters.totals(Metered::default()),
+            Size::default(),
+        );
     }
     let report = history.report(Vec::new());
     assert_eq!(report.samples.len(), 180);
-    assert!(report.samples.iter().all(|sample| sample.reads == 20));
+    assert!(
+        report.samples.iter().all(|sample| sample
+            .latency
+            .iter()
+            .map(|(_, count)| count)
+            .sum::<u64>()
+            == 20)
+    );
     assert_eq!(report.groups.values().sum::<u64>(), 12 * 20);
     assert!(!serde_json::to_string(&report).unwrap().contains("secret"));
 }
@@ -60,7 +94,11 @@ fn an_hour_with_1024_groups_keeps_fifteen_minutes_and_no_key() {
 fn a_clock_that_goes_back_leaves_no_interval_twice() {
     let (counters, mut history) = (Counters::new(1).unwrap(), History::default());
     for interval in [1, 2, 3, 2] {
-        history.add(interval * INTERVAL_MS, counters.totals(), Size::default());
+        history.add(
+            interval * INTERVAL_MS,
+            counters.totals(Metered::default()),
+            Size::default(),
+        );
     }
     let samples = history.report(Vec::new()).samples;
     let times = Vec::from_iter(samples.iter().map(|sample| sample.at_ms));

@@ -53,7 +53,7 @@ fn failures_use_standard_error_prefixes() {
     ] {
         let reply = Reply::from(Failure::refused(kind, "why"));
         assert!(
-            matches!(&reply, Reply::Error(why) if why.starts_with(begins)),
+            matches!(&reply, Reply::Error(_, why) if why.starts_with(begins)),
             "{reply:?}"
         );
     }
@@ -62,7 +62,7 @@ fn failures_use_standard_error_prefixes() {
         Applied::Unknown,
         "no answer within 5 s",
     );
-    let Reply::Error(why) = Reply::from(unknown) else {
+    let Reply::Error(_, why) = Reply::from(unknown) else {
         panic!("no error")
     };
     assert!(

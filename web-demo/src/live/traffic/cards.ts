@@ -1,4 +1,4 @@
-/** The busiest groups, and the nodes' recent events. */
+/** The errors by code, the busiest groups, and the nodes' recent events. */
 
 import { html } from "lit";
 
@@ -6,6 +6,22 @@ import { capital, count, named } from "../../kit/format";
 import { age, clock } from "../words";
 import type { Summary } from "./summary";
 import { share } from "./words";
+
+export function errorCodes({ errors }: Summary) {
+  if (errors.length === 0) return "";
+  return html`<section class="card list" id="codes">
+    <h2>Errors <small>in the last minute</small></h2>
+    <ul>
+      ${errors.map(
+        ({ code, requests }) =>
+          html`<li>
+            <span class="harm">${code}</span>
+            <span class="small muted">${count(requests, "request")}</span>
+          </li>`,
+      )}
+    </ul>
+  </section>`;
+}
 
 export function busiest({ busiest: groups, group_requests }: Summary) {
   const most = groups[0]?.requests ?? 1;

@@ -8,6 +8,7 @@ export interface Summary {
   members: number;
   missing: number[];
   points: Point[];
+  errors: { code: string; requests: number }[];
   busiest: { group: number; requests: number }[];
   group_requests: number;
   events: { at_ms: number; nodes: number[]; text: string; is_fault: boolean }[];
@@ -20,6 +21,7 @@ export interface Point {
   writes: number;
   errors: number;
   p99_us: number | null;
+  queue_delay_ms: number;
   keys: number | null;
   bytes: number | null;
 }

@@ -6,7 +6,7 @@ import { count, number } from "../../kit/format";
 import { poll, type Answer, type Failure } from "../source";
 import { cutOff, seenBy, waiting, type Session, type View } from "../view";
 import { bytes } from "../words";
-import { busiest, events } from "./cards";
+import { busiest, errorCodes, events } from "./cards";
 import { chart, type Series } from "./chart";
 import { withEarlier, type Summary } from "./summary";
 import { latency, rate, sentence } from "./words";
@@ -66,8 +66,8 @@ export class Traffic implements View {
             ${isPartial ? `A dotted line counts fewer than ${count(summary.members, "node")}. A node's history begins when it starts.` : ""}
           </p>
         </div>
-        <aside aria-label="Groups and events" tabindex="0">
-          ${busiest(summary)} ${events(summary)}
+        <aside aria-label="Errors, groups and events" tabindex="0">
+          ${errorCodes(summary)} ${busiest(summary)} ${events(summary)}
         </aside>
       </main>
     </div>`;
@@ -86,6 +86,12 @@ function seriesOf({ interval_ms }: Summary): Series[] {
     },
     { id: "errors", title: "Errors a second", value: ({ errors }) => errors, format, isHarm: true },
     { id: "latency", title: "Latency, p99", value: ({ p99_us }) => p99_us, format: latency },
+    {
+      id: "queueing",
+      title: "Queueing delay",
+      value: ({ queue_delay_ms }) => 1000 * queue_delay_ms,
+      format: latency,
+    },
     {
       id: "count",
       title: "Keys, estimated",

@@ -1,4 +1,5 @@
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use futures::FutureExt;
 use tokio::task::unconstrained;
@@ -26,15 +27,17 @@ async fn unauthenticated_clients_are_limited_per_address() {
     let slots = UnauthenticatedSlots::default();
     let mut inside = Vec::new();
     for _ in 0..SLOTS_PER_ADDRESS {
-        let visitor = slots.visitor(address("192.0.2.1"), Budget::default());
+        let visitor = slots.visitor(address("192.0.2.1"), Budget::default(), Arc::default());
         assert!(enters(&visitor));
         inside.push(visitor);
     }
-    let late = slots.visitor(address("192.0.2.1"), Budget::default());
+    let late = slots.visitor(address("192.0.2.1"), Budget::default(), Arc::default());
     assert!(!enters(&late));
-    assert!(enters(
-        &slots.visitor(address("192.0.2.2"), Budget::default())
-    ));
+    assert!(enters(&slots.visitor(
+        address("192.0.2.2"),
+        Budget::default(),
+        Arc::default()
+    )));
 
     inside[0].welcome();
     assert!(enters(&late));
@@ -43,7 +46,7 @@ async fn unauthenticated_clients_are_limited_per_address() {
 #[tokio::test]
 async fn failed_authentication_holds_its_slot_for_a_second() {
     let slots = UnauthenticatedSlots::default();
-    let visitor = slots.visitor(address("192.0.2.1"), Budget::default());
+    let visitor = slots.visitor(address("192.0.2.1"), Budget::default(), Arc::default());
     let started = Instant::now();
     for _ in 0..SLOTS_PER_ADDRESS {
         assert!(is_immediate(visitor.refused()));
@@ -57,12 +60,12 @@ async fn failed_authentication_holds_its_slot_for_a_second() {
 async fn only_an_authenticated_client_frees_its_slot_without_delay() {
     let slots = UnauthenticatedSlots::default();
     let started = Instant::now();
-    let known = slots.visitor(address("192.0.2.1"), Budget::default());
+    let known = slots.visitor(address("192.0.2.1"), Budget::default(), Arc::default());
     known.enter().await;
     known.welcome();
     assert!(is_immediate(known.leave()));
 
-    let unknown = slots.visitor(address("192.0.2.1"), Budget::default());
+    let unknown = slots.visitor(address("192.0.2.1"), Budget::default(), Arc::default());
     unknown.enter().await;
     unknown.leave().await;
     assert!(started.elapsed() >= FAILURE_PENALTY);

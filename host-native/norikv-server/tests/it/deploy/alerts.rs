@@ -7,7 +7,7 @@ use std::process::Command;
 use std::time::{Duration, UNIX_EPOCH};
 
 use norikv_api::batch::group_of;
-use norikv_client::{Txn, TxnStep};
+use norikv_client::{Expect, Txn, TxnStep};
 use norikv_placement::shard_of;
 use rustix::fs::fstatvfs;
 use tokio::runtime::Runtime;
@@ -87,10 +87,7 @@ fn lost_nodes_and_a_stranger_raise_alerts() {
 fn a_wrong_clock_and_a_slow_and_rotting_disk_raise_alerts() {
     const VALUE: &str = "this-value-will-rot";
     let nodes = Nodes::init(3);
-    fs::write(nodes.path("faults.c"), include_str!("faults.c")).unwrap();
-    let flags = ["-shared", "-fPIC", "-o", "faults.so", "faults.c"];
-    succeed(Command::new("cc").args(flags).current_dir(nodes.path("")));
-    let _faulty = nodes.start(1, norikv().env("LD_PRELOAD", nodes.path("faults.so")));
+    let _faulty = nodes.start(1, &mut with_faults(&nodes));
     let _others = [2, 3].map(|node| nodes.start(node, &mut norikv()));
     let before = nodes.healthy(1);
 
@@ -225,6 +222,33 @@ fn a_certificate_that_ends_soon_raises_an_alert() {
 
 #[test]
 #[ignore = "needs promtool"]
+fn more_writes_than_a_slow_disk_can_store_raise_alerts_and_a_finding() {
+    let nodes = Nodes::init(1);
+    let _node = nodes.start(1, &mut with_faults(&nodes));
+    let before = nodes.healthy(1);
+    fs::write(nodes.path("node-1/slow-disk"), "").unwrap();
+    let runtime = Runtime::new().unwrap();
+    let client = runtime.block_on(async { nodes.client() });
+    for _ in 0..100 {
+        let client = client.clone();
+        runtime.spawn(async move {
+            loop {
+                let _may_be_rejected = client.put(b"key", vec![0; 200_000], Expect::Any).await;
+            }
+        });
+    }
+    let after = nodes.scrape_when(1, "norikv_admission_rejected_total", |count| count > 30.0);
+    wait_until("doctor to name the disk", || {
+        let output = nodes.command("doctor").output().unwrap();
+        String::from_utf8_lossy(&output.stdout).contains("the disk of node 1")
+    });
+    drop(runtime);
+    assert_fires("NorikvRequestsQueue", &before, &after, Then::Repeats);
+    assert_fires("NorikvRequestsRejected", &before, &after, Then::Repeats);
+}
+
+#[test]
+#[ignore = "needs promtool"]
 fn transfers_between_two_hot_keys_raise_an_alert() {
     let nodes = Nodes::init(1);
     let _node = nodes.start(1, &mut norikv());
@@ -301,4 +325,14 @@ fn delete(nodes: &Nodes, url: &str) -> Command {
     delete.arg("--cacert").arg(nodes.path("authority/ca.crt"));
     delete.args(["--oauth2-bearer", nodes.read("token").trim(), url]);
     delete
+}
+
+/// The binary, with the library that injects the faults of `faults.c`.
+fn with_faults(nodes: &Nodes) -> Command {
+    fs::write(nodes.path("faults.c"), include_str!("faults.c")).unwrap();
+    let flags = ["-shared", "-fPIC", "-o", "faults.so", "faults.c"];
+    succeed(Command::new("cc").args(flags).current_dir(nodes.path("")));
+    let mut command = norikv();
+    command.env("LD_PRELOAD", nodes.path("faults.so"));
+    command
 }

@@ -1,0 +1,132 @@
+//! Counts every response where it leaves the server, so that rejections count too.
+
+use nori_observe::{Counter, Meter};
+use norikv_types::ErrorKind;
+
+/// A protocol in which clients send requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the names say it all")]
+pub enum ClientProtocol {
+    Http,
+    Grpc,
+    Redis,
+}
+
+/// What a request does, as far as its route or command tells.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RequestKind {
+    /// It reads keys.
+    Read,
+    /// It may write keys.
+    Write,
+    /// A watch, a health check, administration, and so on.
+    Other,
+    /// Many writes. Unless it fails as a whole, its handler counts each of them.
+    Batch,
+}
+
+/// The counters of `norikv_responses`. By default there are none.
+#[derive(Debug, Default)]
+pub(crate) struct Responses(Vec<Counter>);
+
+/// A request in progress. It counts as cancelled if it is dropped, as when its client disconnects.
+#[derive(Debug)]
+pub(crate) struct PendingResponse<'a> {
+    responses: &'a Responses,
+    protocol: ClientProtocol,
+    kind: RequestKind,
+    /// A position in [`codes`].
+    code: usize,
+}
+
+impl Responses {
+    pub(crate) fn register(meter: &Meter) -> Result<Self, nori_observe::Error> {
+        let help = "Responses to clients, including rejections. A batch counts each write.";
+        let mut counters = Vec::new();
+        for protocol in PROTOCOLS {
+            for kind in KINDS {
+                for code in codes() {
+                    let labels = [("protocol", protocol), ("kind", kind), ("code", code)];
+                    counters.push(meter.counter("norikv_responses", help, &labels)?);
+                }
+            }
+        }
+        Ok(Self(counters))
+    }
+
+    pub(crate) const fn begin(
+        &self,
+        protocol: ClientProtocol,
+        kind: RequestKind,
+    ) -> PendingResponse<'_> {
+        PendingResponse {
+            responses: self,
+            protocol,
+            kind,
+            code: CANCELLED,
+        }
+    }
+}
+
+impl PendingResponse<'_> {
+    pub(crate) fn end(mut self, error: Option<ErrorKind>) {
+        let position = |error| {
+            ERRORS
+                .iter()
+                .position(|known| *known == error)
+                .unwrap_or(INTERNAL)
+        };
+        self.code = error.map_or(OK, position);
+    }
+}
+
+impl Drop for PendingResponse<'_> {
+    fn drop(&mut self) {
+        let kind = match self.kind {
+            RequestKind::Batch if self.code == OK => return,
+            RequestKind::Batch => RequestKind::Write,
+            kind => kind,
+        };
+        let row = self.protocol as usize * KINDS.len() + kind as usize;
+        if let Some(counter) = self.responses.0.get(row * (CANCELLED + 1) + self.code) {
+            counter.add(1);
+        }
+    }
+}
+
+fn codes() -> impl Iterator<Item = &'static str> {
+    ERRORS
+        .into_iter()
+        .map(ErrorKind::code)
+        .chain(["ok", "cancelled"])
+}
+
+/// The labels, in the order of the enums' variants.
+const PROTOCOLS: [&str; 3] = ["http", "grpc", "redis"];
+const KINDS: [&str; 3] = ["read", "write", "other"];
+const INTERNAL: usize = 0;
+const OK: usize = ERRORS.len();
+const CANCELLED: usize = OK + 1;
+const ERRORS: [ErrorKind; 19] = [
+    ErrorKind::Internal,
+    ErrorKind::NotFound,
+    ErrorKind::PreconditionFailed,
+    ErrorKind::Overloaded,
+    ErrorKind::Invalid,
+    ErrorKind::TooLarge,
+    ErrorKind::IdempotencyMismatch,
+    ErrorKind::NotLeader,
+    ErrorKind::NoLeader,
+    ErrorKind::TimedOut,
+    ErrorKind::Corrupt,
+    ErrorKind::NoSpace,
+    ErrorKind::NotANumber,
+    ErrorKind::Overflow,
+    ErrorKind::SeveralGroups,
+    ErrorKind::Compacted,
+    ErrorKind::IdempotencyExpired,
+    ErrorKind::Unauthenticated,
+    ErrorKind::Forbidden,
+];
