@@ -12,6 +12,7 @@ mod failover;
 mod idle;
 mod load;
 pub(crate) mod lockstep;
+pub(crate) mod overload;
 mod processes;
 mod ratios;
 mod report;

@@ -17,6 +17,7 @@ use norikv_bench::{CountingAllocator, Machine, Run, Scratch, Times, meters};
 
 use cluster::ClusterArgs;
 use cluster::allocations::AllocationsArgs;
+use cluster::overload::OverloadArgs;
 use compare::CompareArgs;
 use limit::LimitArgs;
 
@@ -36,6 +37,8 @@ enum What {
     /// Compares a three-process NoriKV cluster with etcd, Redis and the limit, a minimal replicated
     /// log that serves as an upper bound.
     Cluster(ClusterArgs),
+    /// Plots goodput and latency against offered load, up to ten times capacity, beside etcd.
+    Overload(OverloadArgs),
     /// Runs two builds of norikv at the same time, and compares their processor time per operation.
     Compare(CompareArgs),
     /// Counts the heap allocations of a cluster for each put and each get.
@@ -89,6 +92,7 @@ fn main() -> Result<()> {
     let mut out = std::io::stdout().lock();
     match Arguments::parse().what {
         What::Cluster(args) => cluster::run(&args, &mut out),
+        What::Overload(args) => args.run(&mut out),
         What::Compare(args) => args.run(&mut out),
         What::Allocations(args) => args.run(&mut out),
         What::Moves(args) => args.run(&mut out),

@@ -1,6 +1,6 @@
 //! The systems that are measured, and how clients reach each.
 
-mod etcd;
+pub(super) mod etcd;
 mod limit;
 pub(super) mod norikv;
 mod redis;

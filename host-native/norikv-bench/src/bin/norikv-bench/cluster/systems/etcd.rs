@@ -10,7 +10,7 @@ use crate::cluster::processes::{Processes, comma_separated, free_addresses};
 use crate::cluster::wire::etcd::Etcd;
 
 /// Starts the members and returns their addresses, with the leader's first.
-pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, Vec<SocketAddr>)> {
+pub(crate) async fn start(program: &Path, folder: &Path) -> Result<(Processes, Vec<SocketAddr>)> {
     let clients = free_addresses()?;
     let mut peers = free_addresses()?;
     while peers.iter().any(|peer| clients.contains(peer)) {

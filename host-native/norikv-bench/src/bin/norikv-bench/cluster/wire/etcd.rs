@@ -106,6 +106,8 @@ struct StatusResponse {
     header: Option<Header>,
     #[prost(uint64, tag = "4")]
     leader: u64,
+    #[prost(uint64, tag = "6")]
+    term: u64,
 }
 
 #[derive(Message)]
@@ -130,6 +132,11 @@ impl Etcd {
         let status = self.channel.unary(&self.status, &()).await?;
         let status: StatusResponse = status.map_err(anyhow::Error::msg)?;
         Ok(status.header.is_some_and(|own| own.member == status.leader))
+    }
+
+    pub(crate) async fn term(&mut self) -> Result<u64> {
+        let status: Result<StatusResponse, _> = self.channel.unary(&self.status, &()).await?;
+        Ok(status.map_err(anyhow::Error::msg)?.term)
     }
 
     pub(super) async fn call(&mut self, call: Call<'_>) -> Result<Answer> {

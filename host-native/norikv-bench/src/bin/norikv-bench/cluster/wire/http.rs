@@ -29,6 +29,7 @@ pub(crate) struct Http {
 }
 
 /// The TLS configuration and token for a cluster that requires authentication.
+#[derive(Clone)]
 pub(crate) struct Credentials {
     tls: TlsConnector,
     token: String,
