@@ -82,7 +82,9 @@ async fn a_full_node_closes_the_connection_with_the_largest_unfinished_request()
     let (server, _service) = server().await;
     let head = "PUT /kv/k HTTP/1.1\r\nhost: x\r\ncontent-length: 2097152\r\n\r\n";
     let mut streams = Vec::new();
-    for bytes in [2 * MIB - 1].into_iter().chain([MIB; 7]) {
+    // Seven of these do not fit beside a whole request, and six do.
+    let part = MIB / 16 * 15;
+    for bytes in [2 * MIB - 1].into_iter().chain([part; 7]) {
         let mut stream = server.connect().await;
         stream.write_all(head.as_bytes()).await.unwrap();
         stream.write_all(&vec![0; bytes]).await.unwrap();
@@ -94,7 +96,7 @@ async fn a_full_node_closes_the_connection_with_the_largest_unfinished_request()
     let read = tokio::time::timeout(Duration::from_secs(60), streams[0].read(&mut byte));
     assert!(!matches!(read.await.unwrap(), Ok(1)));
     for stream in &mut streams[1..] {
-        stream.write_all(&vec![0; MIB]).await.unwrap();
+        stream.write_all(&vec![0; 2 * MIB - part]).await.unwrap();
         assert_eq!(stream.read(&mut byte).await.unwrap(), 1);
     }
 }
