@@ -1,5 +1,8 @@
 //! Counts every response where it leaves the server, so that rejections count too.
 
+use std::panic::RefUnwindSafe;
+use std::sync::OnceLock;
+
 use nori_observe::{Counter, Meter};
 use norikv_types::ErrorKind;
 
@@ -29,7 +32,15 @@ pub enum RequestKind {
 
 /// The counters of `norikv_responses`. By default there are none.
 #[derive(Debug, Default)]
-pub(crate) struct Responses(Vec<Counter>);
+pub(crate) struct Responses(Vec<Series>);
+
+/// Most combinations of labels never occur, so a series is registered with its first response.
+#[derive(Debug)]
+struct Series {
+    meter: Meter,
+    labels: [(&'static str, &'static str); 3],
+    counter: OnceLock<Counter>,
+}
 
 /// A request in progress. It counts as cancelled if it is dropped, as when its client disconnects.
 #[derive(Debug)]
@@ -43,17 +54,24 @@ pub(crate) struct PendingResponse<'a> {
 
 impl Responses {
     pub(crate) fn register(meter: &Meter) -> Result<Self, nori_observe::Error> {
-        let help = "Responses to clients, including rejections. A batch counts each write.";
-        let mut counters = Vec::new();
+        let mut all = Vec::new();
         for protocol in PROTOCOLS {
             for kind in KINDS {
                 for code in codes() {
-                    let labels = [("protocol", protocol), ("kind", kind), ("code", code)];
-                    counters.push(meter.counter("norikv_responses", help, &labels)?);
+                    let mut series = Series {
+                        meter: meter.clone(),
+                        labels: [("protocol", protocol), ("kind", kind), ("code", code)],
+                        counter: OnceLock::new(),
+                    };
+                    // With these, a new node already shows every value of each label.
+                    if code == "ok" || (protocol, kind) == ("http", "write") {
+                        series.counter = series.register()?.into();
+                    }
+                    all.push(series);
                 }
             }
         }
-        Ok(Self(counters))
+        Ok(Self(all))
     }
 
     pub(crate) const fn begin(
@@ -69,6 +87,23 @@ impl Responses {
         }
     }
 }
+
+impl Series {
+    fn register(&self) -> Result<Counter, nori_observe::Error> {
+        let help = "Responses to clients, including rejections. A batch counts each write.";
+        self.meter.counter("norikv_responses", help, &self.labels)
+    }
+
+    fn count(&self) {
+        // It fails only if an embedding program has taken the series. No request should fail for that.
+        self.counter
+            .get_or_init(|| self.register().unwrap_or_default())
+            .add(1);
+    }
+}
+
+// A meter's registry is unchanged if a registration fails, so `Connections` is unwind safe.
+impl RefUnwindSafe for Responses {}
 
 impl PendingResponse<'_> {
     pub(crate) fn end(mut self, error: Option<ErrorKind>) {
@@ -90,8 +125,8 @@ impl Drop for PendingResponse<'_> {
             kind => kind,
         };
         let row = self.protocol as usize * KINDS.len() + kind as usize;
-        if let Some(counter) = self.responses.0.get(row * (CANCELLED + 1) + self.code) {
-            counter.add(1);
+        if let Some(series) = self.responses.0.get(row * (CANCELLED + 1) + self.code) {
+            series.count();
         }
     }
 }

@@ -29,7 +29,11 @@ pub(super) fn assert_fires(alert: &str, before: &Scrape, after: &Scrape, then: T
     let now = UNIX_EPOCH.elapsed().unwrap().as_secs_f64().floor();
     let series = after.iter().filter_map(|(series, after)| {
         let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
-        let before = before.get(series).filter(|_| rules.contains(name))?;
+        let suffixes = ["_total", "_bucket", "_sum", "_count"];
+        let is_counter = suffixes.iter().any(|suffix| name.ends_with(suffix));
+        // Some counters appear with their first event.
+        let before = before.get(series).or_else(|| is_counter.then_some(&0.0));
+        let before = before.filter(|_| rules.contains(name))?;
         // The clock of promtool begins at 0.
         let epoch = if name.contains("_timestamp_") {
             now
@@ -37,7 +41,6 @@ pub(super) fn assert_fires(alert: &str, before: &Scrape, after: &Scrape, then: T
             0.0
         };
         let (before, after) = (before - epoch, after - epoch);
-        let is_counter = name.ends_with("_total") || name.ends_with("_bucket");
         let rest = match then {
             Then::Repeats if is_counter => format!("{after}+{}x{FAULT}", after - before),
             Then::Repeats | Then::Stays => format!("{after}+0x{FAULT}"),
