@@ -47,7 +47,10 @@ fn check_admission(nodes: &[NodeLoad]) -> Option<Finding> {
     let slowest = nodes.iter().max_by_key(|node| node.load.log_sync_ms)?;
     let busiest = nodes.iter().max_by_key(|node| node.load.busy_percent)?;
     let behind = nodes.iter().max_by_key(|node| node.unapplied)?;
-    let (resource, remedy) = if busiest.load.busy_percent >= BUSY_PERCENT_MAX {
+    // Rejections keep a thread busy too, and no CPU makes up for such a disk.
+    let is_disk_very_slow = slowest.load.log_sync_ms >= 2 * LOG_SYNC_MS_MAX;
+    let is_cpu_bound = busiest.load.busy_percent >= BUSY_PERCENT_MAX && !is_disk_very_slow;
+    let (resource, remedy) = if is_cpu_bound {
         let resource = format!(
             "the CPU of node {}, whose thread is {} % busy",
             busiest.node, busiest.load.busy_percent
@@ -92,7 +95,8 @@ fn check_locks(node: &NodeLoad) -> Option<Finding> {
     })
 }
 
-const QUEUE_DELAY_MS_MAX: u64 = 1_000;
+/// With the clients' default timeouts, a request queues for at most a second.
+const QUEUE_DELAY_MS_MAX: u64 = 500;
 /// The other threads of a node need the CPU too.
 const BUSY_PERCENT_MAX: u64 = 60;
 /// A write waits for up to two syncs, so this explains most of the target delay.
@@ -114,6 +118,11 @@ fn overload_is_blamed_on_the_saturated_resource() {
     assert_eq!(found(0, |node| node.load.busy_percent = 95), "");
     assert!(found(1, |node| node.load.busy_percent = 95).contains("CPU of node 2"));
     assert!(found(1, |node| node.load.log_sync_ms = 200).contains("disk of node 2"));
+    let both = found(1, |node| {
+        node.load.busy_percent = 70;
+        node.load.log_sync_ms = 200;
+    });
+    assert!(both.contains("disk of node 2"));
     assert!(found(1, |node| node.unapplied = 500).contains("storage of node 2"));
     assert!(found(1, |node| node.uncommitted = 500).contains("network"));
 }

@@ -228,16 +228,16 @@ fn more_writes_than_a_slow_disk_can_store_raise_alerts_and_a_finding() {
     let before = nodes.healthy(1);
     fs::write(nodes.path("node-1/slow-disk"), "").unwrap();
     let runtime = Runtime::new().unwrap();
-    let client = runtime.block_on(async { nodes.client() });
-    for _ in 0..100 {
-        let client = client.clone();
+    for _ in 0..40 {
+        // One shared client would adapt its concurrency, and so end the overload.
+        let client = runtime.block_on(async { nodes.client() });
         runtime.spawn(async move {
             loop {
                 let _may_be_rejected = client.put(b"key", vec![0; 200_000], Expect::Any).await;
             }
         });
     }
-    let after = nodes.scrape_when(1, "norikv_admission_rejected_total", |count| count > 30.0);
+    let after = nodes.scrape_when(1, "norikv_admission_rejected_total", |count| count > 50.0);
     wait_until("doctor to name the disk", || {
         let output = nodes.command("doctor").output().unwrap();
         String::from_utf8_lossy(&output.stdout).contains("the disk of node 1")

@@ -5,7 +5,8 @@
 #include <unistd.h>
 
 int fdatasync(int file) {
-    if (access("slow-disk", F_OK) == 0) usleep(200000);
+    // Longer than the target delay of admission control, so that larger batches do not make up for it.
+    if (access("slow-disk", F_OK) == 0) usleep(400000);
     return syscall(SYS_fdatasync, file);
 }
 
