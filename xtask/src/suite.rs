@@ -10,9 +10,9 @@
 //! | names `cargo xtask nightly`, or begins with `by hand` | never here |
 
 use std::io::{Read, Seek};
-use std::process::Command;
+use std::process::{Child, Command, ExitStatus};
 use std::sync::Mutex;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use anyhow::{Result, bail, ensure};
@@ -148,10 +148,12 @@ impl Suite<'_> {
         );
         // A file, since a process that a test has left behind would keep a pipe open.
         let mut log = tempfile::tempfile()?;
-        let status = Command::from(tests)
+        let child = Command::from(tests)
             .stdout(log.try_clone()?)
             .stderr(log.try_clone()?)
-            .status()?;
+            .spawn()?;
+        // The output of a killed binary names the tests that still ran.
+        let status = wait_or_kill(child, time_limit(budget))?;
         let mut said = Vec::new();
         log.rewind()?;
         log.read_to_end(&mut said)?;
@@ -202,6 +204,24 @@ pub(crate) fn doctests(shell: &Shell, part: Part) -> Result<()> {
     Ok(doctests.quiet().run()?)
 }
 
+/// A test binary that runs for this long hangs. In CI, the other steps can then still finish.
+fn time_limit(budget: &str) -> Duration {
+    Duration::from_mins(if budget == "full" { 240 } else { 30 })
+}
+
+fn wait_or_kill(mut child: Child, limit: Duration) -> Result<ExitStatus> {
+    let start = Instant::now();
+    while child.try_wait()?.is_none() {
+        if start.elapsed() > limit {
+            println!("Killing the following tests, which still run after {limit:?}.");
+            child.kill()?;
+            break;
+        }
+        thread::sleep(Duration::from_millis(20));
+    }
+    Ok(child.wait()?)
+}
+
 /// The ignored tests of `binary`, with their reasons.
 fn ignored(shell: &Shell, binary: &TestBinary) -> Result<Vec<(String, String)>> {
     let path = &binary.path;
@@ -248,4 +268,11 @@ fn the_reason_of_an_ignored_test_decides_whether_it_runs() {
     assert_eq!(decide(Scope::Quick, "needs curl"), Some(Decision::Omit));
     assert_eq!(decide(Scope::Whole, "flaky"), None);
     assert_eq!(decide(Scope::Whole, "needs luck"), None);
+}
+
+#[test]
+fn a_binary_that_hangs_is_killed_and_fails() -> Result<()> {
+    let child = Command::new("sleep").arg("60").spawn()?;
+    assert!(!wait_or_kill(child, Duration::ZERO)?.success());
+    Ok(())
 }

@@ -273,6 +273,7 @@ fn tokens_can_be_made_required_without_downtime() {
 
     let closed = AtomicBool::new(false);
     std::thread::scope(|scope| {
+        let stop_client = crate::StopOnDrop(&closed);
         // A client that already has its token is not affected by the change.
         let client = scope.spawn(|| {
             let mut writes = 0;
@@ -298,7 +299,7 @@ fn tokens_can_be_made_required_without_downtime() {
         expect_on_all_nodes(None, 200);
         assert!(set("required").status.success());
         expect_on_all_nodes(None, 401);
-        closed.store(true, Ordering::Relaxed);
+        drop(stop_client);
         assert!(client.join().unwrap() > 0);
     });
     let cluster = Cluster::start_with(cluster.stop(), &[]);

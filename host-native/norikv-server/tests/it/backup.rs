@@ -109,15 +109,6 @@ fn parts(store: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Tells writers to stop, also when the test fails.
-struct StopOnDrop<'a>(&'a AtomicBool);
-
-impl Drop for StopOnDrop<'_> {
-    fn drop(&mut self) {
-        self.0.store(true, Ordering::Relaxed);
-    }
-}
-
 /// Writes both keys of a pair in each transaction until it is told to stop.
 fn write_pairs(address: &str, stop: &AtomicBool, written: &AtomicU64) {
     while !stop.load(Ordering::Relaxed) {
@@ -178,7 +169,7 @@ fn backup_under_load_is_consistent_and_restores_into_any_cluster_size() {
 
     let (stop, written) = (&AtomicBool::new(false), &AtomicU64::new(0));
     std::thread::scope(|scope| {
-        let _stop = StopOnDrop(stop);
+        let _stop = crate::StopOnDrop(stop);
         for node in &old.nodes {
             let address = &node.http;
             scope.spawn(move || write_pairs(address, stop, written));

@@ -57,7 +57,18 @@ mod transactions;
 mod verify;
 mod warnings;
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use norikv_harness::{binary, cluster, http, norikv, output_text, wait_for};
+
+/// Tells a scoped thread to stop, also when the test fails. Otherwise the scope would never end.
+struct StopOnDrop<'a>(&'a AtomicBool);
+
+impl Drop for StopOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
 
 /// Where the first frame of a segment of the log starts, as its header states.
 fn first_frame(segment: &[u8]) -> usize {

@@ -55,6 +55,7 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
     let cluster = Cluster::start();
     let done = AtomicBool::new(false);
     let written = thread::scope(|scope| {
+        let stop_writer = crate::StopOnDrop(&done);
         let writer = scope.spawn(|| {
             let mut acknowledged = Vec::new();
             let mut number = 0_u32;
@@ -70,9 +71,9 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
             acknowledged
         });
         for group in ["0", "3"] {
-            let shown = wait_for("the groups", || groups(&cluster));
             let index: usize = group.parse().unwrap();
-            let leader = shown[index]["leader"].as_u64().unwrap();
+            // A new cluster spreads its leaders, and a group has none during a transfer.
+            let leader = wait_for("a leader", || groups(&cluster)?[index]["leader"].as_u64());
             let successor = (leader % 3 + 1).to_string();
             let gone = ((leader + 1) % 3 + 1).to_string();
             for step in [
@@ -93,7 +94,7 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
                 );
             }
         }
-        done.store(true, Ordering::Relaxed);
+        drop(stop_writer);
         writer.join().unwrap()
     });
     assert!(!written.is_empty(), "nothing was written meanwhile");
