@@ -36,7 +36,7 @@ pub(crate) struct OverloadArgs {
     #[arg(long, value_delimiter = ',', default_value = "cpu,link")]
     limits: Vec<Limit>,
     /// The offered loads, in percent of the capacity.
-    #[arg(long, value_delimiter = ',', default_value = "50,200,1000", value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    #[arg(long, value_delimiter = ',', default_value = "50,100,200,1000", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     loads: Vec<u32>,
     /// The clients that reach the capacity [default: the fewest that get 90 % of the peak].
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_024))]
