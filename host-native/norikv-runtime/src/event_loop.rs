@@ -285,8 +285,10 @@ impl EventLoop {
             let wait = Input::DiskWait(self.disk_calls.step(elapsed));
             self.node.handle_input(now, wait);
             let abandoned = self.waiting.iter().filter(|(_, reply)| reply.is_closed());
-            let abandoned = abandoned.map(|(slot, _)| RequestId(slot as u64)).collect();
-            self.node.handle_input(now, Input::Abandoned(abandoned));
+            let abandoned = Vec::from_iter(abandoned.map(|(slot, _)| RequestId(slot as u64)));
+            if !abandoned.is_empty() {
+                self.node.handle_input(now, Input::Abandoned(abandoned));
+            }
         }
         self.node.handle_input(now, input);
     }

@@ -222,8 +222,8 @@ impl Requests {
         if pending.retries == 1 {
             return self.resume(id);
         }
-        let doublings = (pending.retries - 2).min(BACKOFF_DOUBLINGS_MAX);
-        self.back_off(id, cx.now + BACKOFF_MIN * (1 << doublings))
+        let until = cx.now + backoff(pending.retries - 2);
+        self.back_off(id, until)
     }
 
     pub(crate) fn retry_at(&mut self, id: PendingId, at: Mono) -> Action {
@@ -239,9 +239,9 @@ impl Requests {
     /// Waits for room on a congested link. The request is part of that load, so it keeps its slot.
     fn wait_for_link(&mut self, cx: &Context, id: PendingId) -> Action {
         let pending = &mut self.table[id];
-        let doublings = pending.retries.min(BACKOFF_DOUBLINGS_MAX);
+        let until = cx.now + backoff(pending.retries);
         pending.retries += 1;
-        self.sleep_until(id, cx.now + BACKOFF_MIN * (1 << doublings))
+        self.sleep_until(id, until)
     }
 
     fn sleep_until(&mut self, id: PendingId, until: Mono) -> Action {
@@ -492,5 +492,9 @@ impl Requests {
 /// How many times a request may be forwarded: from a node without a replica to a replica, from
 /// there to the leader, and once more when leadership moved meanwhile.
 const HOPS: u8 = 3;
+fn backoff(earlier_waits: u32) -> Duration {
+    BACKOFF_MIN * (1 << earlier_waits.min(BACKOFF_DOUBLINGS_MAX))
+}
+
 const BACKOFF_MIN: Duration = Duration::from_millis(5);
 const BACKOFF_DOUBLINGS_MAX: u32 = 4;
