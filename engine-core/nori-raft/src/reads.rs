@@ -73,11 +73,18 @@ impl LeaderReads {
         round
     }
 
-    /// A quorum answered `round`.
-    pub(crate) fn confirm(&mut self, round: u64) {
-        if self.queue.confirm(round) {
+    /// A quorum answered `round`. Returns whether that is new.
+    pub(crate) fn confirm(&mut self, round: u64) -> bool {
+        let is_new = self.queue.confirm(round);
+        if is_new {
             self.lease.confirm(round);
         }
+        is_new
+    }
+
+    /// Whether another replica waits for a read index.
+    pub(crate) fn has_remote_reads(&self) -> bool {
+        self.queue.has_remote_reads()
     }
 
     /// The next read that is confirmed, and its index.

@@ -145,6 +145,23 @@ impl Replication {
         })
     }
 
+    /// Notes which peers were not needed for `round`, which has just been confirmed.
+    pub(crate) fn mark_spares(&mut self, round: u64) {
+        for peer in &mut self.peers {
+            peer.is_spare = peer.acked_round < round;
+        }
+    }
+
+    /// Whether the leader `own` has a quorum without the spare peers. A change of members can end that.
+    pub(crate) fn has_quorum_without_spares(
+        &self,
+        configuration: &Configuration,
+        own: NodeId,
+    ) -> bool {
+        let is_asked = |id| id == own || self.peer(id).is_some_and(|peer| !peer.is_spare);
+        configuration.quorum().reached(|id| u64::from(is_asked(id))) > 0
+    }
+
     /// Whether `commit_index` covers an entry of the leader's term.
     pub(crate) fn is_term_committed(&self, commit_index: LogIndex) -> bool {
         commit_index >= self.first_index

@@ -49,6 +49,11 @@ pub struct Config {
     /// The maximum entry bytes that a leader keeps in memory for lagging peers. Entries that are
     /// not durable or not committed are kept in addition.
     pub recent_bytes_max: u64,
+    /// Whether a leader confirms reads only with the majority that responded first to its last round.
+    /// With three voters that halves the messages. If one of them fails, reads wait for the next
+    /// heartbeat, which goes to all. Off by default, and not serialised.
+    #[serde(skip)]
+    pub thrifty_reads: bool,
     /// The maximum entry bytes handed out beyond the batch that is being applied. The last batch
     /// may exceed this. Later entries wait, and are read back from the log if they have left
     /// memory.
@@ -82,6 +87,7 @@ impl Config {
             uncommitted_bytes_max: 64 << 20,
             quiesce_after: None,
             recent_bytes_max: 1 << 20,
+            thrifty_reads: false,
             unapplied_bytes_max: 8 << 20,
             seed,
             persist_bytes_max: default_persist_bytes_max(),

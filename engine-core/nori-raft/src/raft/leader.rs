@@ -166,13 +166,31 @@ impl Raft {
     /// Sends heartbeats in a new round, or repeats the newest round while a transfer blocks new
     /// ones.
     pub(super) fn begin_round(&mut self) {
+        self.send_round(false);
+    }
+
+    /// Leaving peers out is as safe as losing their messages: the round still needs a majority.
+    pub(super) fn begin_round_for_reads(&mut self) {
+        let RoleState::Leader(leader) = &self.role else {
+            return;
+        };
+        // A follower that reads needs this round too, since it carries the commit index.
+        let skips_spares = self.config.thrifty_reads
+            && !leader.reads.has_remote_reads()
+            && leader
+                .replication
+                .has_quorum_without_spares(self.membership.current(), self.config.id);
+        self.send_round(skips_spares);
+    }
+
+    fn send_round(&mut self, skips_spares: bool) {
         if let RoleState::Leader(leader) = &mut self.role
             && !leader.blocks_rounds()
         {
             leader.reads.begin_round(self.now);
         }
         if let Some((replication, mut sender)) = self.replication() {
-            replication.send_heartbeats(&mut sender);
+            replication.send_heartbeats(&mut sender, skips_spares);
         }
         self.confirm_rounds();
     }

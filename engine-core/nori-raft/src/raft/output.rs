@@ -59,7 +59,7 @@ impl Raft {
             && leader.reads.wants_round()
             && !leader.blocks_rounds()
         {
-            self.begin_round();
+            self.begin_round_for_reads();
         }
         self.request_read_index();
         let durable = self.durability.durable_index();

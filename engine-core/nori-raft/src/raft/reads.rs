@@ -67,7 +67,9 @@ impl Raft {
             .confirmed_round(self.membership.current(), own, newest);
         #[cfg(feature = "mutants")]
         crate::reads::mutants::renew_from_receipt(&mut leader.reads, round, self.now);
-        leader.reads.confirm(round);
+        if leader.reads.confirm(round) {
+            leader.replication.mark_spares(round);
+        }
         while let RoleState::Leader(leader) = &mut self.role
             && let Some((origin, index)) = leader.reads.pop_confirmed()
         {

@@ -88,6 +88,12 @@ impl ReadQueue {
                 .is_some_and(|last| last.round > self.round)
     }
 
+    pub(super) fn has_remote_reads(&self) -> bool {
+        self.waiting
+            .iter()
+            .any(|read| matches!(read.origin, ReadOrigin::Remote(..)))
+    }
+
     /// Whether any read waits.
     pub(super) fn any(&self) -> bool {
         !self.deferred.is_empty() || !self.waiting.is_empty()

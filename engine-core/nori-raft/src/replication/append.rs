@@ -62,8 +62,12 @@ impl Replication {
     /// Sends an empty append to every peer. To a probed peer it is the probe. For the others `prev`
     /// is their match index, which stays valid when messages are reordered. It also tells a peer
     /// that restarted in a quiet group that its log matches, so that the peer can commit it.
-    pub(crate) fn send_heartbeats(&mut self, sender: &mut AppendSender<'_>) {
-        for peer in &mut self.peers {
+    pub(crate) fn send_heartbeats(&mut self, sender: &mut AppendSender<'_>, skips_spares: bool) {
+        for peer in self
+            .peers
+            .iter_mut()
+            .filter(|peer| !(skips_spares && peer.is_spare))
+        {
             let index = match &peer.progress {
                 Progress::Probe { next_index, .. } => next_index.prev(),
                 Progress::Replicate { .. } | Progress::Snapshot(_) => peer.match_index,

@@ -34,6 +34,8 @@ pub(super) struct Peer {
     pub(super) since_round: u64,
     /// Newest round it answered.
     pub(super) acked_round: u64,
+    /// The last round was confirmed without it.
+    pub(super) is_spare: bool,
     /// When it last answered, or when the leader was elected or woke.
     pub(super) last_contact: Mono,
     pub(super) progress: Progress,
@@ -132,6 +134,7 @@ impl Peer {
             installing: None,
             since_round: 0,
             acked_round: 0,
+            is_spare: false,
             last_contact: now,
             progress: Progress::Probe {
                 next_index,

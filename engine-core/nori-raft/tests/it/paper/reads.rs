@@ -1,6 +1,6 @@
 //! Dissertation §6.4 (read-index) and §6.4.1 (leases).
 
-use nori_raft::{Body, Input, Message, Output, ReadId, ReadIndex, ReadMode, Refusal};
+use nori_raft::{Body, Input, Message, Output, ReadId, ReadIndex, ReadMode, Refusal, Restored};
 use norikv_types::{LogIndex, Mono, Mutant, NodeId};
 
 use crate::bench::{Bench, accepted, append, appends_to, sent};
@@ -62,6 +62,24 @@ fn one_round_confirms_every_read_that_came_before_it() {
         "one round for the rest"
     );
     assert_eq!(ready(&bench.receive(2, 1, accepted(3, 1, 1))).len(), 98);
+}
+
+#[test]
+fn thrifty_read_asks_the_fastest_majority_and_the_others_at_the_next_heartbeat() {
+    let mut bench = Bench::build(3, Restored::fresh(), |config| config.thrifty_reads = true);
+    bench.lead();
+    bench.receive(2, 1, accepted(1, 1, 1));
+    bench.receive(3, 1, accepted(1, 1, 1));
+    let outputs = bench.read(1, ReadMode::Linearizable);
+    assert_eq!(appends_to(&outputs, 2), [(1, 0, 2)]);
+    assert_eq!(appends_to(&outputs, 3), []);
+
+    // Node 2 has failed.
+    assert_eq!(appends_to(&bench.time_out(), 3), [(1, 0, 3)]);
+    assert_eq!(ready(&bench.receive(3, 1, accepted(3, 1, 1))), [(1, 1)]);
+    let outputs = bench.read(2, ReadMode::Linearizable);
+    assert_eq!(appends_to(&outputs, 2), []);
+    assert_eq!(appends_to(&outputs, 3), [(1, 0, 4)]);
 }
 
 #[test]
