@@ -96,6 +96,9 @@ impl Tree {
         let object = self.store.create(ObjectId::table(number), None)?;
         let mut table = self.context.options.table.clone();
         table.bits_per_key = filter_bits.unwrap_or(table.bits_per_key);
+        // A whole filter stays in memory, so these would outgrow the cache. Partitions are evicted.
+        let pinned_max = (self.cache.capacity() / 8 * 5).max(PINNED_BYTES_MIN);
+        table.partition_filters |= self.cache.stats().pinned > pinned_max;
         let extractor = table.prefix_extractor;
         table.prefix_extractor = extractor.map(|it| it.with_offset(keys::ID_LENGTH));
         Ok(TableBuilder::new(
@@ -159,3 +162,6 @@ impl ManifestGuard<'_> {
         written
     }
 }
+
+/// Filters may take this much memory, however small the cache is.
+const PINNED_BYTES_MIN: u64 = 256 << 10;

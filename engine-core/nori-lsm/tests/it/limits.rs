@@ -47,6 +47,26 @@ fn memory_stays_within_budget_for_much_larger_store() {
 }
 
 #[test]
+fn filters_do_not_outgrow_the_cache() {
+    let cache_bytes = 384 << 10;
+    let options = Options {
+        log: Log::External,
+        memtable_bytes: 512 << 10,
+        table_bytes: 128 << 10,
+        cache_bytes,
+        ..Options::default()
+    };
+    let lsm = crate::support::open(&mem(), options, 1).unwrap();
+    // Whole filters for these keys would take 500 kB.
+    for key in 0..400_000_u32 {
+        lsm.put(&key.to_be_bytes(), b"").unwrap();
+    }
+    work(&lsm).unwrap();
+    assert!(lsm.get(&300_000_u32.to_be_bytes()).unwrap().is_some());
+    assert!(lsm.stats().cache_bytes <= cache_bytes, "{:?}", lsm.stats());
+}
+
+#[test]
 fn store_works_with_minimum_memory_budget() {
     let options = small(Log::Inside).with_memory(Options::MEMORY_BYTES_MIN);
     let lsm = crate::support::open(&mem(), options, 1).unwrap();
