@@ -1,13 +1,17 @@
 //! Cuts of the cluster, and the keys of a prefix at one moment.
 //!
-//! A scan reads its pages at different positions. A watch then brings every key to the positions of
-//! one cut. If no key changes between two probes, the second shows one moment, and nothing is
+//! A scan reads its pages at different positions. A watch runs beside it, and then brings every key
+//! to the positions of one cut.
+//!
+//! If no key changes between two probes, the second shows one moment, and nothing is
 //! paused. A prefix that keeps changing needs [`Cut::Moment`].
 //!
 //! **Invariant: a replica applies no event above the cut that it advances to.** A watch's page may
 //! run past the cut, and hold one half of a later transaction.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow::{Break, Continue};
+use std::pin::pin;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,10 +21,10 @@ use norikv_api::{ErrorBody, cursor};
 use norikv_placement::{shard_of, shard_of_prefix};
 use norikv_protocol::{Change, Consistency, Cut, GroupPosition, Item, WatchEvent};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::attempts::Rpc;
-use super::{Call, Client, Watch, foreign, timeout_ms_within};
+use super::{Call, Client, Watch, Watched, foreign, timeout_ms_within};
 use crate::Error;
 use crate::exchange::Answer;
 use crate::routes::Target;
@@ -31,10 +35,11 @@ struct Replica<'a> {
     prefix: &'a [u8],
     /// It keeps expired values, since only a cut tells the time of their group.
     items: BTreeMap<Bytes, Item>,
-    /// Starts at `position`.
     watch: Watch,
-    /// The items have every change up to here. Sorted by group.
+    /// The watch's position, sorted by group.
     position: Vec<(GroupId, LogIndex)>,
+    /// The events up to `position` that are not applied, since they may be above the next cut.
+    held: Vec<WatchEvent>,
 }
 
 /// A request for a cut, and the timeout of its attempts.
@@ -85,7 +90,8 @@ impl Client {
         let probe = Cut::Probe(Bytes::copy_from_slice(prefix));
         for _ in 0..ROUNDS_MAX {
             // The watch comes after both probes, so that its delay does not count as busy time.
-            let (first, second) = (self.cut(&probe).await?, self.cut(&probe).await?);
+            let first = replica.take_cut(&probe).await?;
+            let second = replica.take_cut(&probe).await?;
             let newest = replica.advance(&second).await?;
             let has_event = first
                 .iter()
@@ -96,7 +102,10 @@ impl Client {
                 return Ok(replica.into_items(&second));
             }
         }
-        let moment = self.cut(&Cut::Moment).await.map_err(explain_forbidden)?;
+        let moment = replica
+            .take_cut(&Cut::Moment)
+            .await
+            .map_err(explain_forbidden)?;
         replica.advance(&moment).await?;
         Ok(replica.into_items(&moment))
     }
@@ -105,21 +114,64 @@ impl Client {
 impl<'a> Replica<'a> {
     async fn scan(client: &'a Client, prefix: &'a [u8]) -> Result<Self, Error> {
         let mut scan = client.scan_all(prefix, Consistency::Linearizable);
-        let mut items = BTreeMap::new();
-        while let Some(page) = scan.next(PAGE_ITEMS).await? {
-            items.extend(page.into_iter().map(|item| (item.key.clone(), item)));
-        }
+        let mut scanned = scan.next(PAGE_ITEMS).await?.unwrap_or_default();
         let position = cursor::parse(&scan.cursor()).unwrap_or_default();
         if position.is_empty() {
             return Err(foreign("a node", "a scan page without positions"));
         }
-        Ok(Self {
+        let mut replica = Self {
             client,
             prefix,
-            items,
-            watch: scan.watch(),
+            items: BTreeMap::new(),
+            watch: client.watch(prefix, &scan.cursor()),
             position,
-        })
+            held: Vec::new(),
+        };
+        // No cut is taken yet, so only the last event of each key matters.
+        let mut changes = BTreeMap::new();
+        while scan.has_more() {
+            let mut page = pin!(scan.next(PAGE_ITEMS));
+            loop {
+                match replica.watch.next_during(page.as_mut()).await? {
+                    Break(items) => break scanned.extend(items?.unwrap_or_default()),
+                    Continue(watched) => replica.hold(watched)?,
+                }
+                changes.extend(
+                    replica
+                        .held
+                        .drain(..)
+                        .map(|event| (event.key.clone(), event)),
+                );
+            }
+        }
+        replica.items = scanned
+            .into_iter()
+            .map(|item| (item.key.clone(), item))
+            .collect();
+        // An event may replace a newer item. That item's own event then follows, below any cut.
+        changes.into_values().for_each(|event| replica.apply(event));
+        Ok(replica)
+    }
+
+    /// Takes a cut. If that is slow, as when it waits for a pause, the watch is read meanwhile.
+    async fn take_cut(&mut self, kind: &Cut) -> Result<Vec<GroupPosition>, Error> {
+        let client = self.client;
+        let mut cut = pin!(client.cut(kind));
+        if let Ok(positions) = timeout(QUICK_CUT, cut.as_mut()).await {
+            return positions;
+        }
+        loop {
+            match self.watch.next_during(cut.as_mut()).await? {
+                Break(positions) => return positions,
+                Continue(watched) => self.hold(watched)?,
+            }
+        }
+    }
+
+    fn hold(&mut self, watched: Watched) -> Result<(), Error> {
+        self.position = cursor::parse(&watched.cursor).map_err(|error| foreign("a node", error))?;
+        self.held.extend(watched.events);
+        Ok(())
     }
 
     /// Applies the events up to `cut`, which was taken after the scan. Returns the index of the
@@ -134,26 +186,28 @@ impl<'a> Replica<'a> {
         let target: Vec<_> = groups.iter().map(|at| (at.group, at.index)).collect();
         let timeout = self.client.config().timeout;
         let mut deadline = Instant::now() + timeout;
-        let mut newest = BTreeMap::new();
         while let lag @ 1.. = self.lag(&target) {
             let watched = timeout_at(deadline, self.watch.next_until(&target)).await;
-            let watched = watched.map_err(|_elapsed| stalled())??;
-            for event in watched.events {
-                if Some(event.version.index) <= cursor::index_of(&target, event.group) {
-                    newest.insert(event.group, event.version.index);
-                    self.apply(event);
-                }
-            }
-            self.position = cursor::parse(&watched.cursor).map_err(|why| foreign("a node", why))?;
+            self.hold(watched.map_err(|_elapsed| stalled())??)?;
             if self.lag(&target) < lag {
                 deadline = Instant::now() + timeout;
             } else if Instant::now() >= deadline {
                 return Err(stalled());
             }
         }
-        // The next round needs the events that this one has dropped.
-        self.watch = self.client.watch(self.prefix, &cursor::format(&target));
-        self.position = target;
+        let mut newest = BTreeMap::new();
+        for event in std::mem::take(&mut self.held) {
+            if Some(event.version.index) <= cursor::index_of(&target, event.group) {
+                newest.insert(event.group, event.version.index);
+                self.apply(event);
+            } else {
+                self.held.push(event);
+            }
+        }
+        // An open response may report a position without events only after seconds.
+        self.watch = self
+            .client
+            .watch(self.prefix, &cursor::format(&self.position));
         Ok(newest)
     }
 
@@ -236,6 +290,8 @@ fn stalled() -> Error {
 
 /// The longest attempt at a cut that may pause the cluster.
 const PAUSE_TIMEOUT: Duration = Duration::from_secs(30);
+/// A cut usually takes less than this, and a quiet prefix then needs no watch at all.
+const QUICK_CUT: Duration = Duration::from_secs(1);
 /// The rounds of probes before a snapshot asks for a pause.
 const ROUNDS_MAX: u32 = 3;
 /// How often a snapshot scans, if the changes since its scan are no longer kept.

@@ -4,6 +4,8 @@
 //! is returned twice, even after a switch to another node.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::ControlFlow;
+use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -106,6 +108,22 @@ impl Watch {
         self.skip(Vec::new());
         self.was_idle = false;
         self.next_page().await
+    }
+
+    /// Continues with the next events, or breaks with the output of `work`, whichever comes first. A busy
+    /// cluster soon forgets its events, so a watch must be read during a long scan or wait.
+    ///
+    /// # Errors
+    /// Those of [`next`](Self::next).
+    pub async fn next_during<F: Future>(
+        &mut self,
+        work: Pin<&mut F>,
+    ) -> Result<ControlFlow<F::Output, Watched>, Error> {
+        tokio::select! {
+            biased;
+            output = work => Ok(ControlFlow::Break(output)),
+            watched = self.next() => watched.map(ControlFlow::Continue),
+        }
     }
 
     /// Like [`next`](Self::next), but only for the groups whose cursor is below their position in

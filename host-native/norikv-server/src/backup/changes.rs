@@ -2,6 +2,9 @@
 //!
 //! A busy cluster soon forgets its changes, so the watch is also read while a backup waits.
 
+use std::ops::ControlFlow::{Break, Continue};
+use std::pin::pin;
+
 use anyhow::Result;
 use norikv_client::{Client, Error, Watch};
 use norikv_types::{GroupId, LogIndex};
@@ -48,12 +51,15 @@ impl<S: Sink> Changes<S> {
     /// cluster.
     pub(super) async fn follow(&mut self, end: Instant) -> Result<()> {
         loop {
-            tokio::select! {
-                () = tokio::time::sleep_until(end) => return Ok(()),
-                received = self.next() => match received {
-                    Ok(()) | Err(Error::Unreachable { .. }) => {}
-                    Err(why) => return Err(why.into()),
-                },
+            match self
+                .watch
+                .next_during(pin!(tokio::time::sleep_until(end)))
+                .await
+            {
+                Ok(Break(())) => return Ok(()),
+                Ok(Continue(page)) => self.collector.add(page),
+                Err(Error::Unreachable { .. }) => {}
+                Err(error) => return Err(error.into()),
             }
             self.collector.spill_if_full().await?;
         }
@@ -61,11 +67,11 @@ impl<S: Sink> Changes<S> {
 
     /// Goes on collecting during `work`.
     pub(super) async fn during<T>(&mut self, work: impl Future<Output = Result<T>>) -> Result<T> {
-        let mut work = std::pin::pin!(work);
+        let mut work = pin!(work);
         loop {
-            tokio::select! {
-                done = &mut work => return done,
-                received = self.next() => received?,
+            match self.watch.next_during(work.as_mut()).await? {
+                Break(done) => return done,
+                Continue(page) => self.collector.add(page),
             }
             self.collector.spill_if_full().await?;
         }
@@ -78,20 +84,14 @@ impl<S: Sink> Changes<S> {
         question: impl Future<Output = T>,
     ) -> Result<Option<T>> {
         self.collector.hold()?;
-        let mut question = std::pin::pin!(question);
+        let mut question = pin!(question);
         while !self.collector.holds_too_much() {
-            tokio::select! {
-                answer = &mut question => return Ok(Some(answer)),
-                received = self.next() => received?,
+            match self.watch.next_during(question.as_mut()).await? {
+                Break(answer) => return Ok(Some(answer)),
+                Continue(page) => self.collector.add(page),
             }
         }
         Ok(None)
-    }
-
-    /// Waits for the next changes and adds them. Cancel safe: dropping the future loses no changes.
-    async fn next(&mut self) -> Result<(), Error> {
-        self.collector.add(self.watch.next().await?);
-        Ok(())
     }
 }
 

@@ -144,3 +144,30 @@ async fn node_without_cuts_needs_an_upgrade() {
     let replies = vec![page(&[], 1), Reply::failure(&unknown).with_status(404)];
     assert!(snapshot(replies).await.0.unwrap_err().needs_upgrade());
 }
+
+#[tokio::test]
+async fn watch_is_read_during_a_scan_and_during_a_slow_cut() {
+    for is_last_page in [false, true] {
+        let mut first = page(&[item("a", 1, None)], 1);
+        if !is_last_page {
+            first = first.with(norikv_api::CURSOR, "a");
+        }
+        // Neither the second page nor the cut ever arrives.
+        let silence = Reply::text(&[]).and_keep_open();
+        let node = FakeNode::start(vec![first, silence.clone(), silence]).await;
+        let client = Client::new(Config::new([node.address.clone()]));
+        let is_watched = async {
+            while !node
+                .requests()
+                .iter()
+                .any(|request| request.starts_with("/watch"))
+            {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        tokio::select! {
+            result = client.snapshot(b"") => panic!("no watch began: {result:?}"),
+            () = is_watched => {}
+        }
+    }
+}
