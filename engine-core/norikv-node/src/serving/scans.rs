@@ -78,12 +78,22 @@ struct ScatterGather {
     deadline: Mono,
     /// The size limit of the merged page.
     bytes_max: u64,
+    shares: Shares,
     local_read: LocalRead,
     /// The number of groups that none of `partial_pages` covers.
     missing_groups: usize,
     partial_pages: Vec<Page>,
     /// The size of the items in `partial_pages`.
     held_bytes: u64,
+}
+
+/// How many items a scan requests of each set of groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Shares {
+    Tight,
+    /// A partial page has used up its tight share. If the merged page is short, the scan runs again.
+    Exhausted,
+    Ample,
 }
 
 /// The receiver of a scan's page.
@@ -136,6 +146,12 @@ impl Scans {
         };
         let bytes_max = u64::from(cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
         let scan = self.insert(client, query, deadline, bytes_max);
+        if is_batched
+            && scan.query.limit <= TIGHT_LIMIT_MAX
+            && scan.query.listing.delimiter.is_none()
+        {
+            scan.shares = Shares::Tight;
+        }
         let requests = scan.scatter(cx, routes).into_iter();
         requests.map(|request| request.sent_by(source)).collect()
     }
@@ -227,6 +243,7 @@ impl Scans {
             query,
             deadline,
             bytes_max,
+            shares: Shares::Ample,
             local_read: LocalRead::Idle,
             partial_pages: Vec::new(),
             held_bytes: 0,
@@ -282,3 +299,5 @@ fn cursor_of_all_groups(
 
 /// The first cluster version in which every member serves [`Work::ScanGroups`].
 const BATCHED_VERSION_MIN: u16 = 3;
+/// Larger pages waste little with ample shares, and would be costly to repeat.
+const TIGHT_LIMIT_MAX: u32 = 100;

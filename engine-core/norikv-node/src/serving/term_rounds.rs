@@ -54,7 +54,7 @@ pub(crate) struct TermRounds {
 struct Round {
     id: TermRound,
     requests: Vec<PendingId>,
-    /// The local replicas that were eligible when the round began, ascending.
+    /// The local replicas that were wanted and eligible when the round began, ascending.
     groups: Vec<GroupId>,
     /// The peers that have not reported yet.
     outstanding: Vec<NodeId>,
@@ -115,7 +115,7 @@ impl TermRounds {
         let Some(round) = &mut self.round else {
             let has_requests = !self.waiting.is_empty();
             if has_requests {
-                self.begin(cx, replicas, bootstrap, liveness);
+                self.begin(cx, replicas, bootstrap, liveness, requests);
             }
             return has_requests;
         };
@@ -160,6 +160,7 @@ impl TermRounds {
         replicas: &LocalReplicas,
         bootstrap: &Bootstrap,
         liveness: &Liveness,
+        requests: &Requests,
     ) {
         assert!(self.round.is_none(), "one round runs at a time");
         self.last_round += 1;
@@ -168,11 +169,22 @@ impl TermRounds {
             boot: cx.config.boot,
             number: self.last_round,
         };
+        // In a large cluster, fewer groups mean fewer peers.
+        let wanted = Vec::from_iter(
+            self.waiting
+                .iter()
+                .filter_map(|id| groups_of(requests, *id)),
+        );
+        let is_wanted = |group| {
+            wanted
+                .iter()
+                .any(|groups| groups.binary_search(&group).is_ok())
+        };
         let mut groups = Vec::new();
         let mut peers = Vec::new();
         for replica in replicas
             .iter()
-            .filter(|replica| is_eligible(cx, replicas, replica))
+            .filter(|replica| is_wanted(replica.id) && is_eligible(cx, replicas, replica))
         {
             groups.push(replica.id);
             for voter in stable_voters(replica).unwrap_or_default() {
@@ -249,12 +261,8 @@ impl Round {
 
     fn confirm_requests(&self, requests: &mut Requests) {
         for &id in &self.requests {
-            // It may have timed out.
-            let Some(pending) = requests.table().get(id) else {
+            let Some(wanted) = groups_of(requests, id) else {
                 continue;
-            };
-            let Work::ConfirmGroups(wanted) = &pending.work else {
-                unreachable!("no other work joins a round");
             };
             // A replica may have become ineligible between the request and the round.
             let response = if wanted
@@ -268,6 +276,14 @@ impl Round {
             requests.defer(id, Action::Finish(Ok(response)));
         }
     }
+}
+
+/// The groups that a request wants confirmed; `None` if it has timed out.
+fn groups_of(requests: &Requests, id: PendingId) -> Option<&[GroupId]> {
+    let Work::ConfirmGroups(groups) = &requests.table().get(id)?.work else {
+        unreachable!("no other work joins a round");
+    };
+    Some(groups)
 }
 
 /// Responds to a peer's round.

@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 use norikv_protocol::{Answer, Consistency, Failure, Page};
 use norikv_types::{GroupId, LogIndex};
 
-use super::ScatterGather;
 use super::merge::{merge, size};
+use super::{ScatterGather, Shares};
 use crate::base::context::Context;
 use crate::replicas::LocalReplicas;
 use crate::response::{Response, unexpected_response};
@@ -61,7 +61,7 @@ impl ScatterGather {
         request: &PendingRequest,
         result: Result<Response, Failure>,
     ) -> Progress {
-        match (&request.work, result) {
+        let progress = match (&request.work, result) {
             (Work::ReadGroups(_), result) => self.handle_local_page(cx, replicas, result),
             (_, Err(failure)) => Progress::Done(Err(failure)),
             (Work::ConfirmGroups(groups), Ok(Response::NotServedHere)) => {
@@ -76,6 +76,17 @@ impl ScatterGather {
             }
             (Work::ScanGroups(query), Ok(response)) => self.add_page(response, query.groups.len()),
             (_, Ok(response)) => self.add_page(response, 1),
+        };
+        let is_short = |page: &Page| page.more && page.items.len() < self.query.limit as usize;
+        match progress {
+            Progress::Done(Ok(page)) if self.shares == Shares::Exhausted && is_short(&page) => {
+                let groups = self.query.groups.clone();
+                self.shares = Shares::Ample;
+                self.missing_groups = groups.len();
+                self.held_bytes = 0;
+                Progress::Start(self.request_by_node(cx, replicas, &groups))
+            }
+            progress => progress,
         }
     }
 
@@ -179,6 +190,9 @@ impl ScatterGather {
             group_count <= self.missing_groups,
             "each group is read once"
         );
+        if self.shares == Shares::Tight && page.items.len() >= self.share_of(group_count) as usize {
+            self.shares = Shares::Exhausted;
+        }
         self.missing_groups -= group_count;
         self.held_bytes += page.items.iter().map(size).sum::<u64>();
         self.partial_pages.push(page);

@@ -18,6 +18,18 @@ pub(super) fn share(limit: u32, count: usize, groups: usize) -> u32 {
     u32::try_from(even + even / 4 + 16).map_or(limit, |share| share.min(limit))
 }
 
+/// Like [`share`], but only three standard deviations above the mean. For a small `limit` this is far
+/// less, and is too little about once in a hundred scans.
+pub(super) fn tight_share(limit: u32, count: usize, groups: usize) -> u32 {
+    // The count of items is binomial. Both are multiplied by `groups`, to stay in integers.
+    let mean = u64::from(limit) * count as u64;
+    let deviation = (mean * (groups - count) as u64).isqrt();
+    let tight = ((mean + 3 * deviation) / groups as u64 + 1).max(3);
+    u32::try_from(tight)
+        .unwrap_or(u32::MAX)
+        .min(share(limit, count, groups))
+}
+
 /// Merges the pages and returns the first `limit` items, up to `bytes_max`; the first item always
 /// fits. Stops at the point beyond which a group's page may be missing keys.
 pub(super) fn merge(

@@ -10,8 +10,8 @@ use norikv_protocol::Consistency;
 use norikv_types::{GroupId, NodeId};
 
 use super::gather::LocalRead;
-use super::merge::share;
-use super::{ScanClient, ScatterGather};
+use super::merge::{share, tight_share};
+use super::{ScanClient, ScatterGather, Shares};
 use crate::base::context::Context;
 use crate::membership::bootstrap::Bootstrap;
 use crate::membership::map::MapCopy;
@@ -88,15 +88,28 @@ impl ScatterGather {
                 routes.bootstrap.reads(node, Item::TERMS) && self.may_batch_at(cx, node);
             (has_rounds && is_remote_at(group, node)).then_some((group, node))
         };
-        while !groups.is_empty() {
-            // Each scan starts at another group, which spreads the load over the peers.
-            let (before, after) = groups.split_at(self.rotation(groups.len()));
-            let Some((addressed, node)) = after.iter().chain(before).find_map(with_destination)
+        let mut destinations = Vec::from_iter(groups.iter().filter_map(with_destination));
+        // Each scan starts at another group, which spreads the load over peers that are equally good.
+        let first = self.rotation(destinations.len().max(1));
+        destinations.rotate_left(first);
+        loop {
+            // A greedy set cover: the next peer is the one with the most of the remaining groups.
+            let mut replica_counts = BTreeMap::<NodeId, usize>::new();
+            for node in destinations
+                .iter()
+                .flat_map(|(group, _)| routes.map.plan_of(cx, *group))
+            {
+                *replica_counts.entry(*node).or_default() += 1;
+            }
+            let Some(&(addressed, node)) = destinations
+                .iter()
+                .max_by_key(|(_, node)| replica_counts[node])
             else {
                 break;
             };
             let covered = Vec::from_iter(groups.extract_if(.., |group| is_remote_at(*group, node)));
             assert!(!covered.is_empty(), "it has the addressed group");
+            destinations.retain(|(group, _)| covered.binary_search(group).is_err());
             requests.push(match covered[..] {
                 [only] => self.request_group(only),
                 _ => self.request(
@@ -198,10 +211,20 @@ impl ScatterGather {
         self.request(group, work)
     }
 
+    /// How many items to request of `count` groups.
+    pub(super) fn share_of(&self, count: usize) -> u32 {
+        match self.shares {
+            Shares::Tight | Shares::Exhausted => {
+                tight_share(self.query.limit, count, self.query.groups.len())
+            }
+            Shares::Ample => share(self.query.limit, count, self.query.groups.len()),
+        }
+    }
+
     /// The query for the share of `groups`.
     fn query_for(&self, groups: Vec<GroupId>) -> GroupsScan {
         let query = &self.query;
-        let mut limit = share(query.limit, groups.len(), query.groups.len());
+        let mut limit = self.share_of(groups.len());
         if query.listing.delimiter.is_some() {
             // Every group may have keys under every common prefix.
             limit = limit.max(query.limit.min(PREFIXES_PER_GROUP));
