@@ -62,6 +62,9 @@ pub struct NodeConfig {
     pub keep_log_bytes: u64,
     /// Entries of flushed log that a group keeps for followers that are behind.
     pub keep_log_entries: u64,
+    /// While a member is absent, its groups keep more log than that: each up to its own size, until the
+    /// node's log reaches this size or a tenth of the free space. 0, the default, keeps no more.
+    pub absence_log_bytes_max: u64,
     /// A flush is requested when the unflushed log of all groups exceeds this many bytes.
     pub unflushed_bytes_max: u64,
     /// Snapshot transfer.
@@ -135,6 +138,8 @@ pub struct Limits {
     /// The bytes of requests of one class that may always be in progress at one leader. Admission
     /// control allows more once it has seen the leader serve more.
     pub admission_bytes_min: u64,
+    /// The memory of all requests that wait for admission. One client gets at most half of it.
+    pub queued_bytes_max: u64,
 }
 
 /// Limits and timeouts of snapshot transfers.
@@ -219,6 +224,7 @@ impl NodeConfig {
             limits: Limits::default(),
             keep_log_bytes: 8 << 20,
             keep_log_entries: 16_384,
+            absence_log_bytes_max: 0,
             unflushed_bytes_max: 256 << 20,
             snapshot: SnapshotOptions::default(),
             scrub: ScrubOptions::default(),
@@ -235,7 +241,7 @@ impl NodeConfig {
 /// | 2 | the cluster has a map with tokens, which a group of its own replicates; commands of format 3 |
 /// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
 /// | 4 | every member reports its disk, and answers for its health over the peers' connection; commands of format 6, and cuts |
-/// | 5 | every member accepts a token as the cursor of an HTTP scan; a node reports forwarded requests that are blocked |
+/// | 5 | every member accepts a token as the cursor of an HTTP scan; a node reports forwarded requests that are blocked; change streams |
 pub const CLUSTER_VERSION_MAX: u16 = 5;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;
@@ -287,6 +293,7 @@ impl Default for Limits {
             scan_bytes_max: 1 << 20,
             calls_max: 65_536,
             admission_bytes_min: 128 << 10,
+            queued_bytes_max: 256 << 20,
         }
     }
 }

@@ -6,9 +6,11 @@
 //! |---|---|
 //! | `scrub` | rereads the log to find damage |
 //! | `snapshots` | transfers out and in; the repair of damaged tables |
+//! | `absences` | keeps the log for members that are absent |
 //! | `idle_log` | releases the entries that a quiet node keeps for nobody |
 //! | `space` | exchanges free space with the peers, and admits writes by it |
 
+pub(crate) mod absences;
 pub(crate) mod idle_log;
 pub(crate) mod scrub;
 pub(crate) mod snapshots;

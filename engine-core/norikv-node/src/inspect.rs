@@ -61,7 +61,7 @@ fn describe(item: Item) -> FrameItem {
         Item::Space(_) | Item::Size(_) => Notice("space"),
         Item::Disk(_) => Notice("disk report"),
         Item::AskTerms(_) => Notice("ask for terms"),
-        Item::Blocked { .. } => Notice("blocked"),
+        Item::Blocked { .. } | Item::Pull(_) | Item::Changes(_) => Notice("blocked"),
         Item::Terms(..) => Notice("terms"),
         Item::Host { .. } => Notice("report"),
     }

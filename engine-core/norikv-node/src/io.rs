@@ -233,6 +233,8 @@ pub enum Input {
     },
     /// The clients of these calls have left. Those that still wait for admission fail now.
     Abandoned(Vec<RequestId>),
+    /// The bytes that the log takes on the disk. Without any report it counts as empty.
+    LogBytes(u64),
 }
 
 /// An output of a node. After every input drain them all, in order.

@@ -28,6 +28,7 @@ use crate::control::changes::Changes;
 use crate::control::map_tasks::MapTasks;
 use crate::control::planner::Planner;
 use crate::control::readiness::Readiness;
+use crate::disk::absences::Absences;
 use crate::disk::scrub::Scrub;
 use crate::disk::snapshots::Snapshots;
 use crate::disk::{idle_log, space};
@@ -79,6 +80,7 @@ pub struct Node {
     snapshots: Snapshots,
     liveness: Liveness,
     scrub: Scrub,
+    absences: Absences,
     lifecycle: Lifecycle,
     bootstrap: Bootstrap,
     map: MapCopy,
@@ -140,6 +142,7 @@ impl Node {
             snapshots: Snapshots::default(),
             liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
+            absences: Absences::default(),
             lifecycle: Lifecycle::default(),
             bootstrap: Bootstrap::new(config, now),
             map,
@@ -278,7 +281,13 @@ impl Node {
             Input::Space {
                 free_bytes,
                 reserve_bytes,
-            } => space::handle_sample(cx, replicas, free_bytes, reserve_bytes),
+            } => {
+                space::handle_sample(cx, replicas, free_bytes, reserve_bytes);
+                for group in self.absences.groups() {
+                    self.release_log(group);
+                }
+            }
+            Input::LogBytes(bytes) => self.absences.log_bytes = bytes,
             Input::DiskWait(wait) => {
                 if (self.liveness).handle_disk_wait(cx, &self.bootstrap, &self.map, wait) {
                     self.place_all();
@@ -352,6 +361,7 @@ impl Node {
         for (node, heard) in self.liveness.handle_timeout(&self.cx) {
             self.liveness
                 .wake_groups_of(&mut self.cx, &mut self.replicas, node, heard);
+            self.watches.note_lost_peer(self.cx.now, node);
             let forwarded = self.requests.table().repeatable_at(node);
             self.retry_if_safe(forwarded, "the node handling it is silent");
         }
@@ -384,7 +394,7 @@ impl Node {
                     self.report_blocked(id);
                 } else if let Some(group) = self.replicas.pop_dirty() {
                     self.drain_raft(group);
-                } else if !self.advance_term_round() {
+                } else if !self.advance_term_round() && !self.advance_watches() {
                     break;
                 }
             }

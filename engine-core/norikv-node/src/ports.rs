@@ -6,10 +6,12 @@
 //! live inside the core.
 
 mod membership;
+mod prefix_set;
 mod router;
 mod storage;
 
 pub use membership::{Membership, MembershipOutput};
 pub use nori_raft_wal::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
+pub use prefix_set::PrefixSet;
 pub use router::Router;
 pub use storage::{Damage, Export, Maintenance, Origin, Pressure, Query, Staging, Storage};

@@ -9,7 +9,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::{Answer, Failure, StepAnswer};
+use norikv_protocol::{Answer, Change, Failure, StepAnswer, WatchEvent};
 use norikv_types::{Applied, ErrorKind, LogIndex, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -164,7 +164,16 @@ pub(crate) fn payload_bytes(answer: &Answer) -> usize {
             .flat_map(|result| &result.value)
             .map(Bytes::len)
             .sum(),
+        Answer::Watched(page) => page.events.iter().map(event_bytes).sum(),
         _ => 0,
+    }
+}
+
+/// The size of an event's key and value.
+pub(crate) const fn event_bytes(event: &WatchEvent) -> usize {
+    match &event.change {
+        Change::Put { value, .. } => event.key.len() + value.len(),
+        Change::Delete => event.key.len(),
     }
 }
 

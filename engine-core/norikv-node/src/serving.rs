@@ -14,7 +14,7 @@
 //! | `term_rounds` | confirms the leaders of all local replicas with one frame to each peer |
 //! | `scans` | reads the groups node by node, and merges their pages into one |
 //! | `expiry` | proposes the entries that announce expired values |
-//! | `watches` | calls that wait for changes of keys |
+//! | `watches` | calls that wait for changes of keys, and the streams that bring them from other nodes |
 //!
 //! # Adding an operation
 //!

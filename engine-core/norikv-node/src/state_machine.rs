@@ -44,7 +44,7 @@ pub(crate) use keys::{
 pub(crate) use lock_table::{Claim, Covered, LockTable};
 pub(crate) use lookup::{get, stored_record};
 pub(crate) use owned::detach;
-pub(crate) use reads::reads_only_cached;
+pub(crate) use reads::{for_each_lookup, reads_only_cached};
 pub(crate) use records::{
     GroupRecord, decode_configuration, decode_group, encode_group, expiry_of,
 };

@@ -6,6 +6,7 @@
 //! Layout: postcard of the [`Envelope`], then postcard of one [`Item`] after another to the end of
 //! the frame. A frame is self-contained; a stream transport adds its length.
 
+mod changes;
 mod introduction;
 mod result;
 mod snapshot;
@@ -23,6 +24,9 @@ use serde::{Deserialize, Serialize};
 use crate::command::{AttemptId, Command, Purpose};
 use crate::{FrameRefusal, Lane};
 
+pub(crate) use self::changes::{
+    Batch, CatchUp, Changes, FilterUpdate, FilterVersion, Pull, PullId, StreamedEvent,
+};
 pub(crate) use self::introduction::Introduction;
 use self::result::WireResult;
 pub(crate) use self::snapshot::{
@@ -127,8 +131,13 @@ pub(crate) enum Item {
     AskTerms(TermRound),
     /// The answer to `AskTerms`, ascending by group.
     Terms(TermRound, Vec<ReplicaTerm>),
-    /// The receiver's [`Request`] waits for a leader or a lock. From cluster version 5 on.
+    /// The receiver's [`Request`] waits for a leader or a lock. Like all items below, from cluster
+    /// version 5 on.
     Blocked { boot: u64, token: u64 },
+    /// Requests the next events of a change stream.
+    Pull(Pull),
+    /// The response to `Pull`.
+    Changes(Changes),
 }
 
 impl Item {
@@ -141,7 +150,7 @@ impl Item {
     /// The number of [`Item::Terms`].
     pub(crate) const TERMS: u16 = 25;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 27;
+    pub(crate) const COUNT: u16 = 29;
 }
 
 /// Names a round in which a node asks for its peers' terms.
@@ -289,6 +298,8 @@ pub(crate) enum Work {
     Cut(Cut),
     /// Read the group's position, after the locks on keys with this prefix have ended.
     Position { prefix: Bytes, pause: PauseOrder },
+    /// Read events of several groups, without waiting for any. From cluster version 5 on.
+    CatchUp(Box<CatchUp>),
     /// Read the timers that are due. Like the variants below, it never leaves its node. They stay
     /// the last ones.
     #[serde(skip_deserializing)]
@@ -383,7 +394,10 @@ impl Work {
     }
 
     pub(crate) const fn is_watch(&self) -> bool {
-        matches!(self, Self::Watch { .. } | Self::WatchWithExpiries { .. })
+        matches!(
+            self,
+            Self::Watch { .. } | Self::WatchWithExpiries { .. } | Self::CatchUp(_)
+        )
     }
 
     /// The age of the idempotency key of a write that comes from a client or another node, in
@@ -426,6 +440,7 @@ impl Work {
             // its own read indexes, and `ReadGroups` is confirmed already.
             Self::Watch { .. }
             | Self::WatchWithExpiries { .. }
+            | Self::CatchUp(_)
             | Self::Timers { .. }
             | Self::ConfirmGroups(_)
             | Self::ReadGroups(_) => Some(Consistency::StaleOk),

@@ -21,7 +21,7 @@ mod trace;
 
 pub use cluster::{
     Action, ClientCounters, Clients, Coverage, Deal, Disk, DiskView, Entry, EventView, FaultKind,
-    Goal, Happened, Incident, LogCell, LogColumn, MessageView, Minimised, NodeView,
+    Goal, Happened, Incident, LogCell, LogColumn, MessageCounts, MessageView, Minimised, NodeView,
     OperatorCounters, Phase, Report, Salvaged, SimConfig, Simulation, Sizes, Step, StepKind,
     Summary, Task, TransactionState, View, Violation, Wanted, Worker, minimise, overload, playback,
     run, run_seed,

@@ -529,6 +529,9 @@ mutants! {
     HeartbeatsQueueBehindEntries: "norikv-node", Overload, "sends heartbeats in the stream of entries";
     /// Requests for a lost group then use up the capacity of the healthy ones.
     BlockedRequestKeepsSlot: "norikv-node", Overload, "counts a request without a leader as load";
+    /// A batch lacks the events of prefixes that were added to the filter later.
+    StreamIgnoresFilterVersion: "norikv-node", Cluster,
+        "serves a watch from batches whose filter lacked its prefix";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -51,7 +51,10 @@ const NODE: [(&str, &[&str]); 7] = [
         "membership",
         &["bootstrap", "map", "liveness", "lifecycle", "recovery"],
     ),
-    ("disk", &["scrub", "snapshots", "idle_log", "space"]),
+    (
+        "disk",
+        &["scrub", "snapshots", "absences", "idle_log", "space"],
+    ),
     (
         "serving",
         &[

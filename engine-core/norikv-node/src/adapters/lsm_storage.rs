@@ -48,9 +48,9 @@ use crate::command::Decided;
 use crate::ports::{Damage, Query, Storage};
 use crate::state_machine::{
     ANSWER_BYTES_MAX, GroupRecord, GroupState, KEY_BYTES_MAX, LockTable, Sessions, StateView as _,
-    VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration, encode_group, group_key,
-    index_mark_key, index_range, metadata_range, needs_index, only, reads_only_cached,
-    stored_record,
+    VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration, encode_group,
+    for_each_lookup, group_key, index_mark_key, index_range, metadata_range, needs_index, only,
+    reads_only_cached, stored_record,
 };
 use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
@@ -363,11 +363,30 @@ impl Storage for LsmStorage {
         knows_locks && self.pressure() == Pressure::None && entries.iter().all(is_warm)
     }
 
+    fn cold_keys(&self, group: GroupId, entries: &[Entry]) -> Vec<Bytes> {
+        let mut cold = Vec::new();
+        for entry in entries {
+            for_each_lookup(group, entry, |key| {
+                if !self.inner.lsm.is_cached(key) {
+                    cold.push(Bytes::copy_from_slice(key));
+                }
+            });
+        }
+        cold
+    }
+
+    fn prefetch(&self, key: &[u8]) {
+        // The apply meets any error again, and reports it.
+        let _cached = self.inner.lsm.get(key);
+    }
+
     fn query_in_memory(&self, query: &Query) -> Option<Answer> {
-        let Query::Get { group, key } = query else {
-            return None;
-        };
-        self.inner.get_in_memory(*group, key)
+        match query {
+            Query::Get { group, key } => self.inner.get_in_memory(*group, key),
+            // All watches of a peer wait for this, so it must not queue behind scans.
+            Query::Changes { .. } => self.inner.query(query).ok(),
+            _ => None,
+        }
     }
 
     fn flushed(&self, group: GroupId) -> LogIndex {

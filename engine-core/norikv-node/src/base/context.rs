@@ -112,11 +112,7 @@ impl Context {
         leader: Option<NodeId>,
         result: Result<Answer, Failure>,
     ) {
-        // Small requests and replies must not wait behind a large one.
-        let lane = match &result {
-            Ok(answer) if payload_bytes(answer) > SMALL_REPLY_BYTES_MAX => Lane::Snapshot,
-            _ => Lane::Forward,
-        };
+        let lane = reply_lane(result.as_ref().map_or(0, payload_bytes));
         let reply = Reply {
             token,
             boot,
@@ -173,6 +169,15 @@ impl Context {
             up_to,
             bytes_max,
         });
+    }
+}
+
+/// The lane of a reply with this payload. Small requests and replies must not wait behind a large one.
+pub(crate) const fn reply_lane(payload_bytes: usize) -> Lane {
+    if payload_bytes > SMALL_REPLY_BYTES_MAX {
+        Lane::Snapshot
+    } else {
+        Lane::Forward
     }
 }
 

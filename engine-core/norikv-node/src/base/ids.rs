@@ -22,7 +22,7 @@ pub(crate) struct RoundId(pub(crate) u64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MapTaskId(pub(crate) u64);
 
-/// The id of a watch. With [`WATCH`] set, it is also the watch's read token.
+/// The id of a watch, or of a peer's pull. With [`WATCH`] set, it is also its read token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WatchId(pub(crate) u64);
 

@@ -13,6 +13,11 @@ pub(crate) fn watch_skips_unread() -> bool {
     breaks(Mutant::WatchSkipsUnread)
 }
 
+/// Lets a watch use batches that were filtered before its prefix was added.
+pub(crate) fn stream_ignores_filter_version() -> bool {
+    breaks(Mutant::StreamIgnoresFilterVersion)
+}
+
 /// Stamps a command with the wall clock, even if the replicated time is ahead of it.
 pub(crate) fn stamps_by_wall_clock() -> bool {
     breaks(Mutant::StampsByWallClock)

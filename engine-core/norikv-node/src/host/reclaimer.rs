@@ -35,6 +35,7 @@ pub struct Reclaimer {
     quiet_rounds: u32,
     /// The storage's size when the node was last told those of the groups.
     reported_bytes: u64,
+    reported_log_bytes: u64,
     compaction: Option<(Phase, Compaction)>,
     inputs: Vec<Input>,
 }
@@ -74,6 +75,7 @@ impl Reclaimer {
             newest_stamp: (WallMs(0), now),
             quiet_rounds: 0,
             reported_bytes: 0,
+            reported_log_bytes: 0,
             compaction: None,
             inputs: Vec::new(),
         }
@@ -89,6 +91,11 @@ impl Reclaimer {
             self.report_sizes();
         } else if self.reported_bytes == 0 {
             self.report_sizes();
+        }
+        let log_bytes = self.log.stored_bytes();
+        if log_bytes.abs_diff(self.reported_log_bytes) >= LOG_REPORT_BYTES {
+            self.reported_log_bytes = log_bytes;
+            self.inputs.push(Input::LogBytes(log_bytes));
         }
         self.advance_compaction(now);
         core::mem::take(&mut self.inputs)
@@ -252,3 +259,5 @@ const ROUND: Duration = Duration::from_secs(5);
 /// writes, such as the renewals of a lock, does not keep a large log.
 const QUIET_DIVISOR: u64 = 256;
 const TICK_TIMEOUT: Duration = Duration::from_secs(3);
+/// The node hears of the log's size when it has changed by this much.
+const LOG_REPORT_BYTES: u64 = 4 << 20;

@@ -202,6 +202,15 @@ impl Liveness {
         self.heard.get(&node).is_some_and(|heard| heard.silent)
     }
 
+    /// The peers that are disconnected or silent. One may come twice.
+    pub(crate) fn absent(&self) -> impl Iterator<Item = NodeId> {
+        let silent = self.heard.iter().filter(|(_, peer)| peer.silent);
+        self.down
+            .keys()
+            .chain(silent.map(|(node, _)| node))
+            .copied()
+    }
+
     /// Whether `node` is this node, or a connected peer that is neither silent nor given up by SWIM.
     pub(crate) fn is_live(&self, cx: &Context, node: NodeId) -> bool {
         let is_gone = || {

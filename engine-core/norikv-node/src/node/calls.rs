@@ -69,7 +69,8 @@ impl Node {
                 self.start_map_task(goal, requester, deadline);
             }
             Call::Watch(watch) => {
-                self.start_watch(Watch::of_host(&self.cx, request, deadline, watch));
+                let watch = Watch::of_host(&self.cx, self.map.version(), request, deadline, watch);
+                self.watches.start(&mut self.cx, &self.replicas, watch);
             }
             Call::Scan(scan) => self.scatter(|scans, cx, routes, _| {
                 scans.start(cx, routes, version, (request, source), scan, deadline)
@@ -139,7 +140,10 @@ impl Node {
                 Action::Resolve(attempt) => {
                     self.coordinate(|coordinator, env| coordinator.resolve(env, id, attempt))
                 }
-                Action::Watch => return self.watch_for_peer(id),
+                Action::Watch => {
+                    let watch = Watch::of_peer(cx, replicas, id, &requests.table()[id]);
+                    return self.watches.start(cx, replicas, watch);
+                }
                 Action::Scatter => {
                     return self.scatter(|scans, cx, routes, requests| {
                         scans.start_for_peer(cx, routes, requests, id)
@@ -259,7 +263,10 @@ impl Node {
                 let next = self.sweeps.handle_answer(cx, group, answer(result));
                 self.start_all(next);
             }
-            Client::Watch(watch) => self.handle_remote_watch_answer(watch, group, answer(result)),
+            Client::Watch(watch) => {
+                self.watches
+                    .handle_response(cx, replicas, watch, group, answer(result));
+            }
             Client::Map(task) => self.handle_map_answer(task, answer(result)),
             Client::Survey => self.handle_survey_answer(group, answer(result)),
             Client::Placing => {
@@ -276,10 +283,9 @@ impl Node {
     pub(super) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
         let result = result.map_err(|error| read_failure(&error));
         if let Some(watch) = WatchId::of(read) {
-            let effect = self
+            return self
                 .watches
                 .handle_read(&mut self.cx, &self.replicas, watch, result);
-            return self.run_watch(watch, effect);
         }
         let id = PendingId(read.0);
         let replicas = &mut self.replicas;
@@ -297,7 +303,8 @@ impl Node {
                 self.finish(id, Err(failure));
             }
         }
-        self.fail_watches();
+        let failure = self.final_failure(Applied::No);
+        self.watches.fail_all(&mut self.cx, &failure);
     }
 
     /// The failure of every call after this node has halted or was removed from the cluster.

@@ -59,6 +59,7 @@ impl Node {
     pub(super) fn peer_down(&mut self, peer: NodeId) {
         self.liveness.disconnect(self.cx.now, peer);
         self.map.peer_down(peer);
+        self.watches.note_lost_peer(self.cx.now, peer);
         self.cx.clocks.disconnect(peer);
         self.liveness
             .mark_unreachable(&mut self.cx, &mut self.replicas, peer);
@@ -140,6 +141,11 @@ impl Node {
             Item::Size(_) => {}
             Item::AskTerms(id) => term_rounds::send_report(cx, replicas, from, id),
             Item::Terms(id, terms) => self.term_rounds.handle_report(from, id, terms),
+            Item::Pull(pull) => self.watches.handle_pull(cx, replicas, from, pull),
+            Item::Changes(changes) => {
+                self.watches
+                    .handle_changes(cx.now, replicas, &self.liveness, from, changes);
+            }
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }

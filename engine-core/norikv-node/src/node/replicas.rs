@@ -140,6 +140,7 @@ impl Node {
         let Some(batch) = replicas.handle_applied(cx, group, results) else {
             return;
         };
+        self.watches.note_applied(cx.now, group, &entries);
         self.sweeps.note_applied(cx, replicas, group, &entries);
         self.requests.note_applied(cx, replicas, group, results);
         while let Some(replica) = self.replicas.get_mut(group)
@@ -148,8 +149,6 @@ impl Node {
             self.advance(request, Action::after_apply(index, term, results));
         }
         self.advance_all(batch.reads, &Action::Read);
-        let watches = self.watches.note_applied(group, &entries);
-        self.wake_watches(watches, group);
         if batch.is_reconfigured {
             self.promote_learners(group);
             self.advance_all(self.requests.table().changing(group), &Action::Change);
@@ -169,6 +168,12 @@ impl Node {
 
     /// Releases the entries that neither a follower nor a snapshot transfer needs.
     pub(super) fn release_log(&mut self, group: GroupId) {
+        if self
+            .absences
+            .retains(&self.cx, &self.replicas, &self.liveness, group)
+        {
+            return;
+        }
         let hold = self.snapshots.oldest_needed(group, self.cx.now);
         self.replicas.release(&mut self.cx, group, hold);
     }
@@ -182,7 +187,7 @@ impl Node {
         if session.is_skip() {
             let result = result.map(|_| time);
             return match self.replicas.finish_skip(&mut self.cx, session, result) {
-                Ok(group) => self.wake_watches(self.watches.ids(), group),
+                Ok(group) => self.watches.note_reset(self.cx.now, group),
                 Err(error) => self.halt(error),
             };
         }
@@ -205,9 +210,9 @@ impl Node {
         let (proposals, reads) = replicas.skip_to_snapshot(cx, group, version, time, is_member);
         self.lifecycle.schedule_member_queries(cx);
         self.watches.abandon_applies(group);
+        self.watches.note_reset(cx.now, group);
         self.advance_all(proposals, &Action::COVERED_BY_SNAPSHOT);
         self.advance_all(reads, &Action::Read);
-        self.wake_watches(self.watches.ids(), group);
         let input = raft::Input::SnapshotInstalled {
             snapshot,
             configuration,
@@ -227,7 +232,7 @@ impl Node {
         let reads = self.requests.table().reading(group);
         self.lifecycle
             .start_draining(&self.cx, &replica, is_installing, reads);
-        self.wake_watches(self.watches.ids(), group);
+        self.watches.note_reset(self.cx.now, group);
         let waiting = self.requests.table().of_group_here(group);
         self.retry_if_safe(waiting, "the replica handling it was removed");
         self.cx.emit_event(Event::ReplicaRemoved { group });

@@ -10,6 +10,7 @@ use norikv_protocol::{Answer, Listing, Walk};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
+use super::PrefixSet;
 use crate::command::Decided;
 use crate::{Beginning, Chunk, PortError};
 
@@ -64,6 +65,18 @@ pub trait Storage: Send + Sync + fmt::Debug {
     fn applies_in_memory(&self, group: GroupId, entries: &[Entry]) -> bool {
         let _ = (group, entries);
         false
+    }
+
+    /// The keys that applying `entries` would read from the disk, in a form that only
+    /// [`prefetch`](Self::prefetch) understands. This is a hint, and must not block.
+    fn cold_keys(&self, group: GroupId, entries: &[Entry]) -> Vec<Bytes> {
+        let _ = (group, entries);
+        Vec::new()
+    }
+
+    /// Reads one of the [`cold_keys`](Self::cold_keys) into the cache.
+    fn prefetch(&self, key: &[u8]) {
+        let _ = key;
     }
 
     /// The answer to `query`, if it is quick and needs no disk. After `None` a host asks
@@ -393,6 +406,16 @@ pub enum Query {
         group: GroupId,
         /// Every lock on a key with this prefix is reported.
         prefix: Bytes,
+    },
+    /// Like `WatchWithExpiries`, for all watches of another node. If this fails, each of them reads its
+    /// own events.
+    Changes {
+        /// The position of each group.
+        positions: Vec<(GroupId, LogIndex)>,
+        /// The keys whose events are returned.
+        keys: PrefixSet,
+        /// The size limit of all groups' events, in bytes.
+        bytes_max: u32,
     },
 }
 

@@ -284,6 +284,7 @@ fn settings(config: &NodeConfig, founders: &[NodeId], seed: u64) -> raft::Config
     settings.inflight_bytes_max = (options.peer_inflight_bytes_max / 2).max(1);
     settings.append_bytes_max = options.append_bytes_max;
     settings.uncommitted_bytes_max = options.uncommitted_bytes_max;
+    settings.thrifty_reads = true;
     settings.quiesce_after = options.quiesce_after;
     let share = UNAPPLIED_BYTES / u64::from(config.groups.max(1));
     // The log splits long writes itself, and syncs once.

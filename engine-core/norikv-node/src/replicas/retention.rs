@@ -93,6 +93,11 @@ impl Retention {
         self.bytes_after(self.flushed)
     }
 
+    /// Bytes of the flushed entries, which the log keeps only for followers.
+    pub(crate) fn flushed_bytes(&self) -> u64 {
+        self.end_of(self.flushed).saturating_sub(self.base)
+    }
+
     /// Bytes of entries after `index`.
     pub(super) fn bytes_after(&self, index: LogIndex) -> u64 {
         let last = self.ends.back().copied().unwrap_or(self.base);

@@ -489,12 +489,12 @@ impl Requests {
     }
 }
 
-/// How many times a request may be forwarded: from a node without a replica to a replica, from
-/// there to the leader, and once more when leadership moved meanwhile.
-const HOPS: u8 = 3;
 fn backoff(earlier_waits: u32) -> Duration {
     BACKOFF_MIN * (1 << earlier_waits.min(BACKOFF_DOUBLINGS_MAX))
 }
 
+/// How many times a request may be forwarded: from a node without a replica to a replica, from
+/// there to the leader, and once more when leadership moved meanwhile.
+const HOPS: u8 = 3;
 const BACKOFF_MIN: Duration = Duration::from_millis(5);
 const BACKOFF_DOUBLINGS_MAX: u32 = 4;

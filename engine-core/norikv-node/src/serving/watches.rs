@@ -1,143 +1,108 @@
 //! Watches: calls that wait for changes of keys.
 //!
-//! **Invariant: a watch answers with all events of a log index or none, and its cursor covers
-//! exactly the events answered so far**, so a caller that resumes from the cursor sees every event
+//! **Invariant: a watch responds with all events of a log index or none, and its cursor covers
+//! exactly the events returned so far**, so a caller that resumes from the cursor sees every event
 //! once. A watch holds one page at most. Further events wait in the storage, which reports when it
 //! no longer has them.
 //!
-//! Groups with a replica here are read together once one of them has applied something that the
-//! watch may see. So a write costs nothing for watches of other prefixes, however many there are.
-//! For every other group, this node long-polls a node with a replica, for a second at a time. **In
-//! a group without events for the watch, the cursor moves to the applied index** when the watch
-//! answers. A watch fails while one of its groups has no leader here, so a page without events says
-//! that nothing has changed, not only that this node has heard nothing.
+//! | the group | the watch reads |
+//! |---|---|
+//! | has a replica here | the storage |
+//! | is remote | the buffer of a [change stream](streams), which all watches share |
+//! | is remote, and the cursor is older than that buffer | its own pages from a replica, until it has caught up |
+//! | is remote, below cluster version 5 | its own pages, by long polls |
+//!
+//! A watch fails while one of its groups has no leader. So a page without events says that nothing has
+//! changed, not only that this node has heard nothing.
 
+mod cursor;
 mod freshness;
 mod interest;
+mod streams;
+mod subscriptions;
+mod table;
+mod watch;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::format;
-use alloc::vec::Vec;
 use core::time::Duration;
 
-use bytes::Bytes;
 use nori_raft::Entries;
 use norikv_protocol::{Answer, Failure, WatchPage};
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use self::freshness::Freshness;
-use self::interest::Interest;
-use super::limits::group_of_prefix;
-use super::requests::{Client, NewRequest, PendingRequest};
-use crate::RequestId;
+use self::streams::Streams;
+use self::subscriptions::Subscriptions;
+use self::table::Table;
+pub(crate) use self::watch::Watch;
+use self::watch::{Goal, Progress, RemoteAccess, WatchClient};
+use super::requests::Requests;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
 use crate::base::ids::{PendingId, WatchId};
-#[cfg(feature = "mutants")]
-use crate::base::mutants;
-use crate::io::Output;
-use crate::ports::Query;
+use crate::membership::liveness::Liveness;
+use crate::membership::map::MapCopy;
 use crate::replicas::LocalReplicas;
-use crate::wire::Work;
+use crate::wire::{Changes, Pull};
 
-/// Watches under way.
+/// The watches in progress, and the change streams in both directions.
 #[derive(Debug, Default)]
 pub(crate) struct Watches {
-    next: u64,
-    by_id: BTreeMap<WatchId, Watch>,
-    deadlines: BTreeSet<(Mono, WatchId)>,
-    interest: Interest,
+    /// Watches and pulls share this sequence of ids.
+    last_id: u64,
+    table: Table,
+    streams: Streams,
+    subscriptions: Subscriptions,
     pub(crate) freshness: Freshness,
     /// Entries that the storage is applying. Their keys wake watches once they are applied.
     applying: VecDeque<(GroupId, Entries)>,
-}
-
-/// What a watch needs from the other parts.
-#[derive(Debug)]
-#[must_use]
-pub(crate) enum WatchEffect {
-    /// Ask other nodes about these groups.
-    AskRemotely(Vec<GroupId>),
-    /// A peer's watch has ended: finish its request.
-    Finish(PendingId, Result<Answer, Failure>),
-}
-
-/// A call or a peer's request that waits for events.
-#[derive(Debug)]
-pub(crate) struct Watch {
-    client: WatchClient,
-    started: Mono,
-    deadline: Mono,
-    prefix: Bytes,
-    limit: u32,
-    /// Whether it asks for expiries.
-    expiries: bool,
-    /// The last index seen in each group; `None` until a remote replica has reported its position.
-    cursor: BTreeMap<GroupId, Option<LogIndex>>,
-    /// Local groups that may have unread events.
-    stale: BTreeSet<GroupId>,
-    /// Groups that the storage is reading for it.
-    reading: BTreeSet<GroupId>,
-    /// Groups that another node watches for it.
-    remote: BTreeSet<GroupId>,
-    /// It is answered as soon as every group's position is known.
-    at_once: bool,
-}
-
-/// The receiver of a watch's answer.
-#[derive(Debug, Clone, Copy)]
-enum WatchClient {
-    Host(RequestId),
-    /// Another node's forwarded request.
-    Peer(PendingId),
+    /// The results of peers' requests, which the dispatcher finishes.
+    pub(crate) finished: VecDeque<(PendingId, Result<Answer, Failure>)>,
 }
 
 impl Watches {
-    pub(crate) fn len(&self) -> usize {
-        self.by_id.len()
+    /// Registers a watch. It runs at the next [`advance`](Self::advance).
+    pub(crate) fn start(&mut self, cx: &mut Context, replicas: &LocalReplicas, watch: Watch) {
+        let freshness = self
+            .freshness
+            .check(cx, replicas, &self.streams, watch.cursor.groups());
+        let id = self.next_id();
+        self.table.insert(id, watch);
+        if let Err(failure) = freshness {
+            self.end(cx, id, Err(failure));
+        }
     }
 
-    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
-        self.deadlines.first().map(|(at, _)| *at)
-    }
-
-    /// A watch whose deadline has come.
-    pub(crate) fn expired(&self, now: Mono) -> Option<WatchId> {
-        let (deadline, id) = self.deadlines.first()?;
-        (*deadline <= now).then_some(*id)
-    }
-
-    pub(crate) fn ids(&self) -> Vec<WatchId> {
-        self.by_id.keys().copied().collect()
-    }
-
-    /// The watches that may see a key of the entries that were applied to a group.
-    /// Their cursors move up to these entries, since the storage may have evicted the events before.
-    pub(crate) fn note_applied(&mut self, group: GroupId, entries: &Entries) -> BTreeSet<WatchId> {
-        let ids = self.interest.in_entries(group, entries);
-        let before = entries.first().map(|entry| entry.index.prev());
-        for id in &ids {
-            if let Some(watch) = self.by_id.get_mut(id) {
-                watch.skip_to(group, before);
+    /// Does all that is due. If it returns `true`, the node runs the new requests and repeats the call.
+    pub(crate) fn advance(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        map: &MapCopy,
+        requests: &mut Requests,
+    ) -> bool {
+        self.streams.sweep(cx.now, replicas, |group, end, update| {
+            self.table.note_streamed(group, end, update);
+        });
+        if self.table.runnable.is_empty() {
+            self.streams.advance(cx, replicas, liveness, map);
+            self.subscriptions.advance(cx, replicas);
+            return !self.finished.is_empty();
+        }
+        while let Some(id) = self.table.runnable.pop_first() {
+            match self
+                .table
+                .watch(id)
+                .advance(id, cx, replicas, &mut self.streams, requests)
+            {
+                Progress::Waiting => {}
+                Progress::AwaitsStream => self.table.awaiting_stream.extend([id]),
+                Progress::Done(page) => self.respond(cx, replicas, id, page),
             }
         }
-        ids
-    }
-
-    fn insert(&mut self, watch: Watch) -> WatchId {
-        self.next += 1;
-        let id = WatchId(self.next);
-        self.deadlines.insert((watch.deadline, id));
-        self.interest.add(watch.only_group(), &watch.prefix, id);
-        self.by_id.insert(id, watch);
-        id
-    }
-
-    fn remove(&mut self, id: WatchId) -> Option<Watch> {
-        let watch = self.by_id.remove(&id)?;
-        self.deadlines.remove(&(watch.deadline, id));
-        self.interest.remove(watch.only_group(), &watch.prefix, id);
-        Some(watch)
+        true
     }
 
     /// Keeps entries while the storage applies them.
@@ -164,226 +129,170 @@ impl Watches {
         self.applying.retain(|(applying, _)| *applying != group);
     }
 
-    /// Registers a watch, which then asks about its groups that have no replica here, or fails.
-    pub(crate) fn register(
-        &mut self,
-        cx: &mut Context,
-        replicas: &LocalReplicas,
-        mut watch: Watch,
-    ) -> (WatchId, Option<WatchEffect>) {
-        let freshness = self
-            .freshness
-            .check(cx, replicas, watch.cursor.keys().copied());
-        let mut remote = Vec::new();
-        for (group, seen) in &mut watch.cursor {
-            match replicas.get(*group) {
-                Some(replica) => {
-                    seen.get_or_insert(replica.applied.index);
-                    watch.stale.insert(*group);
-                }
-                None => remote.push(*group),
-            }
-        }
-        let id = self.insert(watch);
-        match freshness {
-            Ok(()) => (id, Some(WatchEffect::AskRemotely(remote))),
-            Err(failure) => (id, self.end(cx, id, Err(failure))),
-        }
+    /// Wakes the readers of the keys in `entries`. No watch may end between the change of the applied
+    /// index and this call, or its cursor would skip these entries.
+    pub(crate) fn note_applied(&mut self, now: Mono, group: GroupId, entries: &Entries) {
+        self.table.note_applied(group, entries);
+        self.subscriptions.note_applied(now, group, entries);
     }
 
-    /// The request that asks a node with a replica of the group.
-    pub(crate) fn ask_remotely(
+    /// As [`note_applied`](Self::note_applied), for a replica that was removed or has skipped entries.
+    pub(crate) fn note_reset(&mut self, now: Mono, group: GroupId) {
+        self.table.note_reset(group);
+        self.subscriptions.note_reset(now, group);
+    }
+
+    /// The peer is disconnected or silent.
+    pub(crate) fn note_lost_peer(&mut self, now: Mono, peer: NodeId) {
+        self.streams.fail_source(now, peer);
+    }
+
+    pub(crate) fn handle_pull(
         &mut self,
         cx: &Context,
-        id: WatchId,
-        group: GroupId,
-    ) -> Option<NewRequest> {
-        let watch = self.by_id.get_mut(&id)?;
-        watch.remote.insert(group);
-        if watch.deadline <= cx.now {
-            return None;
-        }
-        let (prefix, limit) = (watch.prefix.clone(), watch.limit);
-        let after = watch.cursor.get(&group).copied().flatten();
-        let work = if watch.expiries {
-            Work::WatchWithExpiries {
-                prefix,
-                after,
-                limit,
-            }
-        } else {
-            Work::Watch {
-                prefix,
-                after,
-                limit,
-            }
-        };
-        let deadline = watch.deadline.min(cx.now + REMOTE_WAIT);
-        Some(NewRequest::new(group, work, Client::Watch(id), deadline))
-    }
-
-    /// Answers a watch that only asks for positions, or reads the groups that may have new events.
-    pub(crate) fn poll(
-        &mut self,
-        cx: &mut Context,
         replicas: &LocalReplicas,
-        id: WatchId,
-    ) -> Option<WatchEffect> {
-        let watch = self.by_id.get_mut(&id)?;
-        if watch.at_once && watch.has_all_positions() {
-            return self.answer(cx, id, WatchPage::default());
-        }
-        if !watch.reading.is_empty() {
-            return None;
-        }
-        let mut positions = Vec::new();
-        let mut moved = Vec::new();
-        for group in core::mem::take(&mut watch.stale) {
-            match watch.cursor.get(&group).copied().flatten() {
-                Some(seen) if replicas.contains(group) => positions.push((group, seen)),
-                _ => moved.push(group),
-            }
-        }
-        if !positions.is_empty() {
-            watch.reading = positions.iter().map(|(group, _)| *group).collect();
-            let (prefix, limit) = (watch.prefix.clone(), watch.limit);
-            let bytes_max = cx.config.limits.scan_bytes_max;
-            let query = if watch.expiries {
-                Query::WatchWithExpiries {
-                    positions,
-                    prefix,
-                    limit,
-                    bytes_max,
-                }
-            } else {
-                Query::Watch {
-                    positions,
-                    prefix,
-                    limit,
-                    bytes_max,
-                }
-            };
-            cx.outbox.push_back(Output::Read {
-                read: id.token(),
-                query,
-            });
-        }
-        Some(WatchEffect::AskRemotely(moved))
+        from: NodeId,
+        pull: Pull,
+    ) {
+        let id = self.next_id();
+        self.subscriptions.handle_pull(cx, replicas, from, id, pull);
     }
 
-    /// Reads a local group again, which may have new events for the watch.
-    pub(crate) fn wake(
+    pub(crate) fn handle_changes(
         &mut self,
-        cx: &mut Context,
-        replicas: &LocalReplicas,
-        id: WatchId,
-        group: GroupId,
-    ) -> Option<WatchEffect> {
-        let watch = self.by_id.get_mut(&id)?;
-        if !watch.cursor.contains_key(&group) || watch.remote.contains(&group) {
-            return None;
-        }
-        watch.stale.insert(group);
-        self.poll(cx, replicas, id)
+        now: Mono,
+        replicas: &mut LocalReplicas,
+        liveness: &Liveness,
+        from: NodeId,
+        changes: Changes,
+    ) {
+        self.streams.handle_changes(
+            now,
+            replicas,
+            liveness,
+            from,
+            changes,
+            |group, end, update| {
+                self.table.note_streamed(group, end, update);
+            },
+        );
+        self.table.runnable.append(&mut self.table.awaiting_stream);
     }
 
-    /// Handles the storage's answer to a watch's query.
+    /// Handles the result of a local read, for a watch or for a pull.
     pub(crate) fn handle_read(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
         id: WatchId,
         mut result: Result<Answer, Failure>,
-    ) -> Option<WatchEffect> {
+    ) {
         if let Ok(Answer::Watched(page)) = &mut result {
             for event in &mut page.events {
                 replicas.offset_of(cx, event.group).remove_from_event(event);
             }
         }
-        let watch = self.by_id.get_mut(&id)?;
-        watch.catch_up(replicas);
-        watch.reading.clear();
-        self.handle_answer(cx, replicas, id, result)
+        let Some(watch) = self.table.by_id.get_mut(&id) else {
+            return self.subscriptions.handle_read(cx, replicas, id, result);
+        };
+        watch.is_reading = false;
+        watch
+            .cursor
+            .end_read(matches!(&result, Ok(Answer::Watched(page)) if page.events.is_empty()));
+        self.handle_page(cx, replicas, id, result);
     }
 
-    /// Handles a remote replica's answer.
-    pub(crate) fn handle_remote_answer(
+    /// Handles the result of a watch's request to `group`.
+    pub(crate) fn handle_response(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        (id, group): (WatchId, GroupId),
+        id: WatchId,
+        group: GroupId,
         result: Result<Answer, Failure>,
-    ) -> Option<WatchEffect> {
-        let has_timed_out = result.is_err() && is_quiet(&result);
+    ) {
+        let has_timed_out = matches!(&result, Err(failure) if failure.kind == ErrorKind::TimedOut);
         self.freshness.note_remote(cx.now, group, has_timed_out);
-        self.by_id.get_mut(&id)?.catch_up(replicas);
-        if has_timed_out {
-            let failure = self
-                .freshness
-                .check(cx, replicas, [group].into_iter())
-                .err()?;
-            return self.end(cx, id, Err(failure));
-        }
-        self.handle_answer(cx, replicas, id, result)
-    }
-
-    /// Ends a watch whose deadline has come.
-    pub(crate) fn expire(
-        &mut self,
-        cx: &mut Context,
-        replicas: &LocalReplicas,
-        id: WatchId,
-    ) -> Option<WatchEffect> {
-        let watch = self.by_id.get_mut(&id)?;
-        if let Err(failure) = self
-            .freshness
-            .check(cx, replicas, watch.cursor.keys().copied())
+        let Some(watch) = self.table.by_id.get_mut(&id) else {
+            return;
+        };
+        watch.end_request(group);
+        if !has_timed_out {
+            self.handle_page(cx, replicas, id, result);
+        } else if let Err(failure) =
+            self.freshness
+                .check(cx, replicas, &self.streams, [group].into_iter())
         {
-            return self.end(cx, id, Err(failure));
+            self.end(cx, id, Err(failure));
+        } else {
+            self.table.runnable.insert(id);
         }
-        watch.catch_up(replicas);
-        if watch.has_all_positions() {
-            return self.answer(cx, id, WatchPage::default());
-        }
-        let message = "some groups did not report a position";
-        self.end(cx, id, Err(Failure::refused(ErrorKind::TimedOut, message)))
     }
 
-    pub(crate) fn end(
-        &mut self,
-        cx: &mut Context,
-        id: WatchId,
-        result: Result<Answer, Failure>,
-    ) -> Option<WatchEffect> {
-        let watch = self.remove(id)?;
-        match watch.client {
-            WatchClient::Host(request) => {
-                cx.reply_to_host(request, CallKind::Watch, watch.started, result);
-                None
+    /// Ends the watches whose deadline has come.
+    pub(crate) fn handle_timeout(&mut self, cx: &mut Context, replicas: &LocalReplicas) {
+        while let Some(&(_, id)) = self
+            .table
+            .deadlines
+            .first()
+            .filter(|(deadline, _)| *deadline <= cx.now)
+        {
+            let cursor = &self.table.watch(id).cursor;
+            match self
+                .freshness
+                .check(cx, replicas, &self.streams, cursor.groups())
+            {
+                Ok(()) if cursor.is_complete() => {
+                    self.respond(cx, replicas, id, WatchPage::default());
+                }
+                Ok(()) => {
+                    let message = "some groups did not report a position";
+                    self.end(cx, id, Err(Failure::refused(ErrorKind::TimedOut, message)));
+                }
+                Err(failure) => self.end(cx, id, Err(failure)),
             }
-            WatchClient::Peer(request) => Some(WatchEffect::Finish(request, result)),
         }
     }
 
-    /// The storage here or another node has answered a watch.
-    fn handle_answer(
+    pub(crate) fn fail_all(&mut self, cx: &mut Context, failure: &Failure) {
+        for id in self.table.ids() {
+            self.end(cx, id, Err(failure.clone()));
+        }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.table.by_id.len()
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
+        let deadline = self.table.deadlines.first().map(|(at, _)| *at);
+        [
+            deadline,
+            self.streams.poll_timeout(),
+            self.subscriptions.poll_timeout(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
+    }
+
+    fn handle_page(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
         id: WatchId,
         result: Result<Answer, Failure>,
-    ) -> Option<WatchEffect> {
-        let watch = self.by_id.get_mut(&id)?;
+    ) {
         let failure = match result {
             Ok(Answer::Watched(page)) => {
-                for &(group, seen) in &page.cursor {
-                    let known = watch.cursor.entry(group).or_default();
-                    *known = (*known).max(Some(seen));
+                let watch = self.table.watch(id);
+                watch.cursor.move_to(&page.cursor);
+                if page.events.is_empty() && watch.goal != Goal::OnePage {
+                    self.table.runnable.insert(id);
+                } else {
+                    self.respond(cx, replicas, id, page);
                 }
-                if page.events.is_empty() {
-                    return self.poll(cx, replicas, id);
-                }
-                return self.answer(cx, id, page);
+                return;
             }
             Ok(Answer::Compacted { group, oldest }) => {
                 let message = format!("the history of {group} starts at {oldest}");
@@ -394,138 +303,40 @@ impl Watches {
             Ok(_) => Failure::refused(ErrorKind::Internal, "unexpected answer to a watch"),
             Err(failure) => failure,
         };
-        self.end(cx, id, Err(failure))
+        self.end(cx, id, Err(failure));
     }
 
-    fn answer(
+    fn respond(
         &mut self,
         cx: &mut Context,
+        replicas: &LocalReplicas,
         id: WatchId,
         mut page: WatchPage,
-    ) -> Option<WatchEffect> {
-        let cursor = self.by_id.get(&id)?.cursor.iter();
-        page.cursor = cursor
-            .filter_map(|(group, seen)| Some((*group, (*seen)?)))
-            .collect();
-        self.end(cx, id, Ok(Answer::Watched(page)))
+    ) {
+        page.cursor = self.table.watch(id).final_cursor(replicas, &self.streams);
+        self.end(cx, id, Ok(Answer::Watched(page)));
     }
-}
 
-impl Watch {
-    /// A host's caller watches every group.
-    pub(crate) fn of_host(
-        cx: &Context,
-        request: RequestId,
-        deadline: Mono,
-        call: norikv_protocol::Watch,
-    ) -> Self {
-        let groups = (0..cx.router.groups()).map(|group| (GroupId(group), None));
-        // The scan of a tag may not know the positions of other groups, which have none of its keys.
-        let own = group_of_prefix(cx, &call.prefix);
-        let is_known = |group, index| index > LogIndex(0) || own.is_none_or(|only| only == group);
-        let known = call
-            .cursor
-            .iter()
-            .filter(|(group, index)| is_known(*group, *index))
-            .map(|(group, index)| (*group, Some(*index)));
-        let mut positions: BTreeMap<_, _> = groups.collect();
-        positions.extend(known);
-        let client = WatchClient::Host(request);
-        Self {
-            expiries: call.expiries,
-            ..Self::new(cx, client, deadline, call.prefix, positions, call.limit)
+    fn end(&mut self, cx: &mut Context, id: WatchId, result: Result<Answer, Failure>) {
+        let watch = self.table.remove(id);
+        if let RemoteAccess::Streams(Some(subscriber)) = watch.remote {
+            self.streams.unsubscribe(subscriber);
         }
-    }
-
-    /// A peer watches the one group of its request.
-    pub(crate) fn of_peer(cx: &Context, id: PendingId, pending: &PendingRequest) -> Option<Self> {
-        let (Work::Watch {
-            prefix,
-            after,
-            limit,
-        }
-        | Work::WatchWithExpiries {
-            prefix,
-            after,
-            limit,
-        }) = &pending.work
-        else {
-            return None;
-        };
-        let (client, cursor) = (WatchClient::Peer(id), [(pending.group, *after)].into());
-        Some(Self {
-            expiries: matches!(pending.work, Work::WatchWithExpiries { .. }),
-            ..Self::new(cx, client, pending.deadline, prefix.clone(), cursor, *limit)
-        })
-    }
-
-    fn new(
-        cx: &Context,
-        client: WatchClient,
-        deadline: Mono,
-        prefix: Bytes,
-        cursor: BTreeMap<GroupId, Option<LogIndex>>,
-        limit: u32,
-    ) -> Self {
-        Self {
-            client,
-            started: cx.now,
-            deadline,
-            prefix,
-            limit: limit.min(cx.config.limits.scan_items_max),
-            expiries: false,
-            at_once: cursor.values().all(Option::is_none),
-            cursor,
-            stale: BTreeSet::new(),
-            reading: BTreeSet::new(),
-            remote: BTreeSet::new(),
-        }
-    }
-
-    fn has_all_positions(&self) -> bool {
-        self.cursor.values().all(Option::is_some)
-    }
-
-    /// The single group that a peer's watch covers. A host's caller watches all groups.
-    fn only_group(&self) -> Option<GroupId> {
-        match self.client {
-            WatchClient::Host(_) => None,
-            WatchClient::Peer(_) => self.cursor.keys().next().copied(),
-        }
-    }
-
-    /// Moves the cursor of a local group to `index`, unless the group may have unread events.
-    fn skip_to(&mut self, group: GroupId, index: Option<LogIndex>) {
-        let unread = [&self.stale, &self.reading, &self.remote];
-        if !unread.iter().any(|groups| groups.contains(&group))
-            && let Some(seen) = self.cursor.get_mut(&group)
-        {
-            *seen = index.max(*seen);
-        }
-    }
-
-    /// Moves the cursor to the applied index in groups without events that the watch may see.
-    fn catch_up(&mut self, replicas: &LocalReplicas) {
-        for (group, seen) in &mut self.cursor {
-            let unread = self.stale.contains(group) || self.reading.contains(group);
-            #[cfg(feature = "mutants")]
-            let unread = unread && !mutants::watch_skips_unread();
-            if !unread && !self.remote.contains(group) {
-                *seen = (*seen).max(replicas.get(*group).map(|replica| replica.applied.index));
+        match watch.client {
+            WatchClient::Host(request) => {
+                cx.reply_to_host(request, CallKind::Watch, watch.started, result);
             }
+            WatchClient::Peer(request) => self.finished.push_back((request, result)),
         }
     }
-}
 
-/// Whether a remote replica had no events in time. The watch then asks again.
-pub(crate) fn is_quiet(result: &Result<Answer, Failure>) -> bool {
-    match result {
-        Ok(answer) => matches!(answer, Answer::Watched(page) if page.events.is_empty()),
-        Err(failure) => failure.kind == ErrorKind::TimedOut,
+    const fn next_id(&mut self) -> WatchId {
+        self.last_id += 1;
+        WatchId(self.last_id)
     }
 }
 
 /// The capacity that `applying` keeps when it is empty.
 const APPLYING_IDLE_CAPACITY: usize = 32;
-/// The timeout of a request to a remote replica. Without events it answers shortly before.
+/// The longest time that a poll or a pull waits for events.
 const REMOTE_WAIT: Duration = Duration::from_secs(1);

@@ -2,7 +2,6 @@
 //!
 //! **Invariant: no outcome depends on this file.** A wrong prediction only costs time.
 
-use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_placement::shard_for;
 use norikv_protocol::{Change, Condition, Expect, Step, Test};
@@ -37,8 +36,6 @@ pub(crate) fn reads_only_cached(
             .comparisons()
             .any(|comparison| matches!(comparison.test, Test::AbsentSince(_))),
         Operation::Lock(lock) => lock.keys.iter().any(|access| access.needs_history),
-        Operation::Commit(commit) => reads_timers(group, &commit.writes, &is_cached),
-        Operation::Finish { writes, .. } => reads_timers(group, writes, &is_cached),
         Operation::Edit { plan, .. } => plan
             .all_guards()
             .any(|guard| matches!(guard.condition, Condition::AbsentSince(_))),
@@ -46,22 +43,45 @@ pub(crate) fn reads_only_cached(
         | Operation::Delete { .. }
         | Operation::Increment { .. }
         | Operation::Transaction(_)
+        | Operation::Commit(_)
+        | Operation::Finish { .. }
         | Operation::Tick
         | Operation::Forget(_) => false,
     };
-    if reads_more {
-        return false;
+    let mut is_warm = !reads_more;
+    visit_lookups(group, &command.operation, &mut |key| {
+        is_warm = is_warm && is_cached(key);
+    });
+    is_warm
+}
+
+/// Visits the stored keys of the values and timers that executing `entry` reads.
+pub(crate) fn for_each_lookup(group: GroupId, entry: &Entry, mut visit: impl FnMut(&[u8])) {
+    if let Payload::Command(bytes) = &entry.payload
+        && let Ok(command) = Command::decode_shared(bytes)
+    {
+        visit_lookups(group, &command.operation, &mut visit);
     }
-    let operation = &command.operation;
-    if matches!(operation, Operation::Commit(_) | Operation::Finish { .. }) {
-        return true;
+}
+
+fn visit_lookups(group: GroupId, operation: &Operation, visit: &mut dyn FnMut(&[u8])) {
+    match operation {
+        Operation::Commit(commit) => visit_timers(group, &commit.writes, visit),
+        Operation::Finish { writes, .. } => visit_timers(group, writes, visit),
+        _ => {
+            if !is_blind(operation) {
+                operation
+                    .keys()
+                    .for_each(|key| visit(&data_key(shard_for(group, key), key)));
+            }
+            // An increment keeps the expiry of its value, and so its timer.
+            if operation.may_remove() || matches!(operation, Operation::Increment { .. }) {
+                operation
+                    .keys()
+                    .for_each(|key| visit(&timer_key(group, key)));
+            }
+        }
     }
-    // An increment keeps the expiry of its value, and so its timer.
-    let reads_timer = operation.may_remove() || matches!(operation, Operation::Increment { .. });
-    let has_value = |key: &Bytes| is_cached(&data_key(shard_for(group, key), key));
-    let has_timer = |key: &Bytes| is_cached(&timer_key(group, key));
-    (is_blind(operation) || operation.keys().all(has_value))
-        && (!reads_timer || operation.keys().all(has_timer))
 }
 
 /// Whether `operation` writes without reading a value.
@@ -86,18 +106,19 @@ fn is_blind(operation: &Operation) -> bool {
     }
 }
 
-/// Whether storing `writes` reads a timer that is not cached.
-fn reads_timers(group: GroupId, writes: &Writes, is_cached: &dyn Fn(&[u8]) -> bool) -> bool {
-    writes.iter().any(|(key, change)| {
-        let is_permanent = matches!(
+/// Visits the timers that storing `writes` reads.
+fn visit_timers(group: GroupId, writes: &Writes, visit: &mut dyn FnMut(&[u8])) {
+    for (key, change) in writes {
+        if !matches!(
             change,
             Change::Put {
                 expires_at: None,
                 ..
             }
-        );
-        !is_permanent && !is_cached(&timer_key(group, key))
-    })
+        ) {
+            visit(&timer_key(group, key));
+        }
+    }
 }
 
 #[cfg(test)]

@@ -9,11 +9,13 @@
 mod cluster;
 mod memory;
 
+mod absences;
 mod access;
 mod allocations;
 mod allocator;
 mod beginning;
 mod calls;
+mod change_streams;
 mod clocks;
 mod contention;
 mod cuts;

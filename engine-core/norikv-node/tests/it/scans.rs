@@ -270,3 +270,36 @@ fn cursor_of_a_tag_misses_no_change_of_a_wider_prefix() {
         }
     }
 }
+
+#[test]
+fn small_page_is_full_although_one_group_has_all_its_keys() {
+    let mut cluster = cluster(9, 1);
+    for number in 0..12 {
+        cluster.put(NodeId(1), &format!("a{{tag}}{number}"), "v");
+    }
+    for at in (1..=9).map(NodeId) {
+        assert_eq!(
+            page(cluster.call(at, Call::Scan(scan("", 10)))).items.len(),
+            10
+        );
+    }
+}
+
+#[test]
+fn small_scan_of_nine_nodes_fetches_few_values_that_it_discards() {
+    let mut cluster = cluster(9, 1);
+    for number in 0..300 {
+        cluster.put(NodeId(1), &format!("large/{number}"), &"v".repeat(10_000));
+    }
+    cluster.run_for(Duration::from_secs(1));
+    let before = cluster.sent_bytes;
+    assert_eq!(
+        page(cluster.call(NodeId(1), Call::Scan(scan("large/", 10))))
+            .items
+            .len(),
+        10
+    );
+    let values = (cluster.sent_bytes - before) / 10_000;
+    // Full pages of the four peers would be 40.
+    assert!(values <= 30, "{values}");
+}

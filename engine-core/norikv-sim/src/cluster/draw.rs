@@ -15,12 +15,14 @@ use crate::cluster::workload::{SPREAD, TAGS};
 use crate::cluster::{Clients, SimConfig, Sizes};
 
 impl SimConfig {
-    /// Generates the standard run for a seed. It has three to five nodes, usually eight groups, 100
-    /// to 200 client operations per second, and a random set of faults.
+    /// Generates the standard run for a seed. It has three to five nodes, or rarely nine, usually eight
+    /// groups, 100 to 200 client operations per second, and a random set of faults.
     #[must_use]
     pub fn standard(seed: u64) -> Self {
-        let nodes = match Prng::new(seed ^ SIZE).below(8) {
+        let mut size = Prng::new(seed ^ SIZE);
+        let nodes = match size.below(8) {
             0 | 1 => 4,
+            2 if size.below(3) == 0 => 9,
             2 => 5,
             _ => 3,
         };

@@ -103,6 +103,7 @@ impl Encode for Input {
             Self::Damage(damage) => put!(out; 29_u8, damage),
             Self::NotApplied { group, entries, error } => put!(out; 30_u8, group, entries, error),
             Self::GroupBytes(bytes) => put!(out; 31_u8, bytes),
+            Self::LogBytes(bytes) => put!(out; 33_u8, bytes),
             Self::ClientCall { request, source, call, deadline } => put!(out; 32_u8, request, u64::from_be_bytes(source.tenant.to_bytes()), source.connection, call, deadline),
             other => unknown(other),
         }
@@ -240,6 +241,8 @@ impl Encode for Query {
             Self::Timers { group, from, until, limit } => put!(out; 8_u8, group, from, until, limit),
             Self::ScanGroups { groups, prefix, listing, after, limit, bytes_max } => put!(out; 9_u8, groups, prefix, listing, after, limit, bytes_max),
             Self::Position { group, prefix } => put!(out; 10_u8, group, prefix),
+            // The filter is in the trace already, in the frames that built it.
+            Self::Changes { positions, bytes_max, .. } => put!(out; 11_u8, positions, bytes_max),
             other => unknown(other),
         }
     }

@@ -3,6 +3,7 @@
 mod control;
 mod gossip;
 mod incidents;
+mod messages;
 mod minimise;
 mod overload;
 mod playback;

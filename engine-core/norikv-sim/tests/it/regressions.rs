@@ -26,10 +26,15 @@ fn regression_scenarios_pass_and_fail_with_their_mutants() {
         assert!(report.violation.is_none(), "{name}: {report}");
 
         let _planted = mutant.plant();
-        let is_caught = run(config).violation.is_some();
+        let catches = |seed: &u64| {
+            let mut config = config.clone();
+            config.seed = *seed;
+            run(config).violation.is_some()
+        };
         assert!(
-            is_caught,
-            "{name} survives: try other seeds, or minimise a new scenario"
+            catches(&config.seed),
+            "{name} survives: minimise a new scenario, or use seed {:?}",
+            (1..=100).find(catches)
         );
     }
 }

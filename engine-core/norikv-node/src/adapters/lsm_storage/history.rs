@@ -15,6 +15,8 @@ use norikv_types::LogIndex;
 use self::evicted::Evicted;
 #[cfg(feature = "mutants")]
 use super::mutants;
+use crate::ports::PrefixSet;
+use crate::response::event_bytes;
 
 /// The latest events of one group.
 #[derive(Debug)]
@@ -35,8 +37,31 @@ pub(super) struct History {
 /// The events that a watch asks for.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Filter<'a> {
-    pub(super) prefix: &'a [u8],
+    pub(super) keys: Keys<'a>,
     pub(super) expiries: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Keys<'a> {
+    Prefix(&'a [u8]),
+    Set(&'a PrefixSet),
+}
+
+impl Keys<'_> {
+    fn contains(self, key: &[u8]) -> bool {
+        match self {
+            Self::Prefix(prefix) => key.starts_with(prefix),
+            Self::Set(set) => set.contains(key),
+        }
+    }
+
+    /// Whether any of the keys begins with `other`.
+    fn overlaps(self, other: &[u8]) -> bool {
+        match self {
+            Self::Prefix(prefix) => other.starts_with(prefix) || prefix.starts_with(other),
+            Self::Set(set) => set.overlaps(other),
+        }
+    }
 }
 
 /// One page of the events after a position.
@@ -129,21 +154,21 @@ impl History {
         self.bytes - self.newest_bytes
     }
 
-    /// Returns the events after `after` whose keys begin with `prefix`. `limit` and `bytes_max` are
+    /// Returns the events after `after` that pass the filter. `limit` and `bytes_max` are
     /// approximate bounds, because the events of one index are never split across pages.
     ///
     /// # Errors
-    /// The oldest position from which `prefix` can be watched, if `after` is older.
+    /// The oldest position from which `keys` can be watched, if `after` is older.
     pub(super) fn events_after(
         &self,
         after: LogIndex,
-        Filter { prefix, expiries }: Filter<'_>,
+        Filter { keys, expiries }: Filter<'_>,
         limit: usize,
         bytes_max: u64,
     ) -> Result<EventPage, LogIndex> {
-        let mut oldest = self.evicted.last_under(prefix);
+        let mut oldest = self.evicted.last_of(keys);
         if expiries {
-            oldest = oldest.max(self.evicted_expiries.last_under(prefix));
+            oldest = oldest.max(self.evicted_expiries.last_of(keys));
         }
         if after < oldest {
             return Err(oldest);
@@ -159,7 +184,7 @@ impl History {
         #[cfg(feature = "mutants")]
         let first = mutants::first_repeated(&self.events, after).unwrap_or(first);
         for event in self.events.range(first..) {
-            if !event.key.starts_with(prefix) || !expiries && self.is_expiry(event.version.index) {
+            if !keys.contains(&event.key) || !expiries && self.is_expiry(event.version.index) {
                 continue;
             }
             let last = page.events.last().map(|event| event.version.index);
@@ -181,12 +206,8 @@ impl History {
 }
 
 /// The size that an event is charged against the history's limit.
-fn cost(event: &WatchEvent) -> u64 {
-    let value = match &event.change {
-        norikv_protocol::Change::Put { value, .. } => value.len(),
-        norikv_protocol::Change::Delete => 0,
-    };
-    (event.key.len() + value) as u64 + EVENT_BYTES
+const fn cost(event: &WatchEvent) -> u64 {
+    event_bytes(event) as u64 + EVENT_BYTES
 }
 
 /// The fixed overhead charged for each event.

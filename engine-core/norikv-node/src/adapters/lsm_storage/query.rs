@@ -6,7 +6,7 @@ use norikv_protocol::{Answer, Listing, Page};
 use norikv_types::{GroupId, WallMs};
 
 use super::Inner;
-use super::history::Filter;
+use super::history::{Filter, Keys};
 use super::lsm_view::LsmView;
 use crate::PortError;
 use crate::command::Command;
@@ -84,8 +84,24 @@ impl Inner {
                 bytes_max,
             } => {
                 let expiries = matches!(query, Query::WatchWithExpiries { .. });
-                let filter = Filter { prefix, expiries };
+                let filter = Filter {
+                    keys: Keys::Prefix(prefix),
+                    expiries,
+                };
                 Ok(self.histories.watch(positions, filter, *limit, *bytes_max))
+            }
+            Query::Changes {
+                positions,
+                keys,
+                bytes_max,
+            } => {
+                let filter = Filter {
+                    keys: Keys::Set(keys),
+                    expiries: true,
+                };
+                Ok(self
+                    .histories
+                    .watch(positions, filter, u32::MAX, *bytes_max))
             }
             Query::Timers {
                 group,

@@ -69,9 +69,13 @@ pub(super) enum Ticket {
 impl Admission {
     /// An owner may queue only while it uses less memory than is free. So no number of them fills the
     /// queue for the others.
-    fn try_charge(&mut self, owner: (Tenant, Class), bytes: u64) -> bool {
+    fn try_charge(&mut self, cx: &Context, owner: (Tenant, Class), bytes: u64) -> bool {
         let used = self.queued_bytes.get(&owner).copied().unwrap_or(0);
-        let fits = used < QUEUED_BYTES_MAX.saturating_sub(self.total_queued_bytes);
+        let fits = used
+            < cx.config
+                .limits
+                .queued_bytes_max
+                .saturating_sub(self.total_queued_bytes);
         if fits {
             self.queued_bytes.insert(owner, used + bytes);
             self.total_queued_bytes += bytes;
@@ -211,7 +215,7 @@ impl Requests {
         let pending = &mut self.table[id];
         if !self
             .admission
-            .try_charge((source.tenant, gate.class), queued_bytes(&pending.work))
+            .try_charge(cx, (source.tenant, gate.class), queued_bytes(&pending.work))
         {
             return reject(cx, gate, "this client's share of the queue is full");
         }
@@ -286,8 +290,6 @@ fn reject(cx: &Context, gate: GateId, reason: &str) -> Action {
     Action::reject(ErrorKind::Overloaded, message)
 }
 
-/// The memory of all queued requests. One client gets at most half of it.
-const QUEUED_BYTES_MAX: u64 = 256 << 20;
 /// The memory of a queued request besides its command, here and in the host.
 const QUEUED_REQUEST_BYTES: u64 = 8 << 10;
 const BURST_MAX: Duration = Duration::from_secs(2);

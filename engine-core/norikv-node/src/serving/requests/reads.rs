@@ -150,7 +150,7 @@ impl Requests {
                 until: *until,
                 limit: *limit,
             },
-            Work::Watch { .. } | Work::WatchWithExpiries { .. } => {
+            Work::Watch { .. } | Work::WatchWithExpiries { .. } | Work::CatchUp(_) => {
                 self.table.set_stage(id, Stage::Reading);
                 return Action::Watch;
             }

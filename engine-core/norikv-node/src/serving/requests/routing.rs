@@ -255,6 +255,7 @@ impl Requests {
             // These need no read index, or get theirs for each group in another request.
             Work::Watch { .. }
             | Work::WatchWithExpiries { .. }
+            | Work::CatchUp(_)
             | Work::Timers { .. }
             | Work::ScanGroups(_)
             | Work::ConfirmGroups(_)

@@ -2,7 +2,7 @@
 //!
 //! A follower loses a leader that it does not hear, and a leader steps down without a majority.
 //! Both hold for quiesced groups too (`liveness`). So a replica with a leader learns of every write.
-//! For a group without a replica here, the answers of other nodes prove the same.
+//! For a group without a replica here, the batches of its stream or the responses to polls prove the same.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -12,6 +12,7 @@ use norikv_protocol::Failure;
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::REMOTE_WAIT;
+use super::streams::Streams;
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
@@ -50,6 +51,7 @@ impl Freshness {
         &mut self,
         cx: &Context,
         replicas: &LocalReplicas,
+        streams: &Streams,
         mut groups: impl Iterator<Item = GroupId>,
     ) -> Result<(), Failure> {
         #[cfg(feature = "mutants")]
@@ -69,8 +71,13 @@ impl Freshness {
                     .since(*self.leaderless.entry(*group).or_insert(cx.now))
                     >= grace
             }
-            None => (self.unanswered.get(group))
-                .is_some_and(|(first, last)| last.since(*first) >= grace),
+            None => match streams.silent_since(*group) {
+                Some(since) => cx.now >= since + grace,
+                None => self
+                    .unanswered
+                    .get(group)
+                    .is_some_and(|(first, last)| last.since(*first) >= grace),
+            },
         };
         let Some(group) = groups.find(is_stale) else {
             return Ok(());

@@ -12,8 +12,9 @@ use norikv_types::GroupId;
 
 use crate::base::ids::WatchId;
 use crate::command::Command;
+use crate::wire::StreamedEvent;
 
-/// Watches by their group, `None` for those of all groups, and by their prefix.
+/// Watches by their group, `None` for those of several groups, and by their prefix.
 #[derive(Debug, Default)]
 pub(crate) struct Interest(BTreeMap<Option<GroupId>, Prefixes>);
 
@@ -43,7 +44,7 @@ impl Interest {
     /// The watches that may match a key in the entries applied to a group.
     pub(super) fn in_entries(&self, group: GroupId, entries: &[Entry]) -> BTreeSet<WatchId> {
         let mut found = BTreeSet::new();
-        for prefixes in [None, Some(group)].iter().filter_map(|own| self.0.get(own)) {
+        for prefixes in self.of_group(group) {
             for entry in entries {
                 if let Payload::Command(command) = &entry.payload {
                     Command::for_each_key(command, |key| collect(prefixes, key, &mut found));
@@ -59,6 +60,23 @@ impl Interest {
         }
         found
     }
+
+    /// The watches that match one of a group's `events`.
+    pub(super) fn in_events(&self, group: GroupId, events: &[StreamedEvent]) -> BTreeSet<WatchId> {
+        let mut found = BTreeSet::new();
+        for prefixes in self.of_group(group) {
+            for streamed in events {
+                collect(prefixes, &streamed.event.key, &mut found);
+            }
+        }
+        found
+    }
+
+    fn of_group(&self, group: GroupId) -> impl Iterator<Item = &Prefixes> {
+        [None, Some(group)]
+            .into_iter()
+            .filter_map(|scope| self.0.get(&scope))
+    }
 }
 
 /// Adds the watches whose prefix matches `key`.
@@ -72,7 +90,10 @@ fn collect(prefixes: &Prefixes, mut key: &[u8], found: &mut BTreeSet<WatchId>) {
         let both = key.iter().zip(prefix);
         let mut shared = both.take_while(|(own, other)| own == other).count();
         if shared == prefix.len() {
-            found.extend(watches);
+            // Each watch has one prefix, so an earlier key has added all of these or none.
+            if watches.first().is_some_and(|first| !found.contains(first)) {
+                found.extend(watches);
+            }
             match shared.checked_sub(1) {
                 Some(shorter) => shared = shorter,
                 None => return,

@@ -1,3 +1,4 @@
+use bytes::Bytes;
 use norikv_types::{LogIndex, Term};
 
 use super::*;

@@ -7,6 +7,8 @@ use alloc::vec::Vec;
 
 use norikv_types::LogIndex;
 
+use super::Keys;
+
 /// The prefixes of a group's evicted events.
 #[derive(Debug)]
 pub(super) struct Evicted {
@@ -36,7 +38,7 @@ impl Evicted {
     /// Adds an event. Indexes never descend.
     pub(super) fn add(&mut self, key: &[u8], index: LogIndex) {
         if index.0.saturating_sub(self.started.0) > GENERATION_ENTRIES {
-            self.floor = self.floor.max(self.older.last_under(&[]));
+            self.floor = self.floor.max(self.older.last_of(Keys::Prefix(&[])));
             self.older = core::mem::take(&mut self.newer);
             self.started = index;
         }
@@ -44,12 +46,9 @@ impl Evicted {
             .add(key.get(..PREFIX_BYTES_MAX).unwrap_or(key), index);
     }
 
-    /// No event of a key with `prefix` was evicted after this index.
-    pub(super) fn last_under(&self, prefix: &[u8]) -> LogIndex {
-        let listed = self
-            .older
-            .last_under(prefix)
-            .max(self.newer.last_under(prefix));
+    /// No event of `keys` was evicted after this index.
+    pub(super) fn last_of(&self, keys: Keys<'_>) -> LogIndex {
+        let listed = self.older.last_of(keys).max(self.newer.last_of(keys));
         listed.max(self.floor)
     }
 }
@@ -71,7 +70,7 @@ impl Prefixes {
                 .windows(2)
                 .map(|pair| common_prefix(&pair[0].0, &pair[1].0));
             let longest = shared.max_by_key(|prefix| prefix.len()).unwrap_or_default();
-            self.cover(longest.to_vec(), self.last_under(longest));
+            self.cover(longest.to_vec(), self.last_of(Keys::Prefix(longest)));
         }
     }
 
@@ -82,11 +81,8 @@ impl Prefixes {
         self.0.insert(at, (prefix, index));
     }
 
-    fn last_under(&self, prefix: &[u8]) -> LogIndex {
-        let overlapping = self
-            .0
-            .iter()
-            .filter(|(own, _)| own.starts_with(prefix) || prefix.starts_with(own));
+    fn last_of(&self, keys: Keys<'_>) -> LogIndex {
+        let overlapping = self.0.iter().filter(|(prefix, _)| keys.overlaps(prefix));
         overlapping.map(|(_, last)| *last).max().unwrap_or_default()
     }
 }

@@ -20,7 +20,7 @@ fn event(index: u64, key: &str) -> WatchEvent {
 
 fn writes(prefix: &[u8]) -> Filter<'_> {
     Filter {
-        prefix,
+        keys: Keys::Prefix(prefix),
         expiries: false,
     }
 }
@@ -144,7 +144,7 @@ fn summary_hides_no_evicted_event() {
         keys.push((key, index));
         for (key, index) in &keys {
             let len = usize::try_from(prng.below(8)).unwrap().min(key.len());
-            assert!(evicted.last_under(&key[..len]) >= *index);
+            assert!(evicted.last_of(Keys::Prefix(&key[..len])) >= *index);
         }
     }
 }
@@ -159,7 +159,7 @@ fn evicted_expiries_end_only_the_watches_that_ask_for_them() {
         history.events_after(
             LogIndex(0),
             Filter {
-                prefix: b"",
+                keys: Keys::Prefix(b""),
                 expiries,
             },
             9,

@@ -1,6 +1,6 @@
 //! The events that watchers get of applied entries.
 
-use crate::adapters::lsm_storage::history::Filter;
+use crate::adapters::lsm_storage::history::{Filter, Keys};
 use norikv_protocol::{Change, WatchEvent};
 
 use super::*;
@@ -149,7 +149,7 @@ fn groups_share_the_history_by_need() {
     let count = |group, after, prefix: &[u8]| {
         let positions = [(GroupId(group), LogIndex(after))];
         let filter = Filter {
-            prefix,
+            keys: Keys::Prefix(prefix),
             expiries: false,
         };
         match histories.watch(&positions, filter, u32::MAX, u32::MAX) {

@@ -1,0 +1,97 @@
+//! Keeps a group's log while a member is absent, so that the member catches up without a snapshot.
+//!
+//! ```text
+//! none ── a member is absent ──► Retaining ── the log is too large ──► GaveUp
+//!   ▲                               │ all have caught up                 │ all are back
+//!   └───────────────────────────────┴────────────────────────────────────┘
+//! ```
+//!
+//! Followers keep their log too, since any of them may lead when the member returns.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use norikv_types::GroupId;
+
+use crate::base::context::Context;
+use crate::membership::liveness::Liveness;
+use crate::replicas::{LocalReplica, LocalReplicas};
+
+#[derive(Debug, Default)]
+pub(crate) struct Absences {
+    by_group: BTreeMap<GroupId, Absence>,
+    /// The size of the log's segments. One retained entry keeps a whole segment, so this is what counts.
+    pub(crate) log_bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Absence {
+    Retaining,
+    /// The member needs a snapshot now, so later entries are of no use to it.
+    GaveUp,
+}
+
+impl Absences {
+    /// Updates the state of `group`, and returns whether it must release no entry.
+    pub(crate) fn retains(
+        &mut self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        group: GroupId,
+    ) -> bool {
+        let before = self.by_group.remove(&group);
+        if cx.config.absence_log_bytes_max == 0
+            || (before.is_none() && liveness.absent().next().is_none())
+        {
+            return false;
+        }
+        let Some(replica) = replicas.get(group) else {
+            return false;
+        };
+        let is_needed = liveness.absent().any(|node| replica.has_member(node))
+            || (before == Some(Absence::Retaining) && has_lagging_follower(replica));
+        if !is_needed {
+            return false;
+        }
+        // Beyond the group's size, a snapshot is cheaper than the log.
+        let bytes_max = cx.volumes.bytes_of(group).max(cx.config.keep_log_bytes);
+        let retains = before != Some(Absence::GaveUp)
+            && replica.retention.flushed_bytes() <= bytes_max
+            && self.has_room(cx);
+        self.by_group.insert(
+            group,
+            if retains {
+                Absence::Retaining
+            } else {
+                Absence::GaveUp
+            },
+        );
+        retains
+    }
+
+    /// The groups to check again from time to time, since they may get no further write.
+    pub(crate) fn groups(&self) -> Vec<GroupId> {
+        self.by_group.keys().copied().collect()
+    }
+
+    fn has_room(&self, cx: &Context) -> bool {
+        let fits_volume = cx.volumes.by_node.get(&cx.config.id).is_none_or(|volume| {
+            let report = volume.report;
+            // Writes are rejected below one reserve, and the segments must be gone by then.
+            self.log_bytes <= report.free_bytes / 10
+                && report.free_bytes / 2 >= report.reserve_bytes
+        });
+        fits_volume && self.log_bytes <= cx.config.absence_log_bytes_max
+    }
+}
+
+fn has_lagging_follower(replica: &LocalReplica) -> bool {
+    let flushed = replica.retention.flushed();
+    replica
+        .raft
+        .status()
+        .peers
+        .iter()
+        .any(|peer| peer.match_index < flushed)
+}

@@ -1,0 +1,448 @@
+//! One watch: finds out where its unread events are, and reads them.
+//!
+//! **Invariant: unless it polls, a watch has one read in progress at most.** The first page with events
+//! ends the watch, so a second read would be wasted.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_protocol::WatchPage;
+use norikv_types::{GroupId, LogIndex, Mono, NodeId};
+
+use super::REMOTE_WAIT;
+use super::cursor::{Cursor, Feed, State, rotate};
+use super::streams::{Streams, Subscriber, buffer};
+use crate::RequestId;
+use crate::base::context::Context;
+use crate::base::ids::{PendingId, WatchId};
+use crate::io::Output;
+use crate::ports::Query;
+use crate::replicas::LocalReplicas;
+use crate::serving::limits::group_of_prefix;
+use crate::serving::requests::{Client, NewRequest, PendingRequest, Requests};
+use crate::wire::{CatchUp, Work};
+
+/// A call or a peer's request that waits for events.
+#[derive(Debug)]
+pub(crate) struct Watch {
+    pub(super) client: WatchClient,
+    pub(super) started: Mono,
+    pub(super) deadline: Mono,
+    pub(super) prefix: Bytes,
+    limit: u32,
+    wants_expiries: bool,
+    pub(super) cursor: Cursor,
+    pub(super) goal: Goal,
+    pub(super) remote: RemoteAccess,
+    /// It has a local read or a [`CatchUp`] in progress.
+    pub(super) is_reading: bool,
+}
+
+/// The receiver of a watch's response.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum WatchClient {
+    Host(RequestId),
+    /// Another node's forwarded request.
+    Peer(PendingId),
+}
+
+/// What ends a watch before its deadline.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Goal {
+    /// It knows the current position of each group.
+    Positions,
+    Events,
+    /// It has read its local groups once, with or without events.
+    OnePage,
+}
+
+/// How a watch gets the events of groups without a local replica.
+#[derive(Debug)]
+pub(super) enum RemoteAccess {
+    /// It long-polls each group itself.
+    Polls,
+    /// It subscribes once it meets such a group.
+    Streams(Option<Subscriber>),
+}
+
+#[derive(Debug)]
+#[must_use]
+pub(super) enum Progress {
+    Waiting,
+    /// As `Waiting`, but a stream does not cover it yet. It must run again after the next batch.
+    AwaitsStream,
+    Done(WatchPage),
+}
+
+/// Where unread events are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Storage,
+    Buffer,
+    /// They are older than the buffer. The node is the group's last known leader.
+    Peer(Option<NodeId>),
+}
+
+/// A position after which events may be.
+type Unread = (Origin, (GroupId, LogIndex));
+
+impl Watch {
+    /// A host's caller watches every group.
+    pub(crate) fn of_host(
+        cx: &Context,
+        cluster_version: u16,
+        request: RequestId,
+        deadline: Mono,
+        call: norikv_protocol::Watch,
+    ) -> Self {
+        let mut cursor = Cursor::new(cx.data_groups().map(|group| (group, None)));
+        // The scan of a tag may not know the positions of other groups, which have none of its keys.
+        let tagged = group_of_prefix(cx, &call.prefix);
+        let mut known = call.cursor;
+        known.retain(|&(group, index)| {
+            index > LogIndex(0) || tagged.is_none_or(|only| only == group)
+        });
+        cursor.move_to(&known);
+        Self {
+            client: WatchClient::Host(request),
+            started: cx.now,
+            deadline,
+            prefix: call.prefix,
+            limit: call.limit.min(cx.config.limits.scan_items_max),
+            wants_expiries: call.expiries,
+            cursor,
+            goal: if known.is_empty() {
+                Goal::Positions
+            } else {
+                Goal::Events
+            },
+            remote: if cluster_version >= STREAMS_VERSION_MIN {
+                RemoteAccess::Streams(None)
+            } else {
+                RemoteAccess::Polls
+            },
+            is_reading: false,
+        }
+    }
+
+    /// A peer watches only groups that have a replica here.
+    pub(crate) fn of_peer(
+        cx: &Context,
+        replicas: &LocalReplicas,
+        id: PendingId,
+        pending: &PendingRequest,
+    ) -> Self {
+        let new = |prefix: &Bytes, limit: u32, wants_expiries, cursor, goal| Self {
+            client: WatchClient::Peer(id),
+            started: cx.now,
+            deadline: pending.deadline,
+            prefix: prefix.clone(),
+            limit: limit.min(cx.config.limits.scan_items_max),
+            wants_expiries,
+            cursor,
+            goal,
+            remote: RemoteAccess::Polls,
+            is_reading: false,
+        };
+        match &pending.work {
+            Work::Watch {
+                prefix,
+                after,
+                limit,
+            }
+            | Work::WatchWithExpiries {
+                prefix,
+                after,
+                limit,
+            } => {
+                let wants_expiries = matches!(pending.work, Work::WatchWithExpiries { .. });
+                let goal = after.map_or(Goal::Positions, |_| Goal::Events);
+                new(
+                    prefix,
+                    *limit,
+                    wants_expiries,
+                    Cursor::new([(pending.group, *after)]),
+                    goal,
+                )
+            }
+            Work::CatchUp(page) => {
+                let local = page
+                    .positions
+                    .iter()
+                    .filter(|(group, _)| replicas.contains(*group));
+                let cursor = Cursor::new(local.map(|&(group, index)| (group, Some(index))));
+                new(
+                    &page.prefix,
+                    page.limit,
+                    page.expiries,
+                    cursor,
+                    Goal::OnePage,
+                )
+            }
+            _ => unreachable!("no other work is a watch"),
+        }
+    }
+
+    /// Runs until the watch has a page, or must wait.
+    pub(super) fn advance(
+        &mut self,
+        id: WatchId,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        streams: &mut Streams,
+        requests: &mut Requests,
+    ) -> Progress {
+        let (mut unread, awaits_stream) = self.locate_unread(cx.now, replicas, streams);
+        let is_done = match self.goal {
+            Goal::Positions => self.cursor.is_complete(),
+            Goal::Events => false,
+            Goal::OnePage => unread.is_empty() && !self.is_reading,
+        };
+        if is_done {
+            return Progress::Done(WatchPage::default());
+        }
+        if matches!(self.remote, RemoteAccess::Polls) && self.goal != Goal::OnePage {
+            self.poll_remote_groups(id, cx, replicas, requests);
+        }
+        rotate(&mut unread, id.0);
+        // A page of events must not come before the positions: its cursor would lack groups.
+        while self.goal != Goal::Positions
+            && !self.is_reading
+            && let Some(&(origin, _)) = unread.first()
+        {
+            let same_origin = unread.extract_if(.., |(other, _)| *other == origin);
+            let positions = Vec::from_iter(same_origin.map(|(_, position)| position));
+            match origin {
+                Origin::Storage => self.read_storage(id, cx, positions),
+                Origin::Peer(_) => self.request_page(id, cx, requests, positions),
+                Origin::Buffer => {
+                    let page = self.read_buffers(cx, streams, &positions);
+                    if !page.events.is_empty() {
+                        return Progress::Done(page);
+                    }
+                }
+            }
+        }
+        if awaits_stream {
+            Progress::AwaitsStream
+        } else {
+            Progress::Waiting
+        }
+    }
+
+    /// Ends the request that was addressed to `group`.
+    pub(super) fn end_request(&mut self, group: GroupId) {
+        let is_poll = matches!(self.remote, RemoteAccess::Polls);
+        if !is_poll {
+            self.is_reading = false;
+        }
+        for position in &mut self.cursor.0 {
+            if position.state == State::Requested && (!is_poll || position.group == group) {
+                position.state = State::Unread;
+            }
+        }
+    }
+
+    /// The cursor of its response.
+    pub(super) fn final_cursor(
+        &mut self,
+        replicas: &LocalReplicas,
+        streams: &Streams,
+    ) -> Vec<(GroupId, LogIndex)> {
+        self.cursor.follow_replicas(replicas);
+        for position in &mut self.cursor.0 {
+            if position.state == State::Following(Feed::Stream) {
+                position.index = position.index.max(streams.buffer(position.group).end());
+            }
+        }
+        self.cursor.known()
+    }
+
+    /// Its group, if it has only one.
+    pub(super) fn only_group(&self) -> Option<GroupId> {
+        match &self.cursor.0[..] {
+            [only] => Some(only.group),
+            _ => None,
+        }
+    }
+
+    /// Lists the positions after which events may be, and tells whether any waits for a stream.
+    fn locate_unread(
+        &mut self,
+        now: Mono,
+        replicas: &LocalReplicas,
+        streams: &mut Streams,
+    ) -> (Vec<Unread>, bool) {
+        let starts_now = !self.cursor.is_complete();
+        let mut unread = Vec::new();
+        let mut awaits_stream = false;
+        for position in self.cursor.unread() {
+            let group = position.group;
+            if let Some(replica) = replicas.get(group) {
+                let after = position.follow_or_read(Feed::Replica, replica.applied.index);
+                unread.extend(after.map(|index| (Origin::Storage, (group, index))));
+            } else if let RemoteAccess::Streams(subscriber) = &mut self.remote {
+                let subscriber = subscriber
+                    .get_or_insert_with(|| streams.subscribe(now, &self.prefix, starts_now));
+                let remote = streams.open(now, group);
+                let covered = remote
+                    .buffer
+                    .start_for(subscriber.filter)
+                    .zip(remote.buffer.end());
+                // From an older position, a new watch would report writes that ended before it began.
+                let has_position = position.index.is_some() || remote.is_newer_than(subscriber);
+                let Some((start, end)) = covered.filter(|_| has_position) else {
+                    awaits_stream = true;
+                    continue;
+                };
+                if let Some(index) = position.follow_or_read(Feed::Stream, end) {
+                    let origin = if index >= start {
+                        Origin::Buffer
+                    } else {
+                        Origin::Peer(replicas.leader_of(group))
+                    };
+                    unread.push((origin, (group, index)));
+                }
+            }
+        }
+        (unread, awaits_stream)
+    }
+
+    fn read_storage(&mut self, id: WatchId, cx: &mut Context, positions: Vec<(GroupId, LogIndex)>) {
+        self.is_reading = true;
+        self.cursor
+            .set_state(&positions, State::Reading { is_woken: false });
+        let prefix = self.prefix.clone();
+        let limit = self.limit;
+        let bytes_max = cx.config.limits.scan_bytes_max;
+        let query = if self.wants_expiries {
+            Query::WatchWithExpiries {
+                positions,
+                prefix,
+                limit,
+                bytes_max,
+            }
+        } else {
+            Query::Watch {
+                positions,
+                prefix,
+                limit,
+                bytes_max,
+            }
+        };
+        cx.outbox.push_back(Output::Read {
+            read: id.token(),
+            query,
+        });
+    }
+
+    /// Collects events until the page is full, and moves the cursor past them.
+    fn read_buffers(
+        &mut self,
+        cx: &Context,
+        streams: &Streams,
+        positions: &[(GroupId, LogIndex)],
+    ) -> WatchPage {
+        let mut page = WatchPage::default();
+        let mut bytes = 0;
+        for &(group, after) in positions {
+            let position = self
+                .cursor
+                .get_mut(group)
+                .expect("they are from this cursor");
+            for streamed in streams.buffer(group).events_after(after) {
+                let event = &streamed.event;
+                if !event.key.starts_with(&self.prefix)
+                    || (streamed.is_expiry && !self.wants_expiries)
+                {
+                    continue;
+                }
+                let is_full = page.events.len() >= self.limit as usize
+                    || bytes > cx.config.limits.scan_bytes_max as usize;
+                // A cursor cannot point into the events of one index.
+                if is_full && position.index != Some(event.version.index) {
+                    return page;
+                }
+                position.index = Some(event.version.index);
+                bytes += buffer::cost(streamed);
+                page.events.push(event.clone());
+                if streamed.is_expiry {
+                    page.expiries.insert((group, event.version.index));
+                }
+            }
+            position.state = State::Following(Feed::Stream);
+        }
+        page
+    }
+
+    fn request_page(
+        &mut self,
+        id: WatchId,
+        cx: &Context,
+        requests: &mut Requests,
+        positions: Vec<(GroupId, LogIndex)>,
+    ) {
+        // The request would fail at once, and be repeated.
+        if self.deadline <= cx.now {
+            return;
+        }
+        self.is_reading = true;
+        self.cursor.set_state(&positions, State::Requested);
+        let (addressed, _) = positions[0];
+        let work = Work::CatchUp(Box::new(CatchUp {
+            positions,
+            prefix: self.prefix.clone(),
+            limit: self.limit,
+            expiries: self.wants_expiries,
+        }));
+        requests.start_later(
+            cx,
+            NewRequest::new(addressed, work, Client::Watch(id), self.deadline),
+        );
+    }
+
+    fn poll_remote_groups(
+        &mut self,
+        id: WatchId,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        requests: &mut Requests,
+    ) {
+        if self.deadline <= cx.now {
+            return;
+        }
+        let deadline = self.deadline.min(cx.now + REMOTE_WAIT);
+        for position in self.cursor.unread() {
+            let after = position.index;
+            if replicas.contains(position.group)
+                || (self.goal == Goal::Positions && after.is_some())
+            {
+                continue;
+            }
+            let prefix = self.prefix.clone();
+            let limit = self.limit;
+            let work = if self.wants_expiries {
+                Work::WatchWithExpiries {
+                    prefix,
+                    after,
+                    limit,
+                }
+            } else {
+                Work::Watch {
+                    prefix,
+                    after,
+                    limit,
+                }
+            };
+            position.state = State::Requested;
+            requests.start_later(
+                cx,
+                NewRequest::new(position.group, work, Client::Watch(id), deadline),
+            );
+        }
+    }
+}
+
+/// The first cluster version in which every member serves change streams.
+const STREAMS_VERSION_MIN: u16 = 5;
