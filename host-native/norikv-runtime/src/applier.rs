@@ -18,6 +18,7 @@ use norikv_types::Mono;
 use parking_lot::Mutex;
 
 use crate::inbox::{Inbox, Message};
+use crate::readers::ReadQueues;
 use crate::shared::Shared;
 use crate::traces::StepKind;
 use crate::workers::{JobWaker, submit};
@@ -26,6 +27,7 @@ use crate::workers::{JobWaker, submit};
 pub(crate) struct ApplyScheduler {
     applier: Arc<Applier>,
     thread: Sender<ApplyTask>,
+    readers: ReadQueues,
     /// Number of tasks sent to the apply thread whose results the event loop has not yet received.
     outstanding: usize,
     /// Bytes that the event loop may still apply in this turn.
@@ -44,10 +46,15 @@ pub(crate) struct Applier {
 }
 
 impl ApplyScheduler {
-    pub(crate) const fn new(applier: Arc<Applier>, thread: Sender<ApplyTask>) -> Self {
+    pub(crate) const fn new(
+        applier: Arc<Applier>,
+        thread: Sender<ApplyTask>,
+        readers: ReadQueues,
+    ) -> Self {
         Self {
             applier,
             thread,
+            readers,
             outstanding: 0,
             budget_bytes: TURN_BYTES,
         }
@@ -62,6 +69,11 @@ impl ApplyScheduler {
         {
             self.budget_bytes -= bytes;
             return self.applier.run(&task, inputs);
+        }
+        // The apply thread reads one key at a time. The readers fetch them in parallel, ahead of it.
+        let cold_keys = self.applier.storage.cold_keys(task.group, &task.entries);
+        if self.outstanding > 0 || cold_keys.len() > 1 {
+            self.readers.prefetch(cold_keys);
         }
         self.outstanding += 1;
         submit(&self.thread, task);

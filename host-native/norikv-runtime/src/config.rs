@@ -35,7 +35,7 @@ pub struct StorageOptions {
     pub memtable_bytes: u64,
     /// Bytes of the block cache.
     pub cache_bytes: u64,
-    /// Number of reader threads, 1–64.
+    /// Number of reader threads, 1–64. From 8 on, four serve scans and the others look up single keys.
     pub readers: u32,
 }
 
@@ -45,7 +45,7 @@ impl Default for StorageOptions {
             segment_bytes: 64 << 20,
             memtable_bytes: 32 << 20,
             cache_bytes: 64 << 20,
-            readers: 2,
+            readers: 32,
         }
     }
 }

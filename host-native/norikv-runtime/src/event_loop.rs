@@ -336,7 +336,9 @@ impl EventLoop {
             }
             Task::Read(task) => {
                 let deadline = |read| self.node.read_deadline(read);
-                self.out.results.extend(self.queues.read(task, deadline));
+                self.out
+                    .results
+                    .extend(self.queues.reads.read(task, deadline));
             }
             Task::Snapshot(task) => self.queues.snapshot(task),
             Task::Job(task) => self.queues.job(task),

@@ -31,6 +31,7 @@ mod peer_reports;
 mod peers;
 mod ports;
 mod queued_read;
+mod readers;
 mod recent;
 mod runtime;
 mod shared;

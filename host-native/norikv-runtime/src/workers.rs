@@ -1,5 +1,5 @@
 //! The threads for work that may block: one each for the log, cold applies, snapshots and
-//! background work, and a few for cold reads.
+//! background work, and many for [cold reads](crate::readers).
 //!
 //! **Invariant: each worker runs its tasks in the order in which the node issued them, and ends
 //! when its channel closes.** Each blocks on its channel. Only background work also wakes once a
@@ -12,18 +12,16 @@ use std::thread::{self, JoinHandle};
 
 use crossbeam_channel::{Receiver, Sender, TryRecvError, bounded, select, unbounded};
 use nori_env::Clock;
+use norikv_node::Maintenance;
 use norikv_node::adapters::WalLog;
 use norikv_node::host::{
-    JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, Reclaimer, SnapshotTask,
-    SnapshotWorker,
+    JobTask, JobWorker, LogWorker, PersistTask, Reclaimer, SnapshotTask, SnapshotWorker,
 };
 use norikv_node::io::Input;
-use norikv_node::{Maintenance, PortErrorKind, ReadToken};
-use norikv_types::Mono;
 
 use crate::applier::{Applier, ApplyScheduler};
 use crate::inbox::{Inbox, Message};
-use crate::queued_read::QueuedRead;
+use crate::readers::ReadQueues;
 use crate::shared::Shared;
 use crate::stores::Stores;
 use crate::traces::StepKind;
@@ -35,8 +33,7 @@ pub(crate) struct WorkerQueues {
     /// which would add a cost to every write.
     log: mpsc::Sender<Vec<PersistTask>>,
     pub(crate) applies: ApplyScheduler,
-    reader: ReadWorker,
-    read: Sender<QueuedRead>,
+    pub(crate) reads: ReadQueues,
     snapshot: Sender<SnapshotTask>,
     job: Sender<JobTask>,
     /// Keeps the thread that watches the volume alive.
@@ -53,19 +50,6 @@ pub(crate) struct JobWaker(Sender<()>);
 impl WorkerQueues {
     pub(crate) fn log(&self, tasks: Vec<PersistTask>) {
         let _ended = self.log.send(tasks);
-    }
-
-    /// Answers `task` from memory, or passes it to a reader thread with its `deadline`.
-    pub(crate) fn read(
-        &self,
-        task: ReadTask,
-        deadline: impl FnOnce(ReadToken) -> Option<Mono>,
-    ) -> Option<Input> {
-        let answer = self.reader.run_in_memory(&task);
-        if answer.is_none() {
-            submit(&self.read, QueuedRead::new(task, deadline));
-        }
-        answer
     }
 
     pub(crate) fn snapshot(&self, task: SnapshotTask) {
@@ -123,10 +107,11 @@ pub(crate) fn start(
     };
     spawn("norikv-log", Box::new(run))?;
 
+    let (reads, readers) = ReadQueues::new(stores, readers);
     let (apply, tasks) = unbounded();
     let (time, host) = (Arc::clone(clock), Arc::clone(shared));
     let applier = Arc::new(Applier::new(Arc::clone(storage), time, host, waker.clone()));
-    let applies = ApplyScheduler::new(Arc::clone(&applier), apply);
+    let applies = ApplyScheduler::new(Arc::clone(&applier), apply, reads.clone());
     let run = move |inbox: &_, _: &_| applier.serve(&tasks, inbox);
     spawn("norikv-apply", Box::new(run))?;
 
@@ -161,21 +146,10 @@ pub(crate) fn start(
     };
     spawn("norikv-jobs", Box::new(run))?;
 
-    let (read, tasks) = unbounded::<QueuedRead>();
-    let reader = ReadWorker::new(Arc::clone(storage), Arc::clone(log));
-    for number in 1..=readers {
-        let (worker, tasks, time) = (reader.clone(), tasks.clone(), Arc::clone(clock));
+    for (number, reader) in (1..).zip(readers) {
+        let time = Arc::clone(clock);
         let jobs = waker.clone();
-        let run = move |inbox: &Inbox, _: &_| {
-            for task in tasks {
-                let inputs = task.run(time.now(), |task| worker.run(task));
-                if inputs.iter().any(has_met_damage) {
-                    // The job worker reports it to the node.
-                    jobs.wake();
-                }
-                inbox.put_inputs(inputs);
-            }
-        };
+        let run = move |inbox: &_, _: &_| reader.serve(&*time, inbox, &jobs);
         spawn(&format!("norikv-read-{number}"), Box::new(run))?;
     }
 
@@ -189,17 +163,12 @@ pub(crate) fn start(
     let queues = WorkerQueues {
         log: log_queue,
         applies,
-        reader,
-        read,
+        reads,
         snapshot,
         job,
         _volume: watching,
     };
     Ok((queues, threads))
-}
-
-fn has_met_damage(input: &Input) -> bool {
-    matches!(input, Input::ReadDone { result: Err(error), .. } if error.kind == PortErrorKind::Corrupt)
 }
 
 /// Writes all waiting batches with one group commit. Seals the end of an idle `wal`, so that

@@ -54,6 +54,9 @@ pub(super) struct FakePorts {
     pub(super) disk: Mutex<()>,
     /// The threads on which keys were written or read.
     pub(super) threads: Mutex<BTreeSet<String>>,
+    /// No access to the disk ends before the awaited number of them has started.
+    pub(super) reads_started: AtomicU32,
+    pub(super) reads_awaited: AtomicU32,
     /// Calls of `maintain`.
     pub(super) maintained: AtomicU32,
     /// The data directory, which holds only the identity and the map.
@@ -62,7 +65,18 @@ pub(super) struct FakePorts {
 }
 
 impl FakePorts {
+    fn await_other_reads(&self) {
+        self.reads_started.fetch_add(1, Ordering::SeqCst);
+        let started = std::time::Instant::now();
+        while self.reads_started.load(Ordering::SeqCst) < self.reads_awaited.load(Ordering::SeqCst)
+        {
+            assert!(started.elapsed() < TIMEOUT, "too few reads run at once");
+            thread::yield_now();
+        }
+    }
+
     fn note_thread(&self) {
+        self.await_other_reads();
         let name = thread::current().name().map(str::to_owned);
         self.threads.lock().extend(name);
     }
@@ -203,6 +217,14 @@ impl Storage for FakePorts {
                 expires_at: None,
             }),
         )
+    }
+
+    fn cold_keys(&self, _group: GroupId, entries: &[Entry]) -> Vec<Bytes> {
+        vec![Bytes::new(); entries.len()]
+    }
+
+    fn prefetch(&self, _key: &[u8]) {
+        self.await_other_reads();
     }
 
     fn applies_in_memory(&self, group: GroupId, entries: &[Entry]) -> bool {

@@ -22,7 +22,10 @@ async fn threads_of(handle: &RuntimeHandle, ports: &FakePorts, key: &'static str
     let answer = get(handle, key).await;
     assert!(matches!(answer, Ok(Answer::Value { .. })), "{answer:?}");
     let threads = ports.threads.lock();
-    let kind = |name: &String| name.trim_end_matches(['-', '1', '2']).to_owned();
+    let kind = |name: &String| {
+        name.trim_end_matches(|last: char| !last.is_alphabetic())
+            .to_owned()
+    };
     threads.iter().map(kind).collect()
 }
 
@@ -109,4 +112,26 @@ async fn a_panic_on_the_thread_of_the_node_ends_it_and_no_call_hangs() {
     );
     assert_eq!(handle.node_status().await, None);
     runtime.shutdown().await.expect("nothing to close");
+}
+
+#[tokio::test]
+async fn many_cold_keys_are_read_at_once_for_gets_and_for_writes() {
+    let (runtime, ports) = settled().await;
+    for is_write in [false, true] {
+        ports.reads_started.store(0, Ordering::SeqCst);
+        ports.reads_awaited.store(16, Ordering::SeqCst);
+        let mut calls = tokio::task::JoinSet::new();
+        for _ in 0..20 {
+            let handle = runtime.handle().clone();
+            calls.spawn(async move {
+                if is_write {
+                    put(&handle, "cold").await.map(drop)
+                } else {
+                    get(&handle, "cold").await.map(drop)
+                }
+            });
+        }
+        assert!(calls.join_all().await.iter().all(Result::is_ok));
+    }
+    runtime.shutdown().await.expect("clean");
 }

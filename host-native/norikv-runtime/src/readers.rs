@@ -1,0 +1,122 @@
+//! The queues of the reader threads.
+//!
+//! A lookup of one key mostly waits for the disk, so many run at once. A scan mostly computes, and many
+//! of those would take the CPU from the node's thread. So each kind has its own queue and threads.
+
+use std::iter;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use crossbeam_channel::{Receiver, Sender, unbounded};
+use nori_env::Clock;
+use norikv_node::host::{ReadTask, ReadWorker};
+use norikv_node::io::Input;
+use norikv_node::ports::{Query, Storage};
+use norikv_node::{PortErrorKind, ReadToken};
+use norikv_types::Mono;
+
+use crate::inbox::Inbox;
+use crate::queued_read::QueuedRead;
+use crate::stores::Stores;
+use crate::workers::{JobWaker, submit};
+
+/// The readers end when all clones are dropped.
+#[derive(Clone)]
+pub(crate) struct ReadQueues {
+    worker: ReadWorker,
+    lookups: Sender<Job>,
+    scans: Sender<Job>,
+}
+
+/// The state of one thread.
+pub(crate) struct Reader {
+    worker: ReadWorker,
+    storage: Arc<dyn Storage>,
+    jobs: Receiver<Job>,
+}
+
+enum Job {
+    Read(QueuedRead),
+    Prefetch(Bytes),
+}
+
+impl ReadQueues {
+    /// Returns the queues, and `count` readers to run.
+    pub(crate) fn new(stores: &Stores, count: usize) -> (Self, Vec<Reader>) {
+        let worker = ReadWorker::new(Arc::clone(&stores.storage), Arc::clone(&stores.log));
+        let (scans, scan_jobs) = unbounded();
+        let (lookups, lookup_jobs) = if count >= 2 * SCAN_READERS {
+            unbounded()
+        } else {
+            (scans.clone(), scan_jobs.clone())
+        };
+        let queues = iter::repeat_n(scan_jobs, SCAN_READERS).chain(iter::repeat(lookup_jobs));
+        let readers = Vec::from_iter(queues.take(count).map(|jobs| Reader {
+            worker: worker.clone(),
+            storage: Arc::clone(&stores.storage),
+            jobs,
+        }));
+        (
+            Self {
+                worker,
+                lookups,
+                scans,
+            },
+            readers,
+        )
+    }
+
+    /// Runs `task` from memory, or passes it to a reader with its `deadline`.
+    pub(crate) fn read(
+        &self,
+        task: ReadTask,
+        deadline: impl FnOnce(ReadToken) -> Option<Mono>,
+    ) -> Option<Input> {
+        let result = self.worker.run_in_memory(&task);
+        if result.is_none() {
+            let queue = match task {
+                ReadTask::Query {
+                    query: Query::Get { .. },
+                    ..
+                } => &self.lookups,
+                _ => &self.scans,
+            };
+            submit(queue, Job::Read(QueuedRead::new(task, deadline)));
+        }
+        result
+    }
+
+    /// Brings `keys` into the cache, unless the readers are far behind.
+    pub(crate) fn prefetch(&self, keys: Vec<Bytes>) {
+        let room = PREFETCHES_MAX.saturating_sub(self.lookups.len());
+        for key in keys.into_iter().take(room) {
+            submit(&self.lookups, Job::Prefetch(key));
+        }
+    }
+}
+
+impl Reader {
+    pub(crate) fn serve(self, clock: &dyn Clock, inbox: &Inbox, background: &JobWaker) {
+        for job in self.jobs {
+            match job {
+                Job::Prefetch(key) => self.storage.prefetch(&key),
+                Job::Read(read) => {
+                    let inputs = read.run(clock.now(), |task| self.worker.run(task));
+                    if inputs.iter().any(has_met_corruption) {
+                        // The job worker reports it to the node.
+                        background.wake();
+                    }
+                    inbox.put_inputs(inputs);
+                }
+            }
+        }
+    }
+}
+
+fn has_met_corruption(input: &Input) -> bool {
+    matches!(input, Input::ReadDone { result: Err(error), .. } if error.kind == PortErrorKind::Corrupt)
+}
+
+const SCAN_READERS: usize = 4;
+/// More would delay gets, and leave the cache before they are used.
+const PREFETCHES_MAX: usize = 1_024;
