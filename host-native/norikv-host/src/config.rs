@@ -16,6 +16,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use bytesize::ByteSize;
 use norikv_api::HostPort;
 use norikv_placement::Placement;
 use norikv_types::NodeId;
@@ -107,13 +108,21 @@ pub struct PeerEntry {
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct Tuning {
+    /// The memory of the node, in bytes or as a string such as `"4GiB"`; at least 128 MiB. The block cache
+    /// and the defaults of the other budgets derive from it.
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "some_size"
+    )]
+    pub memory: Option<u64>,
     /// Bytes of writes kept in memory before they are flushed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memtable_bytes: Option<u64>,
     /// Bytes of a segment of the log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wal_segment_bytes: Option<u64>,
-    /// Bytes of flushed log that a group keeps for followers that are behind.
+    /// Bytes of flushed log that a group keeps for followers that are behind. Unless this is set, a
+    /// group keeps more while a member is absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_log_bytes: Option<u64>,
     /// Maximum number of snapshots that a node sends concurrently, and also that it receives.
@@ -159,6 +168,8 @@ pub struct Tuning {
 
 /// Half of this holds one connection's budget.
 const CLIENT_MEMORY_MIN: u64 = 256 << 20;
+/// Below this, the parts of a node that have no budget take most of the memory.
+pub(crate) const MEMORY_MIN: u64 = 128 << 20;
 /// The name of a node's configuration file.
 pub const FILE_NAME: &str = "norikv.toml";
 
@@ -230,6 +241,9 @@ impl NodeFile {
                 "snapshot_bytes_per_second is {rate}; replicas need at least {SNAPSHOT_RATE_MIN}, or 0 for no limit"
             );
         }
+        if let Some(bytes @ ..MEMORY_MIN) = self.tuning.memory {
+            bail!("memory is {bytes} bytes; a node needs at least \"128MiB\"");
+        }
         if let Some(bytes @ ..CLIENT_MEMORY_MIN) = self.tuning.client_memory_bytes {
             bail!(
                 "client_memory_bytes is {bytes}; the largest answers need at least {CLIENT_MEMORY_MIN} (256 MiB)"
@@ -260,6 +274,16 @@ fn address<'de, D: Deserializer<'de>>(from: D) -> Result<SocketAddr, D::Error> {
 
 fn some_address<'de, D: Deserializer<'de>>(from: D) -> Result<Option<SocketAddr>, D::Error> {
     address(from).map(Some)
+}
+
+/// A number of bytes, with or without a unit.
+fn some_size<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u64>, D::Error> {
+    let invalid = |_| {
+        D::Error::custom("expected a number of bytes, or a size such as \"512MiB\" or \"4GiB\"")
+    };
+    let bytes = ByteSize::deserialize(from).map_err(invalid)?.as_u64();
+    // TOML has no larger integer.
+    Ok(Some(bytes.min(i64::MAX.unsigned_abs())))
 }
 
 /// Checks that a cluster can have this many groups.

@@ -100,7 +100,8 @@ impl LocalCluster {
             let mut file = NodeFile::load(&path)?;
             file.tuning = options.tuning.clone();
             file.check()?;
-            let start = Start::new(file, path);
+            let mut start = Start::new(file, path);
+            start.nodes_on_machine = options.nodes;
             nodes.push(Member {
                 start,
                 server: None,

@@ -5,6 +5,7 @@ mod client_threads;
 mod defaults;
 mod gauges;
 mod last_scrape;
+mod memory;
 mod open;
 mod service;
 mod start;

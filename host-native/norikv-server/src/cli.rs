@@ -344,6 +344,9 @@ pub(crate) struct Start {
     /// Stop when standard input is closed, so that the node never outlives its parent process.
     #[arg(long, hide = true)]
     pub(crate) until_stdin_ends: bool,
+    /// How many nodes share the default memory of this machine.
+    #[arg(long, hide = true, default_value_t = 1)]
+    pub(crate) nodes_on_machine: u64,
     #[command(flatten)]
     pub(crate) joining: Join,
 }

@@ -175,9 +175,13 @@ fn serde_options(attributes: &[Attribute]) -> String {
 
 /// Defaults that the server fills in after it has read the file. The test
 /// `the_reference_has_the_real_defaults` in `norikv-server` compares those of `[tuning]` with the server's.
-const LATE_DEFAULTS: [(&str, &str); 15] = [
+const LATE_DEFAULTS: [(&str, &str); 16] = [
     ("redis_flush", "`false`"),
     ("weight", "`100`"),
+    (
+        "tuning.memory",
+        "three quarters of a cgroup's limit, or else [a quarter of the machine's](../operate/capacity.md#memory)",
+    ),
     ("tuning.memtable_bytes", "`33554432` (32 MiB)"),
     ("tuning.wal_segment_bytes", "`67108864` (64 MiB)"),
     (

@@ -35,6 +35,7 @@ pub const KEYS: &[&str] = &[
     "advertise.quic",
     "advertise.http",
     "advertise.names",
+    "tuning.memory",
     "tuning.memtable_bytes",
     "tuning.wal_segment_bytes",
     "tuning.keep_log_bytes",

@@ -7,6 +7,7 @@ use anyhow::Result;
 use norikv_runtime::Settings;
 
 use super::client_threads::default_threads;
+use super::memory::Memory;
 use super::start::settings;
 use super::tuning;
 use crate::config::{NodeFile, Tuning};
@@ -16,13 +17,15 @@ use crate::config::{NodeFile, Tuning};
 /// # Errors
 /// When the node would not start with `file`.
 pub fn tuning_in_force(file: &NodeFile) -> Result<Tuning> {
-    let Settings { node, storage, .. } = settings(file, file.advertised()?, Path::new(""))?;
+    let memory = Memory::of(&file.tuning, 1);
+    let Settings { node, storage, .. } = settings(file, memory, file.advertised()?, Path::new(""))?;
     let (given, raft) = (&file.tuning, &node.raft);
     // The memory does not depend on the number of files.
-    let limits = tuning::connection_limits(given, 1_024);
+    let limits = tuning::connection_limits(given, memory, 1_024);
     let threads = u8::try_from(default_threads()).unwrap_or(u8::MAX);
     let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     Ok(Tuning {
+        memory: Some(memory.bytes()),
         memtable_bytes: Some(storage.memtable_bytes),
         wal_segment_bytes: Some(storage.segment_bytes),
         keep_log_bytes: Some(node.keep_log_bytes),

@@ -26,6 +26,7 @@ use tokio::task::JoinSet;
 
 use super::client_threads::ClientThreads;
 use super::gauges::Measurements;
+use super::memory::Memory;
 use super::service::Node;
 use super::token_recovery::TokenRecovery;
 use super::ui::Ui;
@@ -42,6 +43,8 @@ pub struct Start {
     path: PathBuf,
     /// What the operator knows about the cluster, if the node's folder is empty.
     pub initial_cluster: InitialCluster,
+    /// How many nodes share the machine's default `memory`; 1 unless set.
+    pub nodes_on_machine: u64,
 }
 
 impl Start {
@@ -51,6 +54,7 @@ impl Start {
             file,
             path,
             initial_cluster: InitialCluster::Unknown,
+            nodes_on_machine: 1,
         }
     }
 
@@ -74,6 +78,7 @@ impl Start {
             mut file,
             path,
             initial_cluster,
+            nodes_on_machine,
         } = self;
         tokio::join!(
             wildcard::follow_advertised(&mut file.http, file.advertise.http.as_ref()),
@@ -88,7 +93,8 @@ impl Start {
             tracing::warn!(node, "{NO_ADVERTISED_ADDRESS}");
         }
         let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-        let limits = tuning::connection_limits(&file.tuning, open_files);
+        let memory = Memory::of(&file.tuning, nodes_on_machine);
+        let limits = tuning::connection_limits(&file.tuning, memory, open_files);
         let listener = TcpListener::bind(file.http)
             .await
             .map_err(|why| anyhow!(Listen::http(&file, path).refused(&why)))?;
@@ -102,7 +108,7 @@ impl Start {
         };
         let operators = bind("operators", file.operators).await?;
         let redis = bind("redis", file.redis).await?;
-        let mut settings = settings(&file, address, folder)?;
+        let mut settings = settings(&file, memory, address, folder)?;
         let tls = Credentials::load_from(&folder.join("tls"))
             .with_context(|| format!("node {node}: its certificate"))?;
         let ports = Ports::new(Quic::new(file.quic, tls));
@@ -132,7 +138,7 @@ impl Start {
         let connections_max = limits.connections_max();
         let mut tasks = JoinSet::new();
         tasks.spawn(open::warn(node, file.http, file.redis, handle.clone()));
-        tracing::info!(target: LIFECYCLE, node, http = %file.http, quic = %file.quic, advertised, open_files, connections_max, "started");
+        tracing::info!(target: LIFECYCLE, node, http = %file.http, quic = %file.quic, advertised, open_files, connections_max, memory = memory.bytes(), "started");
 
         let stop = watch::Sender::new(false);
         let stopped = || {
@@ -193,6 +199,7 @@ impl Start {
 /// Builds the runtime's settings from the configuration file.
 pub(super) fn settings(
     file: &NodeFile,
+    memory: Memory,
     address: Option<NodeAddress>,
     folder: &Path,
 ) -> Result<Settings> {
@@ -216,7 +223,12 @@ pub(super) fn settings(
         |address| address.to_string().into(),
     );
     let mut settings = Settings::new(folder.join("store"), node);
-    tuning::apply(&file.tuning, &mut settings.node, &mut settings.storage);
+    tuning::apply(
+        &file.tuning,
+        memory,
+        &mut settings.node,
+        &mut settings.storage,
+    );
     tuning::check(&settings.node)?;
     settings.peers = (file.peers.iter())
         .map(|peer| (NodeId(peer.node), peer.quic.to_string()))

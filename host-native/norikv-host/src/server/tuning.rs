@@ -7,13 +7,20 @@ use norikv_frontend::ConnectionLimits;
 use norikv_node::config::NodeConfig;
 use norikv_runtime::StorageOptions;
 
+use super::memory::Memory;
 use crate::config::Tuning;
 
 /// Default idle time after which a group quiesces (stops sending heartbeats).
 const QUIESCE_AFTER_MS: u64 = 1_000;
 
-/// Applies the settings in the file; the others keep their defaults.
-pub(super) fn apply(tuning: &Tuning, node: &mut NodeConfig, storage: &mut StorageOptions) {
+/// Applies the settings in the file; the others get their defaults for `memory`.
+pub(super) fn apply(
+    tuning: &Tuning,
+    memory: Memory,
+    node: &mut NodeConfig,
+    storage: &mut StorageOptions,
+) {
+    memory.fit(node, storage);
     if let Some(bytes) = tuning.memtable_bytes {
         storage.memtable_bytes = bytes;
     }
@@ -22,6 +29,7 @@ pub(super) fn apply(tuning: &Tuning, node: &mut NodeConfig, storage: &mut Storag
     }
     if let Some(bytes) = tuning.keep_log_bytes {
         node.keep_log_bytes = bytes;
+        node.absence_log_bytes_max = 0;
     }
     if let Some(streams) = tuning.snapshot_streams {
         node.snapshot.streams_max = streams;
@@ -59,10 +67,16 @@ pub(super) fn check(node: &NodeConfig) -> Result<()> {
 }
 
 /// The limits of client connections in a process that may have `open_files` files open.
-pub(super) fn connection_limits(tuning: &Tuning, open_files: u64) -> ConnectionLimits {
+pub(super) fn connection_limits(
+    tuning: &Tuning,
+    memory: Memory,
+    open_files: u64,
+) -> ConnectionLimits {
     let mut limits = ConnectionLimits::of_open_files(open_files);
     if let Some(bytes) = tuning.client_memory_bytes {
         limits.node_bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
+    } else {
+        memory.fit_clients(&mut limits);
     }
     limits
 }

@@ -48,6 +48,7 @@ pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
         (false, true) => InitialCluster::New,
         (false, false) => InitialCluster::Unknown,
     };
+    start.nodes_on_machine = args.nodes_on_machine;
     let outcome = run_node(node, start, args.until_stdin_ends).await;
     match &outcome {
         Ok(()) => tracing::info!(target: log::LIFECYCLE, node, "stopped"),

@@ -10,8 +10,12 @@ fn the_reference_has_the_real_defaults() {
         let mut node = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7).with_groups(8);
         let mut storage = StorageOptions::default();
         let tuning = toml::from_str(file).unwrap();
-        apply(&tuning, &mut node, &mut storage);
-        (node, storage, connection_limits(&tuning, 1_024))
+        // Without a limit no budget shrinks, however small the machine is.
+        let memory = Memory::Guess(0);
+        apply(&tuning, memory, &mut node, &mut storage);
+        // Any explicit `keep_log_bytes` turns this off.
+        node.absence_log_bytes_max = 0;
+        (node, storage, connection_limits(&tuning, memory, 1_024))
     };
     let (_, section) = PAGE.split_once("## `[tuning]`").unwrap();
     let rows = section.lines().take_while(|line| !line.starts_with("## "));
@@ -28,8 +32,11 @@ fn the_reference_has_the_real_defaults() {
             None => in_words.push(key),
         }
     }
-    // `apply` does not handle these two.
-    assert_eq!(in_words, ["client_requests_per_second", "client_threads"]);
+    // `apply` does not handle these.
+    assert_eq!(
+        in_words,
+        ["memory", "client_requests_per_second", "client_threads"]
+    );
 }
 
 const PAGE: &str = include_str!("../../../../../docs/reference/configuration.md");

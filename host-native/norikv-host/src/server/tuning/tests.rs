@@ -5,7 +5,9 @@ use super::*;
 fn tuned(file: &str) -> (NodeConfig, StorageOptions) {
     let mut node = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7);
     let mut storage = StorageOptions::default();
-    apply(&toml::from_str(file).unwrap(), &mut node, &mut storage);
+    let tuning: Tuning = toml::from_str(file).unwrap();
+    let memory = tuning.memory.map_or(Memory::Guess(0), Memory::Limit);
+    apply(&tuning, memory, &mut node, &mut storage);
     (node, storage)
 }
 
@@ -34,4 +36,29 @@ fn empty_tuning_keeps_the_defaults() {
     assert!(node.raft.lease_reads);
     assert_eq!(node.raft.quiesce_after, Some(Duration::from_secs(1)));
     assert_eq!(tuned("quiesce_after_ms = 0").0.raft.quiesce_after, None);
+}
+
+#[test]
+fn budgets_follow_memory_unless_they_are_explicit() {
+    let (node, storage) = tuned("");
+    assert_eq!(storage, StorageOptions::default());
+    assert_eq!(node.absence_log_bytes_max, 1 << 30);
+
+    let (node, storage) = tuned("memory = '512MiB'");
+    assert_eq!(
+        (storage.cache_bytes, storage.memtable_bytes),
+        (128 << 20, 16 << 20)
+    );
+    assert_eq!(node.limits.queued_bytes_max, 64 << 20);
+
+    let (node, storage) =
+        tuned("memory = 134217728\nmemtable_bytes = 99000000\nkeep_log_bytes = 77000000");
+    assert_eq!(
+        (storage.cache_bytes, storage.memtable_bytes),
+        (32 << 20, 99_000_000)
+    );
+    assert_eq!(
+        (node.keep_log_bytes, node.absence_log_bytes_max),
+        (77_000_000, 0)
+    );
 }

@@ -74,7 +74,7 @@ impl Nodes {
             restart,
         };
         for node in &layout.nodes {
-            nodes.spawn(node, 1)?;
+            nodes.spawn(layout, node, 1)?;
         }
         Ok(nodes)
     }
@@ -111,7 +111,7 @@ impl Nodes {
         tokio::time::sleep(RESTART_BACKOFF * (1 << starts.min(6).saturating_sub(1))).await;
         let node = layout.nodes.iter().find(|node| node.file.node == number);
         let node = node.ok_or_else(|| anyhow!("there is no node {number}"))?;
-        self.spawn(node, starts + 1)
+        self.spawn(layout, node, starts + 1)
     }
 
     /// Tells every node to stop and waits for it. Nodes that take too long are killed.
@@ -131,7 +131,7 @@ impl Nodes {
         }
     }
 
-    fn spawn(&mut self, node: &NodeLayout, starts: u32) -> Result<()> {
+    fn spawn(&mut self, layout: &Layout, node: &NodeLayout, starts: u32) -> Result<()> {
         let number = node.file.node;
         let config = node.folder.join(FILE_NAME);
         let log = node.folder.join("log").join("stderr.log");
@@ -145,6 +145,7 @@ impl Nodes {
             .arg("--config")
             .arg(&config)
             .arg("--until-stdin-ends")
+            .arg(format!("--nodes-on-machine={}", layout.nodes.len()))
             .envs(norikv_host::config::environment::layout_variables().map(|name| (name, "")))
             .stdin(Stdio::piped())
             // The node reports its last error here, since the disk with its log may be full.
