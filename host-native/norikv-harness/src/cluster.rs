@@ -44,12 +44,13 @@ pub struct Node {
 pub struct Started(pub Child);
 
 impl Cluster {
-    /// A new cluster of three.
+    /// A new cluster of three, or of `NORIKV_TEST_NODES`. Beyond three, a node lacks most replicas.
     pub fn start() -> Self {
-        Self::start_with(tempfile::tempdir().unwrap(), &[])
+        let nodes = std::env::var("NORIKV_TEST_NODES").unwrap_or_else(|_| "3".to_owned());
+        Self::start_with(tempfile::tempdir().unwrap(), &["--nodes", &nodes])
     }
 
-    /// A cluster of three that concurrent tests share. It stops when the last of them ends.
+    /// A cluster that concurrent tests share. It stops when the last of them ends.
     ///
     /// Each test must use its own keys, and must not stop or reconfigure a node.
     pub fn shared() -> Arc<Self> {

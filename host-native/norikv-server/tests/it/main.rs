@@ -44,6 +44,7 @@ mod recover;
 mod redis;
 mod scan_cursor;
 mod scripts;
+mod seven_nodes;
 mod sim;
 mod snapshot;
 mod sockets;
