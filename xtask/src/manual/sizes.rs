@@ -19,6 +19,10 @@ const SIZES: &[(&str, &str)] = &[
         "--quick --systems http --workloads put --clients 1 --groups 2 --no-syncs",
     ),
     (
+        "norikv-bench overload",
+        "--systems norikv --workloads 256B --limits cpu --clients 2 --loads 100 --seconds 2",
+    ),
+    (
         "norikv-bench allocations",
         "--seconds 0.1 --clients 2 --groups 2",
     ),

@@ -18,6 +18,7 @@ use norikv_bench::{CountingAllocator, Machine, Run, Scratch, Times, meters};
 use cluster::ClusterArgs;
 use cluster::allocations::AllocationsArgs;
 use cluster::overload::OverloadArgs;
+use cluster::scale::ScaleArgs;
 use compare::CompareArgs;
 use limit::LimitArgs;
 
@@ -39,6 +40,8 @@ enum What {
     Cluster(ClusterArgs),
     /// Plots goodput and latency against offered load, up to ten times capacity, beside etcd.
     Overload(OverloadArgs),
+    /// Measures what more nodes, more watches and more data than memory cost.
+    Scale(ScaleArgs),
     /// Runs two builds of norikv at the same time, and compares their processor time per operation.
     Compare(CompareArgs),
     /// Counts the heap allocations of a cluster for each put and each get.
@@ -93,6 +96,7 @@ fn main() -> Result<()> {
     match Arguments::parse().what {
         What::Cluster(args) => cluster::run(&args, &mut out),
         What::Overload(args) => args.run(&mut out),
+        What::Scale(args) => args.run(&mut out),
         What::Compare(args) => args.run(&mut out),
         What::Allocations(args) => args.run(&mut out),
         What::Moves(args) => args.run(&mut out),

@@ -4,7 +4,6 @@
 //! of that capacity.
 
 mod generator;
-mod links;
 mod plot;
 mod report;
 mod target;
@@ -22,7 +21,8 @@ use tokio::time::{Instant, sleep};
 use self::generator::{Offer, Period};
 use self::report::{Curve, Point};
 use self::target::Target;
-use super::{progress, seconds, unless_interrupted};
+use super::processes::raise_open_files_limit;
+use super::{links, progress, seconds, unless_interrupted};
 
 #[derive(Debug, Args)]
 pub(crate) struct OverloadArgs {
@@ -36,7 +36,7 @@ pub(crate) struct OverloadArgs {
     #[arg(long, value_delimiter = ',', default_value = "cpu,link")]
     limits: Vec<Limit>,
     /// The offered loads, in percent of the capacity.
-    #[arg(long, value_delimiter = ',', default_value = "50,100,200,1000", value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    #[arg(long, value_delimiter = ',', default_value = "50,100,1000", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     loads: Vec<u32>,
     /// The clients that reach the capacity [default: the fewest that get 90 % of the peak].
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_024))]
@@ -92,7 +92,7 @@ struct Case {
 impl OverloadArgs {
     pub(crate) fn run(&self, out: &mut dyn Write) -> Result<()> {
         links::enter_own_namespace()?;
-        generator::raise_open_files_limit()?;
+        raise_open_files_limit()?;
         if let Some(directory) = &self.out {
             fs::create_dir_all(directory)
                 .with_context(|| format!("--out: creating {}", directory.display()))?;

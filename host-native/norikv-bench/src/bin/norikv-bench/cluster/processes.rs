@@ -10,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use rustix::process::{Resource, getrlimit, setrlimit};
 
 /// The nodes of a cluster, in the order of their numbers.
 #[derive(Debug, Default)]
@@ -88,6 +89,20 @@ impl Processes {
         Ok(())
     }
 
+    /// The command with which the node at `index` restarts.
+    pub(super) fn command(&mut self, index: usize) -> &mut Command {
+        &mut self.0[index].command
+    }
+
+    /// The highest resident memory of the node at `index` since its start.
+    pub(super) fn peak_memory_bytes(&self, index: usize) -> Result<u64> {
+        let status = fs::read_to_string(format!("/proc/{}/status", self.0[index].child.id()))?;
+        let kib = status
+            .lines()
+            .find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next());
+        Ok(kib.context("the kernel reports no VmHWM")?.parse::<u64>()? << 10)
+    }
+
     pub(super) fn ids(&self) -> Vec<u32> {
         self.0.iter().map(|process| process.child.id()).collect()
     }
@@ -127,6 +142,13 @@ pub(super) fn free_addresses() -> Result<[SocketAddr; 3]> {
         drawn.with_context(|| format!("looking for a free port on {host}; this needs Linux"))
     };
     Ok([free(1)?, free(2)?, free(3)?])
+}
+
+/// Each client has a socket.
+pub(super) fn raise_open_files_limit() -> Result<()> {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    Ok(setrlimit(Resource::Nofile, limit)?)
 }
 
 /// Joins `words` with commas, for a list argument on a command line.

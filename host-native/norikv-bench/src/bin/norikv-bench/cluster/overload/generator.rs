@@ -7,7 +7,6 @@ use anyhow::Result;
 use norikv_bench::Latencies;
 use norikv_types::Prng;
 use parking_lot::Mutex;
-use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -169,13 +168,6 @@ pub(super) async fn send_small_requests(target: &Target, period: Period) -> Late
         latencies.record(latency);
     }
     latencies
-}
-
-/// Each client has a socket.
-pub(super) fn raise_open_files_limit() -> Result<()> {
-    let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum;
-    Ok(setrlimit(Resource::Nofile, limit)?)
 }
 
 impl Worker {

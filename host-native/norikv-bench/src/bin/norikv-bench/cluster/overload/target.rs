@@ -1,19 +1,19 @@
 //! A cluster under test, and what can be observed of it.
 
-use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use norikv_api::MapChangeBody;
 use norikv_bench::Scratch;
 use norikv_client::{Client, Lock};
 use norikv_placement::AccessMode;
 
-use super::{Case, System, links};
+use super::{Case, Limit, System};
 use crate::cluster::GROUPS_DEFAULT;
+use crate::cluster::links::{self, Speed};
 use crate::cluster::processes::Processes;
 use crate::cluster::systems::etcd;
 use crate::cluster::systems::norikv::Norikv;
@@ -92,7 +92,11 @@ impl Target {
                 .until(|| async { accounts.open(vec![endpoint.connect().await?]).await })
                 .await?;
         }
-        links::shape(&nodes, case.limit)?;
+        let speed = match case.limit {
+            Limit::Cpu => Speed::Unlimited,
+            Limit::Link => Speed::Mbit50,
+        };
+        links::shape(&nodes, speed)?;
         Ok(Self {
             processes,
             nodes,
@@ -124,18 +128,9 @@ impl Target {
     /// The highest resident memory that any node has had. Fails if a node has exited.
     pub(super) fn peak_memory_bytes(&mut self) -> Result<u64> {
         self.processes.check()?;
-        let mut peak_kib = 0;
-        for id in self.processes.ids() {
-            let status = fs::read_to_string(format!("/proc/{id}/status"))?;
-            let kib = status
-                .lines()
-                .find_map(|line| line.strip_prefix("VmHWM:")?.split_whitespace().next());
-            peak_kib = kib
-                .context("the kernel reports no VmHWM")?
-                .parse::<u64>()?
-                .max(peak_kib);
-        }
-        Ok(peak_kib << 10)
+        (0..self.nodes.len()).try_fold(0, |peak, index| {
+            Ok(self.processes.peak_memory_bytes(index)?.max(peak))
+        })
     }
 }
 

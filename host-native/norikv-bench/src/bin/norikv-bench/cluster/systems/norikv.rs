@@ -34,7 +34,7 @@ impl Norikv {
         requires_auth: bool,
     ) -> Result<Self> {
         let (nodes, cluster_dir) = (free_addresses()?, folder.join("cluster"));
-        init(program, nodes, groups, &cluster_dir)?;
+        init(program, &nodes, groups, &cluster_dir)?;
         let mut cluster = Self {
             processes: Processes::default(),
             nodes,
@@ -52,9 +52,7 @@ impl Norikv {
         for number in 1..=nodes.len() {
             let file = cluster_dir.join(format!("node-{number}/norikv.toml"));
             if !requires_auth {
-                let mut settings: toml::Table = read(&file)?.parse()?;
-                settings.remove("access");
-                fs::write(&file, settings.to_string())?;
+                allow_all_clients(&file)?;
             }
             let mut command = Command::new(program);
             command.args(["start", "--config"]).arg(file);
@@ -99,7 +97,19 @@ impl Norikv {
     }
 }
 
-fn init(program: &Path, nodes: [SocketAddr; 3], groups: Option<u32>, out: &Path) -> Result<()> {
+/// Removes the need for TLS and a token from a node's configuration `file`.
+pub(crate) fn allow_all_clients(file: &Path) -> Result<()> {
+    let mut settings: toml::Table = read(file)?.parse()?;
+    settings.remove("access");
+    Ok(fs::write(file, settings.to_string())?)
+}
+
+pub(crate) fn init(
+    program: &Path,
+    nodes: &[SocketAddr],
+    groups: Option<u32>,
+    out: &Path,
+) -> Result<()> {
     let mut command = Command::new(program);
     command.args(["init", "--nodes", &comma_separated(nodes), "--out"]);
     command.arg(out);

@@ -10,7 +10,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use super::Limit;
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Speed {
+    Unlimited,
+    Mbit50,
+}
 
 /// Replaces this process with a copy in a new namespace, unless it is that copy.
 pub(super) fn enter_own_namespace() -> Result<()> {
@@ -30,12 +34,12 @@ pub(super) fn enter_own_namespace() -> Result<()> {
 }
 
 /// Gives each node one link for all of its peers. `nodes` are their addresses for clients.
-pub(super) fn shape(nodes: &[SocketAddr], limit: Limit) -> Result<()> {
-    let _absent_at_first = run("tc", "qdisc del dev lo root");
+pub(super) fn shape(nodes: &[SocketAddr], speed: Speed) -> Result<()> {
+    remove();
     run("tc", "qdisc add dev lo root handle 1: htb")?;
-    let (rate, burst, buffer) = match limit {
-        Limit::Cpu => ("30gbit", "16m", 16_000_000),
-        Limit::Link => ("50mbit", "128k", 250_000),
+    let (rate, burst, buffer) = match speed {
+        Speed::Unlimited => ("30gbit", "16m", 16_000_000),
+        Speed::Mbit50 => ("50mbit", "128k", 250_000),
     };
     for (class, node) in (1..).zip(nodes) {
         let filter = "filter add dev lo parent 1: protocol ip";
@@ -57,6 +61,11 @@ pub(super) fn shape(nodes: &[SocketAddr], limit: Limit) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Removes the links, if there are any.
+pub(super) fn remove() {
+    let _absent = run("tc", "qdisc del dev lo root");
 }
 
 /// The bytes that all links have carried.
