@@ -57,7 +57,7 @@ pub(crate) struct Changes {
 pub(crate) struct Batch {
     pub(crate) group: GroupId,
     pub(crate) leader: NodeId,
-    /// Above the requested position if the source no longer has the events in between.
+    /// Above the requested position if the source has skipped or lost the events in between.
     pub(crate) after: LogIndex,
     pub(crate) up_to: LogIndex,
     pub(crate) events: Vec<StreamedEvent>,

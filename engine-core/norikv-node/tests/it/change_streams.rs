@@ -7,12 +7,17 @@ use norikv_node::{Lane, RequestId};
 use norikv_protocol::{Answer, Call, Watch};
 use norikv_types::{ErrorKind, GroupId, NodeId};
 
-use crate::cluster::{Cluster, HELLO};
+use crate::cluster::{Cluster, HELLO, put};
 
 /// Seven nodes, and one of them without a replica of the tag `{hello}`.
 fn cluster() -> (Cluster, NodeId) {
+    cluster_with_pages_of(1 << 20)
+}
+
+fn cluster_with_pages_of(bytes: u32) -> (Cluster, NodeId) {
     let mut cluster = Cluster::with(7, 1, |config| {
         config.version_max = 5;
+        config.limits.scan_bytes_max = bytes;
         config.raft.quiesce_after = Some(Duration::from_secs(1));
     });
     cluster.run_for(Duration::from_secs(10));
@@ -171,6 +176,30 @@ fn gap_in_the_stream_ends_only_the_watches_that_have_lost_events() {
         Err(ErrorKind::Compacted)
     );
     assert_eq!(quiet.finish(&mut cluster, of_quiet).unwrap(), keys);
+}
+
+#[test]
+fn quiet_watch_does_not_queue_behind_a_busy_prefix() {
+    let (mut cluster, at) = cluster_with_pages_of(1_000);
+    let leader = cluster.leader(HELLO).unwrap();
+    let mut busy = Watcher::start(&mut cluster, at, "{hello}busy");
+    let mut quiet = Watcher::start(&mut cluster, at, "{hello}quiet");
+    // Each of these values takes the stream a round trip: together about ten seconds.
+    cluster.delay_max = Duration::from_millis(50);
+    let flood = Vec::from_iter((0..200).map(|number| format!("{{hello}}busy{number:03}")));
+    cluster.begin_all(
+        leader,
+        flood
+            .iter()
+            .map(|key| put(key, &"v".repeat(1_000)))
+            .collect(),
+    );
+    cluster.run_for(Duration::from_millis(500));
+    let keys = write(&mut cluster, leader, "{hello}quiet", 1, 1);
+    let written_at = cluster.now;
+    assert_eq!(quiet.next(&mut cluster).unwrap(), keys);
+    assert!(cluster.now.since(written_at) < Duration::from_secs(2));
+    assert_eq!(busy.drain(&mut cluster), flood);
 }
 
 #[test]

@@ -7,6 +7,9 @@
 //! ```
 //!
 //! Between two pulls the source keeps only the filter. So a slow subscriber costs it no memory.
+//!
+//! If a busy prefix is too much for the stream, the events of quiet prefixes would queue behind it. So a
+//! stream that stays behind skips to the present, and each watch reads the gap at its own pace.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -18,6 +21,7 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId};
 
 use super::REMOTE_WAIT;
 use super::cursor::{Cursor, Feed, State, rotate};
+use super::streams::buffer::cost;
 use crate::base::context::{Context, reply_lane};
 use crate::base::ids::WatchId;
 use crate::command::Command;
@@ -40,6 +44,8 @@ struct Subscription {
     pulled_at: Mono,
     filter: PrefixSet,
     filter_version: FilterVersion,
+    /// Every response since this time has been a full page.
+    behind_since: Option<Mono>,
     open: Option<OpenPull>,
 }
 
@@ -78,10 +84,17 @@ impl Subscriptions {
         } else {
             Duration::ZERO
         };
+        let skips = subscription
+            .behind_since
+            .is_some_and(|since| cx.now >= since + BEHIND_MAX);
         let mut starts = BTreeMap::new();
         for (group, index) in &mut pull.positions {
             match replicas.get(*group) {
                 Some(replica) => {
+                    if skips {
+                        *index = (*index).max(Some(replica.applied.index));
+                        wait = Duration::ZERO;
+                    }
                     let start = *index.get_or_insert(replica.applied.index);
                     if start < replica.applied.index {
                         wait = wait.min(PROGRESS_WAIT);
@@ -247,6 +260,13 @@ impl Subscription {
                 batch.events.push(StreamedEvent { event, is_expiry });
             }
         }
+        let page_bytes: usize = batches
+            .values()
+            .flat_map(|batch| &batch.events)
+            .map(cost)
+            .sum();
+        let is_full = page_bytes >= cx.config.limits.scan_bytes_max as usize;
+        self.behind_since = is_full.then(|| self.behind_since.unwrap_or(cx.now));
         let changes = Changes {
             id: self.last_pull,
             filter: self.filter_version,
@@ -342,4 +362,5 @@ fn may_match(filter: &PrefixSet, entry: &Entry) -> bool {
 
 /// Positions that have moved without an event are reported this soon, since a backup waits for them.
 const PROGRESS_WAIT: Duration = Duration::from_millis(250);
+const BEHIND_MAX: Duration = Duration::from_secs(1);
 const FORGET_AFTER: Duration = Duration::from_secs(30);
