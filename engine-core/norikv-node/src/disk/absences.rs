@@ -6,12 +6,14 @@
 //!   └───────────────────────────────┴────────────────────────────────────┘
 //! ```
 //!
-//! Followers keep their log too, since any of them may lead when the member returns.
+//! Followers keep their log too, since any of them may lead when the member returns. They do not
+//! see its progress, so they allow it a fixed time to catch up.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::time::Duration;
 
-use norikv_types::GroupId;
+use norikv_types::{GroupId, Mono};
 
 use crate::base::context::Context;
 use crate::membership::liveness::Liveness;
@@ -26,7 +28,9 @@ pub(crate) struct Absences {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Absence {
-    Retaining,
+    Retaining {
+        last_absent: Mono,
+    },
     /// The member needs a snapshot now, so later entries are of no use to it.
     GaveUp,
 }
@@ -49,20 +53,28 @@ impl Absences {
         let Some(replica) = replicas.get(group) else {
             return false;
         };
-        let is_needed = liveness.absent().any(|node| replica.has_member(node))
-            || (before == Some(Absence::Retaining) && has_lagging_follower(replica));
-        if !is_needed {
-            return false;
-        }
+        let last_absent = match before {
+            _ if liveness.absent().any(|node| replica.has_member(node)) => cx.now,
+            Some(Absence::Retaining { last_absent })
+                if is_catching_up(replica, cx.now.since(last_absent)) =>
+            {
+                last_absent
+            }
+            _ => return false,
+        };
         // Beyond the group's size, a snapshot is cheaper than the log.
-        let bytes_max = cx.volumes.bytes_of(group).max(cx.config.keep_log_bytes);
+        let bytes_max = match cx.volumes.bytes_of(group) {
+            // It is not measured yet, as after a restart.
+            0 => u64::MAX,
+            bytes => bytes.max(cx.config.keep_log_bytes),
+        };
         let retains = before != Some(Absence::GaveUp)
             && replica.retention.flushed_bytes() <= bytes_max
             && self.has_room(cx);
         self.by_group.insert(
             group,
             if retains {
-                Absence::Retaining
+                Absence::Retaining { last_absent }
             } else {
                 Absence::GaveUp
             },
@@ -86,7 +98,10 @@ impl Absences {
     }
 }
 
-fn has_lagging_follower(replica: &LocalReplica) -> bool {
+fn is_catching_up(replica: &LocalReplica, since_return: Duration) -> bool {
+    if !replica.leads() {
+        return since_return < CATCH_UP_TIME;
+    }
     let flushed = replica.retention.flushed();
     replica
         .raft
@@ -95,3 +110,5 @@ fn has_lagging_follower(replica: &LocalReplica) -> bool {
         .iter()
         .any(|peer| peer.match_index < flushed)
 }
+
+const CATCH_UP_TIME: Duration = Duration::from_secs(60);

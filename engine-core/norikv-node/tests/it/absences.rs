@@ -39,18 +39,30 @@ fn needs_snapshot(inputs: &[Input]) -> bool {
     cluster.start(absent);
     cluster.until_ready();
     cluster.run_for(Duration::from_secs(2));
-    for node in others {
+    let has_released = |cluster: &mut Cluster, node| {
         cluster.input(node, space(1 << 30, 0));
-        let replica = cluster.status(node).groups[HELLO.0 as usize]
+        let status = cluster.status(node);
+        status.groups[HELLO.0 as usize]
             .replica
-            .clone()
-            .unwrap();
-        assert!(replica.released_index.0 >= 40, "{node} still keeps the log");
-    }
-    cluster
+            .as_ref()
+            .unwrap()
+            .released_index
+            .0
+            >= 40
+    };
+    let has_snapshot = cluster
         .events
         .iter()
-        .any(|(_, event)| matches!(event, Event::SnapshotInstalled { group: HELLO, .. }))
+        .any(|(_, event)| matches!(event, Event::SnapshotInstalled { group: HELLO, .. }));
+    // A follower may yet have to lead during the catch-up.
+    let follower = *others
+        .iter()
+        .find(|node| cluster.leader(HELLO) != Some(**node))
+        .unwrap();
+    assert_eq!(has_released(&mut cluster, follower), has_snapshot);
+    cluster.run_for(Duration::from_secs(60));
+    assert!(others.iter().all(|node| has_released(&mut cluster, *node)));
+    has_snapshot
 }
 
 #[test]
