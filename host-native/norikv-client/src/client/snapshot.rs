@@ -129,21 +129,25 @@ impl<'a> Replica<'a> {
         };
         // No cut is taken yet, so only the last event of each key matters.
         let mut changes = BTreeMap::new();
-        while scan.has_more() {
-            let mut page = pin!(scan.next(PAGE_ITEMS));
-            loop {
-                match replica.watch.next_during(page.as_mut()).await? {
-                    Break(items) => break scanned.extend(items?.unwrap_or_default()),
-                    Continue(watched) => replica.hold(watched)?,
-                }
-                changes.extend(
-                    replica
-                        .held
-                        .drain(..)
-                        .map(|event| (event.key.clone(), event)),
-                );
+        // One future for all pages: the end of each would cancel a watch that is still connecting.
+        let mut rest = pin!(async move {
+            while let Some(items) = scan.next(PAGE_ITEMS).await? {
+                scanned.extend(items);
             }
-        }
+            Ok::<_, Error>(scanned)
+        });
+        let scanned = loop {
+            match replica.watch.next_during(rest.as_mut()).await? {
+                Break(scanned) => break scanned?,
+                Continue(watched) => replica.hold(watched)?,
+            }
+            changes.extend(
+                replica
+                    .held
+                    .drain(..)
+                    .map(|event| (event.key.clone(), event)),
+            );
+        };
         replica.items = scanned
             .into_iter()
             .map(|item| (item.key.clone(), item))

@@ -111,7 +111,8 @@ impl Watch {
     }
 
     /// Continues with the next events, or breaks with the output of `work`, whichever comes first. A busy
-    /// cluster soon forgets its events, so a watch must be read during a long scan or wait.
+    /// cluster soon forgets its events, so a watch must be read during a long scan or wait. Pass all
+    /// of the work at once: each break abandons a request that has no response yet.
     ///
     /// # Errors
     /// Those of [`next`](Self::next).
