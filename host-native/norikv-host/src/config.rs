@@ -108,7 +108,7 @@ pub struct PeerEntry {
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct Tuning {
-    /// The memory of the node, in bytes or as a string such as `"4GiB"`; at least 128 MiB. The block cache
+    /// The memory of the node, in bytes or as a string such as `"4GiB"`; at least 256 MiB. The block cache
     /// and the defaults of the other budgets derive from it.
     #[serde(
         skip_serializing_if = "Option::is_none",
@@ -167,9 +167,9 @@ pub struct Tuning {
 }
 
 /// Half of this holds one connection's budget.
-const CLIENT_MEMORY_MIN: u64 = 256 << 20;
+pub(crate) const CLIENT_MEMORY_MIN: u64 = 256 << 20;
 /// Below this, the parts of a node that have no budget take most of the memory.
-pub(crate) const MEMORY_MIN: u64 = 128 << 20;
+pub(crate) const MEMORY_MIN: u64 = 256 << 20;
 /// The name of a node's configuration file.
 pub const FILE_NAME: &str = "norikv.toml";
 
@@ -242,7 +242,7 @@ impl NodeFile {
             );
         }
         if let Some(bytes @ ..MEMORY_MIN) = self.tuning.memory {
-            bail!("memory is {bytes} bytes; a node needs at least \"128MiB\"");
+            bail!("memory is {bytes} bytes; a node needs at least \"256MiB\"");
         }
         if let Some(bytes @ ..CLIENT_MEMORY_MIN) = self.tuning.client_memory_bytes {
             bail!(

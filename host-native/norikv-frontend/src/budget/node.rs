@@ -129,7 +129,10 @@ impl NodeBudget {
             let total: usize = open.clone().map(|held| held.total()).sum();
             match open.max_by_key(|held| held.total()) {
                 Some(largest) if total > self.held_max() => {
-                    self.evict(largest, "the node's `client_memory_bytes` are used up");
+                    self.evict(
+                        largest,
+                        "the node's `client_memory_bytes` are used up; raise that or `memory`",
+                    );
                 }
                 _ => return,
             }

@@ -12,7 +12,7 @@ use norikv_node::config::NodeConfig;
 use norikv_runtime::StorageOptions;
 
 use self::machine::Machine;
-use crate::config::{MEMORY_MIN, Tuning};
+use crate::config::{CLIENT_MEMORY_MIN, MEMORY_MIN, Tuning};
 
 /// The memory of one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,7 +54,7 @@ impl Memory {
         // A restart reads the whole log into memory, before the cache and the clients need any.
         node.unflushed_bytes_max = self.shrink(node.unflushed_bytes_max, 8);
         node.keep_log_bytes = self.shrink(node.keep_log_bytes, 16 * u64::from(node.groups));
-        node.absence_log_bytes_max = self.shrink(ABSENCE_LOG_BYTES, 4);
+        node.absence_log_bytes_max = self.shrink(ABSENCE_LOG_BYTES, 2);
         // Freeing a segment may read all of it.
         storage.segment_bytes = self
             .shrink(storage.segment_bytes, 32)
@@ -63,9 +63,13 @@ impl Memory {
 
     /// Clients hold at most half of their budget. The rest is reserved for responses, and rarely used.
     pub(super) fn fit_clients(self, limits: &mut ConnectionLimits) {
-        let bytes = self.shrink(limits.node_bytes as u64, 2);
+        let bytes = self
+            .shrink(limits.node_bytes as u64, 2)
+            .max(CLIENT_MEMORY_MIN);
         limits.node_bytes = usize::try_from(bytes).expect("it has not grown");
-        limits.connection_bytes = limits.connection_bytes.min(limits.node_bytes / 2);
+        // A connection must wait for its client well before the node closes connections.
+        limits.connection_bytes =
+            (limits.node_bytes / 8).clamp(CONNECTION_BYTES_MIN, limits.connection_bytes);
     }
 
     fn shrink(self, default: u64, divisor: u64) -> u64 {
@@ -77,6 +81,8 @@ impl Memory {
 }
 
 const ABSENCE_LOG_BYTES: u64 = 1 << 30;
+/// The largest response has 32 MiB.
+const CONNECTION_BYTES_MIN: usize = 40 << 20;
 const SEGMENT_BYTES_MIN: u64 = 8 << 20;
 
 #[test]

@@ -30,7 +30,8 @@ impl Machine {
         Self {
             physical_bytes,
             // Version 1 writes "no limit" as a huge number.
-            cgroup_bytes: limit.filter(|limit| *limit <= physical_bytes),
+            cgroup_bytes: limit
+                .filter(|limit| *limit <= physical_kib.map_or(1 << 60, |_| physical_bytes)),
         }
     }
 }
@@ -40,7 +41,9 @@ fn limit_of(root: &Path, line: &str) -> Option<u64> {
     let (controllers, path) = line.split_once(':')?.1.split_once(":/")?;
     let (mount, files): (_, &[&str]) = match controllers {
         "" => ("sys/fs/cgroup", &["memory.max", "memory.high"]),
-        "memory" => ("sys/fs/cgroup/memory", &["memory.limit_in_bytes"]),
+        _ if controllers.split(',').any(|name| name == "memory") => {
+            ("sys/fs/cgroup/memory", &["memory.limit_in_bytes"])
+        }
         _ => return None,
     };
     // In a container the path may be the host's, while the cgroup is mounted as the topmost ancestor.

@@ -52,13 +52,25 @@ fn budgets_follow_memory_unless_they_are_explicit() {
     assert_eq!(node.limits.queued_bytes_max, 64 << 20);
 
     let (node, storage) =
-        tuned("memory = 134217728\nmemtable_bytes = 99000000\nkeep_log_bytes = 77000000");
+        tuned("memory = 268435456\nmemtable_bytes = 99000000\nkeep_log_bytes = 77000000");
     assert_eq!(
         (storage.cache_bytes, storage.memtable_bytes),
-        (32 << 20, 99_000_000)
+        (64 << 20, 99_000_000)
     );
     assert_eq!(
         (node.keep_log_bytes, node.absence_log_bytes_max),
         (77_000_000, 0)
     );
+}
+
+#[test]
+fn smallest_node_has_room_for_several_slow_clients_and_for_an_absence() {
+    let memory = Memory::Limit(crate::config::MEMORY_MIN);
+    let limits = connection_limits(&Tuning::default(), memory, 1_024);
+    assert!(limits.connection_bytes > 32 << 20);
+    assert!(3 * limits.connection_bytes < limits.node_bytes / 2);
+
+    let (node, _) = tuned(&format!("memory = {}", memory.bytes()));
+    let usual_log = node.unflushed_bytes_max + node.keep_log_bytes * u64::from(node.groups);
+    assert!(node.absence_log_bytes_max >= usual_log + (64 << 20));
 }
