@@ -211,6 +211,13 @@ impl Stores {
         let mut options = nori_lsm::Options {
             memtable_bytes: config.storage.memtable_bytes,
             table_bytes: TABLE_BYTES,
+            // A write stall lasts until level 0 is merged into the base level, which has up to ten times
+            // this size. Small flushes into a large level would stall for minutes.
+            level_base_bytes: config
+                .storage
+                .memtable_bytes
+                .saturating_mul(2)
+                .max(TABLE_BYTES),
             cache_bytes: config.storage.cache_bytes,
             scrub_bytes_per_second: SCRUB_BYTES_PER_SECOND,
             owner: Some(disk.owner),
