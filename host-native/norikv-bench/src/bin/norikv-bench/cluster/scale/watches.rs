@@ -63,6 +63,8 @@ pub(super) async fn backups(setup: &Setup, out: &mut dyn Write) -> Result<()> {
             count,
             value_bytes: 1_000,
         };
+        // The streams of the last backup must have closed, or they would fetch the changes in advance.
+        sleep(Duration::from_secs(15)).await;
         records.import(&nodes).await?;
         sleep(SETTLING).await;
         let started = Instant::now();
