@@ -412,10 +412,7 @@ impl Requests {
         let stage = pending.stage;
         self.finish_admission(cx, id, &result);
         let pending = self.table.remove(id)?;
-        // It may have been all that held back the writes behind it.
-        if !self.queue.is_empty() && self.queue.remove(pending.group, id) {
-            self.wake_queue(pending.group);
-        }
+        self.leave_queue(pending.group, id);
         if let Work::Position {
             pause: PauseOrder::End,
             ..

@@ -206,6 +206,29 @@ fn sixteen_clients_on_two_hot_keys_are_all_served_in_turn() {
 }
 
 #[test]
+fn queue_at_hot_keys_commits_as_fast_as_a_single_client() {
+    let mut cluster = cluster(3, 5, |_| {});
+    cluster.delay_max = Duration::from_micros(200);
+    let at = cluster.leader(GroupId(1)).unwrap();
+    let calls = vec![Call::Execute(transfer(1, 4)); 100];
+    let started = cluster.now;
+    for call in calls.clone() {
+        cluster.call(at, call).unwrap();
+    }
+    let one_by_one = cluster.now.since(started);
+
+    let started = cluster.now;
+    for request in cluster.begin_all(at, calls) {
+        cluster.finish(request).unwrap();
+    }
+    let queued = cluster.now.since(started);
+    assert!(
+        queued < one_by_one * 11 / 10,
+        "{queued:?} against {one_by_one:?}"
+    );
+}
+
+#[test]
 fn coordinator_that_dies_at_any_step_leaves_all_or_nothing_and_no_lock() {
     let mut outcomes = [0; 2];
     for steps in (0..90).step_by(3) {

@@ -141,6 +141,8 @@ impl Requests {
             }
         }
         paused.held.push(id);
+        // A prepare behind it must get its turn, and abort as above.
+        self.leave_queue(pending.group, id);
         self.table.set_stage(id, Stage::Paused);
         Break(Action::Wait)
     }

@@ -1,12 +1,12 @@
 //! The commands that wait at a leader for a lock to end.
 //!
 //! ```text
-//! its entry met a lock ───────────► Blocked ─┬── free ──┬─ a write ────► leaves the queue
-//! an earlier waiter has its key ──► Behind ──┘          └─ a prepare ──► Woken, until its request ends
+//! its entry met a lock ───────────► Blocked ─┬── free ──┬──► leaves the queue
+//! an earlier waiter has its key ──► Behind ──┘          └──► Woken, until its request ends: see `keeps_place`
 //! ```
 //!
-//! A waiter is free once its lock has ended and no earlier waiter shares a key with it. It is then
-//! proposed, and may be blocked again.
+//! A waiter is free once its lock has ended, or that lock's `Commit` is in the log, and no earlier waiter
+//! shares a key with it. It is then proposed, and may be blocked again.
 //!
 //! **Invariant: while a command is queued, no later write or prepare that names one of its keys is
 //! proposed.** One that is already in the log may still overtake it, and so may a range deletion, which
@@ -56,7 +56,7 @@ enum State {
     Blocked(LogIndex),
     /// It shares a key with an earlier waiter.
     Behind,
-    /// It is a prepare that is being proposed. Its lock would block those behind it, so they stay.
+    /// It is being proposed, and those behind it stay.
     Woken,
 }
 
@@ -84,6 +84,17 @@ impl Queue {
         keys.iter().map(count).max().unwrap_or(0)
     }
 
+    /// Whether a waiter stays queued while it is proposed. A prepare does, since its lock will block those
+    /// behind it. So does a write that has met a lock, or each new prepare could overtake it again. Of
+    /// several such writes to the same keys, the last one holds the place for all.
+    fn keeps_place(&self, position: usize) -> bool {
+        let waiter = &self.waiters[position];
+        let is_alike = |next: &Waiter| next.state == waiter.state && next.keys == waiter.keys;
+        waiter.is_prepare
+            || (matches!(waiter.state, State::Blocked(_))
+                && !self.waiters.get(position + 1).is_some_and(is_alike))
+    }
+
     fn insert(&mut self, waiter: Waiter) {
         self.remove(waiter.group, waiter.id);
         for key in &waiter.keys {
@@ -94,7 +105,7 @@ impl Queue {
     }
 
     /// Returns whether the request was first in line for a key, so that another may go on now.
-    pub(super) fn remove(&mut self, group: GroupId, id: PendingId) -> bool {
+    fn remove(&mut self, group: GroupId, id: PendingId) -> bool {
         let Ok(position) = self.position_of(group, id) else {
             return false;
         };
@@ -223,6 +234,33 @@ impl Requests {
         })
     }
 
+    /// Takes a request out of the queue, if it is there. It may have been all that held back others.
+    pub(super) fn leave_queue(&mut self, group: GroupId, id: PendingId) {
+        if !self.queue.is_empty() && self.queue.remove(group, id) {
+            self.wake_queue(group);
+        }
+    }
+
+    /// Wakes the waiters for `lock`, whose release is in the log but not committed yet. Their entries follow
+    /// it in the same round of replication, so a turn at a hot key takes two rounds instead of three. If the
+    /// release fails, they meet the lock again.
+    pub(crate) fn wake_before_release(&mut self, group: GroupId, lock: LogIndex) {
+        let start = self.queue.start_of(group);
+        let mut has_waiters = false;
+        for waiter in self.queue.waiters[start..]
+            .iter_mut()
+            .take_while(|waiter| waiter.group == group)
+        {
+            if waiter.state == State::Blocked(lock) {
+                waiter.state = State::Behind;
+                has_waiters = true;
+            }
+        }
+        if has_waiters {
+            self.wake_queue(group);
+        }
+    }
+
     /// Dispatches the waiters of `group` that nothing holds back any more.
     pub(crate) fn wake_queue(&mut self, group: GroupId) {
         let mut position = self.queue.start_of(group);
@@ -242,7 +280,7 @@ impl Requests {
                 position += 1;
                 continue;
             }
-            if waiter.is_prepare {
+            if self.queue.keeps_place(position) {
                 self.queue.waiters[position].state = State::Woken;
                 position += 1;
             } else {
@@ -261,7 +299,7 @@ impl Requests {
             let id = waiter.id;
             let state = waiter.state;
             self.queue.remove(group, id);
-            // A woken prepare is already on its way, and must not be sent twice.
+            // A woken command is already on its way, and must not be sent twice.
             if state != State::Woken {
                 self.defer(id, Action::Resume);
             }
