@@ -38,6 +38,7 @@ use hyper_util::service::TowerToHyperService;
 use nori_observe::{Counter, Gauge, Meter};
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use crate::budget::NodeBudget;
@@ -75,6 +76,7 @@ pub async fn serve(
         tls: None,
         operators: Operators::default(),
         direct: None,
+        second_runtime: None,
         open: Gauge::default(),
         refused: Counter::default(),
         responses: Arc::default(),
@@ -90,6 +92,7 @@ pub struct Connections {
     tls: Option<Certificate>,
     operators: Operators,
     direct: Option<DirectRoutes>,
+    second_runtime: Option<Handle>,
     open: Gauge,
     refused: Counter,
     responses: Arc<Responses>,
@@ -122,6 +125,7 @@ impl Connections {
             tls: None,
             operators: Operators::default(),
             direct: None,
+            second_runtime: None,
             responses: Arc::new(Responses::register(meter)?),
             open: meter.gauge(
                 "norikv_connections",
@@ -148,6 +152,16 @@ impl Connections {
     pub fn with_direct(self, routes: DirectRoutes) -> Self {
         let direct = Some(routes);
         Self { direct, ..self }
+    }
+
+    /// Serves a new connection on `runtime` if 128 are open already. For a listener that shares its thread
+    /// with more urgent work.
+    #[must_use]
+    pub fn with_second_runtime(self, runtime: Option<Handle>) -> Self {
+        Self {
+            second_runtime: runtime,
+            ..self
+        }
     }
 
     /// Keeps a few connections above the limit for the admins of `service`, to observe and change
@@ -227,11 +241,26 @@ impl Connections {
                 unread: Unread::default(),
             };
             let ended = all_ended.subscribe();
-            tokio::spawn(async move {
-                connection.serve(stream).await;
-                drop((guard, ended));
-                visitor.leave().await;
-            });
+            let second_runtime = self
+                .second_runtime
+                .clone()
+                .filter(|_| open >= FIRST_RUNTIME_CONNECTIONS);
+            let stream = match &second_runtime {
+                Some(runtime) => move_to(runtime, stream),
+                None => Ok(stream),
+            };
+            second_runtime
+                .unwrap_or_else(Handle::current)
+                .spawn(async move {
+                    match stream {
+                        Ok(stream) => connection.serve(stream).await,
+                        Err(error) => {
+                            tracing::warn!(%error, "a connection could not move to another thread")
+                        }
+                    }
+                    drop((guard, ended));
+                    visitor.leave().await;
+                });
         }
         drop(listener);
         stopping.send_replace(true);
@@ -262,6 +291,12 @@ async fn accept(listener: &TcpListener, failures: &mut LogThrottle) -> (TcpStrea
     }
 }
 
+/// Registers `stream` with `runtime`, so that its events no longer wake the accepting thread.
+fn move_to(runtime: &Handle, stream: TcpStream) -> io::Result<TcpStream> {
+    let _entered = runtime.enter();
+    TcpStream::from_std(stream.into_std()?)
+}
+
 /// Whether accepting failed for one client only.
 fn is_connection_error(error: &io::Error) -> bool {
     matches!(
@@ -289,6 +324,7 @@ impl Drop for ConnectionGuard {
 const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
     .with_time(Duration::from_secs(120))
     .with_interval(Duration::from_secs(20));
+const FIRST_RUNTIME_CONNECTIONS: i64 = 128;
 /// Pause after a failed accept.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 

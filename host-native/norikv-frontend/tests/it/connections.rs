@@ -261,3 +261,36 @@ async fn direct_routes_answer_as_the_router_does() {
         assert_eq!(calls, *routed.asked.lock().unwrap());
     }
 }
+
+#[tokio::test]
+async fn connections_beyond_the_first_128_are_served_by_the_second_runtime() {
+    let second = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(1)
+        .thread_name("second")
+        .enable_all()
+        .build()
+        .unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let is_second = async || (std::thread::current().name() == Some("second")).to_string();
+    let connections = Connections::new(ConnectionLimits::of_open_files(u64::MAX), &Meter::new())
+        .unwrap()
+        .with_second_runtime(Some(second.handle().clone()));
+    tokio::spawn(connections.serve(
+        listener,
+        Router::new().route("/", get(is_second)),
+        std::future::pending(),
+    ));
+
+    let mut streams = Vec::new();
+    for _ in 0..129 {
+        streams.push(TcpStream::connect(address).await.unwrap());
+    }
+    for expected in ["true", "false"] {
+        let mut stream = streams.pop().unwrap();
+        stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await.unwrap();
+        let response = rest(&mut stream).await;
+        assert!(response.ends_with(expected), "{response}");
+    }
+    second.shutdown_background();
+}

@@ -178,7 +178,9 @@ impl Start {
             listeners.spawn(served.serve(listener, routes.clone(), stopped()).map(drop));
             routes = refuse_operators(routes, port.apis());
         }
-        let served = connections.serve(listener, routes, stopped());
+        let served = connections
+            .with_second_runtime(threads.low_priority())
+            .serve(listener, routes, stopped());
         listeners.spawn_on(served.map(drop), threads.handle());
         let own = Arc::clone(&service);
         tasks.spawn(async move { join(own.answer_peers(), own.traffic.sample()).await.0 });
