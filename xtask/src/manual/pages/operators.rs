@@ -1,8 +1,7 @@
 //! Notes on the pages for operators.
 
 use crate::manual::notes::Note::{
-    Alone, Eventually, Except, Exits, Given, Needs, Open, OtherNumbers, Saved, Smaller, Stays,
-    Then, With,
+    Alone, Eventually, Except, Exits, Given, Needs, Open, OtherNumbers, Saved, Stays, Then, With,
 };
 use crate::manual::notes::{ONE_NODE, Page};
 
@@ -73,18 +72,13 @@ pub(super) const OPERATIONS: Page = Page {
             ],
         ),
         (
-            "tiny.tsv",
+            "shard list",
             &[
                 Given("rm -r cluster"),
                 Given("bash -c 'run_cluster 4' &"),
                 Given("ready"),
-                Smaller("300000", "3000"),
-                Then("holds k3000 v"),
+                Given("eventually settled && eventually voters 0 '1 2 3'"),
             ],
-        ),
-        (
-            "shard list",
-            &[Given("eventually settled && eventually voters 0 '1 2 3'")],
         ),
         // The page says to run a command again if its deadline passes.
         ("norikv shard", &[Eventually]),
