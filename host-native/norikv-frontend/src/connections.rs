@@ -255,7 +255,7 @@ impl Connections {
                     match stream {
                         Ok(stream) => connection.serve(stream).await,
                         Err(error) => {
-                            tracing::warn!(%error, "a connection could not move to another thread")
+                            tracing::warn!(%error, "a connection could not move to another thread");
                         }
                     }
                     drop((guard, ended));
