@@ -126,16 +126,13 @@ impl Operator {
         Ok(())
     }
 
-    /// Adds the group's initial nodes back, and retries until all of them are voters.
+    /// Moves the group back to its initial nodes, and retries until exactly those vote.
     async fn restore_group(&self, group: u32) -> Result<()> {
         let initial_nodes = self.initial_nodes(group);
         let since = Instant::now();
         loop {
             // Ask even if all seem to vote: an earlier call that timed out may still take effect.
-            let outcome = self
-                .client
-                .change_replicas(group, &initial_nodes, &[])
-                .await;
+            let outcome = self.move_group(group, &initial_nodes).await;
             if outcome.is_ok() && self.is_intact(group).await {
                 return Ok(());
             }
@@ -150,6 +147,16 @@ impl Operator {
                 );
             }
             tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Adds `nodes` to a group, and then removes its other voters. With more nodes than replicas, the
+    /// cluster itself moves replicas to balance those that the operator has moved.
+    async fn move_group(&self, group: u32, nodes: &[u64]) -> Result<ReplicasBody> {
+        let replicas = self.client.change_replicas(group, nodes, &[]).await?;
+        match replicas.voters.iter().find(|voter| !nodes.contains(voter)) {
+            Some(other) => Ok(self.client.change_replicas(group, &[], &[*other]).await?),
+            None => Ok(replicas),
         }
     }
 
