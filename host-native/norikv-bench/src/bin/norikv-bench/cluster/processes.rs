@@ -21,6 +21,7 @@ struct Process {
     child: Child,
     command: Command,
     log: PathBuf,
+    is_killed: bool,
 }
 
 impl Processes {
@@ -35,15 +36,17 @@ impl Processes {
             child,
             command,
             log,
+            is_killed: false,
         });
         Ok(())
     }
 
     /// Sends SIGKILL to the node at `index` and waits for it to exit.
     pub(super) fn kill(&mut self, index: usize) -> Result<()> {
-        let child = &mut self.0[index].child;
-        child.kill()?;
-        child.wait()?;
+        let process = &mut self.0[index];
+        process.child.kill()?;
+        process.child.wait()?;
+        process.is_killed = true;
         Ok(())
     }
 
@@ -51,6 +54,7 @@ impl Processes {
     pub(super) fn restart(&mut self, index: usize) -> Result<()> {
         let process = &mut self.0[index];
         process.child = spawn(&mut process.command)?;
+        process.is_killed = false;
         Ok(())
     }
 
@@ -75,10 +79,12 @@ impl Processes {
         }
     }
 
-    /// Fails if a node has exited. The error includes the node's last output.
+    /// Fails if a node has exited by itself. The error includes the node's last output.
     pub(super) fn check(&mut self) -> Result<()> {
         for (number, process) in (1..).zip(&mut self.0) {
-            if let Some(status) = process.child.try_wait()? {
+            if !process.is_killed
+                && let Some(status) = process.child.try_wait()?
+            {
                 let output = fs::read(&process.log).unwrap_or_default();
                 let output = String::from_utf8_lossy(&output);
                 let lines: Vec<&str> = output.lines().collect();
