@@ -268,7 +268,13 @@ impl Node {
             Input::Expiring { group, at } => {
                 self.start(NewRequest::tick_if_due(&self.cx, &self.replicas, group, at));
             }
-            Input::LogIdle => idle_log::release(cx, replicas, &self.liveness, &self.snapshots),
+            Input::LogIdle => idle_log::release(
+                cx,
+                replicas,
+                &self.liveness,
+                &self.snapshots,
+                &mut self.absences,
+            ),
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
                 self.liveness.leave(cx.now);

@@ -3,6 +3,7 @@
 //! **Invariant: a group with an absent member keeps its usual log**, so that the member can catch up
 //! without a snapshot.
 
+use super::absences::Absences;
 use super::snapshots::Snapshots;
 use crate::base::context::Context;
 use crate::membership::liveness::Liveness;
@@ -14,6 +15,7 @@ pub(crate) fn release(
     replicas: &mut LocalReplicas,
     liveness: &Liveness,
     snapshots: &Snapshots,
+    absences: &mut Absences,
 ) {
     let complete = replicas.groups_where(|replica| {
         replica.raft.configuration().is_some_and(|configuration| {
@@ -22,6 +24,10 @@ pub(crate) fn release(
         })
     });
     for group in complete {
+        // A member that has just returned is live, but a follower cannot see how far behind it is.
+        if absences.retains(cx, replicas, liveness, group) {
+            continue;
+        }
         let leader = replicas.led(group).into_iter();
         let followers = leader.flat_map(|leader| leader.raft.status().peers);
         let matched = followers.map(|follower| follower.match_index);

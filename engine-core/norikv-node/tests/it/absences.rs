@@ -41,6 +41,7 @@ fn needs_snapshot(inputs: &[Input]) -> bool {
     cluster.run_for(Duration::from_secs(2));
     let has_released = |cluster: &mut Cluster, node| {
         cluster.input(node, space(1 << 30, 0));
+        cluster.input(node, Input::LogIdle);
         let status = cluster.status(node);
         status.groups[HELLO.0 as usize]
             .replica
