@@ -50,6 +50,11 @@ impl Cluster {
         Self::start_with(tempfile::tempdir().unwrap(), &["--nodes", &nodes])
     }
 
+    /// A new cluster of exactly three, for a test that counts members or needs every replica on every node.
+    pub fn of_three() -> Self {
+        Self::start_with(tempfile::tempdir().unwrap(), &["--nodes", "3"])
+    }
+
     /// A cluster that concurrent tests share. It stops when the last of them ends.
     ///
     /// Each test must use its own keys, and must not stop or reconfigure a node.

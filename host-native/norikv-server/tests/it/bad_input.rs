@@ -90,7 +90,7 @@ fn malformed_import_line_is_reported_and_import_continues() {
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_certificate_of_another_authority_or_node_is_refused() {
     let cluster = Cluster::start();
-    let [first, second, _] = &cluster.nodes[..] else {
+    let [first, second, ..] = &cluster.nodes[..] else {
         panic!("three nodes")
     };
     let [first_tls, second_tls] = [first, second].map(|node| node.folder.join("tls"));

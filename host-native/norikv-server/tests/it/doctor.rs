@@ -68,7 +68,7 @@ fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn down_node_and_its_groups_are_reported_with_remedies() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     let victim = &cluster.nodes[2];
     victim.kill();
     // The others need a moment to notice, and to elect leaders.

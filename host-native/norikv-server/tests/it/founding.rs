@@ -72,7 +72,7 @@ fn wiped_node_recovers_its_data_without_the_replace_flag() {
     lose_disk(&lost);
     let _back = start(&lost, &[]);
     wait_until_ready(&lost);
-    wait_for_voters(&cluster, &[1, 2, 3]);
+    wait_for_voters(&cluster);
     // The node votes and has all data: without the first node, every majority needs it.
     first.kill();
     expect_values(&lost);
@@ -107,7 +107,7 @@ fn wiped_node_with_stale_peer_addresses_is_found_by_the_members() {
     fs::write(&path, file).unwrap();
     let _back = start(&lost, &[]);
     wait_until_ready(&lost);
-    wait_for_voters(&cluster, &[1, 2, 3]);
+    wait_for_voters(&cluster);
 }
 
 #[test]
@@ -153,19 +153,20 @@ fn new_cluster_waits_for_all_nodes_unless_found_flag_is_set() {
     // The nodes keep their ports and certificates, and lose their data.
     let _folder = cluster.kill_all();
     nodes.iter().for_each(lose_disk);
-    let waiting = [&nodes[0], &nodes[1]].map(|node| start(node, &[]));
-    for node in &nodes[..2] {
-        wait_for_stderr(node, &["[3]", "--found"]);
+    let (late, early) = nodes.split_last().unwrap();
+    let waiting = Vec::from_iter(early.iter().map(|node| start(node, &[])));
+    for node in early {
+        wait_for_stderr(node, &[&format!("[{}]", late.number), "--found"]);
         assert!(!node.ready());
         let reply = http::put(&node.http, "/kv/key", b"too early").unwrap();
         assert_eq!(reply.status, 503, "{reply:?}");
     }
     drop(waiting);
-    let _found = [&nodes[0], &nodes[1]].map(|node| start(node, &["--found"]));
-    nodes[..2].iter().for_each(wait_until_ready);
+    let _found = Vec::from_iter(early.iter().map(|node| start(node, &["--found"])));
+    early.iter().for_each(wait_until_ready);
     put(&nodes[0], "key", "value");
-    let _third = start(&nodes[2], &[]);
-    wait_until_ready(&nodes[2]);
-    let read = http::get(&nodes[2].http, "/kv/key").unwrap();
+    let _late = start(late, &[]);
+    wait_until_ready(late);
+    let read = http::get(&late.http, "/kv/key").unwrap();
     assert_eq!((read.status, &read.body[..]), (200, &b"value"[..]));
 }

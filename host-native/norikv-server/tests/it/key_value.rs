@@ -8,7 +8,7 @@ use crate::{http, output_text};
 #[test]
 fn values_are_written_and_read_through_any_node() {
     let cluster = Cluster::shared();
-    let [first, second, third] = &cluster.nodes[..] else {
+    let [first, second, .., third] = &cluster.nodes[..] else {
         panic!("three nodes")
     };
     let written = http::put(&first.http, "/kv/a%2Fb%FF", b"raw\0bytes").unwrap();

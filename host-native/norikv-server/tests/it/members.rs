@@ -87,7 +87,7 @@ fn refused(folder: &Path, invitation: &Path, address: &str) -> String {
 
 #[test]
 fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     let first = cluster.nodes[0].http.clone();
     assert!(cluster.run(&["put", "hello", "world"]).status.success());
     let machines = tempfile::tempdir().unwrap();
@@ -160,7 +160,7 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
 
 #[test]
 fn leaders_gather_in_the_zone_or_on_the_node_that_is_named() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     let machines = tempfile::tempdir().unwrap();
     let invitation = machines.path().join("invitation");
     wait_for("a map", || {

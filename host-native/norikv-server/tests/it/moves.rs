@@ -25,20 +25,26 @@ fn has(list: &Value, node: u64) -> bool {
         .is_some_and(|nodes| nodes.iter().any(|other| other.as_u64() == Some(node)))
 }
 
-/// Waits until each group has these voters and no replica is being moved.
-pub(crate) fn wait_for_voters(cluster: &Cluster, voters: &[u64]) {
+/// Waits until each group has three voters and no replica is being moved.
+pub(crate) fn wait_for_voters(cluster: &Cluster) {
     wait_for("every group to have its voters", || {
         let groups = groups(cluster)?;
         let settled = groups.iter().all(|group| {
             group["leader"].is_u64()
                 && group["outgoing"].as_array().is_some_and(Vec::is_empty)
                 && group["learners"].as_array().is_some_and(Vec::is_empty)
-                && group["voters"].as_array().map(Vec::len) == Some(voters.len())
-                && voters.iter().all(|node| has(&group["voters"], *node))
+                && group["voters"].as_array().map(Vec::len) == Some(3)
                 && group["behind"].as_array().is_some_and(Vec::is_empty)
         });
         (groups.len() == 8 && settled).then_some(())
     });
+}
+
+/// The groups in which a node votes by its own log. The others may still report an earlier state.
+fn votes_of(node: &Node) -> Option<usize> {
+    let seen = http::get(&node.http, "/meta/cluster")?.json();
+    let votes = |group: &&Value| has(&group["replica"]["configuration"]["voters"], node.number);
+    Some(seen["groups"].as_array()?.iter().filter(votes).count())
 }
 
 fn read_back(node: &Node, key: &str, value: &str) {
@@ -62,7 +68,7 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
             while !done.load(Ordering::Relaxed) {
                 number += 1;
                 let key = format!("key-{number}");
-                let node = &cluster.nodes[number as usize % 3];
+                let node = &cluster.nodes[number as usize % cluster.nodes.len()];
                 let put = http::put(&node.http, &format!("/kv/{key}"), key.as_bytes());
                 if put.is_some_and(|reply| reply.status == 200) {
                     acknowledged.push(key);
@@ -73,9 +79,12 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
         for group in ["0", "3"] {
             let index: usize = group.parse().unwrap();
             // A new cluster spreads its leaders, and a group has none during a transfer.
-            let leader = wait_for("a leader", || groups(&cluster)?[index]["leader"].as_u64());
-            let successor = (leader % 3 + 1).to_string();
-            let gone = ((leader + 1) % 3 + 1).to_string();
+            let [successor, gone] = wait_for("a leader and two followers", || {
+                let group = &groups(&cluster)?[index];
+                let voters = group["voters"].as_array()?.iter();
+                let followers = voters.filter(|node| **node != group["leader"]);
+                <[String; 2]>::try_from(Vec::from_iter(followers.map(Value::to_string))).ok()
+            });
             for step in [
                 ["shard", "transfer", group, successor.as_str()],
                 ["shard", "remove-replica", group, gone.as_str()],
@@ -98,7 +107,7 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
         writer.join().unwrap()
     });
     assert!(!written.is_empty(), "nothing was written meanwhile");
-    wait_for_voters(&cluster, &[1, 2, 3]);
+    wait_for_voters(&cluster);
     for key in &written {
         read_back(&cluster.nodes[0], key, key);
     }
@@ -113,6 +122,8 @@ fn node_with_a_lost_disk_votes_again_after_replacement() {
         let put = || http::put(&first.http, &format!("/kv/key-{number}"), b"kept");
         wait_for("a write", || (put()?.status == 200).then_some(()));
     }
+    let votes = votes_of(&lost).unwrap();
+    assert!(votes > 0);
     lost.kill();
     lost.wait_for_ports();
     let config = lost.folder.join("norikv.toml");
@@ -136,14 +147,10 @@ fn node_with_a_lost_disk_votes_again_after_replacement() {
         .spawn()
         .unwrap();
     let _back = Started(child);
-    // Ask the node itself: the other nodes may still report the state before the loss.
-    wait_for("the node to vote in every group again", || {
-        let seen = http::get(&lost.http, "/meta/cluster")?.json();
-        let groups = seen["groups"].as_array()?;
-        let votes = |group: &Value| has(&group["replica"]["configuration"]["voters"], lost.number);
-        groups.iter().all(votes).then_some(())
+    wait_for("the node to vote in its groups again", || {
+        (votes_of(&lost)? == votes).then_some(())
     });
-    wait_for_voters(&cluster, &[1, 2, 3]);
+    wait_for_voters(&cluster);
     // The node votes: without the first node, every majority needs it.
     first.kill();
     for number in 0..40 {

@@ -45,7 +45,12 @@ fn node_with_a_hung_disk_hands_over_is_named_and_ends_on_sigterm() {
     compile.args(["-shared", "-fPIC", "-o"]).arg(&library);
     assert!(compile.arg(source).status().unwrap().success());
 
-    let _sound = [nodes[0].restart(), nodes[1].restart()];
+    let _healthy = Vec::from_iter(
+        nodes
+            .iter()
+            .filter(|node| node.number != 3)
+            .map(Node::restart),
+    );
     let mut sick = start_with(&nodes[2], |start| {
         start.env("LD_PRELOAD", &library).env("HUNG_WHILE", &hung);
     });
@@ -153,8 +158,9 @@ fn damaged_table_is_found_unread_costs_no_key_and_is_repaired() {
 
     let repaired = nodes[0].restart();
     wait_for("the damage after a kill", || has_damage()?.then_some(()));
-    let _sound = nodes[1].restart();
-    until_ready(&nodes[..2]);
+    let (_dead, running) = nodes.split_last().unwrap();
+    let _healthy = Vec::from_iter(running[1..].iter().map(Node::restart));
+    until_ready(running);
     assert_eq!(export(), records);
     wait_for("the repair beside a dead node", || {
         (!has_damage()?).then_some(())

@@ -22,7 +22,7 @@ fn map(cluster: &Cluster) -> Value {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn single_survivor_of_three_serves_after_recovery() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     for key in 0..KEYS {
         let put = cluster.run(&["put", &format!("key-{key}"), "kept"]);
         assert!(put.status.success(), "{}", output_text(&put));
@@ -90,7 +90,7 @@ fn single_survivor_of_three_serves_after_recovery() {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_voter_on_an_empty_disk_is_no_survivor() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     wait_for("the map", || {
         let changed = cluster.run(&["cluster", "resume"]);
         changed.status.success().then_some(())
@@ -112,7 +112,7 @@ fn a_voter_on_an_empty_disk_is_no_survivor() {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn status_reports_two_sides_that_were_both_recovered() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     let succeeds = |args: &[&str]| cluster.run(args).status.success().then_some(());
     wait_for("a map on every node", || {
         let has_map = |node: &crate::cluster::Node| node.folder.join("store/map").exists();

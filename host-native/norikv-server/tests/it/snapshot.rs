@@ -12,7 +12,7 @@ const TUNING: &str =
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn node_behind_the_compacted_log_catches_up_by_snapshot() {
-    let folder = Cluster::start().stop();
+    let folder = Cluster::of_three().stop();
     for node in 1..=3 {
         let path = folder.path().join(format!("node-{node}/norikv.toml"));
         let text = fs::read_to_string(&path).unwrap();

@@ -35,7 +35,8 @@ fn quiet_cluster_gives_back_expired_values_and_its_log() {
     for key in 0..40 {
         put(&cluster.nodes[0], &format!("/kv/{key}?ttl=8s"));
     }
-    assert!(stored_bytes(&cluster.nodes[0]) > 30 * MIB);
+    // At least two replicas have each value.
+    assert!(cluster.nodes.iter().map(stored_bytes).sum::<u64>() > 2 * 30 * MIB);
     for node in &cluster.nodes {
         wait_for("the return of the space", || {
             (stored_bytes(node) < 6 * MIB).then_some(())

@@ -74,7 +74,7 @@ fn the_root_path_names_the_status_page() {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn a_node_in_a_minority_is_alive_but_not_ready() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     let [first, second, third] = &cluster.nodes[..] else {
         panic!("three nodes")
     };
@@ -154,7 +154,7 @@ fn nodes_exit_when_dev_is_killed() {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn status_and_may_stop_follow_the_nodes_that_answer() {
-    let cluster = Cluster::start();
+    let cluster = Cluster::of_three();
     let may_stop = |args: &[&str]| cluster.run(&[&["cluster", "may-stop"], args].concat());
     let status = || output_text(&cluster.run(&["cluster", "status"]));
     wait_for("a node that may stop", || {
