@@ -157,7 +157,8 @@ pub struct Tuning {
     pub client_requests_per_second: Option<u32>,
     /// Number of threads for client connections. With 0, the node's own thread serves them. The
     /// default is 0 on machines with up to two processors, and otherwise the number of processors
-    /// minus one.
+    /// minus one. Unlike an explicit 0, the default 0 moves HTTP and gRPC connections beyond the
+    /// first 128 to a thread with a lower priority.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_threads: Option<u8>,
     /// Memory for the requests and answers of all clients, in bytes. If clients hold half of it,
