@@ -51,6 +51,7 @@ pub use options::{Compression, FilterKind, TableOptions};
 pub use prefix::PrefixExtractor;
 pub use properties::Properties;
 pub use range_tombstones::{RangeFragment, RangeTombstone, RangeTombstones};
+pub use table::remains::Remains;
 pub use table::{Found, Table};
 pub use value_file::{
     ValueFile, ValueFileBuilder, ValueFileMeta, ValueFileVerifier, ValueInfo, ValuePointer,

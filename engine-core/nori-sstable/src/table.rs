@@ -4,6 +4,7 @@
 //! other block is verified against its parent before the first byte of it is used.** Blocks from
 //! the cache were verified when they were put there.
 
+use alloc::boxed::Box;
 use alloc::sync::Arc;
 use core::fmt;
 
@@ -26,6 +27,7 @@ use crate::{
 
 mod cached;
 pub(crate) mod load;
+pub(crate) mod remains;
 mod sample;
 pub(crate) mod top;
 
@@ -43,6 +45,8 @@ pub struct Table {
     range_tombstones: RangeTombstones,
     /// Bytes taken off the cache's budget.
     pinned: AtomicU64,
+    /// Why it is [`unreadable`](Self::unreadable).
+    open_error: Option<Box<Error>>,
 }
 
 /// A version that a read found.
@@ -126,6 +130,7 @@ impl Table {
             range_tombstones,
             pinned: AtomicU64::new(pinned),
             object,
+            open_error: None,
         }))
     }
 
@@ -325,7 +330,12 @@ impl Table {
 
     /// The footer as it is on disk now.
     pub(crate) fn reread_footer(&self) -> Result<Footer, Error> {
+        self.check_opened()?;
         load::read_footer(&*self.object, &self.meta)
+    }
+
+    fn check_opened(&self) -> Result<(), Error> {
+        self.open_error.as_deref().cloned().map_or(Ok(()), Err)
     }
 
     pub(crate) fn top(&self) -> Option<&TopIndex> {

@@ -143,6 +143,7 @@ impl Table {
 
     /// Reads one block and verifies it against its handle.
     pub(crate) fn fetch(&self, handle: BlockHandle, kind: BlockKind) -> Result<Bytes, Error> {
+        self.check_opened()?;
         let limit = match kind {
             BlockKind::Data => self.data_end(),
             _ => self.meta.size,

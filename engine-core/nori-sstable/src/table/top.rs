@@ -67,6 +67,10 @@ impl TopIndex {
         self.block.restart_key(number)
     }
 
+    pub(super) const fn block(&self) -> &Block {
+        &self.block
+    }
+
     /// The number of partitions.
     pub(crate) fn len(&self) -> u32 {
         self.block.restart_count()
