@@ -61,7 +61,7 @@ pub use jobs::damage::DamagedTable;
 pub use jobs::manual::CompactionProgress;
 pub use jobs::pressure::{Pressure, PressureLevel};
 pub use jobs::queue::{Job, JobState};
-pub use jobs::scrub::Scrubbed;
+pub use jobs::scrub::{ScrubPosition, Scrubbed};
 pub use nori_env::{BlockStore, Clock, Entropy, IoError, IoErrorKind, ObjectId, Owner};
 pub use nori_sstable::{
     Compression, FilterKind, PrefixExtractor, SeqNo, TableMeta, TableOptions, VALUE_BYTES_MAX,
@@ -72,6 +72,7 @@ pub use read::cursor::Cursor;
 pub use read::entries::Entries;
 pub use read::iter::Iter;
 pub use read::resolve::Versioned;
+pub use read::salvage::{Hole, Salvage};
 pub use read::snapshot::Snapshot;
 pub use store::backup::{Backups, Generation, Pruned};
 pub use store::ingest::Ingestion;

@@ -14,6 +14,7 @@ pub(crate) mod merging_iter;
 mod mutants;
 pub(crate) mod pins;
 pub(crate) mod resolve;
+pub(crate) mod salvage;
 pub(crate) mod snapshot;
 pub(crate) mod source;
 pub(crate) mod view;

@@ -142,6 +142,15 @@ impl ManifestGuard<'_> {
         self.write(|manifest| manifest.forget_dropped(ids))
     }
 
+    /// See [`Lsm::repair_manifest`](crate::Lsm::repair_manifest).
+    pub(crate) fn repair(&mut self) -> Result<Option<Error>, Error> {
+        let found = self.manifest.find_corruption()?;
+        if found.is_some() {
+            self.write(|manifest| manifest.rollover(manifest.live().clone()))?;
+        }
+        Ok(found)
+    }
+
     /// The live tables as of the last edit.
     pub(crate) fn live(&self) -> &LiveSet {
         self.manifest.live()

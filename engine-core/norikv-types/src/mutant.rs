@@ -466,9 +466,9 @@ mutants! {
     DamagedReadFails: "norikv-node", Cluster, "fails a read that meets a damaged table";
     /// The next start meets the same table.
     DamageHaltsNode: "norikv-node", Cluster, "halts when a table is damaged";
-    /// The keys of the other groups in the table are then lost.
-    DamagedTableDroppedEarly: "norikv-node", Cluster,
-        "drops a damaged table before all of its groups are replaced";
+    /// The keys in those blocks are then lost.
+    DamagedTableDroppedEarly: "nori-lsm", Cluster,
+        "rewrites a corrupt table before its unreadable blocks are replaced";
     /// The node then fills up, and its groups refuse writes.
     ReplicaIgnoresRoom: "norikv-node", Cluster, "takes a new replica without room for it";
     /// The group is as it was, so the node can go on.
@@ -532,6 +532,30 @@ mutants! {
     /// A batch lacks the events of prefixes that were added to the filter later.
     StreamIgnoresFilterVersion: "norikv-node", Cluster,
         "serves a watch from batches whose filter lacked its prefix";
+    /// Its keys are missing, or have older values.
+    HoleReadAsEmpty: "norikv-node", Cluster,
+        "scans an unreadable range as if it were empty";
+    /// Those writes are lost on the repaired replica.
+    RepairFromOutdatedCopy: "norikv-node", Cluster,
+        "repairs a range from a replica that lacks its last writes";
+    /// The writes since that copy are lost on the repaired replica.
+    RepairUndoesLaterWrites: "norikv-node", Cluster,
+        "overwrites a whole range with a peer's copy";
+    /// They are then absent, and nobody has discarded them.
+    RepairDropsLostKeys: "norikv-node", Cluster,
+        "closes a hole although the index has unreadable keys in it";
+    /// The entries in between then see their own results.
+    RepairAheadOfLog: "norikv-node", Cluster,
+        "repairs a range from a copy that is ahead of the replica";
+    /// The replicas then differ.
+    DiscardWithoutFreeze: "norikv-node", Cluster,
+        "discards keys on one replica while the others go on";
+    /// A new replica replays it, and has the discarded keys.
+    DiscardKeepsLog: "norikv-node", Cluster,
+        "keeps the log from before a discard";
+    /// It blocks all keys of its group.
+    CorruptWriteProposed: "norikv-node", Cluster,
+        "proposes a write that needs a record known to be corrupt";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -348,11 +348,10 @@ fn cursors(
         let chosen: Vec<_> = tables
             .filter(|table| {
                 inputs.contains(&table.number)
-                    && !table.is_discarded()
                     && !source::is_covered(table.meta(), ranges, SeqNo::MAX)
                     && !neighbours.is_some_and(|it| it.cover(table.meta()))
             })
-            .cloned()
+            .filter_map(TableFile::compaction_input)
             .collect();
         let run = (!chosen.is_empty()).then(|| Arc::new(Run::new(run.id, chosen)));
         run.map(|run| Source::run(run, options.clone(), None))

@@ -12,6 +12,9 @@ use nori_sstable::SeqNo;
 use crate::Error;
 use crate::base::layout::TreeKey;
 use crate::jobs::Scheduler;
+#[cfg(feature = "mutants")]
+use crate::jobs::mutants;
+use crate::read::salvage::{Surveyed, surveyed};
 use crate::tree::levels::Levels;
 
 /// A live table that was [set aside](crate::Lsm::set_aside).
@@ -28,7 +31,7 @@ pub struct DamagedTable {
     pub largest: TreeKey,
     /// Its newest write.
     pub seqno_max: SeqNo,
-    /// Whether it was [discarded](crate::Lsm::discard), and only waits for the job that removes it.
+    /// Whether it was repaired or [discarded](crate::Lsm::discard), and only waits for the job that removes it.
     pub is_discarded: bool,
 }
 
@@ -79,6 +82,59 @@ impl Scheduler {
                 self.note_discarded();
             }
         }
+    }
+
+    /// See [`Lsm::survey_damage`](crate::Lsm::survey_damage). Returns whether a table waits for a flush.
+    pub(crate) fn survey_damage(&self) -> Result<bool, Error> {
+        if !self.had_damage() {
+            return Ok(false);
+        }
+        for (_, table) in self.current.view().levels.all_tables() {
+            table.survey()?;
+        }
+        let view = self.current.view();
+        let mut needs_flush = false;
+        // Only flushed deletions count: after a crash, nothing else would hide the outdated values.
+        for Surveyed {
+            table,
+            remains,
+            holes,
+        } in surveyed(&view.levels, SeqNo::MAX)
+        {
+            let is_replaced = holes.is_empty();
+            #[cfg(feature = "mutants")]
+            let is_replaced = is_replaced || mutants::rewrites_damaged_table_early();
+            if !is_replaced {
+                needs_flush |= view.not_deleted_in_memory(holes, SeqNo::MAX).is_empty();
+            } else if table.allow_rewrite(&remains) {
+                self.note_discarded();
+            }
+        }
+        Ok(needs_flush && view.waiting.is_empty())
+    }
+
+    /// See [`Lsm::find_damage`](crate::Lsm::find_damage). The bounds are keys of the tree.
+    pub(crate) fn find_damage(&self, from: &[u8], to: &[u8]) -> Result<(), Error> {
+        let view = self.current.view();
+        for (_, table) in view
+            .levels
+            .all_tables()
+            .filter(|(_, table)| table.meta().overlaps(from, to))
+        {
+            if table.is_set_aside() {
+                table.repeat_survey();
+            } else if let Err(error) = self.verify_object(ObjectId::table(table.number))
+                && !self.set_aside(&error)
+            {
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether any table was set aside since the store was opened.
+    pub(crate) fn had_damage(&self) -> bool {
+        self.had_damage.load(Ordering::Acquire)
     }
 
     pub(super) fn has_blocking_table(&self, levels: &Levels) -> bool {

@@ -25,3 +25,8 @@ pub(super) fn newest_run_alone(
     let mut runs = levels.level0.iter().map(|run| run.touching(range));
     runs.find(|tables| !tables.is_empty()).map(<[_]>::to_vec)
 }
+
+/// Rewrites a corrupt table although its lost ranges are not replaced.
+pub(super) fn rewrites_damaged_table_early() -> bool {
+    breaks(Mutant::DamagedTableDroppedEarly)
+}

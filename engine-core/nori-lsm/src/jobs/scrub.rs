@@ -4,6 +4,9 @@
 //! **Invariant: a scrub yields to every other job and keeps to its rate.** It reads a piece, then
 //! pauses for as long as the piece takes at this rate. It records the damage that it finds, and
 //! changes nothing.
+//!
+//! A pass reads the files in the order of their numbers, up to the newest one at its start. So it ends however
+//! fast new files appear.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -13,7 +16,7 @@ use core::time::Duration;
 use nori_env::sync::Mutex;
 use nori_env::{ObjectId, ObjectKind};
 use nori_sstable::{ValueFileVerifier, Verifier};
-use norikv_types::Mono;
+use norikv_types::{Mono, WallMs};
 
 use crate::Error;
 use crate::base::finding::Finding;
@@ -32,6 +35,28 @@ pub struct Scrubbed {
     pub values: u64,
     /// The known damage, one finding per object. Objects that are no longer live are omitted.
     pub findings: Vec<Finding>,
+    /// The pass under way, for [`Lsm::resume_scrub`](crate::Lsm::resume_scrub).
+    pub position: Option<ScrubPosition>,
+}
+
+/// How far a pass of the scrub has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ScrubPosition {
+    /// When the pass began.
+    pub began: WallMs,
+    /// The files with lower numbers are done.
+    pub next: u64,
+    /// The number of the last file of the pass.
+    pub last: u64,
+}
+
+impl ScrubPosition {
+    /// A position that the caller has stored.
+    #[must_use]
+    pub const fn new(began: WallMs, next: u64, last: u64) -> Self {
+        Self { began, next, last }
+    }
 }
 
 /// The progress of the scrub.
@@ -43,6 +68,8 @@ pub(crate) struct Scrub {
 #[derive(Debug, Default)]
 struct State {
     next_at: Mono,
+    /// The longest time that a pass should take.
+    period: Option<Duration>,
     /// The object that is being read, or was read last.
     at: Option<ObjectId>,
     verifier: Option<Check>,
@@ -102,6 +129,14 @@ impl Scheduler {
         done
     }
 
+    pub(crate) fn resume_scrub(&self, position: Option<ScrubPosition>, period: Duration) {
+        let mut state = self.scrub.state.lock();
+        state.verifier = None;
+        state.done.position = position;
+        state.period = Some(period);
+        state.next_at = self.context.clock.now();
+    }
+
     /// When the next piece may be read; `None` where nothing is to be scrubbed.
     pub(super) fn next_scrub(&self) -> Option<Mono> {
         let has_tables = self
@@ -122,7 +157,9 @@ impl Scheduler {
         let mut state = self.scrub.state.lock();
         let pause = Duration::from_secs(1).saturating_mul(PIECE_BYTES)
             / u32::try_from(self.context.options.scrub_bytes_per_second.max(1)).unwrap_or(u32::MAX);
-        state.next_at = self.context.clock.now() + pause;
+        let now = self.context.clock.now();
+        let piece_bytes = self.piece_bytes(state.period, pause + now.since(state.next_at));
+        state.next_at = now + pause;
         if state.verifier.is_none() {
             let Some((id, verifier)) = self.next_object(&mut state) else {
                 return Ok(());
@@ -132,17 +169,30 @@ impl Scheduler {
         }
         let id = state.at.expect("an object is being read");
         let verifier = state.verifier.as_mut().expect("an object is being read");
-        match verifier.step(u64::from(PIECE_BYTES)) {
-            Ok(false) => return Ok(()),
-            Ok(true) => {}
-            Err(error) => {
-                state.verifier = None;
-                let finding = Finding::from_error(id, error.into())?;
-                state.done.findings.retain(|known| known.object != id);
-                state.done.findings.push(finding);
-            }
+        let checked = verifier.step(piece_bytes);
+        if checked == Ok(false) {
+            return Ok(());
         }
         state.verifier = None;
+        if let Some(position) = &mut state.done.position {
+            position.next = id.number + 1;
+        }
+        if let Err(error) = checked {
+            // The check has stopped at the first bad block. A survey reads the others, and counts for the rate.
+            let view = self.current.view();
+            if let Some((_, table)) = view
+                .levels
+                .all_tables()
+                .find(|(_, table)| table.needs(id) && table.remains().is_some())
+            {
+                table.repeat_survey();
+                let pieces = u32::try_from(table.meta().size / piece_bytes).unwrap_or(u32::MAX);
+                state.next_at += pause.saturating_mul(pieces);
+            }
+            let finding = Finding::from_error(id, error.into())?;
+            state.done.findings.retain(|known| known.object != id);
+            state.done.findings.push(finding);
+        }
         match id.kind {
             ObjectKind::Values => state.done.values += 1,
             _ => state.done.tables += 1,
@@ -150,7 +200,24 @@ impl Scheduler {
         Ok(())
     }
 
-    /// The next live object after the one that was read last. Wraps around to the first.
+    /// The size of a piece that comes `elapsed` after the last one. It makes up for the time of other jobs.
+    fn piece_bytes(&self, period: Option<Duration>, elapsed: Duration) -> u64 {
+        let needed = period.map_or(0, |period| {
+            let stored: u64 = self
+                .current
+                .view()
+                .levels
+                .all_tables()
+                .map(|(_, table)| table.bytes())
+                .sum();
+            u128::from(stored) * elapsed.as_millis() / period.as_millis().max(1)
+        });
+        u64::try_from(needed)
+            .unwrap_or(u64::MAX)
+            .clamp(PIECE_BYTES.into(), PIECE_BYTES_MAX)
+    }
+
+    /// The next live object of this pass, or else the first of a new pass.
     fn next_object(&self, state: &mut State) -> Option<(ObjectId, Check)> {
         let view = self.current.view();
         let tables = || view.levels.runs().flat_map(|run| &run.tables);
@@ -158,12 +225,21 @@ impl Scheduler {
             let tables = tables().map(|table| ObjectId::table(table.number));
             tables.chain(view.levels.values.files().map(|values| values.id()))
         };
-        let after = ids().filter(|id| state.at.is_some_and(|at| *id > at)).min();
-        let next = match after {
+        let first_of = |pass: ScrubPosition| {
+            ids()
+                .filter(|id| (pass.next..=pass.last).contains(&id.number))
+                .min_by_key(|id| id.number)
+        };
+        let next = match state.done.position.and_then(first_of) {
             Some(next) => next,
             None => {
-                state.done.passes += u64::from(state.at.is_some());
-                ids().min()?
+                let pass = ScrubPosition::new(
+                    self.context.clock.wall(),
+                    0,
+                    ids().map(|id| id.number).max()?,
+                );
+                state.done.passes += u64::from(state.done.position.replace(pass).is_some());
+                first_of(pass)?
             }
         };
         Some((next, Check::of(&view.levels, next)?))
@@ -182,3 +258,5 @@ impl Scheduler {
 
 /// Bytes of a piece.
 const PIECE_BYTES: u32 = 256 << 10;
+/// A flush may have to wait for a piece.
+const PIECE_BYTES_MAX: u64 = 32 << 20;

@@ -81,7 +81,10 @@ impl View {
                 resolve.cover(file.table.range_tombstones().covering(key, at));
             }
             let get = |at| {
-                let read = file.table.get(key, at);
+                let read = file
+                    .table
+                    .get(key, at)
+                    .or_else(|error| file.get_in_remains(key, at, error));
                 #[cfg(feature = "mutants")]
                 let read = mutants::hide_damage(read);
                 let Some(found) = read? else { return Ok(None) };

@@ -1,21 +1,71 @@
 //! The repair of damaged tables, for a caller that has another copy of the data.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use nori_env::ObjectId;
 
+use crate::base::keys;
 use crate::jobs::damage::DamagedTable;
-use crate::{Error, Lsm};
+use crate::{Error, Lsm, Salvage, ScrubPosition, Snapshot};
 
 impl Lsm {
     /// Keeps the tables that need the [damaged object](Error::damaged_object) of `error` out of all
     /// compactions, until the store is closed. Returns whether there are any.
     ///
     /// The other jobs go on, and level 0 no longer delays or stalls writes, however deep it grows.
-    /// Reads that need a damaged block still fail. To repair a table, replace its range with
-    /// [`replace_ranges`](Self::replace_ranges), and [`discard`](Self::discard) it.
+    /// Reads that need a damaged block still fail. [`survey_damage`](Self::survey_damage) begins the repair.
     pub fn set_aside(&self, error: &Error) -> bool {
         self.engine.scheduler.set_aside(error)
+    }
+
+    /// Finds the unreadable blocks of the tables that are newly set aside, which reads those tables in full.
+    /// [`salvage`](Self::salvage) then names the holes.
+    ///
+    /// To fill a hole, write one batch that deletes its range and puts the right content. Keep calling this:
+    /// once a table has no holes left, it has a job rewrite the table without those blocks.
+    ///
+    /// # Errors
+    /// I/O. The next call tries again.
+    pub fn survey_damage(&self) -> Result<(), Error> {
+        if self.engine.scheduler.survey_damage()? {
+            self.rotate();
+        }
+        Ok(())
+    }
+
+    /// Reads every table that may have keys from `from` to `to`, sets the corrupt ones aside, and surveys them.
+    ///
+    /// # Errors
+    /// I/O.
+    pub fn find_damage(&self, from: &[u8], to: &[u8]) -> Result<(), Error> {
+        let [from, to] = [from, to].map(|key| keys::tree_key(keys::DEFAULT, key));
+        self.engine.scheduler.find_damage(&from, &to)?;
+        self.survey_damage()
+    }
+
+    /// What is readable in `snapshot`; `None` unless it has a [surveyed](Self::survey_damage) table.
+    #[must_use]
+    pub fn salvage(&self, snapshot: &Snapshot) -> Option<Salvage> {
+        self.engine
+            .scheduler
+            .had_damage()
+            .then(|| Salvage::of(snapshot))?
+    }
+
+    /// Reads the manifest from the disk. If it is corrupt, writes a new one from memory, and returns what was
+    /// wrong.
+    ///
+    /// # Errors
+    /// I/O. After a failed sync the store accepts no more flushes.
+    pub fn repair_manifest(&self) -> Result<Option<Error>, Error> {
+        self.engine.tree.manifest().repair()
+    }
+
+    /// Continues the scrub from a [`position`](crate::Scrubbed::position) of an earlier opening. From now on
+    /// it also exceeds its configured rate if a pass would otherwise take longer than `period`.
+    pub fn resume_scrub(&self, position: Option<ScrubPosition>, period: Duration) {
+        self.engine.scheduler.resume_scrub(position, period);
     }
 
     /// The live tables that are set aside.

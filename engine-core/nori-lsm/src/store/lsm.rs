@@ -98,7 +98,14 @@ impl Lsm {
         let directory = path
             .as_ref()
             .map(|path| path.as_os_str().as_encoded_bytes());
-        let engine = open::open(store, directory, clock, entropy, options)?;
+        let engine = open::open(
+            store,
+            directory,
+            clock,
+            entropy,
+            options,
+            open::CorruptTables::Fail,
+        )?;
         let pool =
             (mode == OpenMode::ReadWrite).then(|| Pool::start(&engine.scheduler, path, threads));
         let pool = Arc::new(Mutex::new(pool.transpose()?));
@@ -125,12 +132,45 @@ impl Lsm {
         entropy: Arc<dyn Entropy>,
         options: Options,
     ) -> Result<Self, Error> {
-        let engine = open::open(store, None, clock, entropy, options)?;
-        Ok(Self {
+        open::open(
+            store,
+            None,
+            clock,
+            entropy,
+            options,
+            open::CorruptTables::Fail,
+        )
+        .map(Self::without_threads)
+    }
+
+    /// As [`open_in`](Self::open_in), for a caller that has another copy of the data. A table whose footer,
+    /// index or filter is corrupt is [set aside](Self::set_aside), and its whole key range is unreadable.
+    ///
+    /// # Errors
+    /// The other errors of `open_in`.
+    pub fn open_for_repair(
+        store: Arc<dyn BlockStore>,
+        clock: Arc<dyn Clock>,
+        entropy: Arc<dyn Entropy>,
+        options: Options,
+    ) -> Result<Self, Error> {
+        open::open(
+            store,
+            None,
+            clock,
+            entropy,
+            options,
+            open::CorruptTables::SetAside,
+        )
+        .map(Self::without_threads)
+    }
+
+    fn without_threads(engine: Arc<Engine>) -> Self {
+        Self {
             engine,
             #[cfg(any(unix, windows))]
             pool: Arc::default(),
-        })
+        }
     }
 
     /// Writes `batch`, whole or not at all, and returns the seqno of its last write. Readers see

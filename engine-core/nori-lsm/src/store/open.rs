@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectId, ObjectKind, Owner};
-use nori_sstable::BlockCache;
+use nori_sstable::{BlockCache, Table};
 use nori_wal::{Lsn, Replayed, Wal};
 
 use crate::Error;
@@ -28,11 +28,18 @@ use crate::store::mutants;
 use crate::tree::Tree;
 use crate::tree::levels::Levels;
 use crate::tree::manifest::{self, Manifest};
-use crate::tree::table_file::{Garbage, TableFile};
+use crate::tree::table_file::{Garbage, TableFile, open_object};
 use crate::tree::value_file::{self, ValueFileHandle};
 use crate::tree::version_edit::VersionEdit;
 use crate::write::Writer;
 use crate::write::replay::{self, Replay};
+
+/// What an opening does about a table whose footer, index or filter is corrupt.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CorruptTables {
+    Fail,
+    SetAside,
+}
 
 /// See [`Lsm::open_in`](crate::Lsm::open_in). `directory`: the path of `store`, unless the host gave it.
 pub(crate) fn open(
@@ -41,6 +48,7 @@ pub(crate) fn open(
     clock: Arc<dyn Clock>,
     entropy: Arc<dyn Entropy>,
     options: Options,
+    corrupt_tables: CorruptTables,
 ) -> Result<Arc<Engine>, Error> {
     options.check();
     let id = StoreId::next(&*store, directory);
@@ -87,9 +95,22 @@ pub(crate) fn open(
     let files = value_file::open_all(&recovered.live, |number, meta| {
         ValueFileHandle::open(&*store, &cache, &garbage, number, meta)
     })?;
-    let levels = Levels::open(&recovered.live, |table| {
-        let refs = value_file::refs_of(&table.refs, &files);
-        TableFile::open(&*store, &cache, &garbage, table.number, &table.meta, refs)
+    let mut corruption = Vec::new();
+    let levels = Levels::open(&recovered.live, |live| {
+        let object = open_object(&*store, ObjectId::table(live.number))?;
+        let table = match Table::open(Arc::clone(&object), &live.meta, Arc::clone(&cache)) {
+            Err(error) if corrupt_tables == CorruptTables::SetAside && is_corruption(&error) => {
+                corruption.push(Error::from(error.clone()));
+                Table::unreadable(object, &live.meta, Arc::clone(&cache), error)
+            }
+            opened => opened?,
+        };
+        Ok(TableFile::new(
+            &garbage,
+            live.number,
+            table,
+            value_file::refs_of(&live.refs, &files),
+        ))
     })?;
     drop(files);
 
@@ -224,6 +245,9 @@ pub(crate) fn open(
         Arc::clone(&current),
         Arc::clone(&writer),
     ));
+    for error in &corruption {
+        scheduler.set_aside(error);
+    }
     // Only a flushed log can shrink. In a short process, no later moment may be without writes.
     let shrinks_log = !is_unproven
         && unflushed_bytes <= QUICK_FLUSH_BYTES
@@ -245,6 +269,12 @@ pub(crate) fn open(
         locks,
         keyspace_numbers: Mutex::default(),
     }))
+}
+
+/// A table of a newer format is not corrupt, and must not be replaced.
+fn is_corruption(error: &nori_sstable::Error) -> bool {
+    !matches!(error, nori_sstable::Error::Unsupported { .. })
+        && Error::from(error.clone()).damaged_object().is_some()
 }
 
 /// Opening flushes if the log exceeds twice the unflushed writes by this many bytes.

@@ -418,6 +418,31 @@ impl Levels {
                 table.is_some_and(|table| !inputs.contains(&table.number))
             })
     }
+
+    /// These levels with `substitutes` in place of the tables of the same numbers, for reading only.
+    pub(crate) fn with_substitutes(&self, substitutes: &BTreeMap<u64, Arc<TableFile>>) -> Self {
+        let mut levels = self.clone();
+        // A gap that a cursor finds among the substitutes is not one in the store.
+        levels.gaps = Arc::default();
+        for run in levels
+            .level0
+            .iter_mut()
+            .chain(levels.sorted.iter_mut().flatten())
+        {
+            if run
+                .tables
+                .iter()
+                .any(|table| substitutes.contains_key(&table.number))
+            {
+                let tables = run
+                    .tables
+                    .iter()
+                    .map(|table| substitutes.get(&table.number).unwrap_or(table));
+                *run = Arc::new(Run::new(run.id, tables.cloned().collect()));
+            }
+        }
+        levels
+    }
 }
 
 fn count(runs: u64) -> u32 {

@@ -256,6 +256,32 @@ impl Manifest {
         self.rollover(live)
     }
 
+    /// Checks that an opening would recover the live tables from this manifest.
+    pub(super) fn find_corruption(&self) -> Result<Option<Error>, Error> {
+        if self.failed {
+            // The disk may rightly have one more edit.
+            return Ok(None);
+        }
+        match read_one(&*self.store, self.number()) {
+            Ok(stored) if stored.tables.keys().eq(self.live.tables.keys()) => Ok(None),
+            // The loss of the last edits looks like a torn tail.
+            Ok(_) => Ok(Some(Error::Corrupt {
+                object: self.object.id(),
+                offset: self.end,
+                what: Damage::Malformed,
+            })),
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    None | Some(IoErrorKind::Media | IoErrorKind::NotFound)
+                ) =>
+            {
+                Ok(Some(error))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
     /// The live tables as of the last edit.
     pub(crate) const fn live(&self) -> &LiveSet {
         &self.live
@@ -285,7 +311,7 @@ impl Manifest {
     }
 
     /// Replaces the manifest by one whose base is `live`.
-    fn rollover(&mut self, live: LiveSet) -> Result<(), Error> {
+    pub(super) fn rollover(&mut self, live: LiveSet) -> Result<(), Error> {
         // Each number is tried once: a failed attempt may have left an object behind.
         self.number_max += 1;
         let number = self.number_max;

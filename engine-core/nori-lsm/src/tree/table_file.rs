@@ -4,6 +4,8 @@
 //! Readers hold a handle. When the last handle on an obsolete table is dropped, its number goes to
 //! the list of garbage, which a job empties.
 
+pub(crate) mod quarantine;
+
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -14,6 +16,7 @@ use nori_env::{BlockObject, BlockStore, IoErrorKind, ObjectId};
 use nori_sstable::{BlockCache, Table, TableMeta, ValueKind};
 use norikv_types::WallMs;
 
+use self::quarantine::Quarantine;
 #[cfg(feature = "mutants")]
 use crate::tree::mutants;
 use crate::tree::value_file::{self, ValueFileHandle, ValueRef};
@@ -29,12 +32,9 @@ pub(crate) struct TableFile {
     garbage: Arc<Garbage>,
     obsolete: AtomicBool,
     origin: Mutex<Option<Origin>>,
-    /// The error for which it was set aside.
-    damage: Mutex<Option<Box<Error>>>,
-    /// Whether there is `damage`. A purge asks this for each key.
+    quarantine: Mutex<Option<Box<Quarantine>>>,
+    /// Whether there is a `quarantine`. A purge asks this for each key.
     is_set_aside: AtomicBool,
-    /// The caller no longer needs its entries.
-    is_discarded: AtomicBool,
 }
 
 /// The compaction that wrote a table since the store was opened.
@@ -69,17 +69,26 @@ impl TableFile {
         refs: Vec<ValueRef>,
     ) -> Result<Arc<Self>, Error> {
         let object = open_object(store, ObjectId::table(number))?;
-        Ok(Arc::new(Self {
+        let table = Table::open(object, meta, Arc::clone(cache))?;
+        Ok(Self::new(garbage, number, table, refs))
+    }
+
+    pub(crate) fn new(
+        garbage: &Arc<Garbage>,
+        number: u64,
+        table: Arc<Table>,
+        refs: Vec<ValueRef>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
             number,
             refs,
-            table: Table::open(object, meta, Arc::clone(cache))?,
+            table,
             garbage: Arc::clone(garbage),
             obsolete: AtomicBool::new(false),
             origin: Mutex::new(None),
-            damage: Mutex::new(None),
+            quarantine: Mutex::new(None),
             is_set_aside: AtomicBool::new(false),
-            is_discarded: AtomicBool::new(false),
-        }))
+        })
     }
 
     pub(crate) fn meta(&self) -> &TableMeta {
@@ -117,35 +126,6 @@ impl TableFile {
     pub(crate) fn needs(&self, object: ObjectId) -> bool {
         ObjectId::table(self.number) == object
             || self.refs.iter().any(|it| it.values.id() == object)
-    }
-
-    pub(crate) fn set_aside(&self, error: &Error) {
-        self.damage
-            .lock()
-            .get_or_insert_with(|| error.clone().into());
-        self.is_set_aside.store(true, Ordering::Release);
-    }
-
-    pub(crate) fn damage(&self) -> Option<Error> {
-        self.damage.lock().as_deref().cloned()
-    }
-
-    /// Whether no job may read it.
-    pub(crate) fn is_set_aside(&self) -> bool {
-        self.is_set_aside.load(Ordering::Acquire)
-    }
-
-    pub(crate) fn discard(&self) {
-        self.is_discarded.store(true, Ordering::Release);
-    }
-
-    pub(crate) fn is_discarded(&self) -> bool {
-        self.is_discarded.load(Ordering::Acquire)
-    }
-
-    /// Whether it is set aside, and its entries are still needed.
-    pub(crate) fn blocks_compactions(&self) -> bool {
-        self.is_set_aside() && !self.is_discarded()
     }
 
     /// Marks the table as no longer live.

@@ -1,0 +1,169 @@
+//! Reads around the unreadable blocks of a store.
+//!
+//! A *hole* is the key range of such blocks, less what newer range deletions cover. Outside the holes, the
+//! readable blocks alone give the right result. Inside one they may lack a key, or show an outdated value.
+
+use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use bytes::Bytes;
+use nori_sstable::{RangeTombstones, Remains, SeqNo};
+
+use crate::Error;
+use crate::base::keys;
+use crate::read::pins::Pin;
+use crate::read::snapshot::Snapshot;
+use crate::read::view::View;
+use crate::tree::levels::Levels;
+use crate::tree::table_file::TableFile;
+use crate::tree::table_file::quarantine::explains;
+
+/// A snapshot of a store with corrupt tables, divided into what is readable and what is not.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Salvage {
+    /// The snapshot without the unreadable blocks. **It is wrong inside the holes**, and valid only while
+    /// this value exists.
+    pub readable: Snapshot,
+    /// The holes of the default keyspace, by their start. Those of different tables may overlap.
+    pub holes: Vec<Hole>,
+    surveys: Vec<Arc<Remains>>,
+    /// Keeps the corrupt tables on the disk.
+    _original: Arc<View>,
+}
+
+/// A range whose keys cannot be listed. Looking one up still returns its right value, or fails.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Hole {
+    /// The keys.
+    pub range: Range<Bytes>,
+    /// Why the table was set aside.
+    pub error: Error,
+    /// A key whose lookup fails here was not written after this.
+    ///
+    /// `None` if the table's filter is lost. A compaction may have trusted that filter and dropped a later
+    /// tombstone, so the key is only known to be unchanged since the hole was found.
+    pub unchanged_since: Option<SeqNo>,
+}
+
+/// A surveyed table, and its lost ranges that nothing has replaced.
+pub(crate) struct Surveyed<'a> {
+    pub(crate) table: &'a TableFile,
+    pub(crate) remains: Arc<Remains>,
+    pub(crate) holes: Vec<Range<Bytes>>,
+}
+
+impl Salvage {
+    /// `None` if no table of `snapshot` is surveyed.
+    pub(crate) fn of(snapshot: &Snapshot) -> Option<Self> {
+        let view = snapshot.pin.view();
+        let (mut holes, mut surveys, mut substitutes) = (Vec::new(), Vec::new(), BTreeMap::new());
+        for Surveyed {
+            table,
+            remains,
+            holes: ranges,
+        } in surveyed(&view.levels, snapshot.seqno)
+        {
+            let error = table.damage().expect("it is set aside");
+            let unchanged_since = (!remains.is_filter_lost).then(|| table.meta().seqno_max);
+            let ranges = view.not_deleted_in_memory(ranges, snapshot.seqno);
+            holes.extend(
+                ranges
+                    .iter()
+                    .filter_map(in_default_keyspace)
+                    .map(|range| Hole {
+                        range,
+                        error: error.clone(),
+                        unchanged_since,
+                    }),
+            );
+            substitutes.insert(table.number, table.reduced_to(&remains));
+            surveys.push(remains);
+        }
+        if surveys.is_empty() {
+            return None;
+        }
+        holes.sort_by(|left, right| left.range.start.cmp(&right.range.start));
+        let levels = Arc::new(view.levels.with_substitutes(&substitutes));
+        let pin = Pin::new(Arc::new(View {
+            levels,
+            ..View::clone(&view)
+        }));
+        Some(Self {
+            readable: Snapshot { pin, ..*snapshot },
+            holes,
+            surveys,
+            _original: view,
+        })
+    }
+
+    /// Whether the holes account for the `error` of a lookup. If not, more of the store is corrupt.
+    #[must_use]
+    pub fn explains(&self, error: &Error) -> bool {
+        self.surveys.iter().any(|remains| explains(remains, error))
+    }
+}
+
+impl View {
+    /// The parts of `ranges` that no range deletion in a memtable covers.
+    pub(crate) fn not_deleted_in_memory(
+        &self,
+        ranges: Vec<Range<Bytes>>,
+        at: SeqNo,
+    ) -> Vec<Range<Bytes>> {
+        let sets = self
+            .memtables()
+            .flat_map(|memtable| memtable.ranges().at(at));
+        sets.fold(ranges, |ranges, set| subtract(ranges, &set, at))
+    }
+}
+
+/// The surveyed tables, with the holes that they would have after a crash.
+pub(crate) fn surveyed(levels: &Levels, at: SeqNo) -> Vec<Surveyed<'_>> {
+    let mut found = Vec::new();
+    for (newer_runs, run) in levels.runs().enumerate() {
+        for table in &run.tables {
+            if let Some(remains) = table.remains() {
+                let newer = levels.runs().take(newer_runs);
+                let holes = newer.fold(remains.lost.clone(), |holes, run| {
+                    subtract(holes, &run.range_tombstones, at)
+                });
+                found.push(Surveyed {
+                    table,
+                    remains,
+                    holes,
+                });
+            }
+        }
+    }
+    found
+}
+
+fn subtract(ranges: Vec<Range<Bytes>>, deleted: &RangeTombstones, at: SeqNo) -> Vec<Range<Bytes>> {
+    let fragments = deleted.fragments();
+    let mut rest = Vec::new();
+    for Range { mut start, end } in ranges {
+        let first = fragments.partition_point(|fragment| *fragment.end() <= start);
+        let overlapping = fragments[first..]
+            .iter()
+            .take_while(|fragment| *fragment.start() < end);
+        for fragment in overlapping.filter(|fragment| fragment.newest(at).is_some()) {
+            rest.push(start..fragment.start().clone());
+            start = fragment.end().clone();
+        }
+        rest.push(start..end);
+    }
+    rest.retain(|range| !range.is_empty());
+    rest
+}
+
+fn in_default_keyspace(range: &Range<Bytes>) -> Option<Range<Bytes>> {
+    let user_key = |key: &Bytes| {
+        (*key < keys::end_of(keys::DEFAULT)).then(|| key.slice_ref(keys::user_key(key)))
+    };
+    let after_all_keys = || Bytes::from_iter((0..=crate::KEY_BYTES_MAX).map(|_| u8::MAX));
+    Some(user_key(&range.start)?..user_key(&range.end).unwrap_or_else(after_all_keys))
+}
