@@ -4,7 +4,6 @@
 //! released fields, variants and serde form. [`Frozen`] converts it to today's type and back.
 #![expect(deprecated, reason = "this module defines the deprecated items")]
 #![expect(missing_docs, reason = "today's types document fields and variants")]
-#![expect(unreachable_patterns, reason = "today's enums may gain variants")]
 
 #[macro_use]
 mod macros;

@@ -2,11 +2,12 @@
 
 use core::time::Duration;
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::{Access, ClusterMap, NodeEntry};
-use norikv_types::NodeId;
+use norikv_types::{GroupId, LogIndex, NodeId};
 
 use crate::wire::Introduction;
 use crate::{Beginning, Directory, InitialCluster};
@@ -65,6 +66,8 @@ pub struct NodeConfig {
     /// While a member is absent, its groups keep more log than that: each up to its own size, until the
     /// node's log reaches this size or a tenth of the free space. 0, the default, keeps no more.
     pub absence_log_bytes_max: u64,
+    /// Set by [`restore_readable`](crate::host::restore_readable), with the start of each group's log.
+    pub(crate) unreadable_groups: BTreeMap<GroupId, LogIndex>,
     /// A flush is requested when the unflushed log of all groups exceeds this many bytes.
     pub unflushed_bytes_max: u64,
     /// Snapshot transfer.
@@ -225,6 +228,7 @@ impl NodeConfig {
             keep_log_bytes: 8 << 20,
             keep_log_entries: 16_384,
             absence_log_bytes_max: 0,
+            unreadable_groups: BTreeMap::new(),
             unflushed_bytes_max: 256 << 20,
             snapshot: SnapshotOptions::default(),
             scrub: ScrubOptions::default(),

@@ -23,7 +23,7 @@ pub use log_loss::continue_without_log;
 pub use log_worker::LogWorker;
 pub use read_worker::ReadWorker;
 pub use reclaimer::Reclaimer;
-pub use restore::{Stored, restore};
+pub use restore::{Stored, restore, restore_readable};
 pub(crate) use restore::{empty_log_state, mark_missing_up_to};
 pub use snapshot_worker::SnapshotWorker;
 pub use task::{ApplyTask, JobTask, PersistTask, ReadTask, SnapshotTask, Task, route};

@@ -61,7 +61,9 @@ fn describe(item: Item) -> FrameItem {
         Item::Space(_) | Item::Size(_) => Notice("space"),
         Item::Disk(_) => Notice("disk report"),
         Item::AskTerms(_) => Notice("ask for terms"),
-        Item::Blocked { .. } | Item::Pull(_) | Item::Changes(_) => Notice("blocked"),
+        Item::Blocked { .. } => Notice("blocked"),
+        Item::Pull(_) | Item::Changes(_) => Notice("changes"),
+        Item::Repair(_) => Snapshot("repair"),
         Item::Terms(..) => Notice("terms"),
         Item::Host { .. } => Notice("report"),
     }

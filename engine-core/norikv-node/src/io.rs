@@ -15,7 +15,8 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
 use crate::command::Decided;
-use crate::ports::{Damage, Query};
+use crate::host::Stored;
+use crate::ports::{Damage, Query, RepairRequest, RepairResponse};
 use crate::{Directory, Event, Origin, PortError, Pressure};
 
 /// An input of a node.
@@ -235,6 +236,20 @@ pub enum Input {
     Abandoned(Vec<RequestId>),
     /// The bytes that the log takes on the disk. Without any report it counts as empty.
     LogBytes(u64),
+    /// An [`Output::Repair`] is done.
+    Repaired {
+        /// Its number.
+        step: u64,
+        /// What the storage has returned.
+        result: Box<Result<RepairResponse, PortError>>,
+    },
+    /// An [`Output::Restore`] is done.
+    Restored {
+        /// Its group.
+        group: GroupId,
+        /// The state from which the replica starts.
+        result: Box<Result<Stored, PortError>>,
+    },
 }
 
 /// An output of a node. After every input drain them all, in order.
@@ -385,6 +400,21 @@ pub enum Output {
     /// An [`Input::ClientCall`] waits for a leader or a lock, perhaps until its deadline. The host
     /// should let other calls use what it has reserved for this one. At most once for each call.
     Blocked(RequestId),
+    /// Call [`Storage::repair`](crate::ports::Storage::repair), then answer with [`Input::Repaired`].
+    Repair {
+        /// Pass it back in the answer.
+        step: u64,
+        /// The group.
+        group: GroupId,
+        /// What to do.
+        request: Box<RepairRequest>,
+    },
+    /// Restore a group that [`restore_readable`](crate::host::restore_readable) has left out, then answer with
+    /// [`Input::Restored`].
+    Restore {
+        /// The group.
+        group: GroupId,
+    },
 }
 
 /// A host's id for a call.

@@ -29,6 +29,7 @@ use crate::control::map_tasks::MapTasks;
 use crate::control::planner::Planner;
 use crate::control::readiness::Readiness;
 use crate::disk::absences::Absences;
+use crate::disk::repairs::{self, Repairs};
 use crate::disk::scrub::Scrub;
 use crate::disk::snapshots::Snapshots;
 use crate::disk::{idle_log, space};
@@ -78,6 +79,7 @@ pub struct Node {
     sweeps: Sweeps,
     watches: Watches,
     snapshots: Snapshots,
+    repairs: Repairs,
     liveness: Liveness,
     scrub: Scrub,
     absences: Absences,
@@ -140,6 +142,7 @@ impl Node {
             sweeps: Sweeps::default(),
             watches: Watches::default(),
             snapshots: Snapshots::default(),
+            repairs: Repairs::new(&cx),
             liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
             absences: Absences::default(),
@@ -300,7 +303,7 @@ impl Node {
                 }
             }
             Input::Damage(damage) => {
-                self.snapshots.handle_damage(cx.now, damage);
+                self.repairs.handle_damage(cx.now, replicas, damage);
                 self.map.poll_soon(cx.now);
             }
             Input::NotApplied {
@@ -310,8 +313,16 @@ impl Node {
             } => {
                 if !(self.lifecycle).note_completed(cx, replicas, group, Completed::Apply) {
                     replicas.take_back(cx, group, entries, error);
-                    self.snapshots.note_stuck(cx, replicas, group);
+                    self.snapshots.install_if_drained(cx, replicas, group);
+                    self.repairs.poll_soon(cx.now);
                 }
+            }
+            Input::Repaired { step, result } => {
+                self.repair(|repairs, env| repairs.handle_step_done(env, step, *result));
+            }
+            Input::Restored { group, result } => {
+                self.repair(|repairs, env| repairs.handle_restored(env, group, *result));
+                self.lifecycle.schedule_member_queries(&self.cx);
             }
             Input::Abandoned(calls) => self.requests.drop_abandoned(calls),
             Input::GroupBytes(bytes) => cx.volumes.group_bytes = bytes,
@@ -348,6 +359,7 @@ impl Node {
             self.sweeps.poll_timeout(),
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.cx.config.snapshot),
+            self.repairs.poll_timeout(),
             self.lifecycle.poll_timeout(),
             self.bootstrap.poll_timeout(),
             self.map.poll_timeout(),
@@ -382,7 +394,8 @@ impl Node {
         let reads = self.sweeps.handle_timeout(&self.cx, &self.replicas);
         self.start_all(reads);
         self.snapshots
-            .handle_timeout(&mut self.cx, &mut self.replicas, &mut self.liveness);
+            .handle_timeout(&mut self.cx, &mut self.replicas);
+        self.repair(Repairs::handle_timeout);
         self.lifecycle
             .handle_timeout(&mut self.cx, &self.replicas, &self.map);
         self.bootstrap.handle_timeout(&mut self.cx);
@@ -429,6 +442,23 @@ impl Node {
             requests: &mut self.requests,
         };
         step(&mut self.coordinator, &mut env)
+    }
+
+    fn repair<T>(&mut self, step: impl FnOnce(&mut Repairs, &mut repairs::Env<'_>) -> T) -> T {
+        let mut env = repairs::Env {
+            cx: &mut self.cx,
+            replicas: &mut self.replicas,
+            liveness: &mut self.liveness,
+            snapshots: &mut self.snapshots,
+            map: &self.map,
+        };
+        let result = step(&mut self.repairs, &mut env);
+        while let Some(group) = self.repairs.pop_discarded() {
+            // Watches can begin again at the next entry.
+            self.watches.note_reset(self.cx.now, group);
+            self.start(NewRequest::internal_tick(&self.cx, group));
+        }
+        result
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.

@@ -7,11 +7,13 @@
 
 mod membership;
 mod prefix_set;
+pub(crate) mod repair;
 mod router;
 mod storage;
 
 pub use membership::{Membership, MembershipOutput};
 pub use nori_raft_wal::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 pub use prefix_set::PrefixSet;
+pub use repair::{RepairRequest, RepairResponse};
 pub use router::Router;
 pub use storage::{Damage, Export, Maintenance, Origin, Pressure, Query, Staging, Storage};

@@ -3,6 +3,7 @@
 //! **Invariant: a replica that has taken an input is dirty until its Raft is drained.** Its
 //! deadline is registered again after that.
 
+mod corruption;
 mod holds;
 mod local_replica;
 mod release;
@@ -22,6 +23,7 @@ use nori_raft::{self as raft, Entries};
 use norikv_protocol::Failure;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
+use self::corruption::Corruption;
 use self::holds::Holds;
 pub(crate) use self::local_replica::LocalReplica;
 use self::local_replica::common_of;
@@ -60,6 +62,7 @@ pub(crate) struct LocalReplicas {
     stalled_since: Option<Mono>,
     skips: Skips,
     holds: Holds,
+    corruption: Corruption,
     send_windows: SendWindows,
 }
 
@@ -93,34 +96,20 @@ impl LocalReplicas {
             stalled_since: None,
             skips: Skips::default(),
             holds: Holds::default(),
+            corruption: Corruption::default(),
             send_windows: SendWindows::new(config.raft.peer_inflight_bytes_max),
         };
         if let Some(map) = &config.map {
             replicas.raise_floor(cx, map);
         }
+        replicas
+            .corruption
+            .suspended
+            .clone_from(&config.unreadable_groups);
         for (id, restored) in restored {
-            let founders = restored.first_members(&cx.config, id, cx.router.replicas(id));
-            // A node that was never invited has no replica, even if its log is damaged: an
-            // invitation is stored before the replica votes or acknowledges anything.
-            let raft = &restored.raft;
-            let is_empty = raft.last_index() == LogIndex(0) && raft.damaged.is_empty();
-            let never_invited = !restored.invited && is_empty && raft.hard_state.term == Term(0);
-            if founders.is_empty() && (raft.fresh || never_invited) {
-                continue;
+            if !replicas.is_suspended(id) {
+                replicas.start_stored(cx, id, restored)?;
             }
-            let mut replica = LocalReplica::new(
-                &cx.config,
-                &replicas.common,
-                id,
-                founders,
-                restored.raft,
-                now,
-            )?;
-            replica.restore_time(restored.time, now);
-            let bookkeeping = replica.bookkeeping_mut();
-            bookkeeping.member_since = bookkeeping.member_since.max(restored.since.index);
-            replicas.insert(cx, replica);
-            replicas.count_unflushed(id);
         }
         if replicas.by_group.is_empty() {
             // Replicas may be added later, but invalid settings are reported now.
@@ -134,6 +123,37 @@ impl LocalReplicas {
             )?;
         }
         Ok(replicas)
+    }
+
+    fn start_stored(
+        &mut self,
+        cx: &mut Context,
+        id: GroupId,
+        restored: Stored,
+    ) -> Result<(), Error> {
+        let founders = restored.first_members(&cx.config, id, cx.router.replicas(id));
+        // A node that was never invited has no replica, even if its log is damaged: an
+        // invitation is stored before the replica votes or acknowledges anything.
+        let raft = &restored.raft;
+        let is_empty = raft.last_index() == LogIndex(0) && raft.damaged.is_empty();
+        let never_invited = !restored.invited && is_empty && raft.hard_state.term == Term(0);
+        if founders.is_empty() && (raft.fresh || never_invited) {
+            return Ok(());
+        }
+        let mut replica = LocalReplica::new(
+            &cx.config,
+            &self.common,
+            id,
+            founders,
+            restored.raft,
+            cx.now,
+        )?;
+        replica.restore_time(restored.time, cx.now);
+        let bookkeeping = replica.bookkeeping_mut();
+        bookkeeping.member_since = bookkeeping.member_since.max(restored.since.index);
+        self.insert(cx, replica);
+        self.count_unflushed(id);
+        Ok(())
     }
 
     /// Starts the replica of a group that this node founds. Its election timeout counts from
@@ -165,6 +185,7 @@ impl LocalReplicas {
         let replica = self.by_group.remove(&group)?;
         self.dirty.retain(|dirty| *dirty != group);
         self.holds.forget(group);
+        self.corruption.forget(group);
         self.send_windows.settle(group, |_| 0);
         self.deadlines.remove(&(replica.deadline, group));
         self.unflushed_bytes -= replica.unflushed_bytes;

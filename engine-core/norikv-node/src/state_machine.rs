@@ -38,15 +38,17 @@ pub(crate) use keys::slot_ranges;
 #[cfg(any(test, feature = "mutants"))]
 pub(crate) use keys::timer_range;
 pub(crate) use keys::{
-    INDEX_PREFIX, configuration_key, data_range, group_key, index_entry_range, index_mark_key,
-    index_range, metadata_range, old_index_ranges, only, shard_in, split_data_key,
+    INDEX_PREFIX, configuration_key, data_key, data_range, describe_lost, discards_key, group_key,
+    index_entry_range, index_mark_key, index_range, metadata_range, old_index_ranges, only,
+    shard_in, single_key, split_data_key,
 };
 pub(crate) use lock_table::{Claim, Covered, LockTable};
 pub(crate) use lookup::{get, stored_record};
 pub(crate) use owned::detach;
 pub(crate) use reads::{for_each_lookup, reads_only_cached};
 pub(crate) use records::{
-    GroupRecord, decode_configuration, decode_group, encode_group, expiry_of,
+    Discards, GroupRecord, decode_configuration, decode_discards, decode_group, encode_discards,
+    encode_group, expiry_of, split_value,
 };
 pub(crate) use scan::{ScanQuery, scan, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};

@@ -8,6 +8,7 @@
 
 mod changes;
 mod introduction;
+mod repair;
 mod result;
 mod snapshot;
 
@@ -28,6 +29,7 @@ pub(crate) use self::changes::{
     Batch, CatchUp, Changes, FilterUpdate, FilterVersion, Pull, PullId, StreamedEvent,
 };
 pub(crate) use self::introduction::Introduction;
+pub(crate) use self::repair::{Activity, CallId, RepairMessage, ReplicaReport};
 use self::result::WireResult;
 pub(crate) use self::snapshot::{
     NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
@@ -138,6 +140,8 @@ pub(crate) enum Item {
     Pull(Pull),
     /// The response to `Pull`.
     Changes(Changes),
+    /// A step of a repair, or its result.
+    Repair(Box<RepairMessage>),
 }
 
 impl Item {
@@ -150,7 +154,7 @@ impl Item {
     /// The number of [`Item::Terms`].
     pub(crate) const TERMS: u16 = 25;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 29;
+    pub(crate) const COUNT: u16 = 30;
 }
 
 /// Names a round in which a node asks for its peers' terms.
@@ -417,6 +421,25 @@ impl Work {
             self,
             Self::Timers { .. } | Self::Confirm(_) | Self::ConfirmGroups(_) | Self::ReadGroups(_)
         )
+    }
+
+    /// The same read in a form that any replica serves itself; `None` if only the leader can. A follower read is
+    /// linearizable too.
+    pub(crate) fn for_any_replica(&self) -> Option<Self> {
+        let mut work = self.clone();
+        match &mut work {
+            Self::Get { consistency, .. }
+            | Self::Scan { consistency, .. }
+            | Self::List { consistency, .. }
+            | Self::Count { consistency, .. }
+            | Self::ScanShards { consistency, .. } => {
+                if *consistency != Consistency::StaleOk {
+                    *consistency = Consistency::Follower;
+                }
+                Some(work)
+            }
+            _ => None,
+        }
     }
 
     /// The level by which a read is routed; `None` for work that only the leader serves.

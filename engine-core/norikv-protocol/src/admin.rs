@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use norikv_types::{GroupId, NodeId, Term, Version};
 
 /// A request of an operator for one group. Repeating a completed request has no effect.
@@ -40,6 +41,27 @@ pub enum Admin {
         recovery: Recovery,
         /// Whether no survivor holds the group. It then begins anew, without keys.
         empty: bool,
+    },
+    /// Asks every replica what it cannot read. Answered by `Corruption`. Like the two requests below, it
+    /// needs cluster version 5, and no leader.
+    ListCorruption {
+        /// The group.
+        group: GroupId,
+    },
+    /// Deletes the keys that no replica can read. Answered by `Corruption`. After a failure the group may
+    /// serve nothing until this request is repeated.
+    DiscardCorruption {
+        /// The group.
+        group: GroupId,
+        /// From the list that the operator has confirmed. If the list has changed, the request fails.
+        confirmation: u64,
+    },
+    /// Reads around corruption at the live replica that is furthest ahead. Answered by `Salvaged`.
+    Salvage {
+        /// The group.
+        group: GroupId,
+        /// The `next` of the previous page, or empty.
+        from: Bytes,
     },
 }
 

@@ -8,7 +8,10 @@ use bytes::Bytes;
 use norikv_placement::{ClusterMap, Leaders};
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
-use crate::{Change, EditResult, Executed, GroupPosition, Page, StepAnswer, Walked, WatchEvent};
+use crate::{
+    Change, Corruption, EditResult, Executed, GroupPosition, Page, SalvagePage, StepAnswer, Walked,
+    WatchEvent,
+};
 
 /// The answer to a successful [`Call`](crate::Call).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -115,6 +118,10 @@ pub enum Answer {
     Internal(Bytes),
     /// Where the leaders should be.
     Leaders(Leaders),
+    /// The keys of a group that no replica can read.
+    Corruption(Corruption),
+    /// Keys of a group that are still readable.
+    Salvaged(Box<SalvagePage>),
 }
 
 /// A lock that a read has met.

@@ -38,6 +38,8 @@ pub struct NodeStatus {
     pub damage: Option<String>,
     /// The groups that it has yet to fetch from its peers because of that, in order of ids.
     pub repairs: Vec<(GroupId, RepairState)>,
+    /// The groups whose replicas here apply and serve nothing until their corruption is repaired or discarded.
+    pub blocked: Vec<GroupId>,
     /// The moves of the groups that it leads which wait for space.
     pub waiting_moves: Vec<WaitingMove>,
     /// The members from which nothing has arrived for some seconds, in order of ids.
@@ -134,6 +136,7 @@ impl NodeStatus {
             disk_stall: None,
             damage: None,
             repairs: Vec::new(),
+            blocked: Vec::new(),
             waiting_moves: Vec::new(),
             unheard: Vec::new(),
             locks: Vec::new(),

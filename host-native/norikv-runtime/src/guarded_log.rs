@@ -29,6 +29,11 @@ impl GuardedLog {
             recorded: Mutex::new(recorded),
         }
     }
+
+    pub(crate) fn rewrite_guard(&self) -> Result<(), crate::Error> {
+        let recorded = self.recorded.lock().expect("no append panics");
+        recorded.write(&self.data_dir)
+    }
 }
 
 impl ReplicatedLog for GuardedLog {

@@ -91,13 +91,13 @@ impl Identity {
         path: &Path,
         config: &NodeConfig,
         directory: &Directory,
-    ) -> io::Result<()> {
+    ) -> io::Result<Self> {
         let directory = directory.clone();
         let own = Self {
             directory,
             ..Self::of(config)
         };
-        own.write(path)
+        own.write(path).map(|()| own)
     }
 
     /// The stored part of the configuration of the node in `path`; `None` without an identity.
@@ -168,7 +168,7 @@ impl Identity {
         Ok(())
     }
 
-    fn write(&self, directory: &Path) -> io::Result<()> {
+    pub(crate) fn write(&self, directory: &Path) -> io::Result<()> {
         atomic_file::replace(directory, FILE, &self.encode())
     }
 
@@ -211,7 +211,7 @@ impl Identity {
         bytes
     }
 
-    fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let (body, checksum) = bytes.split_last_chunk::<4>()?;
         if crc32fast::hash(body) != u32::from_le_bytes(*checksum) {
             return None;
@@ -334,7 +334,7 @@ pub(crate) const LOG: &str = "log";
 /// The folder of the storage.
 pub(crate) const DATA: &str = "data";
 
-const FILE: &str = "identity";
+pub(crate) const FILE: &str = "identity";
 const MAGIC: [u8; 4] = *b"NKVI";
 /// The version of directories in clusters that have a map.
 const VERSION: u16 = 3;

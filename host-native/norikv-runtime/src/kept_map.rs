@@ -47,14 +47,14 @@ fn encode(map: &ClusterMap) -> Vec<u8> {
     [&MAGIC[..], &checksum, &map].concat()
 }
 
-fn decode(bytes: &[u8]) -> Option<ClusterMap> {
+pub(crate) fn decode(bytes: &[u8]) -> Option<ClusterMap> {
     let rest = bytes.strip_prefix(&MAGIC)?;
     let (checksum, map) = rest.split_first_chunk::<4>()?;
     let is_intact = crc32fast::hash(map) == u32::from_le_bytes(*checksum);
     ClusterMap::decode(map).filter(|_| is_intact)
 }
 
-const FILE: &str = "map";
+pub(crate) const FILE: &str = "map";
 const MAGIC: [u8; 4] = *b"NKVM";
 
 #[cfg(test)]

@@ -56,7 +56,7 @@ impl LastSegment {
         bytes
     }
 
-    fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let (directory, rest) = bytes.strip_prefix(&MAGIC)?.split_first_chunk()?;
         let (number, rest) = rest.split_first_chunk()?;
         let decoded = Self {
@@ -69,5 +69,5 @@ impl LastSegment {
     }
 }
 
-const FILE: &str = "last-segment";
+pub(crate) const FILE: &str = "last-segment";
 const MAGIC: [u8; 8] = *b"NKVLSEG1";

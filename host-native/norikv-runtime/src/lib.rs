@@ -20,6 +20,7 @@ mod events;
 mod executor;
 mod guarded_log;
 mod handle;
+mod hot_keys;
 mod identity;
 mod inbox;
 mod kept_map;
@@ -34,7 +35,9 @@ mod queued_read;
 mod readers;
 mod recent;
 mod runtime;
+mod scrub;
 mod shared;
+mod small_files;
 mod stores;
 mod supplied;
 mod traces;
@@ -59,6 +62,8 @@ pub use traces::{Step, StepKind, Traces};
 pub use log_discard::LogDiscard;
 #[doc(hidden)]
 pub use log_guard::{find_log_loss, log_loss_remedy};
+#[doc(hidden)]
+pub use small_files::find_corrupt_files;
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/embed/norikv-runtime.md")]

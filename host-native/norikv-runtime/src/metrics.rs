@@ -23,6 +23,8 @@ pub(crate) struct HostMetrics {
     pub(crate) flushes: Counter,
     /// Groups whose index is missing.
     pub(crate) groups_unindexed: Gauge,
+    pub(crate) files_corrupt: Counter,
+    pub(crate) scrub_age: Gauge,
     /// Number of inputs processed in one turn of the event loop.
     pub(crate) loop_inputs: Histogram,
     /// Connections with peers that either side refused.
@@ -69,6 +71,8 @@ impl HostMetrics {
                 "Number of memtable flushes to the storage's files.",
                 &[],
             )),
+            files_corrupt: required(meter.counter("norikv_store_corruptions", "Times that this node found corruption in its store, outside the log.", &[])),
+            scrub_age: required(meter.gauge("norikv_store_scrub_age_seconds", "Time since the scrub began its current pass over the tables.", &[])),
             groups_unindexed: required(meter.gauge(
                 "norikv_groups_unindexed",
                 "Groups whose index this node has yet to build. Their scans are slower until then.",

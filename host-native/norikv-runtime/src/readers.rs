@@ -102,7 +102,7 @@ impl Reader {
                 Job::Prefetch(key) => self.storage.prefetch(&key),
                 Job::Read(read) => {
                     let inputs = read.run(clock.now(), |task| self.worker.run(task));
-                    if inputs.iter().any(has_met_corruption) {
+                    if inputs.iter().any(concerns_corruption) {
                         // The job worker reports it to the node.
                         background.wake();
                     }
@@ -113,8 +113,9 @@ impl Reader {
     }
 }
 
-fn has_met_corruption(input: &Input) -> bool {
-    matches!(input, Input::ReadDone { result: Err(error), .. } if error.kind == PortErrorKind::Corrupt)
+fn concerns_corruption(input: &Input) -> bool {
+    matches!(input, Input::Repaired { .. })
+        || matches!(input, Input::ReadDone { result: Err(error), .. } if error.kind == PortErrorKind::Corrupt)
 }
 
 const SCAN_READERS: usize = 4;

@@ -9,7 +9,7 @@ use nori_env::{Clock, Entropy, OsEntropy, SystemClock};
 use nori_observe::Meter;
 use norikv_node::adapters::{PlacementRouter, SwimMembership};
 use norikv_node::config::NodeConfig;
-use norikv_node::host::{Stored, begin, restore};
+use norikv_node::host::{Stored, begin, restore_readable};
 use norikv_node::node::Node;
 use norikv_node::ports::Storage;
 use norikv_node::{Maintenance, Membership, PortErrorKind, Router};
@@ -64,7 +64,9 @@ impl Runtime {
         (node.directory, node.map) = (stores.identity.clone(), stores.map.clone());
         let (log, storage_port) = (stores.log.as_ref(), stores.storage.as_ref());
         let restored = begin(log, storage_port, &node)
-            .and_then(|()| restore(log, storage_port, stores.groups.iter().copied()))
+            .and_then(|()| {
+                restore_readable(log, storage_port, stores.groups.iter().copied(), &mut node)
+            })
             .map_err(|source| stores.failed(source))?;
 
         let shared = Arc::new(Shared::new(traces));

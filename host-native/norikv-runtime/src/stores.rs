@@ -33,6 +33,7 @@ use crate::disk_calls::{DiskCalls, TimedStore};
 use crate::guarded_log::GuardedLog;
 use crate::identity::{DATA, Identity, LOG, LOST_AND_FOUND};
 use crate::log_guard::LogGuard;
+use crate::small_files::SmallFiles;
 use crate::volume::Volume;
 use crate::{Error, Settings, kept_map, supplied};
 
@@ -59,6 +60,7 @@ pub(crate) struct Stores {
     pub(crate) volume: Option<Volume>,
     /// The calls of the standard log and storage, and the writes of the map.
     pub(crate) disk_calls: Arc<DiskCalls>,
+    pub(crate) small_files: Arc<SmallFiles>,
     directory: PathBuf,
     /// Holds the lock.
     _root: DirStore,
@@ -123,15 +125,14 @@ impl Stores {
             volume: volume.as_ref(),
             calls: &disk_calls,
         };
-        let (log, wal) = match log {
+        let (log, guarded) = match log {
             Some(log) => {
                 supplied::record(&directory.join(LOG))?;
                 (log, None)
             }
             None => {
-                let log = Self::open_log(config, disk, &guard)?;
-                let wal = Arc::clone(&log.wal);
-                (Arc::new(log) as Arc<dyn ReplicatedLog>, Some(wal))
+                let log = Arc::new(Self::open_log(config, disk, &guard)?);
+                (Arc::clone(&log) as Arc<dyn ReplicatedLog>, Some(log))
             }
         };
         let storage = match storage {
@@ -141,7 +142,16 @@ impl Stores {
             }
             None => Arc::new(Self::open_storage(config, disk, &router)?),
         };
+        let wal = guarded.as_ref().map(|log| Arc::clone(&log.wal));
+        config.node.directory = identity.clone();
+        let small_files = Arc::new(SmallFiles {
+            directory: directory.clone(),
+            identity: Mutex::new(Identity::of(&config.node)),
+            map: Mutex::new(map.clone()),
+            log: guarded,
+        });
         Ok(Self {
+            small_files,
             log,
             storage,
             groups,
@@ -243,8 +253,10 @@ impl Stores {
     pub(crate) fn settle(&self, config: &NodeConfig) -> Settle {
         let (path, config) = (self.directory.clone(), config.clone());
         let (log, storage) = (Arc::clone(&self.log), Arc::clone(&self.storage));
+        let files = Arc::clone(&self.small_files);
         Arc::new(move |directory| {
-            Identity::settle(&path, &config, directory).map_err(|error| {
+            let mut identity = files.identity.lock();
+            *identity = Identity::settle(&path, &config, directory).map_err(|error| {
                 let what = format!(
                     "{}: the identity cannot be written: {error}",
                     path.display()
@@ -261,6 +273,7 @@ impl Stores {
     /// the newest map remains.
     pub(crate) fn store_map(&self) -> StoreMap {
         let (path, calls) = (self.directory.clone(), Arc::clone(&self.disk_calls));
+        let files = Arc::clone(&self.small_files);
         let newest = Mutex::new(None);
         Arc::new(move |map| {
             let mut newest = newest.lock();
@@ -268,6 +281,8 @@ impl Stores {
                 return;
             }
             *newest = Some(map.revision);
+            let mut stored = files.map.lock();
+            *stored = Some(map.clone());
             if let Err(error) = calls.time(|| kept_map::write(&path, map)) {
                 // The next start asks the peers listed in the configuration file.
                 tracing::warn!(path = %path.display(), %error, "cannot store the cluster map");

@@ -22,6 +22,7 @@ use norikv_node::io::Input;
 use crate::applier::{Applier, ApplyScheduler};
 use crate::inbox::{Inbox, Message};
 use crate::readers::ReadQueues;
+use crate::scrub::Scrub;
 use crate::shared::Shared;
 use crate::stores::Stores;
 use crate::traces::StepKind;
@@ -131,11 +132,12 @@ pub(crate) fn start(
         stores.groups.clone(),
         clock.now(),
     );
+    let scrub = Scrub::new(stores, clock.now());
     let (wal, volume, time) = (stores.wal.clone(), stores.volume.clone(), Arc::clone(clock));
     let run = move |inbox: &_, shared: &Shared| {
         let disk = (wal.as_deref(), volume.as_ref());
         run_jobs(
-            (worker, reclaimer),
+            (worker, reclaimer, scrub),
             &tasks,
             &woken,
             &*time,
@@ -262,7 +264,7 @@ fn run_snapshots(
 /// Does background work while there is any, and checks its channel between two steps. Creates the
 /// next segment of `wal` before an append has to wait for it.
 fn run_jobs(
-    (mut worker, mut reclaimer): (JobWorker, Reclaimer),
+    (mut worker, mut reclaimer, mut scrub): (JobWorker, Reclaimer, Scrub),
     tasks: &Receiver<JobTask>,
     woken: &Receiver<()>,
     clock: &dyn Clock,
@@ -270,6 +272,7 @@ fn run_jobs(
     shared: &Shared,
     (wal, volume): (Option<&WalLog>, Option<&Volume>),
 ) {
+    let mut was_corrupt = false;
     loop {
         if let Some(wal) = wal {
             // On failure, the log's rotation tries again and reports the error.
@@ -285,6 +288,7 @@ fn run_jobs(
         let now = clock.now();
         shared.compaction.lock().exchange(&mut reclaimer, now);
         inbox.put_inputs(reclaimer.poll(now, shared.time(now).unwrap_or_default()));
+        scrub.poll(clock, shared);
         let unindexed = worker.unindexed_count();
         (shared.metrics.groups_unindexed).set(i64::try_from(unindexed).unwrap_or(i64::MAX));
         if unindexed > 0 {
@@ -296,6 +300,17 @@ fn run_jobs(
             .any(|input| matches!(input, Input::Flushed { .. }))
         {
             shared.metrics.flushes.add(1);
+        }
+        if let Some(Input::Damage(damage)) = inputs
+            .iter()
+            .find(|input| matches!(input, Input::Damage(_)))
+        {
+            // A repair may be over before the next scrape sees the gauge.
+            shared
+                .metrics
+                .files_corrupt
+                .add((damage.is_some() && !was_corrupt).into());
+            was_corrupt = damage.is_some();
         }
         inbox.put_inputs(inputs);
         if state == Maintenance::More {

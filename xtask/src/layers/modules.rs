@@ -53,7 +53,14 @@ const NODE: [(&str, &[&str]); 7] = [
     ),
     (
         "disk",
-        &["scrub", "snapshots", "absences", "idle_log", "space"],
+        &[
+            "scrub",
+            "snapshots",
+            "repairs",
+            "absences",
+            "idle_log",
+            "space",
+        ],
     ),
     (
         "serving",

@@ -6,12 +6,15 @@
 //! some entry, and the log is replayed from there.
 
 mod apply;
+mod checkpoints;
 mod chunk;
+mod condition;
 mod damage;
 mod errors;
 mod expiry_filter;
 mod export;
 mod group_states;
+mod hints;
 mod histories;
 mod history;
 mod indexer;
@@ -22,6 +25,8 @@ mod mutants;
 mod origin;
 mod positions;
 mod query;
+mod repair;
+mod scrub;
 mod spool;
 mod staging;
 
@@ -33,8 +38,8 @@ use core::fmt;
 use core::ops::Range;
 
 use bytes::Bytes;
-use nori_env::sync::Mutex;
-use nori_env::{BlockStore, Clock, Entropy, ObjectKind};
+use nori_env::sync::{AtomicBool, Mutex};
+use nori_env::{BlockStore, Clock, Entropy, ObjectId, ObjectKind};
 use nori_lsm::{
     BATCH_BYTES_MAX, CompactionProgress, DEFAULT_KEYSPACE, Job, JobKind, JobState, Log, Lsm,
     PressureLevel, SeqNo, Stats,
@@ -45,16 +50,18 @@ use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
 use crate::command::Decided;
-use crate::ports::{Damage, Query, Storage};
+use crate::ports::{Damage, Query, RepairRequest, RepairResponse, Storage};
 use crate::state_machine::{
-    ANSWER_BYTES_MAX, GroupRecord, GroupState, KEY_BYTES_MAX, LockTable, Sessions, StateView as _,
-    VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration, encode_group,
-    for_each_lookup, group_key, index_mark_key, index_range, metadata_range, needs_index, only,
-    reads_only_cached, stored_record,
+    ANSWER_BYTES_MAX, Discards, GroupRecord, GroupState, KEY_BYTES_MAX, LockTable, Sessions,
+    StateView as _, VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration,
+    encode_group, for_each_lookup, group_key, index_mark_key, index_range, metadata_range,
+    needs_index, only, reads_only_cached,
 };
 use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
 use self::apply::Spare;
+use self::checkpoints::Checkpoints;
+use self::condition::Condition;
 use self::errors::{from_io, from_lsm};
 use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
@@ -63,6 +70,7 @@ use self::histories::Histories;
 use self::indexer::{GroupIndex, Sweep};
 use self::lsm_view::LsmView;
 use self::positions::Positions;
+use self::scrub::Scrub;
 use self::staging::LsmStaging;
 
 /// The replicated state of a node's groups in one LSM. Clones are handles on the same store.
@@ -77,9 +85,8 @@ struct Inner {
     store: Arc<dyn BlockStore>,
     entropy: Arc<dyn Entropy>,
     table_bytes: u64,
-    /// Only a planted bug reads a clock here.
-    #[cfg(feature = "mutants")]
-    local_clock: Arc<dyn Clock>,
+    /// For background work. No entry may depend on it.
+    clock: Arc<dyn Clock>,
     placement: Placement,
     expiry_filter: Arc<ExpiryFilter>,
     replicas: BTreeMap<GroupId, GroupMemory>,
@@ -88,12 +95,16 @@ struct Inner {
     sweep: Mutex<Option<Sweep>>,
     histories: Histories,
     spare: Mutex<Spare>,
-    /// The background work under way.
-    job: Mutex<Option<Job>>,
+    /// The background work under way: a job, and perhaps a flush that has interrupted it.
+    jobs: Mutex<Vec<Job>>,
     /// The last compaction that an operator asked for.
     compaction: Mutex<Option<CompactionProgress>>,
     /// The stored list of damaged files.
-    damage_record: Mutex<Vec<u8>>,
+    corrupt_tables: Mutex<Vec<u64>>,
+    /// Whether any group was frozen or unreadable since the store was opened.
+    had_unusable_group: AtomicBool,
+    checkpoints: Arc<Checkpoints>,
+    scrub: Mutex<Scrub>,
 }
 
 /// The in-memory state of one group.
@@ -103,11 +114,15 @@ struct GroupMemory {
     sessions: Mutex<Sessions>,
     locks: Mutex<LockTable>,
     index: GroupIndex,
-    /// The last replacement of all of its records since the store was opened; 0 if there is none.
-    replaced_at: Mutex<SeqNo>,
+    condition: Mutex<Condition>,
+    /// The last entry that may have a record in each corrupt table.
+    table_ages: Mutex<BTreeMap<CorruptTable, LogIndex>>,
     /// A copy of the stored origin, once that was read. It is locked while that changes.
     origin: Mutex<Option<Origin>>,
 }
+
+/// The table of a hole, and its [`unchanged_since`](nori_lsm::Hole::unchanged_since).
+type CorruptTable = (Option<ObjectId>, Option<SeqNo>);
 
 impl LsmStorage {
     /// Opens the LSM in `store`, or makes a new one, for the groups of `placement`. The number of
@@ -116,8 +131,8 @@ impl LsmStorage {
     /// Removes snapshots that were received but not installed.
     ///
     /// # Errors
-    /// `Fenced` when another process has the store; `Corrupt` when flushed data cannot be read
-    /// back; I/O. Stored data is left unchanged.
+    /// `Fenced` when another process has the store; `Corrupt` when the manifest is corrupt or
+    /// a table is missing; I/O. Stored data is left unchanged.
     ///
     /// # Panics
     /// When a value in `options` is out of range.
@@ -136,17 +151,21 @@ impl LsmStorage {
         let expiry_filter = Arc::new(ExpiryFilter::new(placement.clone()));
         let keyspace = options.keyspaces.entry(DEFAULT_KEYSPACE.into());
         keyspace.or_default().compaction_filter = Some(Arc::<ExpiryFilter>::clone(&expiry_filter));
-        #[cfg(feature = "mutants")]
-        let local_clock = Arc::clone(&clock);
         let table_bytes = options.table_bytes;
-        let lsm = Lsm::open_in(Arc::clone(&store), clock, Arc::clone(&entropy), options)
-            .map_err(from_lsm)?;
+        let lsm = Lsm::open_for_repair(
+            Arc::clone(&store),
+            Arc::clone(&clock),
+            Arc::clone(&entropy),
+            options,
+        )
+        .map_err(from_lsm)?;
         for id in store.list().map_err(from_io)? {
             if id.kind == ObjectKind::Incoming {
                 store.delete(id).map_err(from_io)?;
             }
         }
-        let damage_record = Mutex::new(damage::recall(&lsm));
+        let corrupt_tables = Mutex::new(damage::recall(&lsm));
+        lsm.survey_damage().map_err(from_lsm)?;
         let view = LsmView::new(&lsm);
         let groups = placement.groups().count() as u64;
         let sessions_max = sessions_max(groups);
@@ -154,7 +173,7 @@ impl LsmStorage {
         let all = placement.groups().chain([GroupId::MAP]);
         let replicas = all
             .map(|group| {
-                let record = stored_record(&view, group)?;
+                let (record, condition) = Condition::read(&view, group)?;
                 expiry_filter.flushed(group, record.stamp);
                 // After an error, the first apply or read of the group meets it again.
                 let locks = LockTable::load(&view, group, record.applied.index);
@@ -163,7 +182,8 @@ impl LsmStorage {
                     positions: Mutex::new(Positions::opened(record)),
                     sessions: Mutex::new(Sessions::new(sessions_max)),
                     index: GroupIndex::open(&view, (group, &placement.shards(group)), record)?,
-                    replaced_at: Mutex::new(SeqNo(0)),
+                    condition: Mutex::new(condition),
+                    table_ages: Mutex::default(),
                     origin: Mutex::new(None),
                 };
                 Ok((group, replica))
@@ -171,15 +191,26 @@ impl LsmStorage {
             .collect::<Result<BTreeMap<_, _>, PortError>>()?;
         let applied = replicas
             .iter()
-            .map(|(group, replica)| (*group, replica.positions.lock().last().applied.index));
+            .map(|(group, replica)| (*group, replica.oldest_cursor()));
         let histories = Histories::new(applied, history_bytes);
         let states = Arc::new(GroupStates::new(replicas.iter().map(|(group, replica)| {
             let (record, is_indexed) =
                 (replica.positions.lock().last(), replica.index.is_complete());
             (*group, GroupState { record, is_indexed })
         })));
-        let trailing = Arc::clone(&states);
-        lsm.set_trailer(move || trailing.trailer());
+        let checkpoints = Arc::new(Checkpoints::open(&lsm));
+        lsm.set_trailer({
+            let (states, checkpoints) = (Arc::clone(&states), Arc::clone(&checkpoints));
+            move || {
+                let mut trailer = states.trailer();
+                checkpoints.add_to(&mut trailer, &states);
+                trailer
+            }
+        });
+        let has_unusable_group = replicas
+            .iter()
+            .any(|(group, replica)| replica.check_usable(*group).is_err());
+        let scrub = Mutex::new(Scrub::resume(&lsm, clock.now()));
         indexer::drop_old_indexes(&lsm);
         Ok(Self {
             inner: Arc::new(Inner {
@@ -187,8 +218,7 @@ impl LsmStorage {
                 store,
                 entropy,
                 table_bytes,
-                #[cfg(feature = "mutants")]
-                local_clock,
+                clock,
                 placement,
                 expiry_filter,
                 replicas,
@@ -196,9 +226,12 @@ impl LsmStorage {
                 sweep: Mutex::new(None),
                 histories,
                 spare: Mutex::default(),
-                job: Mutex::new(None),
+                jobs: Mutex::default(),
                 compaction: Mutex::new(None),
-                damage_record,
+                corrupt_tables,
+                had_unusable_group: AtomicBool::new(has_unusable_group),
+                checkpoints,
+                scrub,
             }),
         })
     }
@@ -252,14 +285,15 @@ impl Inner {
     }
 
     /// Replaces `ranges` and the index's marks of `groups` with `entries`, durably. The groups then have
-    /// `record`. Returns the seqno of the replacement.
+    /// `record` and `discards`.
     fn replace(
         &self,
         groups: &[GroupId],
         ranges: impl IntoIterator<Item = Range<Bytes>>,
         entries: &mut dyn FnMut() -> Result<Option<(Bytes, Bytes)>, nori_lsm::Error>,
         record: GroupRecord,
-    ) -> Result<SeqNo, nori_lsm::Error> {
+        discards: Discards,
+    ) -> Result<(), nori_lsm::Error> {
         let replicas = || groups.iter().map(|group| (*group, self.replica(*group)));
         let before = Vec::from_iter(replicas().map(|(_, replica)| replica.index.suspend()));
         let indexed = groups
@@ -280,21 +314,23 @@ impl Inner {
         };
         let stored = replaced.is_ok().then_some(record);
         for ((group, replica), before) in replicas().zip(before) {
-            let was_empty = replica.positions.lock().last() == GroupRecord::default();
+            let was_empty = self.is_empty(group);
             self.states.end_replacement(group, stored);
             if let Some(record) = stored {
                 replica.positions.lock().installed(record);
+                *replica.condition.lock() = Condition::Known(discards);
+                replica.table_ages.lock().clear();
             }
             self.resume_index(group, before, stored.map(|_| was_empty));
         }
-        let seqno = replaced?;
+        replaced?;
         for (group, replica) in replicas() {
             replica.sessions.lock().forget();
             self.reload_locks(group);
             self.histories
-                .update(group, |history| history.reset(record.applied.index));
+                .update(group, |history| history.reset(replica.oldest_cursor()));
         }
-        Ok(seqno)
+        Ok(())
     }
 }
 
@@ -315,7 +351,9 @@ fn sessions_max(groups: u64) -> u32 {
 
 impl Storage for LsmStorage {
     fn applied(&self, group: GroupId) -> Result<Version, PortError> {
-        Ok(self.inner.replica(group).positions.lock().last().applied)
+        let replica = self.inner.replica(group);
+        replica.discards()?;
+        Ok(replica.positions.lock().last().applied)
     }
 
     fn configuration(&self, group: GroupId) -> Result<Option<Configuration>, PortError> {
@@ -424,21 +462,26 @@ impl Storage for LsmStorage {
         #[cfg(feature = "mutants")]
         mutants::halt_on_damage(self.damage())?;
         let lsm = &self.inner.lsm;
-        let mut kept = self.inner.job.lock();
-        if kept.is_none() {
-            self.inner.discard_replaced_tables()?;
+        let mut kept = self.inner.jobs.lock();
+        lsm.survey_damage().map_err(from_lsm)?;
+        self.inner.scrub_manifest_if_due();
+        // A write could wait for the job that is kept here.
+        if kept.is_empty() {
+            self.inner.repair_locally()?;
         }
-        let Some(mut job) = kept.take().or_else(|| lsm.next_job()) else {
+        // Behind a long compaction the memtables would fill up, and every write would stall for their flush.
+        if matches!(&kept[..], [job] if job.kind() != JobKind::Flush)
+            && lsm.pressure().memtables_waiting >= 2
+        {
+            kept.extend(lsm.next_job());
+        }
+        let Some(mut job) = kept.pop().or_else(|| lsm.next_job()) else {
             return Ok(Maintenance::Idle);
         };
         match job.step(budget_bytes) {
-            Ok(JobState::More) => *kept = Some(job),
+            Ok(JobState::More) => kept.push(job),
             // Nothing waits for a scrub. After an error its next pass reads the piece again.
-            _ if job.kind() == JobKind::Scrub => {
-                for finding in lsm.scrubbed().findings {
-                    lsm.set_aside(&finding.error);
-                }
-            }
+            _ if job.kind() == JobKind::Scrub => self.inner.note_scrubbed_piece(),
             Err(error) if !lsm.set_aside(&error) => return Err(from_lsm(error)),
             Ok(JobState::Done) | Err(_) => {}
         }
@@ -447,6 +490,18 @@ impl Storage for LsmStorage {
 
     fn damage(&self) -> Option<Damage> {
         self.inner.damage()
+    }
+
+    fn repair(&self, group: GroupId, request: &RepairRequest) -> Result<RepairResponse, PortError> {
+        self.inner.repair(group, &request.0)
+    }
+
+    fn scrub_began(&self) -> Option<WallMs> {
+        Some(self.inner.lsm.scrubbed().position?.began)
+    }
+
+    fn take_rewritten(&self) -> Option<PortError> {
+        self.inner.scrub.lock().rewritten.take()
     }
 
     fn build_indexes(&self) -> Result<Maintenance, PortError> {
@@ -509,8 +564,15 @@ impl Storage for LsmStorage {
         let mut entry = origin::encode(origin).map(|value| (origin::origin_key(group), value));
         let (replica, record) = (self.inner.replica(group), GroupRecord::default());
         let mut known = replica.origin.lock();
-        let replaced = (self.inner).replace(&[group], ranges, &mut || Ok(entry.take()), record);
-        *replica.replaced_at.lock() = replaced.map_err(from_lsm)?;
+        self.inner
+            .replace(
+                &[group],
+                ranges,
+                &mut || Ok(entry.take()),
+                record,
+                Discards::default(),
+            )
+            .map_err(from_lsm)?;
         *known = Some(origin);
         self.inner.expiry_filter.forget(group);
         Ok(())
@@ -524,7 +586,13 @@ impl Storage for LsmStorage {
         let ranges = groups.iter().copied().map(metadata_range);
         let mut records = groups.iter().map(|group| record_item(*group, record));
         self.inner
-            .replace(groups, ranges, &mut || Ok(records.next()), record)
+            .replace(
+                groups,
+                ranges,
+                &mut || Ok(records.next()),
+                record,
+                Discards::default(),
+            )
             .map_err(from_lsm)?;
         for group in groups {
             self.inner.expiry_filter.flushed(*group, record.stamp);
@@ -540,14 +608,23 @@ impl Storage for LsmStorage {
         let (only_key, mut entry) = (only(&group_key(group)), Some(record_item(group, record)));
         // This flushes the group's earlier writes first.
         self.inner
-            .replace(&[group], [only_key], &mut || Ok(entry.take()), record)
-            .map(drop)
+            .replace(
+                &[group],
+                [only_key],
+                &mut || Ok(entry.take()),
+                record,
+                self.inner.replica(group).discards()?,
+            )
             .map_err(from_lsm)
     }
 
     fn export(&self, group: GroupId) -> Result<Box<dyn Export>, PortError> {
         let groups = [group];
         let view = self.inner.view(&groups);
+        self.inner.replica(group).check_usable(group)?;
+        if let Some(hole) = self.inner.holes_in(group, &self.inner.holes()).pop() {
+            return Err(from_lsm(hole.error));
+        }
         let record = view.group(group)?.record;
         #[cfg(feature = "mutants")]
         let record = mutants::older_record(&view, group).unwrap_or(record);

@@ -221,3 +221,23 @@ pub(crate) fn queues_heartbeats_behind_entries() -> bool {
 pub(crate) fn blocked_request_keeps_slot() -> bool {
     breaks(Mutant::BlockedRequestKeepsSlot)
 }
+
+/// Repairs a range from a copy that is ahead of the replica.
+pub(crate) fn patches_ahead_of_log() -> bool {
+    breaks(Mutant::RepairAheadOfLog)
+}
+
+/// Discards keys on one replica while the others go on.
+pub(crate) fn discards_without_freeze() -> bool {
+    breaks(Mutant::DiscardWithoutFreeze)
+}
+
+/// Keeps the log from before a discard.
+pub(crate) fn keeps_log_after_discard() -> bool {
+    breaks(Mutant::DiscardKeepsLog)
+}
+
+/// Proposes a write that needs a record known to be corrupt.
+pub(crate) fn skips_dry_run() -> bool {
+    breaks(Mutant::CorruptWriteProposed)
+}

@@ -84,6 +84,7 @@ impl Readiness {
         !cx.is_undecided()
             && !map.is_dismissed()
             && !is_dispensable
+            && !cx.data_groups().any(|group| replicas.is_blocked(group))
             && !is_regaining_votes(cx, replicas, map, planner, &serves)
             && self.has_replicas_ready(cx, replicas, map, &serves)
     }

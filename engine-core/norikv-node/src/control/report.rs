@@ -30,6 +30,10 @@ pub(crate) fn node_status(
     status.members = liveness.members(map);
     status.unheard = liveness.unheard(cx.now, map);
     status.damage = liveness.damage().map(|error| error.detail.clone());
+    status.blocked = cx
+        .all_groups()
+        .filter(|group| replicas.is_blocked(*group))
+        .collect();
     let led = replicas.iter().filter(|replica| replica.leads());
     let waiting = led.filter_map(|leader| waiting_move(cx, liveness, map, leader));
     status.waiting_moves = waiting.collect();

@@ -46,6 +46,7 @@ impl Absences {
     ) -> bool {
         let before = self.by_group.remove(&group);
         if cx.config.absence_log_bytes_max == 0
+            || replicas.has_log_from_before_discard(group)
             || (before.is_none() && liveness.absent().next().is_none())
         {
             return false;

@@ -8,7 +8,7 @@
 //! | leader | `offers` | tells a follower that it needs a snapshot, and names the source |
 //! | receiver | `inbound` | asks for as many chunks as it has room for, from the first missing one |
 //! | | `installing` | offers complete snapshots to Raft, and installs them |
-//! | | `repairs` | fetches the groups of a damaged table without an offer |
+//! | | `repairs` | fetches a corrupt group without an offer |
 //! | source | `outbound` | exports the group, and sends the chunks that it is asked for |
 //!
 //! The receiver drives the transfer. Its requests are credit, which grows as its storage saves
@@ -30,6 +30,7 @@ mod repairs;
 
 use alloc::collections::BTreeMap;
 
+use norikv_protocol::RepairState;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::inbound::Inbound;
@@ -38,11 +39,9 @@ use self::offers::{EndedOffer, Offer};
 use self::outbound::Outbound;
 use self::queue::TransferQueue;
 use self::rate_limit::RateLimiter;
-use self::repairs::Repairs;
 use crate::SessionId;
 use crate::base::context::Context;
 use crate::config::SnapshotOptions;
-use crate::membership::liveness::Liveness;
 use crate::replicas::LocalReplicas;
 
 /// Every transfer of this node.
@@ -59,7 +58,7 @@ pub(crate) struct Snapshots {
     outbound: BTreeMap<SessionId, Outbound>,
     queue_out: TransferQueue<SessionId>,
     rate_limiter: RateLimiter,
-    repairs: Repairs,
+    failed_repairs: BTreeMap<GroupId, RepairState>,
 }
 
 impl Snapshots {
@@ -80,19 +79,13 @@ impl Snapshots {
         offers
             .chain(inbound)
             .chain(outbound)
-            .chain(rate_limiter.into_iter().chain(self.repairs.poll_at))
+            .chain(rate_limiter)
             .min()
     }
 
-    pub(crate) fn handle_timeout(
-        &mut self,
-        cx: &mut Context,
-        replicas: &mut LocalReplicas,
-        liveness: &mut Liveness,
-    ) {
+    pub(crate) fn handle_timeout(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
         self.tick_offers(cx, replicas);
         self.tick_inbound(cx);
-        self.tick_repairs(cx, replicas, liveness);
         self.tick_outbound(cx);
     }
 

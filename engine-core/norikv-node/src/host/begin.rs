@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use norikv_types::{GroupId, LogIndex};
 
+use super::restore::unless_corrupt;
 use crate::adapters::PlacementRouter;
 use crate::config::NodeConfig;
 use crate::ports::Storage;
@@ -35,8 +36,8 @@ pub fn begin(
     let mut groups = Vec::new();
     for group in (0..router.groups()).map(GroupId) {
         if router.replicas(group).contains(&config.id)
-            && storage.applied(group)?.index == LogIndex(0)
-            && storage.origin(group)? == Origin::Plan
+            && unless_corrupt(storage.applied(group))?.is_some_and(|at| at.index == LogIndex(0))
+            && unless_corrupt(storage.origin(group))? == Some(Origin::Plan)
             && log.restore(group)?.is_none_or(|stored| stored.is_empty())
         {
             groups.push(group);

@@ -5,6 +5,7 @@ use alloc::sync::Arc;
 use nori_raft as raft;
 
 use super::ReadTask;
+use super::restore::restore_one;
 use crate::ReplicatedLog;
 use crate::io::Input;
 use crate::ports::Storage;
@@ -41,6 +42,18 @@ impl ReadWorker {
             ReadTask::Query { read, query } => Input::ReadDone {
                 read: *read,
                 result: self.storage.query(query),
+            },
+            ReadTask::Repair {
+                step,
+                group,
+                request,
+            } => Input::Repaired {
+                step: *step,
+                result: self.storage.repair(*group, request).into(),
+            },
+            &ReadTask::Restore { group } => Input::Restored {
+                group,
+                result: restore_one(&*self.log, &*self.storage, group).into(),
             },
             &ReadTask::Entries {
                 group,

@@ -6,11 +6,12 @@ mod mutants;
 use alloc::collections::BTreeMap;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, NodeId, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::config::NodeConfig;
-use crate::ports::Storage;
-use crate::{FoundingRole, Origin, PersistRef, PortError, ReplicatedLog};
+use crate::ports::repair::Step;
+use crate::ports::{RepairRequest, Storage};
+use crate::{FoundingRole, Origin, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 
 /// A replica's state, restored from the log and the storage.
 #[derive(Debug, Clone, PartialEq)]
@@ -76,35 +77,98 @@ pub fn restore(
     storage: &dyn Storage,
     groups: impl IntoIterator<Item = GroupId>,
 ) -> Result<BTreeMap<GroupId, Stored>, PortError> {
+    let restore = |group| {
+        Ok((
+            group,
+            restore_from(log, storage, group, storage.origin(group)?)?,
+        ))
+    };
+    groups.into_iter().map(restore).collect()
+}
+
+/// As [`restore`], but a group whose own records are corrupt is no error. It is noted in `config`, and
+/// the node that is built with that `config` starts it after a repair.
+///
+/// # Errors
+/// The other errors of [`restore`].
+pub fn restore_readable(
+    log: &dyn ReplicatedLog,
+    storage: &dyn Storage,
+    groups: impl IntoIterator<Item = GroupId>,
+    config: &mut NodeConfig,
+) -> Result<BTreeMap<GroupId, Stored>, PortError> {
     let mut restored = BTreeMap::new();
+    config.unreadable_groups.clear();
     for group in groups {
-        let origin = storage.origin(group)?;
-        if origin == Origin::Cleared {
-            erase_log(log, group)?;
-            storage.clear(group, Origin::Invited)?;
-        }
-        let mut raft = match origin {
-            Origin::Cleared => raft::Restored::fresh(),
-            Origin::Plan | Origin::Invited | Origin::Since(_) => {
-                restore_group(log, storage, group)?
+        let origin = unless_corrupt(storage.origin(group))?;
+        let applied = unless_corrupt(
+            storage
+                .configuration(group)
+                .and_then(|_| storage.applied(group)),
+        )?;
+        if origin.is_none() || applied.is_none() && origin != Some(Origin::Cleared) {
+            match log.restore(group)?.filter(|log| !log.is_empty()) {
+                // The node has promised and acknowledged nothing in this group, so it has nothing to lose.
+                None => storage.clear(group, origin.unwrap_or(Origin::Invited))?,
+                Some(log) if applied.is_none() => {
+                    config.unreadable_groups.insert(group, log.start.index);
+                    restored.insert(group, Stored::fresh());
+                    continue;
+                }
+                Some(_) => {}
             }
-        };
-        let since = match origin {
-            Origin::Since(since) => since,
-            Origin::Plan | Origin::Cleared | Origin::Invited => Version::default(),
-        };
-        if !raft.fresh {
-            mark_missing_up_to(&mut raft, since);
         }
-        let stored = Stored {
-            raft,
-            invited: origin != Origin::Plan,
-            since,
-            time: storage.replicated_time(group)?,
-        };
-        restored.insert(group, stored);
+        restored.insert(group, restore_one(log, storage, group)?);
     }
     Ok(restored)
+}
+
+/// Restores a group that has readable records, and perhaps no readable origin.
+pub(super) fn restore_one(
+    log: &dyn ReplicatedLog,
+    storage: &dyn Storage,
+    group: GroupId,
+) -> Result<Stored, PortError> {
+    let origin = unless_corrupt(storage.origin(group))?;
+    let mut stored = restore_from(log, storage, group, origin.unwrap_or(Origin::Invited))?;
+    // Only the origin says from where on the replica may vote.
+    stored.raft.amnesia |= origin.is_none();
+    Ok(stored)
+}
+
+pub(super) fn unless_corrupt<T>(read: Result<T, PortError>) -> Result<Option<T>, PortError> {
+    match read {
+        Err(error) if error.kind == PortErrorKind::Corrupt => Ok(None),
+        read => read.map(Some),
+    }
+}
+
+fn restore_from(
+    log: &dyn ReplicatedLog,
+    storage: &dyn Storage,
+    group: GroupId,
+    origin: Origin,
+) -> Result<Stored, PortError> {
+    let mut raft = if origin == Origin::Cleared {
+        erase_log(log, group)?;
+        storage.clear(group, Origin::Invited)?;
+        raft::Restored::fresh()
+    } else {
+        restore_group(log, storage, group)?
+    };
+    let since = match origin {
+        Origin::Since(since) => since,
+        Origin::Plan | Origin::Cleared | Origin::Invited => Version::default(),
+    };
+    if !raft.fresh {
+        mark_missing_up_to(&mut raft, since);
+    }
+    Ok(Stored {
+        raft,
+        invited: origin != Origin::Plan,
+        since,
+        time: storage.replicated_time(group)?,
+    })
 }
 
 /// Marks the entries that a new replica lacks up to `since`, its leader's last entry at the
@@ -150,10 +214,29 @@ fn restore_group(
 ) -> Result<raft::Restored, PortError> {
     let applied = storage.applied(group)?;
     let configuration = storage.configuration(group)?;
-    let restored = nori_raft_wal::restore(log, group, applied, configuration);
+    let mut restored = nori_raft_wal::restore(log, group, applied, configuration)?;
+    if restored.snapshot.index < applied.index
+        && has_discard_after(storage, group, restored.snapshot.index)
+    {
+        // The node released these entries at the discard, but a release need not be durable.
+        log.begin_behind(group, applied)?;
+        restored.snapshot = raft::SnapshotMeta {
+            index: applied.index,
+            term: applied.term,
+        };
+        restored.entries.retain(|entry| entry.index > applied.index);
+    }
     #[cfg(feature = "mutants")]
-    let restored = restored.map(mutants::one_entry_earlier);
-    restored
+    let restored = mutants::one_entry_earlier(restored);
+    Ok(restored)
+}
+
+fn has_discard_after(storage: &dyn Storage, group: GroupId, index: LogIndex) -> bool {
+    let inspected = storage.repair(group, &RepairRequest(Step::Inspect)).ok();
+    let discards = inspected
+        .and_then(|response| response.state.discards)
+        .unwrap_or_default();
+    discards.is_frozen() || discards.resumed_at > index
 }
 
 #[cfg(test)]

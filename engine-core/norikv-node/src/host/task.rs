@@ -9,7 +9,7 @@ use norikv_protocol::{Answer, Failure};
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
 use crate::io::Output;
-use crate::ports::Query;
+use crate::ports::{Query, RepairRequest};
 use crate::{Directory, Event, Lane, Origin, ReadToken, RequestId, SessionId};
 
 /// An [`Output`], sorted by the worker that carries it out. [`route`] converts one to the other.
@@ -76,7 +76,7 @@ pub struct ApplyTask {
     pub entries: raft::Entries,
 }
 
-/// A read of the storage or of the log.
+/// A read of the storage or of the log, or a step of a repair. These may run in any order.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "`Output` documents the fields")]
 #[non_exhaustive]
@@ -91,6 +91,14 @@ pub enum ReadTask {
         up_to: LogIndex,
         bytes_max: u64,
     },
+    /// [`Output::Repair`].
+    Repair {
+        step: u64,
+        group: GroupId,
+        request: Box<RepairRequest>,
+    },
+    /// [`Output::Restore`].
+    Restore { group: GroupId },
 }
 
 /// A step of an outgoing or incoming snapshot.
@@ -156,6 +164,16 @@ pub fn route(output: Output) -> Task {
             up_to,
             bytes_max,
         }),
+        Output::Repair {
+            step,
+            group,
+            request,
+        } => Task::Read(ReadTask::Repair {
+            step,
+            group,
+            request,
+        }),
+        Output::Restore { group } => Task::Read(ReadTask::Restore { group }),
         Output::Export { session, group } => {
             Task::Snapshot(SnapshotTask::Export { session, group })
         }

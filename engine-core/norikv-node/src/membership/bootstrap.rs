@@ -415,7 +415,7 @@ impl Bootstrap {
         let soon = cx.now.since(self.since) < cx.config.raft.election_timeout_min;
         let now = if soon { self.since } else { cx.now };
         for id in groups {
-            if cx.router.replicas(id).contains(&cx.config.id) {
+            if cx.router.replicas(id).contains(&cx.config.id) && !replicas.is_suspended(id) {
                 replicas.found(cx, id, now);
             }
         }

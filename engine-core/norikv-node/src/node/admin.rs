@@ -10,7 +10,6 @@ use crate::control::changes;
 use crate::control::map_tasks::{MapGoal, Requester};
 use crate::membership::recovery;
 use crate::replicas::LocalReplica;
-use crate::serving::limits;
 use crate::serving::requests::{Client, NewRequest};
 use crate::wire::Work;
 
@@ -44,7 +43,10 @@ impl Node {
                 self.start(NewRequest::new(group, Work::no_change(), client, deadline));
                 return Ok(());
             }
-            _ => return Err(limits::unsupported()),
+            admin => {
+                return self
+                    .repair(|repairs, env| repairs.start_command(env, request, admin, deadline));
+            }
         };
         changes::check(&self.cx, &self.map, group, &work)?;
         if self.map.get().is_some() {

@@ -291,7 +291,7 @@ impl Node {
         let replicas = &mut self.replicas;
         let action =
             self.requests
-                .handle_lookup(&self.cx, replicas, &self.liveness, &self.map, id, result);
+                .handle_lookup(&mut self.cx, replicas, &self.liveness, id, result);
         self.advance(id, action);
         self.lifecycle.note_read_completed(&mut self.cx, read);
     }
@@ -305,6 +305,7 @@ impl Node {
         }
         let failure = self.final_failure(Applied::No);
         self.watches.fail_all(&mut self.cx, &failure);
+        self.repairs.fail_commands(&mut self.cx, &failure);
     }
 
     /// The failure of every call after this node has halted or was removed from the cluster.

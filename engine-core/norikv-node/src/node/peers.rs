@@ -146,6 +146,9 @@ impl Node {
                 self.watches
                     .handle_changes(cx.now, replicas, &self.liveness, from, changes);
             }
+            Item::Repair(message) => {
+                self.repair(|repairs, env| repairs.handle_message(env, from, *message));
+            }
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }
@@ -161,13 +164,12 @@ impl Node {
         let Some((id, group)) = self.requests.awaiting(&self.cx, from, &reply) else {
             return;
         };
-        self.replicas.note_leader(group, reply.leader);
-        if self
-            .requests
-            .note_relay(&self.cx, group, from, reply.leader)
-        {
+        let Reply { leader, result, .. } = reply;
+        self.replicas.note_leader(group, leader);
+        if self.requests.note_relay(&self.cx, group, from, leader) {
             self.resume_parked(group);
         }
-        self.advance(id, Action::after_reply(reply.result.into()));
+        let action = self.requests.handle_reply(&mut self.cx, id, result.into());
+        self.advance(id, action);
     }
 }

@@ -200,7 +200,7 @@ impl Node {
             };
         let is_removed = (self.lifecycle).note_completed(cx, replicas, group, Completed::Install);
         let Some(snapshot) = snapshot.filter(|_| !is_removed) else {
-            return;
+            return self.watches.note_reset(cx.now, group);
         };
         let Ok(configuration) = result else {
             return replicas.abandon_install(group);

@@ -10,7 +10,7 @@ use norikv_protocol::{Answer, Listing, Walk};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
-use super::PrefixSet;
+use super::{PrefixSet, RepairRequest, RepairResponse};
 use crate::command::Decided;
 use crate::{Beginning, Chunk, PortError};
 
@@ -116,9 +116,29 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// I/O; the work is undone and may be asked for again.
     fn maintain(&self, budget_bytes: u64) -> Result<Maintenance, PortError>;
 
-    /// The damage that any call has come across, until it is repaired. The node fetches a snapshot of
+    /// The damage that any call has come across, until it is repaired. The node repairs
     /// each group that it names, and [`maintain`](Self::maintain) does the rest.
     fn damage(&self) -> Option<Damage> {
+        None
+    }
+
+    /// Carries out a step of the repair of `group` by key range.
+    ///
+    /// # Errors
+    /// Any; the node tries again later. The default always fails, so the node repairs by snapshot.
+    fn repair(&self, group: GroupId, request: &RepairRequest) -> Result<RepairResponse, PortError> {
+        let _ = request;
+        let detail = alloc::format!("this storage cannot repair {group} by key range");
+        Err(PortError::new(crate::PortErrorKind::Other, detail))
+    }
+
+    /// When the scrub began its current pass over the stored data; `None` without one.
+    fn scrub_began(&self) -> Option<WallMs> {
+        None
+    }
+
+    /// The corruption in files that the storage has rewritten from memory since the last call.
+    fn take_rewritten(&self) -> Option<PortError> {
         None
     }
 
@@ -219,7 +239,7 @@ pub trait Storage: Send + Sync + fmt::Debug {
 pub struct Damage {
     /// What was found, and where.
     pub error: PortError,
-    /// The groups that a snapshot has yet to replace, ascending.
+    /// The groups that have yet to be repaired, ascending.
     pub groups: Vec<GroupId>,
 }
 
@@ -416,6 +436,16 @@ pub enum Query {
         keys: PrefixSet,
         /// The size limit of all groups' events, in bytes.
         bytes_max: u32,
+    },
+    /// Fails with `Corrupt` if applying a command now would. Any other result lets the command pass. Asked
+    /// only while the group has [damage](Storage::damage).
+    DryRun {
+        /// The command's group.
+        group: GroupId,
+        /// An encoded [`Command`](crate::command::Command).
+        command: Bytes,
+        /// As in `Growth`.
+        since: Option<WallMs>,
     },
 }
 

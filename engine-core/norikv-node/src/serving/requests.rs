@@ -40,6 +40,7 @@ mod action;
 mod admission;
 mod blocked;
 mod by_number;
+mod corruption;
 mod forwarding;
 mod locked;
 mod outcome;

@@ -8,6 +8,7 @@ use norikv_types::WallMs;
 
 use super::apply::StateMachine;
 use super::changes::Changes;
+use super::keys::timer_key;
 use super::sessions::Sessions;
 use super::view::StateView;
 use crate::PortError;
@@ -29,6 +30,19 @@ impl<V: StateView> StateMachine<'_, V> {
         since.map_or(Ok(false), |since| {
             self.may_have_forgotten(command.tenant, since)
         })
+    }
+
+    /// Reads all that `command` would. The machine must have a lock table of its own.
+    pub(crate) fn dry_run(mut self, command: Command) -> Result<(), PortError> {
+        self.tracked = command.tracked;
+        self.record.applied.index = self.record.applied.index.next();
+        if let Operation::Lock(lock) = &command.operation {
+            // The commit cannot be rejected any more, and it reads the timers of the keys that it writes.
+            for access in lock.keys.iter().filter(|access| access.writes) {
+                self.lookup(&timer_key(self.group, &access.key))?;
+            }
+        }
+        self.operate(command.operation).map(drop)
     }
 
     /// The [`Answer::Growth`] of `command`.

@@ -16,6 +16,7 @@
 //! | `01 ‖ group u32 ‖ 07 ‖ time u64 ‖ key` | the same timer in the queue; empty |
 //! | `01 ‖ group u32 ‖ 08 ‖ index u64` | the lock that the entry at this index took |
 //! | `01 ‖ group u32 ‖ 09 ‖ index u64` | the commit record of the attempt whose lock had this index |
+//! | `01 ‖ group u32 ‖ 0a` | the discards of corrupt keys |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
 //! | `03 00 00 00 00 00 00 ‖ group u32` | the group's mark: the entry up to which the index has its keys |
 //! | `03 00 00 00 00 00 01 ‖ key` | a client's key in the index |
@@ -31,6 +32,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::{Tenant, shard_for};
+use norikv_protocol::Lost;
 use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -123,6 +125,11 @@ pub(crate) fn configuration_key(group: GroupId) -> Bytes {
     metadata(group, CONFIGURATION, &[])
 }
 
+/// The record of the group's discards.
+pub(crate) const fn discards_key(group: GroupId) -> [u8; KIND_PREFIX_BYTES] {
+    kind_prefix(group, DISCARDS)
+}
+
 /// Every record of a named write.
 pub(crate) fn slot_ranges(group: GroupId) -> [Range<Bytes>; 2] {
     [SLOT, TENANT_SLOT].map(|kind| metadata(group, kind, &[])..metadata(group, kind + 1, &[]))
@@ -189,6 +196,25 @@ pub(crate) fn only(key: &[u8]) -> Range<Bytes> {
     Bytes::copy_from_slice(key)..[key, &[0]].concat().into()
 }
 
+/// The client's key, if `range` has [`only`] its record.
+pub(crate) fn single_key(range: &Range<Bytes>) -> Option<&[u8]> {
+    let (_, key) = split_data_key(&range.start)?;
+    (range.end.strip_suffix(&[0]) == Some(&range.start)).then_some(key)
+}
+
+/// A range of stored keys in a client's terms; `None` if it is not part of a [`data_range`].
+pub(crate) fn describe_lost(range: &Range<Bytes>) -> Option<Lost> {
+    let position =
+        |stored| split_data_key(stored).map(|(shard, key)| (shard, Bytes::copy_from_slice(key)));
+    Some(match single_key(range) {
+        Some(key) => Lost::Key(Bytes::copy_from_slice(key)),
+        None => Lost::Range {
+            from: position(&range.start)?,
+            to: position(&range.end)?,
+        },
+    })
+}
+
 /// Every metadata record of `group`.
 pub(crate) fn metadata_range(group: GroupId) -> Range<Bytes> {
     let start = metadata(group, 0, &[]).slice(..METADATA_PREFIX_BYTES);
@@ -240,6 +266,7 @@ const TIMER: u8 = 6;
 const QUEUE: u8 = 7;
 const LOCK: u8 = 8;
 const COMMIT_RECORD: u8 = 9;
+const DISCARDS: u8 = 10;
 const INDEX_MARK: u8 = 0;
 const INDEX_ENTRY: u8 = 1;
 

@@ -140,7 +140,7 @@ pub(crate) fn decode_value(key: &[u8], mut stored: Bytes) -> Result<StoredValue,
 
 /// The version, the expiry and the client's bytes in a stored record; `None` if it is no record of
 /// a client's key.
-pub(super) fn split_value(stored: &[u8]) -> Option<(Version, Option<WallMs>, &[u8])> {
+pub(crate) fn split_value(stored: &[u8]) -> Option<(Version, Option<WallMs>, &[u8])> {
     let (&kind @ (VALUE | EXPIRING), body) = stored.split_first()? else {
         return None;
     };
@@ -222,6 +222,34 @@ pub(crate) fn encode_removal(index: LogIndex) -> Bytes {
 /// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_removal(key: &[u8], stored: &Bytes) -> Result<LogIndex, PortError> {
     decode_exact(REMOVAL, key, stored)
+}
+
+/// How often an operator has discarded corrupt keys of a group. This is the only change that is not in the log.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Discards {
+    /// The number of the last discard that this state includes.
+    pub(crate) done: u64,
+    /// The number of the last one that has begun.
+    pub(crate) begun: u64,
+    /// The first entry after the last discard; 0 without one. Older copies and cursors may have its keys.
+    pub(crate) resumed_at: LogIndex,
+}
+
+impl Discards {
+    /// Whether the replica must apply and serve nothing, since it lacks the result of a discard.
+    pub(crate) const fn is_frozen(self) -> bool {
+        self.begun > self.done
+    }
+}
+
+pub(crate) fn encode_discards(discards: Discards) -> Bytes {
+    encode(DISCARDS, &discards)
+}
+
+/// # Errors
+/// `Corrupt` when the bytes are not a valid record of this kind.
+pub(crate) fn decode_discards(key: &[u8], stored: &Bytes) -> Result<Discards, PortError> {
+    decode_exact(DISCARDS, key, stored)
 }
 
 /// The record of a timer.
@@ -320,6 +348,7 @@ const TIMER: u8 = 8;
 const LOCK: u8 = 9;
 const COMMIT_RECORD: u8 = 10;
 /// Longest varint of 64 bits.
+const DISCARDS: u8 = 11;
 const VARINT_BYTES_MAX: usize = 10;
 const HEAD_BYTES_MAX: usize = 1 + 3 * VARINT_BYTES_MAX;
 

@@ -409,6 +409,11 @@ impl Cluster {
                         [Input::ReadDone { read, result }, rot::report(&[])].map(|it| (1, it)),
                     );
                 }
+                // These tests only report damage, so they cover storages that repair by snapshot.
+                Task::Read(ReadTask::Repair { step, .. }) => {
+                    let result = Box::new(Err(PortError::new(PortErrorKind::Other, "unsupported")));
+                    inputs.push((1, Input::Repaired { step, result }));
+                }
                 Task::Read(task) => {
                     let is_lookup = matches!(task, ReadTask::Query { .. });
                     server.lookups += u64::from(is_lookup);

@@ -158,6 +158,36 @@ fn a_stalled_leader_hands_over_to_a_voter_during_a_move() {
     }
 }
 
+/// The wait of a disk whose calls each take `call_ms`.
+fn back_to_back(since: Duration, call_ms: u128) -> Duration {
+    SAMPLE + Duration::from_millis(u64::try_from(since.as_millis() % call_ms).unwrap())
+}
+
+#[test]
+fn a_disk_that_is_much_slower_than_its_peers_loses_its_leaderships_for_as_long() {
+    for call_ms in [1_500, 3_500] {
+        let mut cluster = placed(3, 2);
+        for seconds in [20, 100] {
+            measure(&mut cluster, seconds, |node, since| {
+                back_to_back(since, if node == SICK { call_ms } else { 1 })
+            });
+            assert!(!leaders(&cluster).contains(&Some(SICK)), "{call_ms} ms");
+        }
+        assert!(!cluster.events.contains(&(SICK, Event::DiskResumed)));
+    }
+}
+
+#[test]
+fn the_slowest_of_three_overloaded_disks_keeps_its_leaderships() {
+    let mut cluster = placed(3, 2);
+    let before = leaders(&cluster);
+    measure(&mut cluster, 60, |node, since| {
+        back_to_back(since, if node == SICK { 3_500 } else { 1_000 })
+    });
+    assert_eq!(leaders(&cluster), before);
+    assert!(!cluster.events.contains(&(SICK, Event::DiskStalled)));
+}
+
 #[test]
 fn a_call_that_returns_in_time_moves_no_leader() {
     let mut cluster = placed(3, 2);

@@ -16,16 +16,16 @@ use bytes::Bytes;
 use nori_raft as raft;
 use norikv_node::command::Decided;
 use norikv_node::io::{Input, Output};
-use norikv_node::ports::{Damage, Query};
+use norikv_node::ports::{Damage, Query, RepairRequest, RepairResponse};
 use norikv_node::{
     Chunk, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId, SessionId,
 };
 use norikv_placement::{ClusterMap, MapChange};
 use norikv_protocol::{
-    Admin, Answer, Call, Configuration, Consistency, Cut, EditPlan, EditResult, Executed, Expect,
-    Expiry, Failure, GroupPosition, GroupStatus, Holder, Listing, MapStatus, Member, NodeStatus,
-    Page, PeerState, PeerStatus, Recovery, ReplicaStatus, Replicas, Role, StepAnswer, Transaction,
-    Txn, Walk, Walked, WatchEvent, WatchPage,
+    Admin, Answer, Call, Configuration, Consistency, Corruption, Cut, EditPlan, EditResult,
+    Executed, Expect, Expiry, Failure, GroupPosition, GroupStatus, Holder, Listing, MapStatus,
+    Member, NodeStatus, Page, PeerState, PeerStatus, Recovery, ReplicaStatus, Replicas, Role,
+    SalvagePage, StepAnswer, Transaction, Txn, Walk, Walked, WatchEvent, WatchPage,
 };
 use norikv_types::{
     Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
@@ -104,6 +104,8 @@ impl Encode for Input {
             Self::NotApplied { group, entries, error } => put!(out; 30_u8, group, entries, error),
             Self::GroupBytes(bytes) => put!(out; 31_u8, bytes),
             Self::LogBytes(bytes) => put!(out; 33_u8, bytes),
+            Self::Repaired { step, result } => put!(out; 34_u8, step, **result),
+            Self::Restored { group, result } => put!(out; 35_u8, group, result.is_ok()),
             Self::ClientCall { request, source, call, deadline } => put!(out; 32_u8, request, u64::from_be_bytes(source.tenant.to_bytes()), source.connection, call, deadline),
             other => unknown(other),
         }
@@ -134,6 +136,8 @@ impl Encode for Output {
             Self::Reply { request, result } => put!(out; 17_u8, request, result),
             Self::Event(event) => put!(out; 18_u8, event),
             Self::Blocked(request) => put!(out; 19_u8, request),
+            Self::Repair { step, group, request } => put!(out; 20_u8, step, group, **request),
+            Self::Restore { group } => put!(out; 21_u8, group),
             other => unknown(other),
         }
     }
@@ -192,6 +196,9 @@ impl Encode for Admin {
             Self::Transfer { group, to } => put!(out; 1_u8, group, to),
             Self::Flush { group } => put!(out; 2_u8, group),
             Self::Recover { group, recovery, empty } => put!(out; 3_u8, group, recovery, empty),
+            Self::ListCorruption { group } => put!(out; 4_u8, group),
+            Self::DiscardCorruption { group, confirmation } => put!(out; 5_u8, group, confirmation),
+            Self::Salvage { group, from } => put!(out; 6_u8, group, from),
             other => unknown(other),
         }
     }
@@ -221,6 +228,8 @@ impl Encode for Answer {
             Self::Cut(positions) => put!(out; 17_u8, positions),
             Self::Locked { holders, answer } => put!(out; 18_u8, holders, answer),
             Self::Internal(bytes) => put!(out; 19_u8, bytes),
+            Self::Corruption(corruption) => put!(out; 20_u8, corruption),
+            Self::Salvaged(page) => put!(out; 21_u8, **page),
             other => unknown(other),
         }
     }
@@ -243,6 +252,7 @@ impl Encode for Query {
             Self::Position { group, prefix } => put!(out; 10_u8, group, prefix),
             // The filter is in the trace already, in the frames that built it.
             Self::Changes { positions, bytes_max, .. } => put!(out; 11_u8, positions, bytes_max),
+            Self::DryRun { group, command, since } => put!(out; 12_u8, group, command, since),
             other => unknown(other),
         }
     }
@@ -298,6 +308,7 @@ by_serde! {
     EditPlan, EditResult, Listing, Walk, Walked, BTreeSet<(GroupId, LogIndex)>,
     Chunk, Decided, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId,
     SessionId, Damage, Duration, (GroupId, u64),
+    Corruption, RepairRequest, RepairResponse, SalvagePage,
 }
 
 impl<T: Encode> Encode for Option<T> {

@@ -35,10 +35,11 @@ impl Inner {
     ) -> Result<(), PortError> {
         let replica = self.replica(group);
         let index = replica.index.state.lock();
+        replica.check_usable(group)?;
         let view = LsmView::of_writer(&self.lsm);
         let before = replica.positions.lock().last();
         #[cfg(feature = "mutants")]
-        let before = mutants::at_local_time(before, &*self.local_clock).unwrap_or(before);
+        let before = mutants::at_local_time(before, &*self.clock).unwrap_or(before);
         let mut sessions = replica.sessions.lock();
         let Spare {
             changes,

@@ -1,135 +1,179 @@
-//! Gives up a damaged table once nothing needs it any more.
+//! Reports the holes in the groups, and fills all others without help.
 //!
-//! **Invariant: a damaged table stays until newer, flushed writes have replaced all of its keys.**
+//! **Invariant: a corrupt table stays until newer, flushed writes have replaced all of its holes.**
 //!
-//! | keys | are replaced by |
+//! | a hole in | is replaced by |
 //! |---|---|
-//! | the records of a group | a snapshot, which the node fetches |
+//! | the records of a group | a [repair](super::repair) or a snapshot, which the node fetches |
 //! | the index | a deletion; it is built again afterwards |
-//! | origins | their copies in memory |
-//!
-//! The key `00` lists the damaged files, so that a restart need not wait for the scrub to find them
-//! again. It is only a hint: the files are read again first.
+//! | an origin | its copy in memory |
+//! | hints, empty groups and unused keys | a deletion |
 
-use alloc::string::ToString;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use nori_env::{ObjectId, ObjectKind};
-use nori_lsm::{DamagedTable, Error, Lsm, WriteBatch};
+use nori_env::ObjectId;
+use nori_env::sync::Ordering;
+use nori_lsm::{Error, Hole, Lsm, WriteBatch};
 use norikv_types::{GroupId, LogIndex};
 
 use super::errors::from_lsm;
-#[cfg(feature = "mutants")]
-use super::mutants;
+use super::hints::Hint;
+use super::indexer::IndexState;
 use super::{Inner, origin};
+use crate::PortError;
 use crate::ports::Damage;
+use crate::ports::repair::{intersect, subtract};
 use crate::state_machine::index_range;
-use crate::{PortError, PortErrorKind};
 
-/// Sets aside the listed files that are still damaged. Returns the list.
-pub(super) fn recall(lsm: &Lsm) -> Vec<u8> {
-    let record = lsm.get(RECORD_KEY).ok().flatten().unwrap_or_default();
-    for [is_values, number @ ..] in record.as_chunks::<9>().0 {
-        let kind = match is_values {
-            0 => ObjectKind::Table,
-            _ => ObjectKind::Values,
-        };
-        let number = u64::from_be_bytes(*number);
-        if let Err(error) = lsm.verify_object(ObjectId { kind, number }) {
+/// Sets aside the tables that were corrupt before the restart, if they still are. Returns the stored list.
+pub(super) fn recall(lsm: &Lsm) -> Vec<u64> {
+    let (_, numbers): (_, Vec<u64>) = Hint::CorruptTables.read(lsm).unwrap_or_default();
+    // Releases up to 8afadfff keep the list under the key `00`, each number after the kind of its file.
+    let old_list = lsm.get(&[0]).ok().flatten().unwrap_or_default();
+    let old_numbers = old_list
+        .as_chunks::<9>()
+        .0
+        .iter()
+        .map(|[_, number @ ..]| u64::from_be_bytes(*number));
+    for number in old_numbers.chain(numbers.iter().copied()) {
+        if let Err(error) = lsm.verify_object(ObjectId::table(number)) {
             lsm.set_aside(&error);
         }
     }
-    record.to_vec()
+    numbers
 }
 
 impl Inner {
     pub(super) fn damage(&self) -> Option<Damage> {
-        let tables = self.lsm.damaged_tables();
-        let error = PortError::new(PortErrorKind::Corrupt, tables.first()?.error.to_string());
-        let is_needed = |group: &GroupId| tables.iter().any(|table| self.needs(*group, table));
-        let groups = self.replicas.keys().copied().filter(is_needed);
-        Some(Damage::new(error, groups.collect()))
+        let table_error = self
+            .lsm
+            .damaged_tables()
+            .into_iter()
+            .next()
+            .map(|table| from_lsm(table.error));
+        if table_error.is_none() && !self.had_unusable_group.load(Ordering::Acquire) {
+            return None;
+        }
+        let (holes, mut groups, mut error) = (self.holes(), Vec::new(), None);
+        for (&group, replica) in &self.replicas {
+            let unusable = replica.check_usable(group).err();
+            if unusable.is_some()
+                || !self.is_empty(group) && !self.holes_in(group, &holes).is_empty()
+            {
+                groups.push(group);
+            }
+            error = error.or(unusable);
+        }
+        Some(Damage::new(error.or(table_error)?, groups))
     }
 
-    /// Updates the list of damaged files, and discards the tables whose groups are all replaced.
-    pub(super) fn discard_replaced_tables(&self) -> Result<(), PortError> {
-        let tables = self.lsm.damaged_tables();
-        self.remember(&tables);
-        for table in tables.iter().filter(|table| !table.is_discarded) {
-            let is_needed = self.replicas.keys().any(|group| self.needs(*group, table));
-            #[cfg(feature = "mutants")]
-            let is_needed = is_needed && !mutants::drops_damaged_table_early();
-            // On a full disk, each attempt would only add to the memtables that do not fit.
-            if is_needed || self.lsm.pressure().memtables_waiting > 0 {
-                continue;
+    /// The holes of the whole store, by their start.
+    pub(super) fn holes(&self) -> Vec<Hole> {
+        self.lsm
+            .salvage(&self.lsm.snapshot())
+            .map(|salvage| salvage.holes)
+            .unwrap_or_default()
+    }
+
+    /// The parts of `holes` that are in the records of `group`.
+    pub(super) fn holes_in(&self, group: GroupId, holes: &[Hole]) -> Vec<Hole> {
+        self.ranges(group)
+            .iter()
+            .flat_map(|range| clip(holes, range))
+            .collect()
+    }
+
+    /// Updates the list of corrupt tables, and fills the holes that need no peer.
+    pub(super) fn repair_locally(&self) -> Result<(), PortError> {
+        let numbers = Vec::from_iter(
+            self.lsm
+                .damaged_tables()
+                .iter()
+                .map(|table| table.object.number),
+        );
+        self.checkpoints
+            .is_paused
+            .store(!numbers.is_empty(), Ordering::Relaxed);
+        // On a full disk, each attempt would only add to the memtables that do not fit.
+        if !numbers.is_empty()
+            && self.lsm.pressure().memtables_waiting == 0
+            && let Err(error) = self.fill_own_holes(&self.holes())
+            && !self.lsm.set_aside(&error)
+        {
+            return Err(from_lsm(error));
+        }
+        let mut stored = self.corrupt_tables.lock();
+        if *stored != numbers && Hint::CorruptTables.try_store(&self.lsm, &numbers) {
+            *stored = numbers;
+        }
+        Ok(())
+    }
+
+    fn fill_own_holes(&self, holes: &[Hole]) -> Result<(), Error> {
+        if !clip(holes, &index_range()).is_empty() {
+            self.drop_index(&mut self.sweep.lock())?;
+        }
+        let mut used = Vec::from([index_range()]);
+        for &group in self.replicas.keys() {
+            self.rewrite_origin(group, holes)?;
+            self.clear_if_empty(group, holes)?;
+            used.push(origin::origin_range(group));
+            used.extend(self.ranges(group));
+        }
+        used.sort_by(|left, right| left.start.cmp(&right.start));
+        for unused in holes.iter().flat_map(|hole| subtract(&hole.range, &used)) {
+            self.lsm.delete_range(&unused.start, &unused.end)?;
+            // The list may have been in that range.
+            self.corrupt_tables.lock().clear();
+        }
+        Ok(())
+    }
+
+    fn rewrite_origin(&self, group: GroupId, holes: &[Hole]) -> Result<(), Error> {
+        let range = origin::origin_range(group);
+        if clip(holes, &range).is_empty() {
+            return Ok(());
+        }
+        let known = self.replica(group).origin.lock();
+        // If it is lost, the replica's vote is in doubt. Erasing the replica then stores a new origin.
+        if let Some(origin) = known.or_else(|| origin::read(&self.lsm, group).ok()) {
+            let mut batch = WriteBatch::new();
+            batch.delete_range(&range.start, &range.end);
+            if let Some(value) = origin::encode(origin) {
+                batch.put(&range.start, &value);
             }
-            match self.rewrite_own_records(table) {
-                Ok(true) => self.lsm.discard(table.object),
-                Err(error) if !self.lsm.set_aside(&error) => return Err(from_lsm(error)),
-                Ok(false) | Err(_) => {}
+            self.lsm.write(batch)?;
+        }
+        Ok(())
+    }
+
+    fn clear_if_empty(&self, group: GroupId, holes: &[Hole]) -> Result<(), Error> {
+        for Hole { range, .. } in self.holes_in(group, holes) {
+            let writer = self.replica(group).index.state.lock();
+            if *writer != IndexState::Suspended && self.is_empty(group) {
+                self.lsm.delete_range(&range.start, &range.end)?;
             }
         }
         Ok(())
     }
 
-    /// Whether `table` may hold current records of `group`.
-    fn needs(&self, group: GroupId, table: &DamagedTable) -> bool {
+    /// Whether the group is known to have no record.
+    pub(super) fn is_empty(&self, group: GroupId) -> bool {
         let replica = self.replica(group);
-        // A group that has applied nothing was cleared by range deletions, which a discard keeps.
-        replica.positions.lock().last().applied.index > LogIndex(0)
-            && *replica.replaced_at.lock() <= table.seqno_max
-            && self.ranges(group).iter().any(|it| overlaps(table, it))
-    }
-
-    /// Replaces the index and the origins in `table`, durably. Returns false if that has to wait.
-    fn rewrite_own_records(&self, table: &DamagedTable) -> Result<bool, Error> {
-        if overlaps(table, &index_range()) && !self.drop_index(&mut self.sweep.lock())? {
-            return Ok(false);
-        }
-        for (&group, replica) in &self.replicas {
-            if overlaps(table, &origin::origin_range(group)) {
-                let known = replica.origin.lock();
-                let Some(own) = known.or_else(|| origin::read(&self.lsm, group).ok()) else {
-                    return Ok(false);
-                };
-                let key = origin::origin_key(group);
-                match origin::encode(own) {
-                    Some(value) => self.lsm.put(&key, &value)?,
-                    None => self.lsm.delete(&key)?,
-                };
-            }
-        }
-        self.lsm.flush().map(|()| true)
-    }
-
-    fn remember(&self, tables: &[DamagedTable]) {
-        let mut record = Vec::new();
-        for object in tables.iter().filter_map(|it| it.error.damaged_object()) {
-            record.push(u8::from(object.kind == ObjectKind::Values));
-            record.extend_from_slice(&object.number.to_be_bytes());
-        }
-        let mut stored = self.damage_record.lock();
-        if *stored == record {
-            return;
-        }
-        let mut batch = WriteBatch::new();
-        if record.is_empty() {
-            batch.delete(RECORD_KEY);
-        } else {
-            batch.put(RECORD_KEY, &record);
-        }
-        // After a failure the next call tries again.
-        if self.lsm.try_write(batch).is_ok() {
-            self.lsm.rotate();
-            *stored = record;
-        }
+        replica.check_usable(group).is_ok()
+            && replica.positions.lock().last().applied.index == LogIndex(0)
     }
 }
 
-fn overlaps(table: &DamagedTable, range: &Range<Bytes>) -> bool {
-    range.start <= table.largest.key && table.smallest.key < range.end
+/// The parts of `holes` that are in `range`.
+pub(super) fn clip(holes: &[Hole], range: &Range<Bytes>) -> Vec<Hole> {
+    let part_of = |hole: &Hole| {
+        let range = intersect(&hole.range, range)?;
+        let mut part = hole.clone();
+        part.range = range;
+        Some(part)
+    };
+    holes.iter().filter_map(part_of).collect()
 }
-
-const RECORD_KEY: &[u8] = &[0];

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use nori_env::sync::Mutex;
 use nori_lsm::{Lsm, SeqNo, Snapshot, WriteBatch};
-use norikv_types::GroupId;
+use norikv_types::{GroupId, LogIndex};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
@@ -123,6 +123,15 @@ impl GroupStates {
             }
         }
         batch
+    }
+
+    /// The applied indexes of all groups; `None` during a replacement, which is not noted as it is numbered.
+    pub(super) fn applied(&self) -> Option<Vec<LogIndex>> {
+        let slots = self.0.lock();
+        slots
+            .iter()
+            .map(|slot| (!slot.is_in_replacement).then_some(slot.last.record.applied.index))
+            .collect()
     }
 
     fn change(&self, group: GroupId, change: impl FnOnce(&mut Slot)) {

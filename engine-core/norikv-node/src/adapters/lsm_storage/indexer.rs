@@ -104,7 +104,7 @@ impl GroupIndex {
         self.set(&mut self.state.lock(), IndexState::Suspended)
     }
 
-    fn set(&self, state: &mut IndexState, new: IndexState) -> IndexState {
+    pub(super) fn set(&self, state: &mut IndexState, new: IndexState) -> IndexState {
         let needs_steps = matches!(
             new,
             IndexState::Stale | IndexState::Sweeping | IndexState::Building(_)

@@ -29,6 +29,7 @@ impl Inner {
 
     /// The value of `key`, if neither it nor the locks need the disk.
     pub(super) fn get_in_memory(&self, group: GroupId, key: &[u8]) -> Option<Answer> {
+        self.replica(group).check_usable(group).ok()?;
         let table = self.replica(group).locks.lock();
         let claims = table.is_loaded().then(|| table.claims(Covered::Key(key)))?;
         let groups = [group];
@@ -70,6 +71,9 @@ impl Inner {
         covered: Covered<'_>,
         waits_for_read_locks: bool,
     ) -> Result<(LsmView<'a>, Vec<Holder>, LogIndex), PortError> {
+        for &group in groups {
+            self.replica(group).check_usable(group)?;
+        }
         // The first group stands apart, so that a get allocates nothing.
         let mut tables = groups.iter().map(|group| self.replica(*group).locks.lock());
         let first = tables.next();

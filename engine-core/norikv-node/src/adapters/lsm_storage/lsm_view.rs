@@ -1,16 +1,21 @@
 //! The LSM at one point in time, as the state machine sees it.
 
+use alloc::boxed::Box;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::cell::OnceCell;
 use core::fmt;
+use core::ops::Range;
 
 use bytes::Bytes;
-use nori_lsm::{Iter, Lsm, Snapshot};
+use nori_lsm::{Iter, Lsm, Salvage, Snapshot};
 use norikv_types::GroupId;
 
+use crate::ports::repair::intersect;
 use crate::state_machine::{Cursor, GroupState, StateView, stored_record};
 use crate::{PortError, PortErrorKind};
 
-use super::errors::from_read;
+use super::errors::{from_lsm, from_read};
 use super::group_states::GroupStates;
 
 /// An LSM and one of its snapshots.
@@ -26,10 +31,23 @@ pub(super) struct LsmView<'a> {
     /// Their states; `None` stands for the stored record. The first stands apart, so that a get
     /// allocates nothing.
     states: (Option<GroupState>, Vec<Option<GroupState>>),
+    /// That of the snapshot, once a cursor has needed it.
+    salvage: OnceCell<Option<Arc<Salvage>>>,
 }
 
 /// A cursor over a range of a snapshot.
-pub(super) struct LsmCursor(Iter, Lsm);
+pub(super) struct LsmCursor {
+    iter: Iter,
+    lsm: Lsm,
+    /// With known corruption, `iter` skips the unreadable blocks. So only a step into a hole fails, and not
+    /// one that merely comes close to it.
+    holes: Option<Box<HoleCheck>>,
+}
+
+struct HoleCheck {
+    salvage: Arc<Salvage>,
+    range: Range<Bytes>,
+}
 
 impl<'a> LsmView<'a> {
     /// The store as it is now, with the states of `groups`, which ascend.
@@ -63,6 +81,7 @@ impl<'a> LsmView<'a> {
             reads_disk: true,
             groups: &[],
             states: (None, Vec::new()),
+            salvage: OnceCell::new(),
         }
     }
 
@@ -88,11 +107,33 @@ impl StateView for LsmView<'_> {
     }
 
     fn range(&self, from: Bytes, to: Bytes) -> LsmCursor {
-        let iter = match &self.snapshot {
-            Some(snapshot) => self.lsm.iter(from..to, snapshot),
-            None => self.lsm.iter(from..to, &self.lsm.snapshot()),
+        let salvage_of = |snapshot| self.lsm.salvage(snapshot).map(Arc::new);
+        let newest;
+        let (snapshot, salvage) = match &self.snapshot {
+            Some(snapshot) => (
+                snapshot,
+                self.salvage.get_or_init(|| salvage_of(snapshot)).clone(),
+            ),
+            None => {
+                newest = self.lsm.snapshot();
+                (&newest, salvage_of(&newest))
+            }
         };
-        LsmCursor(iter, self.lsm.clone())
+        let range = from..to;
+        let holes = salvage.map(|salvage| {
+            Box::new(HoleCheck {
+                salvage,
+                range: range.clone(),
+            })
+        });
+        let snapshot = holes
+            .as_ref()
+            .map_or(snapshot, |holes| &holes.salvage.readable);
+        LsmCursor {
+            iter: self.lsm.iter(range, snapshot),
+            lsm: self.lsm.clone(),
+            holes,
+        }
     }
 
     fn group(&self, group: GroupId) -> Result<GroupState, PortError> {
@@ -111,20 +152,59 @@ impl StateView for LsmView<'_> {
 
 impl Cursor for LsmCursor {
     fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
-        self.0.next().map_err(|error| from_read(&self.1, error))
+        let record = self
+            .iter
+            .next()
+            .map_err(|error| from_read(&self.lsm, error))?;
+        if let Some(holes) = &self.holes {
+            holes.check(|hole| record.as_ref().is_none_or(|(key, _)| *key >= hole.start))?;
+        }
+        Ok(record)
     }
 
     fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
-        self.0.prev().map_err(|error| from_read(&self.1, error))
+        let record = self
+            .iter
+            .prev()
+            .map_err(|error| from_read(&self.lsm, error))?;
+        if let Some(holes) = &self.holes {
+            holes.check(|hole| record.as_ref().is_none_or(|(key, _)| *key < hole.end))?;
+        }
+        Ok(record)
     }
 
     fn key_after_range(&self) -> Option<Bytes> {
-        self.0.key_after_range()
+        // The caller skips up to this key, and must not skip a hole.
+        let hole = self
+            .holes
+            .as_deref()
+            .and_then(|HoleCheck { salvage, range }| {
+                let next = salvage
+                    .holes
+                    .iter()
+                    .find(|hole| hole.range.end > range.end)?;
+                Some(next.range.start.clone().max(range.end.clone()))
+            });
+        self.iter.key_after_range().into_iter().chain(hole).min()
+    }
+}
+
+impl HoleCheck {
+    fn check(&self, is_reached: impl Fn(&Range<Bytes>) -> bool) -> Result<(), PortError> {
+        #[cfg(feature = "mutants")]
+        if super::mutants::reads_hole_as_empty() {
+            return Ok(());
+        }
+        let reached =
+            self.salvage.holes.iter().find(|hole| {
+                is_reached(&hole.range) && intersect(&hole.range, &self.range).is_some()
+            });
+        reached.map_or(Ok(()), |hole| Err(from_lsm(hole.error.clone())))
     }
 }
 
 impl fmt::Debug for LsmCursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        self.iter.fmt(f)
     }
 }

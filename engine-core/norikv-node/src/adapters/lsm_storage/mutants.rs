@@ -60,9 +60,24 @@ pub(super) fn skip_metadata(
     Ok(item)
 }
 
-/// Discards a damaged table although a group still has records in it.
-pub(super) fn drops_damaged_table_early() -> bool {
-    breaks(Mutant::DamagedTableDroppedEarly)
+/// Scans an unreadable range as if it were empty.
+pub(super) fn reads_hole_as_empty() -> bool {
+    breaks(Mutant::HoleReadAsEmpty)
+}
+
+/// Repairs a range from a replica that lacks its last writes.
+pub(super) fn accepts_outdated_copy() -> bool {
+    breaks(Mutant::RepairFromOutdatedCopy)
+}
+
+/// Overwrites a whole range with a peer's copy.
+pub(super) fn patch_undoes_later_writes() -> bool {
+    breaks(Mutant::RepairUndoesLaterWrites)
+}
+
+/// Closes a hole although the index has unreadable keys in it.
+pub(super) fn narrows_lost_keys_away() -> bool {
+    breaks(Mutant::RepairDropsLostKeys)
 }
 
 /// Fails the background work once a table is damaged.

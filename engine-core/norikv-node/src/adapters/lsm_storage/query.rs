@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use nori_env::sync::Mutex;
 use norikv_protocol::{Answer, Listing, Page};
-use norikv_types::{GroupId, WallMs};
+use norikv_types::{GroupId, LogIndex, WallMs};
 
 use super::Inner;
 use super::history::{Filter, Keys};
@@ -11,7 +11,7 @@ use super::lsm_view::LsmView;
 use crate::PortError;
 use crate::command::Command;
 use crate::ports::Query;
-use crate::state_machine::{self, Covered, ScanQuery, Sessions, StateMachine};
+use crate::state_machine::{self, Covered, LockTable, ScanQuery, Sessions, StateMachine};
 
 impl Inner {
     pub(super) fn query(&self, query: &Query) -> Result<Answer, PortError> {
@@ -114,16 +114,32 @@ impl Inner {
                 group,
                 command,
                 since,
-            } => self.growth(*group, command, *since),
+            } => self.try_out(*group, command, *since, |machine, command| {
+                machine.growth(command)
+            }),
+            Query::DryRun {
+                group,
+                command,
+                since,
+            } => {
+                // Every command reads the locks. A frozen group passes, and applies the command later.
+                if !self.replica(*group).locks.lock().is_loaded() {
+                    LockTable::load(&LsmView::new(&self.lsm), *group, LogIndex(0))?;
+                }
+                self.try_out(*group, command, *since, |machine, command| {
+                    machine.dry_run(command).map(|()| Answer::Absent)
+                })
+            }
         }
     }
 
-    /// See [`Query::Growth`].
-    fn growth(
+    /// Passes `command` to `run`, with a machine whose changes are dropped. A retry has no growth, and is not run.
+    fn try_out(
         &self,
         group: GroupId,
         command: &[u8],
         since: Option<WallMs>,
+        run: impl FnOnce(StateMachine<'_, LsmView<'_>>, Command) -> Result<Answer, PortError>,
     ) -> Result<Answer, PortError> {
         let nothing = Answer::Growth {
             added_bytes: 0,
@@ -152,7 +168,10 @@ impl Inner {
         // Applies must not wait while values are read from the disk.
         drop(sessions);
         let unused = &mut Sessions::new(1);
-        StateMachine::new(&view, group, shards, record, unused, no_locks).growth(command)
+        run(
+            StateMachine::new(&view, group, shards, record, unused, no_locks),
+            command,
+        )
     }
 }
 

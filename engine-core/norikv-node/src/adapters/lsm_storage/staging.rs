@@ -8,7 +8,9 @@ use alloc::sync::Arc;
 use bytes::Bytes;
 use norikv_types::{GroupId, Version};
 
-use crate::state_machine::{GroupRecord, decode_group, group_key};
+use crate::state_machine::{
+    Discards, GroupRecord, decode_discards, decode_group, discards_key, group_key,
+};
 use crate::{PortError, PortErrorKind, Staging};
 
 use super::Inner;
@@ -31,6 +33,7 @@ pub(super) struct LsmStaging {
     at: Option<Version>,
     /// The group's record, which is the first item of the first chunk.
     record: Option<GroupRecord>,
+    discards: Discards,
     /// The last chunk has arrived.
     complete: bool,
     /// A chunk was refused or could not be kept.
@@ -47,6 +50,7 @@ impl LsmStaging {
             last_key: None,
             at: None,
             record: None,
+            discards: Discards::default(),
             complete: false,
             failed: false,
         }
@@ -91,6 +95,10 @@ impl LsmStaging {
                     decode_group(&key, &value).map_err(|error| bad_snapshot(error.detail))?;
                 self.record = Some(record);
             }
+            if *key == discards_key(self.group) {
+                self.discards =
+                    decode_discards(&key, &value).map_err(|error| bad_snapshot(error.detail))?;
+            }
             if !belongs {
                 return Err(bad_snapshot(format!(
                     "chunk {number} holds a key of another group, or unsorted keys"
@@ -102,6 +110,25 @@ impl LsmStaging {
         self.last_key = last.map(|key| Bytes::copy_from_slice(&key));
         self.spool.push(bytes, &*self.inner.entropy)?;
         self.complete = head.last;
+        if self.complete {
+            self.check_discards()
+        } else {
+            Ok(())
+        }
+    }
+
+    /// A snapshot from before a discard would bring the discarded keys back on this replica alone.
+    fn check_discards(&self) -> Result<(), PortError> {
+        let own = self
+            .inner
+            .replica(self.group)
+            .discards()
+            .unwrap_or_default();
+        if self.discards.is_frozen() || self.discards.done < own.begun {
+            return Err(bad_snapshot(
+                "a snapshot from before a discard of corrupt keys",
+            ));
+        }
         Ok(())
     }
 }
@@ -140,6 +167,7 @@ impl Staging for LsmStaging {
                 self.group
             )));
         }
+        self.check_discards()?;
         let mut failed = None;
         let ranges = self.inner.ranges(self.group);
         let items = &mut || {
@@ -149,10 +177,11 @@ impl Staging for LsmStaging {
                 nori_lsm::Error::Stalled
             })
         };
-        let replaced = self.inner.replace(&[self.group], ranges, items, record);
+        let replaced = self
+            .inner
+            .replace(&[self.group], ranges, items, record, self.discards);
         match (replaced, failed) {
-            (Ok(seqno), None) => {
-                *replica.replaced_at.lock() = seqno;
+            (Ok(()), None) => {
                 self.inner.expiry_filter.flushed(self.group, record.stamp);
                 Ok(())
             }

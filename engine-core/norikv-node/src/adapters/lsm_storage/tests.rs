@@ -419,8 +419,8 @@ fn lone_put_makes_two_inserts_and_a_flush_adds_two_for_each_group() {
     }
     assert_eq!(inserts(), 100);
     replica.flush();
-    // The seven empty groups get their marks once.
-    assert_eq!(inserts(), 100 + 2 + 7);
+    // The seven empty groups get their marks once. The last insert is the checkpoint.
+    assert_eq!(inserts(), 100 + 2 + 7 + 1);
 }
 
 #[test]

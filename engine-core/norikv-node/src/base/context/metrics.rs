@@ -43,6 +43,8 @@ pub(crate) struct NodeMetrics {
     pub(crate) disk_reserve: Gauge,
     pub(crate) disk_stalled: Gauge,
     store_damaged: Gauge,
+    pub(crate) link_cut: Gauge,
+    pub(crate) repairs_stalled: Gauge,
     pub(crate) clock_ahead: Gauge,
     pub(crate) transaction_attempts: Counter,
     pub(crate) transaction_conflicts: Counter,
@@ -141,6 +143,14 @@ impl NodeMetrics {
             disk_reserve: gauge(
                 "norikv_disk_reserve_bytes",
                 "Free bytes that the node keeps for deletes, flushes and compactions.",
+            )?,
+            repairs_stalled: gauge(
+                "norikv_repairs_stalled",
+                "Corrupt groups whose repair on this node finds no copy, or no free space.",
+            )?,
+            link_cut: gauge(
+                "norikv_link_cut",
+                "1 while this node hears nothing from a member that other nodes can reach.",
             )?,
             disk_stalled: gauge(
                 "norikv_disk_stalled",

@@ -112,9 +112,14 @@ impl Changes {
             }
         }
         if replicas.stuck_at(replica.id).is_some() {
-            // Another damaged voter may still apply the entry. They get their turns in a circle.
+            // Another damaged voter may still apply the entry. They get their turns in a circle, until
+            // the repair has found that none gets further.
             let after = plan.iter().skip_while(|node| **node != own).chain(plan);
-            let mut voters = after.filter(|node| **node != own && configuration.is_voter(**node));
+            let mut voters = after.filter(|node| {
+                **node != own
+                    && configuration.is_voter(**node)
+                    && !replicas.is_peer_blocked(replica.id, **node)
+            });
             let next = voters.find(can_lead);
             return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }

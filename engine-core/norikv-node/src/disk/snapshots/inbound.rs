@@ -175,7 +175,7 @@ impl Snapshots {
         self.offer_to_raft(cx, replicas, group);
     }
 
-    pub(super) fn fetch_for_repair(
+    pub(crate) fn fetch_for_repair(
         &mut self,
         cx: &mut Context,
         group: GroupId,
@@ -423,7 +423,7 @@ impl Snapshots {
     /// Fails a transfer and tells the leader or the repair, which chooses another source.
     fn fail_inbound(&mut self, cx: &mut Context, group: GroupId, cause: RepairState) {
         if self.inbound.get(&group).is_some_and(|it| it.is_repair) {
-            self.repairs.end_attempt(cx.now, group, Some(cause));
+            self.failed_repairs.insert(group, cause);
         }
         self.report_progress(cx, group, SnapshotState::Failed);
         self.drop_inbound(cx, group);

@@ -36,8 +36,7 @@ impl Snapshots {
             return;
         };
         if inbound.is_repair {
-            self.repairs.poll_at = Some(cx.now);
-            return;
+            return self.install_repairs(cx, replicas);
         }
         let term = replicas.get(group).map(|replica| replica.term);
         let fits = term.is_some_and(|term| inbound.term >= term);
@@ -80,13 +79,14 @@ impl Snapshots {
         replicas: &LocalReplicas,
         group: GroupId,
     ) {
-        let Some(replica) = replicas.get(group) else {
-            return;
-        };
+        let is_drained = replicas.is_suspended(group)
+            || replicas
+                .get(group)
+                .is_some_and(|replica| replica.bookkeeping().applying == 0);
         let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
-        if inbound.phase == Phase::Accepted && replica.bookkeeping().applying == 0 {
+        if inbound.phase == Phase::Accepted && is_drained {
             inbound.phase = Phase::Installing;
             cx.outbox.push_back(Output::Install {
                 session: inbound.session,
@@ -145,8 +145,8 @@ impl Snapshots {
                 version: inbound.at(),
             }),
         }
-        if inbound.is_repair {
-            self.repairs.end_attempt(cx.now, group, error.map(cause_of));
+        if let Some(error) = error.filter(|_| inbound.is_repair) {
+            self.failed_repairs.insert(group, cause_of(error));
         }
         let snapshot = (!inbound.is_repair).then(|| inbound.meta());
         Ok(Some(Installed { group, snapshot }))

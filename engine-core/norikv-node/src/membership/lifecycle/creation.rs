@@ -41,7 +41,9 @@ impl Lifecycle {
         replicas: &LocalReplicas,
         group: GroupId,
     ) -> bool {
-        let is_lacking = replicas.get(group).is_none_or(LocalReplica::is_in_doubt);
+        // A suspended replica still has its log and its vote.
+        let is_lacking = !replicas.is_suspended(group)
+            && replicas.get(group).is_none_or(LocalReplica::is_in_doubt);
         is_lacking && cx.has_group(group) && !self.transitions.contains_key(&group)
     }
 

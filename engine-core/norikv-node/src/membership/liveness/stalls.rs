@@ -5,9 +5,11 @@
 //!
 //! | a node | once | until |
 //! |---|---|---|
-//! | is slow | a call has waited for [`SLOW_AFTER`] | none has for [`STALLED_AFTER`] |
-//! | is stalled | a call has waited for [`STALLED_AFTER`] | it is no longer slow |
+//! | is slow | a call has waited for [`SLOW_AFTER`], or a few recent samples were late | neither has happened for [`STALLED_AFTER`] |
+//! | is stalled | a call has waited for [`STALLED_AFTER`], or half of the recent samples were late while most nodes were not slow | it is no longer slow |
 //! | is on probation | its stall has ended | it has made progress for a minute, doubled at each relapse |
+//!
+//! A sample is *late* if a call has lasted since the sample before it, which is half a second.
 //!
 //! A node in any of these states tells its peers after each measurement and each poll of the map, and
 //! so does one with [damage](super::damage). The others send nothing.
@@ -27,6 +29,11 @@ use crate::{Event, Lane};
 /// The progress of this node's disk, and of its peers' disks.
 #[derive(Debug, Default)]
 pub(super) struct Stalls {
+    sampled_at: Mono,
+    /// A bit for each recent sample, set if it was late.
+    late: u32,
+    /// The same, since most nodes were last slow too. Overload slows all disks, and so sets few of these.
+    late_alone: u32,
     slow_until: Mono,
     /// When the late call began.
     stalled_since: Option<Mono>,
@@ -39,12 +46,22 @@ pub(super) struct Stalls {
 
 impl Stalls {
     /// Takes a measurement. Returns the event if a stall begins or ends.
-    fn measure(&mut self, now: Mono, wait: Duration) -> Option<Event> {
-        if wait >= SLOW_AFTER {
+    fn measure(&mut self, now: Mono, wait: Duration, are_peers_fast: bool) -> Option<Event> {
+        // A host may count a call from the sample before its start.
+        let is_late = wait >= now.since(self.sampled_at) + LATE_MARGIN;
+        self.sampled_at = now;
+        self.late = self.late << 1 | u32::from(is_late);
+        self.late_alone = if are_peers_fast {
+            self.late_alone << 1 | u32::from(is_late)
+        } else {
+            0
+        };
+        let is_outlier = is_late && self.late_alone.count_ones() >= u32::BITS / 2;
+        if wait >= SLOW_AFTER || is_late && self.late.count_ones() >= SLOW_SAMPLES {
             self.slow_until = now + STALLED_AFTER;
         }
         match self.stalled_since {
-            None if wait >= STALLED_AFTER => {
+            None if wait >= STALLED_AFTER || is_outlier => {
                 self.stalled_since = Some(now - wait);
                 if now.since(self.probation_until) >= PROBATION_MAX {
                     self.probation = Duration::ZERO;
@@ -71,7 +88,9 @@ impl Liveness {
         map: &MapCopy,
         wait: Duration,
     ) -> bool {
-        let event = self.stalls.measure(cx.now, wait);
+        let are_peers_fast = self.has_sound_majority(cx, map.nodes());
+        let event = self.stalls.measure(cx.now, wait, are_peers_fast);
+        cx.metrics.link_cut.set(self.has_cut_link(cx, map).into());
         self.report_disk(cx, bootstrap, map);
         let Some(event) = event else {
             return false;
@@ -135,6 +154,8 @@ impl Liveness {
 /// Leaves time for a transfer and a client's retry within ten seconds.
 const STALLED_AFTER: Duration = Duration::from_secs(5);
 const SLOW_AFTER: Duration = Duration::from_millis(2_500);
+const LATE_MARGIN: Duration = Duration::from_millis(250);
+const SLOW_SAMPLES: u32 = 4;
 /// Outlasts a few lost reports.
 const REPORT_LIFETIME: Duration = Duration::from_secs(3);
 const PROBATION_MIN: Duration = Duration::from_secs(60);

@@ -15,7 +15,6 @@
 
 mod fair_queue;
 mod gate;
-mod hot_keys;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -28,7 +27,6 @@ use norikv_protocol::{Failure, Source};
 use norikv_types::{ErrorKind, Mono, NodeId};
 
 use self::gate::{Class, Gate, Slot, request_bytes};
-use self::hot_keys::HotKeys;
 use super::pending::{Client, Stage};
 use super::{Action, Requests};
 use crate::RequestId;
@@ -43,7 +41,6 @@ pub(super) struct Admission {
     /// The memory of the queued requests, by owner.
     queued_bytes: BTreeMap<(Tenant, Class), u64>,
     total_queued_bytes: u64,
-    hot_keys: HotKeys,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -109,9 +106,6 @@ impl Requests {
         match pending.ticket {
             Ticket::NotNeeded | Ticket::Admitted(..) => Continue(()),
             Ticket::Needed(source) => {
-                if let Some(rejection) = self.admission.hot_keys.check(cx, pending) {
-                    return Break(rejection);
-                }
                 let class = Class::of(&pending.work);
                 let gate = GateId { leader, class };
                 let Some(slot) =
@@ -154,12 +148,7 @@ impl Requests {
         match self.table[id].ticket {
             Ticket::NotNeeded | Ticket::Needed(_) => {}
             Ticket::Queued { .. } => self.leave_gate_queue(cx, id),
-            Ticket::Admitted(..) => {
-                self.admission
-                    .hot_keys
-                    .note_result(cx.now, &self.table[id], result);
-                self.release_slot(cx, id, response_bytes(result));
-            }
+            Ticket::Admitted(..) => self.release_slot(cx, id, response_bytes(result)),
         }
     }
 

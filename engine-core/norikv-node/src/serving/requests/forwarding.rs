@@ -119,12 +119,6 @@ impl Requests {
     pub(super) fn send(&mut self, cx: &mut Context, id: PendingId, to: NodeId) {
         let pending = &mut self.table[id];
         assert!(!pending.work.is_local(), "no peer can decode local work");
-        // The nodes share no clock, so the deadline travels as the time that is left.
-        let mut remaining = pending.deadline.since(cx.now).as_nanos();
-        if pending.work.is_watch() {
-            // A watch without events answers at its deadline, and that answer must arrive in time.
-            remaining -= remaining / 4;
-        }
         let age_ms = pending.key_age_ms(cx.now);
         if let (Work::Write { command, .. } | Work::Coordinate { command, .. }, Some(age_ms)) =
             (&mut pending.work, age_ms)
@@ -135,12 +129,32 @@ impl Requests {
                     .push(to, Lane::Forward, &Item::Sent { at: cx.now });
             }
         }
+        let (work, hops) = (pending.work.clone(), pending.hops - 1);
+        self.send_work(cx, id, to, work, hops);
+    }
+
+    /// Sends `work` for a request. The receiver may forward it `hops` times.
+    pub(super) fn send_work(
+        &mut self,
+        cx: &mut Context,
+        id: PendingId,
+        to: NodeId,
+        work: Work,
+        hops: u8,
+    ) {
+        let pending = &self.table[id];
+        // The nodes share no clock, so the deadline travels as the time that is left.
+        let mut remaining = pending.deadline.since(cx.now).as_nanos();
+        if pending.work.is_watch() {
+            // A watch without events answers at its deadline, and that answer must arrive in time.
+            remaining -= remaining / 4;
+        }
         let request = Request {
             boot: cx.config.boot,
             group: pending.group,
-            hops: pending.hops - 1,
+            hops,
             remaining_ns: u64::try_from(remaining).unwrap_or(u64::MAX),
-            work: pending.work.clone(),
+            work,
             token: self.table.forward(id, to),
         };
         cx.metrics.forwarded.add(1);

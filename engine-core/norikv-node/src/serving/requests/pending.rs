@@ -10,6 +10,7 @@ use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 
 use super::NewRequest;
 use super::admission::Ticket;
+use super::corruption::Detour;
 use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
@@ -39,8 +40,7 @@ pub(crate) struct PendingRequest {
     pub(crate) may_be_applied: bool,
     /// It is a read that has already waited for a tick.
     pub(crate) ticked: bool,
-    /// It is a read that has met corruption here, so the leader serves it.
-    pub(super) avoids_storage: bool,
+    pub(super) detour: Detour,
     /// It is a write that was just measured. The next dispatch takes the result.
     pub(super) growth: Option<Growth>,
     /// What the write stores by its last measurement; 0 without one.
@@ -99,7 +99,7 @@ impl PendingRequest {
             retries: 0,
             may_be_applied: false,
             ticked: false,
-            avoids_storage: false,
+            detour: Detour::None,
             growth: None,
             written_bytes: 0,
             waits: Waits::default(),

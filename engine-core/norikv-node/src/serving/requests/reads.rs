@@ -3,7 +3,7 @@
 //! ```text
 //! AwaitsReadIndex ──► AwaitsApply ──► Reading ─┬─► Finish
 //!                          ▲                   ├─ an expired value ──► AwaitsTick ──► Retry
-//!                          └───── a lock ──────┴─ corruption ──► Retry, at another replica
+//!                          └───── a lock ──────┴─ corruption ──► another replica
 //! ```
 //!
 //! **Invariant: a read that must be fresh is looked up only after everything up to its confirmed
@@ -17,6 +17,7 @@ use core::ops::ControlFlow::Break;
 use norikv_protocol::{Answer, Failure};
 use norikv_types::{ErrorKind, LogIndex, Mono};
 
+use super::corruption::Detour;
 use super::pending::Stage;
 use super::{Action, Requests};
 use crate::base::context::Context;
@@ -26,7 +27,6 @@ use crate::base::mutants;
 use crate::disk::space::Growth;
 use crate::io::Output;
 use crate::membership::liveness::Liveness;
-use crate::membership::map::MapCopy;
 use crate::ports::Query;
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
@@ -159,10 +159,18 @@ impl Requests {
                 let Some(replica) = replicas.get(group) else {
                     return Action::Wait;
                 };
-                Query::Growth {
-                    group,
-                    command: command.clone(),
-                    since: pending.key_since(cx, replica),
+                let (command, since) = (command.clone(), pending.key_since(cx, replica));
+                match pending.detour {
+                    Detour::DryRun => Query::DryRun {
+                        group,
+                        command,
+                        since,
+                    },
+                    _ => Query::Growth {
+                        group,
+                        command,
+                        since,
+                    },
                 }
             }
             Work::Position { prefix, .. } => Query::Position {
@@ -193,14 +201,24 @@ impl Requests {
     /// Handles the `result` of a lookup in the storage.
     pub(crate) fn handle_lookup(
         &mut self,
-        cx: &Context,
+        cx: &mut Context,
         replicas: &mut LocalReplicas,
         liveness: &Liveness,
-        map: &MapCopy,
         id: PendingId,
         mut result: Result<Answer, Failure>,
     ) -> Option<Action> {
-        if self.table.get(id)?.work.is_write() {
+        if matches!(self.table.get(id)?.detour, Detour::DryRun) {
+            return Some(match result {
+                Err(failure) if failure.kind == ErrorKind::Corrupt => {
+                    self.avoid_corruption(cx, replicas, liveness, id, failure)
+                }
+                _ => {
+                    self.table[id].detour = Detour::DryRunPassed;
+                    Action::Resume
+                }
+            });
+        }
+        if self.table[id].work.is_write() {
             return Some(self.handle_measurement(id, &result));
         }
         if let Ok(Answer::Locked { holders, answer }) = result {
@@ -212,32 +230,11 @@ impl Requests {
         Some(match result {
             Ok(answer) if self.needs_tick(cx, replicas, id, &answer) => Action::Tick,
             Ok(answer) => Action::Finish(Response::decode(answer)),
-            Err(failure) => self.handle_failed_lookup(cx, liveness, map, id, failure),
+            Err(failure) if failure.kind == ErrorKind::Corrupt => {
+                self.avoid_corruption(cx, replicas, liveness, id, failure)
+            }
+            Err(failure) => Action::Finish(Err(failure)),
         })
-    }
-
-    /// Retries a read that has met corruption, if a peer probably has an intact replica.
-    fn handle_failed_lookup(
-        &mut self,
-        cx: &Context,
-        liveness: &Liveness,
-        map: &MapCopy,
-        id: PendingId,
-        failure: Failure,
-    ) -> Action {
-        let pending = &mut self.table[id];
-        let mut placement = map.plan_of(cx, pending.group).iter();
-        let may_succeed_elsewhere = failure.kind == ErrorKind::Corrupt
-            && !pending.work.is_local()
-            && pending.retries < CORRUPTION_RETRIES_MAX
-            && placement.any(|node| liveness.is_undamaged_peer(cx, *node));
-        #[cfg(feature = "mutants")]
-        let may_succeed_elsewhere = may_succeed_elsewhere && !mutants::fails_damaged_read();
-        if !may_succeed_elsewhere {
-            return Action::Finish(Err(failure));
-        }
-        pending.avoids_storage = true;
-        Action::RetryLater
     }
 
     /// Dispatches a write again, now that its growth is known.
@@ -263,7 +260,3 @@ impl Requests {
 pub(crate) fn read_failure(error: &PortError) -> Failure {
     Failure::refused(error.error_kind(), format!("reading failed: {error}"))
 }
-
-/// These retries take over two seconds, in which a corrupt leader hands over. If it cannot, the client
-/// gets the corruption error instead of a timeout.
-pub(super) const CORRUPTION_RETRIES_MAX: u32 = 32;

@@ -17,8 +17,9 @@ use nori_raft as raft;
 use norikv_protocol::{Consistency, MemberState};
 use norikv_types::{ErrorKind, NodeId};
 
+use super::corruption::Detour;
 use super::pending::{Client, PendingRequest, Stage};
-use super::reads::{CORRUPTION_RETRIES_MAX, read_failure};
+use super::reads::read_failure;
 use super::{Action, Requests};
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
@@ -44,6 +45,9 @@ impl Requests {
         let pending = &mut self.table[id];
         // A measurement is valid only for the dispatch that directly follows it.
         let growth = pending.growth.take();
+        if !matches!(pending.detour, Detour::DryRunPassed) {
+            pending.detour = Detour::None;
+        }
         if pending.deadline <= cx.now {
             return Action::Expire;
         }
@@ -81,11 +85,9 @@ impl Requests {
         if replicas.awaits_skip(cx, replica.id) {
             return Action::RetryLater;
         }
-        // A weaker read goes to the leader too if the local storage is corrupt, or if the read would
-        // wait for a replica that has stopped applying.
+        // A follower read goes to the leader too if it would wait for a replica that has stopped applying.
         let local_consistency = pending.work.consistency().filter(|consistency| {
-            let would_wait = *consistency == Consistency::Follower && replicas.is_held(replica.id);
-            !pending.avoids_storage && !would_wait
+            *consistency != Consistency::Follower || !replicas.is_held(replica.id)
         });
         match (local_consistency, replica.leader()) {
             (Some(Consistency::StaleOk), _) => Action::Read,
@@ -115,17 +117,20 @@ impl Requests {
         if let Some(error) = replicas.stuck_at(pending.group)
             && !pending.work.is_admin()
         {
-            return if pending.retries < CORRUPTION_RETRIES_MAX {
-                Action::RetryLater
-            } else {
-                Action::Finish(Err(read_failure(error)))
-            };
+            if matches!(pending.work, Work::Confirm(_)) {
+                // The scan then reads this group by a request that can go to another replica.
+                return Action::Finish(Ok(Response::NotServedHere));
+            }
+            return self.avoid_corruption(cx, replicas, liveness, id, read_failure(error));
         }
         if !pending.work.is_write() {
             return self.submit(cx, replicas, id);
         }
         if let Break(action) = self.wait_for_turn(cx, id) {
             return action;
+        }
+        if matches!(self.table[id].work, Work::Write { .. }) && self.begin_dry_run(replicas, id) {
+            return self.submit(cx, replicas, id);
         }
         let pending = &self.table[id];
         let command = match &pending.work {
@@ -249,7 +254,7 @@ impl Requests {
                 self.begin_pause(cx, group, pause);
                 Consistency::Linearizable
             }
-            // On a nearly full disk, a lookup first measures how much the write would add.
+            // On a nearly full disk, or beside corruption, a lookup first tries the write out.
             Work::Write { .. } => Consistency::Linearizable,
             Work::Change { .. } | Work::Transfer { .. } => return Action::Change,
             // These need no read index, or get theirs for each group in another request.

@@ -96,7 +96,7 @@ impl NewRequest {
         (at <= replicas.time_of(cx, group)).then(|| Self::internal_tick(cx, group))
     }
 
-    fn internal_tick(cx: &Context, group: GroupId) -> Self {
+    pub(crate) fn internal_tick(cx: &Context, group: GroupId) -> Self {
         let deadline = cx.now + cx.config.raft.election_timeout_max;
         Self::new(group, tick(), Client::Internal, deadline)
     }

@@ -176,3 +176,39 @@ fn groups_are_applied_queried_and_exported_by_many_threads() {
         assert_eq!(chunk(&replica), chunk(&alone));
     }
 }
+
+#[test]
+fn flush_interrupts_a_long_compaction() {
+    let replica = Replica::new();
+    let mut puts = (1..)
+        .zip(keys(500))
+        .map(|(index, key)| put(index, &key, &[7; 1_000]));
+    let mut add_memtable = || {
+        replica
+            .storage
+            .apply(GROUP, &Vec::from_iter(puts.by_ref().take(10)))
+            .unwrap();
+        replica.storage.flush();
+    };
+    let is_compacting = || {
+        replica
+            .storage
+            .inner
+            .jobs
+            .lock()
+            .first()
+            .is_some_and(|job| job.kind() == JobKind::Compaction)
+    };
+    while !is_compacting() {
+        if replica.storage.maintain(1) == Ok(Maintenance::Idle) {
+            add_memtable();
+        }
+    }
+    let before = replica.storage.flushed(GROUP);
+    add_memtable();
+    add_memtable();
+    while replica.storage.flushed(GROUP) == before {
+        replica.storage.maintain(1).unwrap();
+    }
+    assert!(is_compacting());
+}

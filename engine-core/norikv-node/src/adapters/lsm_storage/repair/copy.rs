@@ -1,0 +1,135 @@
+//! Copies what is readable in a range, for a peer's repair or for an operator's export.
+
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use bytes::Bytes;
+use nori_lsm::Snapshot;
+use norikv_protocol::{Item, SalvagePage};
+use norikv_types::{GroupId, LogIndex};
+
+use super::super::damage::clip;
+use super::super::errors::from_read;
+use super::{Inner, PIECE_BYTES, RECORD_COST, rejected};
+use crate::PortError;
+use crate::ports::repair::{Content, Hole, RangeCopy};
+use crate::state_machine::{data_range, describe_lost, split_data_key, split_value};
+
+/// The beginning of a range.
+struct Piece {
+    range: Range<Bytes>,
+    /// All of these are current. Others may be in the holes.
+    records: Vec<(Bytes, Bytes)>,
+    holes: Vec<nori_lsm::Hole>,
+}
+
+impl Inner {
+    pub(super) fn copy_for_peer(
+        &self,
+        group: GroupId,
+        wanted: &[Hole],
+    ) -> Result<Content, PortError> {
+        let writer = self.writer(group)?;
+        let (state, snapshot) = (writer.inspect(), self.lsm.snapshot());
+        drop(writer);
+        let Some(at) = state
+            .applied
+            .filter(|at| *at > LogIndex(0) && !state.is_frozen())
+        else {
+            return Ok(Content::None);
+        };
+        let Some(Hole { range, .. }) = wanted.iter().find(|hole| at >= hole.unchanged_since) else {
+            return Ok(Content::None);
+        };
+        // An intact part gets a piece of its own, since only a complete copy can close a hole.
+        let range = match state.first_intact(range) {
+            Some(intact) if intact.start == range.start => intact,
+            Some(intact) => range.start.clone()..intact.start,
+            None => range.clone(),
+        };
+        let Piece {
+            range,
+            records,
+            holes,
+        } = self.read_piece(&snapshot, range, PIECE_BYTES)?;
+        Ok(Content::Copy(RangeCopy {
+            at,
+            range,
+            records,
+            is_complete: holes.is_empty(),
+        }))
+    }
+
+    /// This needs none of the group's own records.
+    pub(super) fn salvage(&self, group: GroupId, from: &Bytes) -> Result<SalvagePage, PortError> {
+        let Range { start, end } = data_range(&self.shards(group));
+        let now = self.replica(group).positions.lock().last().stamp;
+        let piece = self.read_piece(
+            &self.lsm.snapshot(),
+            from.clone().clamp(start, end.clone())..end.clone(),
+            4 * PIECE_BYTES,
+        )?;
+        let mut page = SalvagePage::default();
+        for (stored_key, record) in piece.records {
+            let ((_, key), (version, expires_at, value)) = split_data_key(&stored_key)
+                .zip(split_value(&record))
+                .ok_or_else(|| rejected(group, "a record is malformed"))?;
+            if expires_at.is_none_or(|at| at > now) {
+                page.items.push(Item {
+                    key: stored_key.slice_ref(key),
+                    value: record.slice_ref(value),
+                    version,
+                    expires_at,
+                });
+            }
+        }
+        page.lost = piece
+            .holes
+            .iter()
+            .filter_map(|hole| describe_lost(&hole.range))
+            .collect();
+        page.lost.dedup();
+        page.next = Some(piece.range.end).filter(|next| *next < end);
+        Ok(page)
+    }
+
+    fn read_piece(
+        &self,
+        snapshot: &Snapshot,
+        mut range: Range<Bytes>,
+        bytes_max: usize,
+    ) -> Result<Piece, PortError> {
+        let salvage = self.lsm.salvage(snapshot);
+        let holes = salvage
+            .as_ref()
+            .map_or_else(Vec::new, |salvage| clip(&salvage.holes, &range));
+        let mut readable = self.lsm.iter(
+            range.clone(),
+            salvage
+                .as_ref()
+                .map_or(snapshot, |salvage| &salvage.readable),
+        );
+        let (mut records, mut bytes) = (Vec::new(), 0);
+        while let Some((key, record)) = readable
+            .next()
+            .map_err(|error| from_read(&self.lsm, error))?
+        {
+            if bytes >= bytes_max {
+                range.end = key;
+                break;
+            }
+            bytes += key.len() + record.len() + RECORD_COST;
+            if !holes.iter().any(|hole| hole.range.contains(&key)) {
+                records.push((key, record));
+            } else if let Ok(Some(current)) = self.lsm.get_at(&key, snapshot) {
+                // Only the lookup shows that the lost block has no newer version.
+                records.push((key, current));
+            }
+        }
+        Ok(Piece {
+            holes: clip(&holes, &range),
+            range,
+            records,
+        })
+    }
+}

@@ -1,0 +1,102 @@
+//! A replica's part in the discard of corrupt keys.
+//!
+//! **Invariant: a frozen replica continues only with the result of the discard**, which it has made itself or
+//! got in a snapshot. It stays frozen after a crash.
+
+use nori_env::sync::Ordering;
+use nori_lsm::WriteBatch;
+use norikv_types::GroupId;
+
+use super::super::condition::Condition;
+use super::super::errors::from_read;
+use super::super::indexer::IndexState;
+use super::rewrite::Fill;
+use super::{Inner, Writer, rejected};
+use crate::PortError;
+use crate::ports::repair::Hole;
+use crate::state_machine::{
+    Discards, GroupState, describe_lost, discards_key, encode_discards, index_mark_key,
+};
+
+impl Inner {
+    pub(super) fn freeze(&self, group: GroupId, discard: u64) -> Result<(), PortError> {
+        let writer = self.writer(group)?;
+        let before = self.replica(group).discards()?;
+        // A late request has a number that is done by now, and so freezes nothing.
+        writer.store(Discards {
+            begun: before.begun.max(discard),
+            ..before
+        })?;
+        self.had_unusable_group.store(true, Ordering::Release);
+        Ok(())
+    }
+
+    pub(super) fn discard(
+        &self,
+        group: GroupId,
+        discard: u64,
+        holes: &[Hole],
+    ) -> Result<(), PortError> {
+        if group == GroupId::MAP
+            || holes
+                .iter()
+                .any(|hole| describe_lost(&hole.range).is_none())
+        {
+            return Err(rejected(group, "only clients' keys can be discarded"));
+        }
+        self.frozen_writer(group, discard)?.invalidate_index()?;
+        for hole in holes {
+            self.rewrite(group, hole.range.clone(), Fill::Nothing { discard })?;
+        }
+        let writer = self.frozen_writer(group, discard)?;
+        let resumed_at = writer.applied().next();
+        // The deleted keys have no events, so even a cursor at the applied index is too old.
+        self.histories
+            .update(group, |history| history.reset(resumed_at));
+        writer.store(Discards {
+            done: discard,
+            begun: discard,
+            resumed_at,
+        })
+    }
+
+    fn frozen_writer(&self, group: GroupId, discard: u64) -> Result<Writer<'_>, PortError> {
+        let writer = self.writer(group)?;
+        let discards = self.replica(group).discards()?;
+        if !discards.is_frozen() || discards.begun != discard {
+            return Err(rejected(group, "it is not frozen for this discard"));
+        }
+        Ok(writer)
+    }
+}
+
+impl Writer<'_> {
+    /// Stores `discards`, and makes all earlier writes durable before anyone can see or report it.
+    fn store(self, discards: Discards) -> Result<(), PortError> {
+        let lsm = &self.storage.lsm;
+        lsm.put(&discards_key(self.group), &encode_discards(discards))
+            .and_then(|_| lsm.flush())
+            .map_err(|error| from_read(lsm, error))?;
+        *self.storage.replica(self.group).condition.lock() = Condition::Known(discards);
+        Ok(())
+    }
+
+    /// The index still has the lost keys, so the group's part of it is built again.
+    fn invalidate_index(mut self) -> Result<(), PortError> {
+        if *self.index == IndexState::Unneeded {
+            return Ok(());
+        }
+        let Inner { lsm, states, .. } = self.storage;
+        let replica = self.storage.replica(self.group);
+        let state = GroupState {
+            record: replica.positions.lock().last(),
+            is_indexed: false,
+        };
+        let mut batch = WriteBatch::new();
+        batch.delete(&index_mark_key(self.group));
+        lsm.write_noting(batch, |seqno| states.note(self.group, seqno, state))
+            .map_err(|error| from_read(lsm, error))?;
+        replica.index.set(&mut self.index, IndexState::Stale);
+        Ok(())
+    }
+}

@@ -1,0 +1,292 @@
+//! Repairs corrupt groups from their other replicas.
+//!
+//! **Invariant: nothing is erased before its replacement is stored, and nothing is given up without an
+//! operator.** No step needs a leader, since a group may have none until it is repaired.
+//!
+//! | file | job |
+//! |---|---|
+//! | `calls` | runs a step in the storage of this node or of a peer |
+//! | `attempt` | repairs one local replica: by key range if it can, else by snapshot |
+//! | `verdict` | decides from the reports of all replicas what is lost |
+//! | `command` | lists, salvages or discards for an operator |
+
+mod attempt;
+mod calls;
+mod command;
+mod verdict;
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_protocol::{Admin, Failure, RepairState};
+use norikv_types::{GroupId, Mono, NodeId};
+
+use self::attempt::Repair;
+use self::calls::{Caller, Calls, Completion};
+use self::command::Command;
+use super::snapshots::Snapshots;
+use crate::base::context::Context;
+use crate::host::Stored;
+use crate::membership::liveness::Liveness;
+use crate::membership::map::MapCopy;
+use crate::ports::{Damage, RepairResponse};
+use crate::replicas::LocalReplicas;
+use crate::wire::RepairMessage;
+use crate::{PortError, RequestId};
+
+#[derive(Debug, Default)]
+pub(crate) struct Repairs {
+    /// From the storage's last report.
+    error: Option<PortError>,
+    by_group: BTreeMap<GroupId, Repair>,
+    commands: BTreeMap<RequestId, Command>,
+    calls: Calls,
+    /// `None` while there is nothing to do.
+    poll_at: Option<Mono>,
+    /// When the applies that have met corruption are tried again.
+    retry_applies_at: Mono,
+}
+
+/// The parts of the node that a repair uses.
+pub(crate) struct Env<'a> {
+    pub(crate) cx: &'a mut Context,
+    pub(crate) replicas: &'a mut LocalReplicas,
+    pub(crate) liveness: &'a mut Liveness,
+    pub(crate) snapshots: &'a mut Snapshots,
+    pub(crate) map: &'a MapCopy,
+}
+
+impl Repairs {
+    pub(crate) fn new(cx: &Context) -> Self {
+        let has_suspended = !cx.config.unreadable_groups.is_empty();
+        Self {
+            poll_at: has_suspended.then_some(cx.now),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
+        self.poll_at
+    }
+
+    pub(crate) const fn poll_soon(&mut self, now: Mono) {
+        self.poll_at = Some(now);
+    }
+
+    /// Takes the storage's report.
+    pub(crate) fn handle_damage(
+        &mut self,
+        now: Mono,
+        replicas: &mut LocalReplicas,
+        damage: Option<Damage>,
+    ) {
+        let (error, groups) = damage.map(|damage| (damage.error, damage.groups)).unzip();
+        replicas.set_corrupt(groups.unwrap_or_default());
+        self.error = error;
+        self.poll_soon(now);
+    }
+
+    pub(crate) fn start_command(
+        &mut self,
+        env: &Env<'_>,
+        request: RequestId,
+        admin: Admin,
+        deadline: Mono,
+    ) -> Result<(), Failure> {
+        self.commands
+            .insert(request, Command::new(env, request, admin, deadline)?);
+        self.poll_soon(env.cx.now);
+        Ok(())
+    }
+
+    pub(crate) fn fail_commands(&mut self, cx: &mut Context, failure: &Failure) {
+        for command in core::mem::take(&mut self.commands).into_values() {
+            command.respond(cx, Err(failure.clone()));
+        }
+    }
+
+    pub(crate) fn handle_message(
+        &mut self,
+        env: &mut Env<'_>,
+        from: NodeId,
+        message: RepairMessage,
+    ) {
+        let completion = self.calls.handle_message(env.cx, from, message);
+        self.complete(env, completion);
+    }
+
+    pub(crate) fn handle_step_done(
+        &mut self,
+        env: &mut Env<'_>,
+        step: u64,
+        result: Result<RepairResponse, PortError>,
+    ) {
+        let is_exhausted = |group, holes: &[_]| {
+            self.by_group
+                .get(&group)
+                .is_some_and(|repair| repair.exhausted == holes)
+        };
+        let completion = self.calls.handle_step_done(env, is_exhausted, step, result);
+        self.complete(env, completion);
+    }
+
+    /// Starts a suspended replica whose records are readable again.
+    pub(crate) fn handle_restored(
+        &mut self,
+        env: &mut Env<'_>,
+        group: GroupId,
+        result: Result<Stored, PortError>,
+    ) {
+        let is_started =
+            result.is_ok_and(|stored| env.replicas.end_suspension(env.cx, group, stored).is_ok());
+        let repair = self
+            .by_group
+            .get_mut(&group)
+            .expect("an attempt waits for this");
+        repair.end_attempt(env.cx.now, (!is_started).then_some(RepairState::NoSource));
+    }
+
+    /// A group whose corrupt keys were just discarded here.
+    pub(crate) fn pop_discarded(&mut self) -> Option<GroupId> {
+        self.calls.discarded.pop()
+    }
+
+    pub(crate) fn states(&self) -> Vec<(GroupId, RepairState)> {
+        self.by_group
+            .iter()
+            .map(|(group, repair)| (*group, repair.state()))
+            .collect()
+    }
+
+    pub(crate) fn handle_timeout(&mut self, env: &mut Env<'_>) {
+        let now = env.cx.now;
+        if self.poll_at.is_none_or(|at| at > now) {
+            return;
+        }
+        env.liveness.set_damage(
+            env.cx,
+            self.error.as_ref().or_else(|| env.replicas.any_stuck()),
+        );
+        while let Some(completion) = self.calls.pop_expired(now) {
+            self.complete(env, Some(completion));
+        }
+        self.poll_attempts(env);
+        self.commands
+            .retain(|_, command| command.poll(env, &mut self.calls).is_continue());
+        env.snapshots.install_repairs(env.cx, env.replicas);
+        self.resume_applies(env);
+
+        let stalled = self
+            .by_group
+            .values()
+            .filter(|repair| repair.state() != RepairState::Pending)
+            .count();
+        env.cx
+            .metrics
+            .repairs_stalled
+            .set(i64::try_from(stalled).unwrap_or(i64::MAX));
+        let is_busy = !self.commands.is_empty() || self.by_group.values().any(Repair::is_under_way);
+        let is_over = env.liveness.damage().is_none()
+            && self.by_group.is_empty()
+            && !env.replicas.has_holds();
+        self.poll_at = if is_busy {
+            Some(now + BUSY_POLL_INTERVAL)
+        } else {
+            (!is_over).then(|| now + POLL_INTERVAL)
+        };
+    }
+
+    fn poll_attempts(&mut self, env: &mut Env<'_>) {
+        let needed = env.replicas.in_need_of_repair();
+        self.by_group
+            .retain(|group, repair| repair.is_under_way() || needed.contains(group));
+        let mut under_way = self
+            .by_group
+            .values()
+            .filter(|repair| repair.is_under_way())
+            .count();
+        for group in needed {
+            let repair = self
+                .by_group
+                .entry(group)
+                .or_insert_with(|| Repair::new(group, env.cx.now));
+            // A blocked group must not wait behind groups that still serve.
+            if repair.is_due(env.cx.now)
+                && (under_way < ATTEMPTS_MAX || env.replicas.is_blocked(group))
+            {
+                repair.begin_attempt(env, &mut self.calls);
+                under_way += 1;
+            }
+        }
+        for repair in self.by_group.values_mut() {
+            repair.poll(env, &mut self.calls);
+        }
+    }
+
+    fn resume_applies(&mut self, env: &mut Env<'_>) {
+        let retries = self.retry_applies_at <= env.cx.now;
+        if retries {
+            self.retry_applies_at = env.cx.now + RETRY_APPLIES_INTERVAL;
+        }
+        env.replicas.resume(env.cx, |replicas, group| {
+            !env.snapshots.is_receiving(group) && (retries || replicas.stuck_at(group).is_none())
+        });
+    }
+
+    fn complete(&mut self, env: &mut Env<'_>, completion: Option<Completion>) {
+        let Some(Completion {
+            caller,
+            node,
+            result,
+        }) = completion
+        else {
+            return;
+        };
+        match caller {
+            Caller::Attempt(group) => {
+                let repair = self
+                    .by_group
+                    .get_mut(&group)
+                    .expect("an attempt waits for its call");
+                repair.handle_result(env, &mut self.calls, node, result);
+            }
+            Caller::Command(request) => {
+                let command = self
+                    .commands
+                    .get_mut(&request)
+                    .expect("a command cancels its calls when it ends");
+                command.handle_result(node, result);
+                self.poll_soon(env.cx.now);
+            }
+        }
+    }
+}
+
+impl Env<'_> {
+    /// The nodes that have a replica of `group` or should have one, as far as this node knows.
+    fn members(&self, group: GroupId) -> Vec<NodeId> {
+        let configuration = self
+            .replicas
+            .get(group)
+            .and_then(|replica| replica.raft.configuration());
+        let mut members = configuration
+            .map(nori_raft::Configuration::members)
+            .unwrap_or_default();
+        members.extend(self.map.plan_of(self.cx, group));
+        members.retain(|node| !self.map.was_removed(*node));
+        members.sort_unstable();
+        members.dedup();
+        members
+    }
+
+    /// Whether every member reads a [`RepairMessage`].
+    fn can_call_peers(&self) -> bool {
+        self.map.version() >= 5
+    }
+}
+
+const ATTEMPTS_MAX: usize = 4;
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const BUSY_POLL_INTERVAL: Duration = Duration::from_millis(20);
+const RETRY_APPLIES_INTERVAL: Duration = Duration::from_millis(500);

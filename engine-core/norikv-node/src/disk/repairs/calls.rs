@@ -1,0 +1,221 @@
+//! Runs a step of a repair in the storage of this node or of a peer.
+//!
+//! **Invariant: a call completes exactly once**, unless it is cancelled.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_types::{GroupId, Mono, NodeId};
+
+use super::Env;
+use crate::base::context::Context;
+use crate::io::Output;
+use crate::ports::repair::{Hole, Step};
+use crate::ports::{RepairRequest, RepairResponse};
+use crate::wire::{Activity, CallId, Item, RepairMessage, ReplicaReport};
+use crate::{Lane, PortError, PortErrorKind, RequestId};
+
+#[derive(Debug, Default)]
+pub(super) struct Calls {
+    last_number: u64,
+    /// This node's calls, by their numbers.
+    awaited: BTreeMap<u64, Awaited>,
+    /// The steps that the local storage is taking, for any node.
+    running: BTreeMap<u64, Running>,
+    has_run_step: bool,
+    pub(super) discarded: Vec<GroupId>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Caller {
+    Attempt(GroupId),
+    Command(RequestId),
+}
+
+pub(super) struct Completion {
+    pub(super) caller: Caller,
+    pub(super) node: NodeId,
+    pub(super) result: Result<ReplicaReport, PortError>,
+}
+
+#[derive(Debug)]
+struct Awaited {
+    caller: Caller,
+    node: NodeId,
+    deadline: Mono,
+}
+
+#[derive(Debug)]
+struct Running {
+    from: NodeId,
+    id: CallId,
+    group: GroupId,
+    is_discard: bool,
+}
+
+impl Calls {
+    pub(super) fn call(
+        &mut self,
+        cx: &mut Context,
+        caller: Caller,
+        node: NodeId,
+        group: GroupId,
+        step: Step,
+    ) {
+        self.last_number += 1;
+        let id = CallId {
+            boot: cx.config.boot,
+            number: self.last_number,
+        };
+        let deadline = match caller {
+            Caller::Attempt(_) if node != cx.config.id => cx.now + TIMEOUT,
+            // A host of an earlier release may ignore the output. It then gets a repair by snapshot.
+            Caller::Attempt(_) if !self.has_run_step => cx.now + TIMEOUT * 3,
+            // A local step may read a whole group, and a command has a deadline of its own.
+            Caller::Attempt(_) | Caller::Command(_) => Mono::MAX,
+        };
+        self.awaited.insert(
+            id.number,
+            Awaited {
+                caller,
+                node,
+                deadline,
+            },
+        );
+        if node == cx.config.id {
+            self.run(cx, node, id, group, step);
+        } else {
+            send(cx, node, RepairMessage::Request { id, group, step });
+        }
+    }
+
+    pub(super) fn cancel(&mut self, caller: Caller) {
+        self.awaited.retain(|_, call| call.caller != caller);
+    }
+
+    pub(super) fn handle_message(
+        &mut self,
+        cx: &mut Context,
+        from: NodeId,
+        message: RepairMessage,
+    ) -> Option<Completion> {
+        match message {
+            RepairMessage::Request { id, group, step } => {
+                // While the disk hangs, the peers' retries must not pile up.
+                if cx.has_group(group) && self.running.len() < RUNNING_MAX {
+                    self.run(cx, from, id, group, step);
+                }
+                None
+            }
+            RepairMessage::Response { id, result } if id.boot == cx.config.boot => {
+                self.complete(id.number, result)
+            }
+            RepairMessage::Response { .. } => None,
+        }
+    }
+
+    pub(super) fn handle_step_done(
+        &mut self,
+        env: &mut Env<'_>,
+        is_exhausted: impl Fn(GroupId, &[Hole]) -> bool,
+        step: u64,
+        result: Result<RepairResponse, PortError>,
+    ) -> Option<Completion> {
+        let Running {
+            from,
+            id,
+            group,
+            is_discard,
+        } = self.running.remove(&step)?;
+        self.has_run_step = true;
+        if let Ok(response) = &result {
+            env.replicas
+                .note_stored_state(env.cx, group, &response.state);
+            self.discarded.extend(is_discard.then_some(group));
+        }
+        let result = result
+            .map(|stored| report(env, group, is_exhausted(group, &stored.state.holes), stored));
+        if from == env.cx.config.id {
+            return self.complete(id.number, result);
+        }
+        send(env.cx, from, RepairMessage::Response { id, result });
+        None
+    }
+
+    pub(super) fn pop_expired(&mut self, now: Mono) -> Option<Completion> {
+        let (&number, call) = self.awaited.iter().find(|(_, call)| call.deadline <= now)?;
+        let error = PortError::new(
+            PortErrorKind::Other,
+            format!("{} did not respond", call.node),
+        );
+        self.complete(number, Err(error))
+    }
+
+    fn run(&mut self, cx: &mut Context, from: NodeId, id: CallId, group: GroupId, step: Step) {
+        self.last_number += 1;
+        let is_discard = matches!(step, Step::Discard { .. });
+        self.running.insert(
+            self.last_number,
+            Running {
+                from,
+                id,
+                group,
+                is_discard,
+            },
+        );
+        cx.outbox.push_back(Output::Repair {
+            step: self.last_number,
+            group,
+            request: Box::new(RepairRequest(step)),
+        });
+    }
+
+    fn complete(
+        &mut self,
+        number: u64,
+        result: Result<ReplicaReport, PortError>,
+    ) -> Option<Completion> {
+        let Awaited { caller, node, .. } = self.awaited.remove(&number)?;
+        Some(Completion {
+            caller,
+            node,
+            result,
+        })
+    }
+}
+
+fn report(
+    env: &Env<'_>,
+    group: GroupId,
+    is_exhausted: bool,
+    stored: RepairResponse,
+) -> ReplicaReport {
+    let replica = env.replicas.get(group);
+    let activity = match replica {
+        _ if env.replicas.is_blocked(group) => Activity::Blocked,
+        Some(replica) if replica.is_in_doubt() => Activity::Blocked,
+        Some(_) => Activity::Applying,
+        None => Activity::NoReplica,
+    };
+    let released = replica
+        .map(|replica| replica.retention.released())
+        .unwrap_or_default();
+    ReplicaReport {
+        stored,
+        activity,
+        is_exhausted,
+        members: env.members(group),
+        released,
+    }
+}
+
+fn send(cx: &mut Context, to: NodeId, message: RepairMessage) {
+    cx.frames
+        .push(to, Lane::Snapshot, &Item::Repair(Box::new(message)));
+}
+
+const TIMEOUT: Duration = Duration::from_secs(3);
+const RUNNING_MAX: usize = 4_096;
