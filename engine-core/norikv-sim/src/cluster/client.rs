@@ -62,6 +62,8 @@ pub(crate) struct ClientSide {
     first_seen: BTreeMap<u32, ValueId>,
     /// Set once every value with a TTL must have expired.
     pub(crate) all_expired: bool,
+    /// They send nothing more, not even retries.
+    pub(crate) have_left: bool,
     pub(crate) counters: ClientCounters,
     /// The groups that have answered the current probe.
     probed: BTreeSet<GroupId>,
@@ -235,6 +237,7 @@ impl ClientSide {
             acknowledged: BTreeMap::new(),
             first_seen: BTreeMap::new(),
             all_expired: false,
+            have_left: false,
             counters: ClientCounters::default(),
             probed: BTreeSet::new(),
         }
@@ -441,6 +444,7 @@ impl Simulation {
 
     pub(crate) fn client(&mut self, event: ClientEvent) {
         match event {
+            ClientEvent::Wake { .. } | ClientEvent::Task { .. } if self.clients.have_left => {}
             ClientEvent::Wake { client } => self.step_client(client),
             ClientEvent::Watch { watcher } => (self.planned().poll_watcher)(self, watcher),
             ClientEvent::Task { id } => (self.planned().send_task_call)(self, id),

@@ -156,11 +156,25 @@ impl SimConfig {
         })
     }
 
+    pub(crate) fn mixes_faults(&self) -> bool {
+        self.plan.iter().any(|entry| {
+            matches!(
+                entry.action,
+                Action::Incident {
+                    incident: Incident::MixedFaults,
+                    ..
+                }
+            )
+        })
+    }
+
     /// Whether the plan damages a table. Other runs save the time of the scrub.
     pub(crate) fn damages_tables(&self) -> bool {
         self.plan.iter().any(|entry| match entry.action {
             Action::BitRot { disk, .. } | Action::LatentSector { disk, .. } => disk == Disk::Data,
-            Action::Incident { incident, .. } => incident == Incident::RottenTables,
+            Action::Incident { incident, .. } => {
+                matches!(incident, Incident::RottenTables | Incident::MixedFaults)
+            }
             Action::Misdirect { .. } => true,
             _ => false,
         })

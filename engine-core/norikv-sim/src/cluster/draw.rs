@@ -100,6 +100,7 @@ fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
     let incident = match prng.below(20) {
         0 => Incident::LastLogSector,
         1 => Incident::MissingLog,
+        2 | 3 => Incident::MixedFaults,
         _ => incident,
     };
     let (at_ms, action) = (config.until_ms, Action::Incident { incident, node });

@@ -17,7 +17,7 @@ use norikv_node::adapters::{LogEvidence, LsmStorage, PlacementRouter, WalLog};
 use norikv_node::config::NodeConfig;
 use norikv_node::host::{
     ApplyTask, ApplyWorker, JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker,
-    Reclaimer, SnapshotTask, SnapshotWorker, restore,
+    Reclaimer, SnapshotTask, SnapshotWorker, restore_readable,
 };
 use norikv_node::io::Input;
 use norikv_node::node::Node;
@@ -119,6 +119,8 @@ pub(crate) struct Process {
     pub(crate) hung_since: Option<Mono>,
     /// When the node is next told how long that call has waited; `None` until a call has hung.
     pub(crate) disk_report_at: Option<Mono>,
+    /// The groups that start only after a repair, with their logs at the start of the process.
+    pub(crate) suspended: Vec<RecoveredGroup>,
     /// How many of the next installs find no space.
     pub(crate) installs_without_room: u64,
     /// Calls that are not answered yet.
@@ -165,6 +167,7 @@ pub(crate) struct WorkerOutput {
 }
 
 /// What a start found of a group.
+#[derive(Debug)]
 pub(crate) struct RecoveredGroup {
     pub(crate) group: GroupId,
     /// What the log held before the node changed it.
@@ -307,6 +310,11 @@ impl Host {
         self.last_segment = Some(last_segment);
         let wal = Arc::new(wal);
         let log = Arc::clone(&wal) as Arc<dyn ReplicatedLog>;
+        let mut table = nori_lsm::TableOptions::default();
+        if config.mixes_faults() {
+            // As in a large store, one block then has a small part of one group.
+            table.block_bytes = 256;
+        }
         let storage = LsmStorage::open(
             Arc::new(self.data_disk.clone()),
             Arc::clone(&self.clock) as _,
@@ -315,7 +323,8 @@ impl Host {
                 memtable_bytes: config.storage.memtable_bytes,
                 table_bytes: config.storage.table_bytes,
                 level_base_bytes: config.storage.table_bytes * 4,
-                cache_bytes: 1 << 20,
+                cache_bytes: if config.mixes_faults() { 0 } else { 1 << 20 },
+                table,
                 manifest_bytes: 16 << 10,
                 scrub_bytes_per_second: SCRUB_BYTES_PER_SECOND * u64::from(config.damages_tables()),
                 ..nori_lsm::Options::default()
@@ -331,7 +340,8 @@ impl Host {
         for group in &groups {
             found.push((*group, log.restore(*group)?));
         }
-        let restored = restore(&*log, &*storage, groups.iter().copied())?;
+        let restored =
+            restore_readable(&*log, &*storage, groups.iter().copied(), &mut node_config)?;
         let mut found: Vec<RecoveredGroup> = found
             .into_iter()
             .map(|(group, log)| {
@@ -350,7 +360,12 @@ impl Host {
         for found in &mut found {
             found.exists = node.holds(found.group);
         }
+        let blocked = node.status().blocked;
+        let (suspended, found) = found
+            .into_iter()
+            .partition(|found| blocked.contains(&found.group));
         self.process = Some(Process {
+            suspended,
             node,
             log: LogWorker::new(Arc::clone(&log)),
             wal,
@@ -558,8 +573,10 @@ impl Process {
             Worker::Read => {
                 let task = self.queues.read.pop_front();
                 let answer = task.map(|task| self.read.run(&task));
-                self.queues.maintain |=
-                    matches!(answer, Some(Input::ReadDone { result: Err(_), .. }));
+                self.queues.maintain |= matches!(
+                    answer,
+                    Some(Input::ReadDone { result: Err(_), .. } | Input::Repaired { .. })
+                );
                 worked.inputs.extend(answer);
             }
             Worker::Snapshot => {

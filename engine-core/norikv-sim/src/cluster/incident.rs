@@ -9,7 +9,9 @@ mod delays;
 mod disks;
 mod links;
 mod logs;
+mod losses;
 mod machines;
+mod mixed;
 mod recovery;
 mod service;
 mod space;
@@ -47,7 +49,7 @@ impl Simulation {
                 Incident::NarrowLanes => Self::narrow_lanes,
                 Incident::LastLogSector => Self::break_last_log_sector,
                 Incident::MissingLog => Self::delete_log_files,
-                Incident::Recovery => continue,
+                Incident::Recovery | Incident::MixedFaults => continue,
             };
             if self.prepare_incident(host) {
                 self.start_random_operations();
@@ -58,13 +60,18 @@ impl Simulation {
         }
     }
 
-    /// Runs a recovery. It loses writes by design, so it follows all other checks.
-    pub(super) fn run_recovery(&mut self) {
-        let mut incidents = self.incidents().into_iter();
-        if let Some((_, host)) = incidents.find(|(incident, _)| *incident == Incident::Recovery)
-            && self.prepare_incident(host)
-        {
-            self.lose_majority_and_recover(host);
+    /// Runs the incident that may lose writes by design, so it follows all other checks.
+    pub(super) fn run_last_incident(&mut self) {
+        for (incident, host) in self.incidents() {
+            match incident {
+                Incident::Recovery if self.prepare_incident(host) => {
+                    return self.lose_majority_and_recover(host);
+                }
+                Incident::MixedFaults if self.prepare_incident(host) => {
+                    return self.mix_faults(host);
+                }
+                _ => {}
+            }
         }
     }
 

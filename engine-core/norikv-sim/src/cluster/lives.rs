@@ -6,7 +6,9 @@
 use alloc::string::ToString;
 use core::time::Duration;
 
-use norikv_node::{PortError, PortErrorKind, ReplicatedLog as _};
+use norikv_node::host::Stored;
+use norikv_node::{PortError, PortErrorKind, ReplicatedLog as _, Router as _};
+use norikv_types::GroupId;
 
 use crate::cluster::nemesis::NemesisEvent;
 use crate::cluster::simulation::SimEvent;
@@ -83,6 +85,29 @@ impl Simulation {
                 self.drain(host);
                 self.connect(host);
             }
+        }
+    }
+
+    /// Checks a replica that starts after its repair, like any other at the start of its process.
+    pub(crate) fn check_late_start(&mut self, host: usize, group: GroupId, stored: Stored) {
+        let id = self.hosts[host].id;
+        let process = self.hosts[host]
+            .process
+            .as_mut()
+            .expect("it has just had an input");
+        let found = process
+            .suspended
+            .iter_mut()
+            .find(|found| found.group == group)
+            .expect("it was suspended");
+        found.founders = stored
+            .first_members(process.node.config(), group, self.router.replicas(group))
+            .to_vec();
+        found.exists = process.node.holds(group);
+        found.restored = stored.raft;
+        if !self.is_split {
+            let checked = self.invariants.restarted(id, found);
+            self.check(checked);
         }
     }
 

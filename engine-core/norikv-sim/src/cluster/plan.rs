@@ -281,6 +281,9 @@ pub enum Incident {
     LastLogSector,
     /// As [`LastLogSector`](Self::LastLogSector), but the node's log files are deleted or emptied.
     MissingLog,
+    /// Tables of all nodes get corrupt among crashes, partitions, cut links, slow disks and moves. The node
+    /// may also lose files. If keys are lost, the operator discards them.
+    MixedFaults,
 }
 
 /// Which disk of a node.

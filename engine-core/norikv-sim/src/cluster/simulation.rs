@@ -396,10 +396,19 @@ impl Simulation {
             self.trace.input(self.now, id, &wait);
             process.node.handle_input(local, wait);
         }
+        let restored = match &input {
+            Input::Restored { group, result } => {
+                (**result).clone().ok().map(|stored| (*group, stored))
+            }
+            _ => None,
+        };
         process.node.handle_input(local, input);
         if !machine.input_cost.is_zero() {
             let busy_until = self.now + machine.input_cost;
             machine.paused_until = machine.paused_until.max(busy_until);
+        }
+        if let Some((group, stored)) = restored {
+            self.check_late_start(host, group, stored);
         }
         self.drain(host);
     }

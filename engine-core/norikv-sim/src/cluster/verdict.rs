@@ -42,7 +42,7 @@ impl Simulation {
         self.wait_for_convergence();
         self.compare_replicas();
         self.check_linearizable();
-        self.run_recovery();
+        self.run_last_incident();
     }
 
     /// Runs until every client is done and the replicas of each group have applied the same
@@ -67,7 +67,7 @@ impl Simulation {
     }
 
     /// Checks that the healed cluster or majority answers a linearizable read of every key.
-    fn must_serve(&mut self) {
+    pub(super) fn must_serve(&mut self) {
         let before = self.clients.counters;
         self.read_all_keys();
         self.wait_for_convergence();
@@ -211,7 +211,7 @@ impl Simulation {
     }
 
     /// Checks that all replicas of a group hold the same keys, values and versions.
-    fn compare_replicas(&mut self) {
+    pub(super) fn compare_replicas(&mut self) {
         let mut contents = BTreeMap::<GroupId, (NodeId, Vec<Item>)>::new();
         let mut differ = None;
         for (nth, host) in self.hosts.iter().enumerate() {

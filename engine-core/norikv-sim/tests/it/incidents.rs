@@ -105,3 +105,8 @@ fn a_scenario_file_names_an_incident() {
         Action::Incident { incident, node: 2 }
     );
 }
+
+#[test]
+fn corruption_among_other_faults_is_repaired_or_reported() {
+    passes(Incident::MixedFaults, 40);
+}

@@ -53,7 +53,7 @@ impl Simulation {
         }
     }
 
-    fn end_hang(&mut self, host: usize, worker: Worker) {
+    pub(super) fn end_hang(&mut self, host: usize, worker: Worker) {
         let machine = &mut self.hosts[host];
         machine.hung = None;
         if let Some(process) = &mut machine.process
@@ -88,10 +88,6 @@ impl Simulation {
             self.run_for_ms(repairs_ms);
             self.stop(host, true);
             self.start(host);
-            if self.hosts[host].retired {
-                // The rot is in the few blocks that a start needs.
-                self.replace(host, 0);
-            }
         }
         self.must_serve_again(&running, began);
         // An export that waits to be resumed keeps tables on the disk that are no longer live.
@@ -120,8 +116,8 @@ impl Simulation {
         disk.damage().iter().any(|it| objects.contains(&it.object))
     }
 
-    /// Flushes, and damages tables that are complete.
-    fn flip_bits(&mut self, host: usize) {
+    /// Flushes, and waits until no table is being written.
+    pub(super) fn settle_tables(&mut self, host: usize) {
         if let Some(process) = &mut self.hosts[host].process {
             process.storage.flush();
             process.queues.maintain = true;
@@ -132,6 +128,10 @@ impl Simulation {
             process.is_some_and(|process| process.queues.maintain)
         };
         while is_busy(self) && self.step().is_some() {}
+    }
+
+    fn flip_bits(&mut self, host: usize) {
+        self.settle_tables(host);
         for _ in 0..=self.below(4) {
             let tables = Scope::Kind(ObjectKind::Table);
             self.hosts[host]

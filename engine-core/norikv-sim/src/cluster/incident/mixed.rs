@@ -1,0 +1,204 @@
+//! Corruption on any number of nodes, in the midst of all other faults.
+//!
+//! Nothing holds a corruption back here, so every copy of a record may be hit. The invariants and the clients
+//! still check each result. [`losses`](super::losses) judges what is left at the end.
+
+use alloc::vec::Vec;
+use alloc::{format, vec};
+
+use bytes::Bytes;
+use nori_env::{BlockStore as _, ObjectId, ObjectKind};
+use norikv_node::PortError;
+use norikv_node::ports::Query;
+use norikv_protocol::{Admin, Answer, Call, Delete, Execute, Expiry, Put, Txn, TxnStep};
+use norikv_testkit::Scope;
+
+use crate::cluster::client::Caller;
+use crate::cluster::{Simulation, Worker};
+
+impl Simulation {
+    pub(super) fn mix_faults(&mut self, unlucky: usize) {
+        // The faults aim at a few keys of one group, so that they meet each other.
+        let group = self.group_of(b"m/0");
+        let keys = (0..).map(|number| Bytes::from(format!("m/{number}")));
+        let keys = Vec::from_iter(keys.filter(|key| self.group_of(key) == group).take(KEYS));
+        for key in &keys {
+            self.write_target(key.clone(), 0);
+        }
+        self.run_for_ms(500);
+        self.clients.all_expired = false;
+        self.start_random_operations();
+        for _ in 0..4 + self.below(12) {
+            let host = self.pick_other(&[]);
+            match self.below(16) {
+                0..=5 => self.corrupt_targets(&keys),
+                6 | 7 if self.hosts[host].process.is_some() => {
+                    self.settle_tables(host);
+                    self.hosts[host]
+                        .data_disk
+                        .rot(&mut self.operator.prng, Scope::Kind(ObjectKind::Table));
+                }
+                6..=9 => {
+                    let (power_cut, down_ms) = (self.below(2) == 0, self.below(1_000));
+                    self.stop(host, power_cut);
+                    self.restart_after(host, down_ms);
+                }
+                10 => self.cut_off(&[host]),
+                11 => {
+                    let other = self.pick_other(&[host]);
+                    self.partition(&[&[self.hosts[host].id], &[self.hosts[other].id]]);
+                }
+                12 => self.delay_disk(host, &keys),
+                13 => {
+                    let other = self.pick_other(&[host]);
+                    let (add, remove) = (vec![self.hosts[host].id], vec![self.hosts[other].id]);
+                    self.send_call(
+                        Caller::Incident,
+                        host,
+                        Call::Admin(Admin::ChangeReplicas { group, add, remove }),
+                        None,
+                    );
+                }
+                14 if self.below(2) == 0 => self.lose_files(unlucky),
+                _ => self.heal(),
+            }
+            self.use_targets(&keys);
+        }
+        self.stop_random_operations();
+        self.heal();
+        self.judge_losses(&keys);
+    }
+
+    /// Corrupts a value on each node: mostly different ones, and sometimes the same.
+    fn corrupt_targets(&mut self, keys: &[Bytes]) {
+        let is_same_key = self.below(8) == 0;
+        let mut keys = keys.to_vec();
+        self.operator.prng.shuffle(&mut keys);
+        for (nth, host) in self.members().into_iter().enumerate() {
+            self.settle_tables(host);
+            self.corrupt_value(host, &keys[if is_same_key { 0 } else { nth }]);
+        }
+        // Entries that need these values may be committed before any node has noticed.
+        for key in &keys[..3] {
+            let way = self.below(8);
+            self.write_target(key.clone(), way);
+        }
+    }
+
+    fn corrupt_value(&self, host: usize, key: &Bytes) {
+        let Some(Ok(Answer::Value { value, .. })) = self.stored_value(host, key) else {
+            return;
+        };
+        let disk = &self.hosts[host].data_disk;
+        for id in self.tables(host) {
+            let table = disk.open(id).expect("the disk is healthy");
+            let mut bytes = vec![
+                0;
+                usize::try_from(table.len().expect("the disk is healthy"))
+                    .expect("tables are small")
+            ];
+            if table.read_at(0, &mut bytes).is_ok()
+                && let Some(at) = bytes
+                    .windows(value.len())
+                    .position(|window| *window == *value)
+            {
+                let _is_flipped = disk.flip_bit(id, at as u64 * 8);
+            }
+        }
+    }
+
+    /// What the storage of `host` has for `key`; `None` without a replica.
+    pub(super) fn stored_value(
+        &self,
+        host: usize,
+        key: &Bytes,
+    ) -> Option<Result<Answer, PortError>> {
+        let group = self.group_of(key);
+        let process = self.hosts[host]
+            .process
+            .as_ref()
+            .filter(|process| process.node.holds(group))?;
+        Some(process.storage.query(&Query::Get {
+            group,
+            key: key.clone(),
+        }))
+    }
+
+    fn tables(&self, host: usize) -> impl Iterator<Item = ObjectId> + use<> {
+        self.hosts[host]
+            .data_disk
+            .list()
+            .unwrap_or_default()
+            .into_iter()
+            .filter(|id| id.kind == ObjectKind::Table)
+    }
+
+    fn use_targets(&mut self, keys: &[Bytes]) {
+        for _ in 0..self.below(12) {
+            let (nth, way, pause_ms) = (self.below(KEYS as u64), self.below(4), self.below(120));
+            self.write_target(
+                keys[usize::try_from(nth).expect("it is small")].clone(),
+                way,
+            );
+            self.run_for_ms(pause_ms);
+        }
+    }
+
+    /// Overwrites `key`, deletes it, or reads it in a transaction. Higher ways do nothing.
+    fn write_target(&mut self, key: Bytes, way: u64) {
+        // It does not compress, so it can be found in a table.
+        let value =
+            Bytes::from_iter((0..16).flat_map(|_| self.operator.prng.next_u64().to_le_bytes()));
+        let call = match way {
+            0 | 1 => Call::Put(Put::new(key, value)),
+            2 => Call::Delete(Delete::new(key)),
+            3 | 4 => Call::Execute(Execute::new(Txn::new(vec![
+                TxnStep::get(key.clone()),
+                TxnStep::put(key, value, Expiry::Never),
+            ]))),
+            _ => return,
+        };
+        let host = self.pick_other(&[]);
+        self.send_call(Caller::Incident, host, call, None);
+    }
+
+    fn delay_disk(&mut self, host: usize, keys: &[Bytes]) {
+        let worker = [Worker::Log, Worker::Apply, Worker::Read]
+            [usize::try_from(self.below(3)).expect("it is small")];
+        for _ in 0..3 {
+            self.hosts[host].hung = Some(worker);
+            self.use_targets(keys);
+            self.end_hang(host, worker);
+            self.run_for_ms(2);
+        }
+    }
+
+    /// The node must refuse to start without its tables. The operator then moves its store aside.
+    fn lose_files(&mut self, host: usize) {
+        if self.hosts[host].process.is_none() || !self.may_damage(self.hosts[host].id) {
+            return;
+        }
+        self.settle_tables(host);
+        let has_tables = self.hosts[host]
+            .process
+            .as_ref()
+            .is_some_and(|process| process.storage.stored_bytes() > 0);
+        self.stop(host, false);
+        for table in self.tables(host) {
+            self.hosts[host]
+                .data_disk
+                .delete(table)
+                .expect("the disk is healthy");
+        }
+        if has_tables
+            && self.hosts[host]
+                .start(self.now, &self.config, &self.router, 0)
+                .is_ok()
+        {
+            self.mishandled("a node starts without its tables".into());
+        }
+        self.replace(host, 0);
+    }
+}
+
+const KEYS: usize = 32;
