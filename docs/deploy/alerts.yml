@@ -143,6 +143,44 @@ groups:
           summary: "1 % of the syncs of {{ $labels.instance }} take longer than {{ $value | humanizeDuration }}"
           description: "Every write waits for the disks of a majority. Look for others who write to this disk."
 
+      - alert: NorikvStoreCorrupt
+        expr: norikv_store_damaged > 0 or increase(norikv_store_corruptions_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found a corrupt file in its store"
+          description: "The node repairs itself if it can. Its log names the file. If this recurs, replace the disk."
+
+      - alert: NorikvRepairStalled
+        expr: norikv_repairs_stalled > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair its corrupt data"
+          description: "Some keys may be unreadable, and backups may fail. `norikv doctor` says what the repair needs."
+
+      - alert: NorikvScrubOverdue
+        expr: norikv_store_scrub_age_seconds > 8 * 24 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not checked all of its tables for over eight days"
+          description: "Corruption may go unnoticed. Compactions leave the scrub no time, or the node keeps restarting."
+
+      - alert: NorikvDiskStalled
+        expr: max_over_time(norikv_disk_stalled[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} hangs, or is much slower than those of its peers"
+          description: "The node hands over its leaderships if it can. `norikv doctor` says whether it may stop."
+
+      - alert: NorikvLinkCut
+        expr: norikv_link_cut > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach a node that others can"
+          description: "Some replicas get no writes. `norikv doctor` names the two nodes; let UDP pass between them."
+
       - alert: NorikvLeadersKeepChanging
         expr: increase(norikv_leader_changes_total[5m]) > 0
         for: 30m

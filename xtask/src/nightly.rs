@@ -67,6 +67,9 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     }
     steps.add("loom: the skiplist", || loom(shell));
     steps.add("a month of backups", || month_of_backups(shell));
+    steps.add("100 rounds of corruption on all nodes", || {
+        corruption_rounds(shell)
+    });
     steps.add("random inputs on stable Rust", || random_inputs(shell));
     // Listing the bodies compiles them.
     if (options.only.as_ref()).is_none_or(|part| part.starts_with("fuzz")) {
@@ -270,6 +273,14 @@ fn month_of_backups(shell: &Shell) -> Result<()> {
     let _scale = shell.push_env("NORIKV_BACKUPS_A_DAY", "144");
     let test = cmd!(shell, "cargo test --profile ci -p norikv-server --test it");
     Ok(test.arg("backup::month").run()?)
+}
+
+fn corruption_rounds(shell: &Shell) -> Result<()> {
+    let _rounds = shell.push_env("NORIKV_CORRUPTION_ROUNDS", "100");
+    let test = cmd!(shell, "cargo test --profile ci -p norikv-server --test it");
+    Ok(test
+        .args(["corruption::rounds", "--", "--ignored", "--nocapture"])
+        .run()?)
 }
 
 /// Compares the simulator's hashes in Node, in Chromium, under wasmtime and natively.

@@ -13,6 +13,7 @@ mod body;
 mod compaction;
 mod compat;
 mod continuation;
+pub mod corruption;
 pub mod cursor;
 pub mod cut;
 mod error;

@@ -164,6 +164,9 @@ pub struct RepairBody {
     pub group: u32,
     /// `pending`, `no_source` or `no_room`.
     pub state: String,
+    /// Whether the replica applies and serves nothing meanwhile.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub blocked: bool,
 }
 
 /// A replica that the map assigns to a node without room for it.
@@ -185,6 +188,7 @@ impl From<(GroupId, RepairState)> for RepairBody {
         Self {
             group: group.0,
             state: state.word().to_owned(),
+            blocked: false,
         }
     }
 }

@@ -3,6 +3,7 @@
 mod token_recovery;
 
 use hyper::Method;
+use norikv_api::corruption::{CorruptionBody, CorruptionRequest, SalvageBody, SalvageRequest};
 use norikv_api::{
     ChangeReplicasBody, CompactionBody, HealthBody, LeadersBody, MapBody, MapChangeBody,
     RecoverBody, ReplicasBody, TransferBody,
@@ -94,6 +95,32 @@ impl Client {
     pub async fn recover(&self, group: u32, body: &RecoverBody) -> Result<ReplicasBody, Error> {
         let path = format!("/admin/groups/{group}/recover");
         self.admin(Method::POST, &path, Some(body)).await
+    }
+
+    /// Lists the keys of `group` that no replica can read, or discards them.
+    ///
+    /// # Errors
+    /// See [`Error`]. Needs cluster version 5, and a response from every replica.
+    pub async fn corruption(
+        &self,
+        group: u32,
+        request: &CorruptionRequest,
+    ) -> Result<CorruptionBody, Error> {
+        let path = format!("/admin/groups/{group}/corruption");
+        self.admin(Method::POST, &path, Some(request)).await
+    }
+
+    /// Reads a page of the keys that `group` can still read, even while it is blocked.
+    ///
+    /// # Errors
+    /// See [`Error`]. Needs cluster version 5.
+    pub async fn salvage(
+        &self,
+        group: u32,
+        request: &SalvageRequest,
+    ) -> Result<SalvageBody, Error> {
+        let path = format!("/admin/groups/{group}/salvage");
+        self.admin(Method::POST, &path, Some(request)).await
     }
 
     /// Starts to drop the deleted and expired data of the endpoint's node.

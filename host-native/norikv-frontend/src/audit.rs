@@ -56,7 +56,11 @@ impl Change {
         let what = match call {
             Call::ChangeMap(change) => describe_change(change),
             Call::SetLeaders(leaders) => format!("set leaders {leaders}"),
-            Call::Admin(admin) => describe_admin(admin),
+            Call::Admin(admin)
+                if !matches!(admin, Admin::ListCorruption { .. } | Admin::Salvage { .. }) =>
+            {
+                describe_admin(admin)
+            }
             _ => return None,
         };
         Some(Box::new(Self::new(what, caller, access, visitor)))
@@ -166,6 +170,7 @@ fn describe_admin(admin: &Admin) -> String {
         Admin::Transfer { group, to } => format!("transfer {group} to {to}"),
         Admin::Flush { group } => format!("flush {group}"),
         Admin::Recover { group, .. } => format!("recover {group}"),
+        Admin::DiscardCorruption { group, .. } => format!("discard the corrupt keys of {group}"),
         other => format!("{other:?}"),
     }
 }

@@ -28,6 +28,9 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
     body.disk_stall_ms = millis.map(|millis| u64::try_from(millis).unwrap_or(u64::MAX));
     body.damage.clone_from(&status.damage);
     body.repairs = status.repairs.iter().map(|own| (*own).into()).collect();
+    for repair in &mut body.repairs {
+        repair.blocked = status.blocked.iter().any(|group| group.0 == repair.group);
+    }
     body.waiting_moves = status
         .waiting_moves
         .iter()

@@ -96,7 +96,9 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         Command::Import(args) => import::run(|| long_timeout_client(&target), args, output).await,
         Command::Export(args) => export::run(&long_timeout_client(&target)?, args).await,
         Command::Backup(args) => backup::run(|| long_timeout_client(&target), args, output).await,
-        Command::Cluster(args @ crate::cli::Cluster::Recover(_)) => {
+        Command::Cluster(
+            args @ (crate::cli::Cluster::Recover(_) | crate::cli::Cluster::DiscardCorrupt(_)),
+        ) => {
             let client = long_timeout_client(&target)?;
             let code = cluster::run(&client, args, &target, output).await?;
             members::remember(&client, &target.data_dir).await;

@@ -1,6 +1,7 @@
 //! Writes the records of a cluster, in byte order of their keys.
 
 mod destination;
+mod salvage;
 
 use std::io::Write;
 
@@ -11,6 +12,7 @@ use norikv_client::{Client, Consistency};
 use crate::pacing::Pages;
 use crate::records::{Format, Record};
 pub(crate) use destination::{Destination, INCOMPLETE};
+pub(crate) use salvage::describe_lost;
 
 /// What to export, and how.
 pub(crate) struct Export<'a> {

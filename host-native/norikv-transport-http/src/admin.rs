@@ -7,9 +7,10 @@ use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request};
 use axum::http::{Response, StatusCode};
 use http_body_util::{BodyExt, Limited};
+use norikv_api::corruption::{CorruptionBody, CorruptionRequest, SalvageBody, SalvageRequest};
 use norikv_api::{
     ChangeReplicasBody, CompactionBody, LeadersBody, MapBody, MapChangeBody, RecoverBody,
-    TransferBody,
+    TransferBody, path,
 };
 use norikv_frontend::{Guarded, Service};
 use norikv_protocol::{Admin, Answer, Call};
@@ -60,6 +61,46 @@ pub(crate) async fn recover<S: Service>(
 ) -> Response<Body> {
     let parsed = parse::<RecoverBody>(group, request).await;
     let admin = parsed.map(|(group, body, timeout)| (body.to_admin(group), timeout));
+    execute(&service, admin).await
+}
+
+/// `POST /admin/groups/{group}/corruption`.
+pub(crate) async fn corruption<S: Service>(
+    service: Guarded<S>,
+    group: Group,
+    request: Request,
+) -> Response<Body> {
+    let parsed = parse::<CorruptionRequest>(group, request).await;
+    let admin = parsed.and_then(|(group, body, timeout)| {
+        match body.discard.map(|code| u64::from_str_radix(&code, 16)) {
+            None => Ok((Admin::ListCorruption { group }, timeout)),
+            Some(Ok(confirmation)) => Ok((
+                Admin::DiscardCorruption {
+                    group,
+                    confirmation,
+                },
+                timeout,
+            )),
+            Some(Err(_)) => {
+                Err("`discard` must be the `confirmation` in the response to {}".to_owned())
+            }
+        }
+    });
+    execute(&service, admin).await
+}
+
+/// `POST /admin/groups/{group}/salvage`.
+pub(crate) async fn salvage<S: Service>(
+    service: Guarded<S>,
+    group: Group,
+    request: Request,
+) -> Response<Body> {
+    let parsed = parse::<SalvageRequest>(group, request).await;
+    let admin = parsed.and_then(|(group, body, timeout)| {
+        let from = path::decode(&body.from)
+            .map_err(|error| format!("`from` must be the `next` of a page: {error}"))?;
+        Ok((Admin::Salvage { group, from }, timeout))
+    });
     execute(&service, admin).await
 }
 
@@ -159,7 +200,13 @@ async fn execute<S: Service>(
     admin: Result<(Admin, Duration), String>,
 ) -> Response<Body> {
     match admin {
-        Ok((admin, timeout)) => reply::of_result(service.call(Call::Admin(admin), timeout).await),
+        Ok((admin, timeout)) => match service.call(Call::Admin(admin), timeout).await {
+            Ok(Answer::Corruption(corruption)) => {
+                reply::json(StatusCode::OK, &CorruptionBody::from(&corruption))
+            }
+            Ok(Answer::Salvaged(page)) => reply::json(StatusCode::OK, &SalvageBody::from(&*page)),
+            other => reply::of_result(other),
+        },
         Err(why) => reply::refused(ErrorKind::Invalid, why),
     }
 }

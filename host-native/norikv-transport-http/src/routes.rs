@@ -42,6 +42,11 @@ impl Api for Http {
             .route("/cut", get(cut::get::<S>))
             .route("/admin/groups/{group}/replicas", post(admin::replicas::<S>))
             .route("/admin/groups/{group}/leader", post(admin::leader::<S>))
+            .route(
+                "/admin/groups/{group}/corruption",
+                post(admin::corruption::<S>),
+            )
+            .route("/admin/groups/{group}/salvage", post(admin::salvage::<S>))
             .route("/admin/groups/{group}/recover", post(admin::recover::<S>))
             .route(
                 "/admin/map",

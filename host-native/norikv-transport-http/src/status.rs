@@ -34,6 +34,7 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
         ),
         Some(status) if was_removed(&status) => removed(&status),
         Some(status) if status.disk_stall.is_some() => stalled(),
+        Some(status) if !status.blocked.is_empty() => blocked(&status),
         Some(status) if any_in_doubt(&status) => reply::refused(
             ErrorKind::NoLeader,
             "this node's votes may be lost because its log is damaged or an old copy; it votes \
@@ -75,6 +76,14 @@ fn removed(status: &NodeStatus) -> Response<Body> {
 fn stalled() -> Response<Body> {
     let mut body = ErrorBody::refused(ErrorKind::NoLeader, "the disk of this node is stalled");
     "ask another node; `norikv doctor` says whether to stop this one".clone_into(&mut body.next);
+    reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
+}
+
+fn blocked(status: &NodeStatus) -> Response<Body> {
+    let groups = Vec::from_iter(status.blocked.iter().map(|group| group.0));
+    let message = format!("corruption blocks this node's replicas of the groups {groups:?}");
+    let mut body = ErrorBody::refused(ErrorKind::Corrupt, message);
+    "`norikv doctor` says whether the node can repair them".clone_into(&mut body.next);
     reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
 }
 

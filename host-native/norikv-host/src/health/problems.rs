@@ -155,7 +155,7 @@ impl Survey {
         let seconds = self.stalls.values().max()?.as_secs();
         let may_stop = |node: &u64| self.may_stop(*node).may_stop;
         let remedy = if self.stalls.keys().all(may_stop) {
-            "if the disk stays hung, stop this node, and no other"
+            "if the disk stays hung or slow, stop this node, and no other"
         } else {
             "check the disk and its connection; some groups cannot do without it, so stop no node"
         };
@@ -228,7 +228,7 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     };
     let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
         format!(
-            "no peer can supply {groups}, so start the nodes that are away; if there is no intact copy, keep every folder, and restore a backup into a new cluster; `norikv get` still reads the keys outside the damaged blocks"
+            "no peer can supply {groups}, so start the nodes that are away; if all are running, `norikv cluster discard-corrupt` lists what is lost, and how to go on"
         )
     } else if let Some(groups) = groups_in(RepairState::NoRoom) {
         format!(
@@ -238,10 +238,24 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
         let groups = groups_in(RepairState::Pending).unwrap_or_else(|| "it".to_owned());
         format!("wait while the node repairs {groups}; if this recurs, replace its disk")
     };
+    let blocked = Vec::from_iter(
+        repairs
+            .iter()
+            .filter(|repair| repair.blocked)
+            .map(|repair| GroupId(repair.group)),
+    );
+    let effect = if blocked.is_empty() {
+        String::new()
+    } else {
+        format!(
+            "; this blocks all keys of {} on this node",
+            name_groups(blocked)
+        )
+    };
     Problem {
         check: "disk",
         place: name_nodes([node]),
-        found: format!("a table is damaged: {found}"),
+        found: format!("a table is damaged: {found}{effect}"),
         remedy,
     }
 }

@@ -31,6 +31,9 @@ pub(crate) enum Cluster {
     /// is given.
     #[command(after_help = RECOVER_HELP)]
     Recover(Recover),
+    /// List the keys that are corrupt on every replica. With --confirm, delete them, so that their
+    /// groups recover. Exits with 1 while any are left.
+    DiscardCorrupt(DiscardCorrupt),
     /// Pause the automatic movement of replicas.
     Pause,
     /// Resume the automatic movement of replicas.
@@ -89,6 +92,13 @@ pub(crate) struct Recover {
     /// half of a transaction across groups.
     #[arg(long)]
     pub(crate) yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DiscardCorrupt {
+    /// The code that was printed with the list. Nothing is deleted if the list has changed since.
+    #[arg(long, value_name = "CODE")]
+    pub(crate) confirm: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]

@@ -68,6 +68,10 @@ pub(crate) struct ExportArgs {
     /// without prefixes.
     #[arg(long)]
     pub(crate) snapshot: bool,
+    /// Skip the keys that no replica can read, list them on standard error, and then exit with 1. The
+    /// output is not sorted. Needs an admin token, and no leader.
+    #[arg(long, conflicts_with = "snapshot")]
+    pub(crate) skip_corrupt: bool,
 }
 
 /// The input formats.

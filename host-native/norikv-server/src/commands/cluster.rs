@@ -3,6 +3,7 @@
 //! `status` combines three views of every node: that of its peers, its own, and the cluster map's.
 
 mod change;
+mod discard_corrupt;
 pub(super) mod invite;
 pub(super) mod leaders;
 mod may_stop;
@@ -58,6 +59,9 @@ pub(super) async fn run(
         Cluster::Status => return status(client, output).await,
         Cluster::Invite(args) => return invite::run(client, &args, &target.data_dir).await,
         Cluster::Recover(args) => return recover::run(client, &args, output).await,
+        Cluster::DiscardCorrupt(args) => {
+            return discard_corrupt::run(client, args.confirm.as_deref(), output).await;
+        }
         Cluster::MayStop(args) => return may_stop::run(client, &args, output).await,
         Cluster::Set(Setting::Leaders(args)) => return leaders::set(client, args, output).await,
         Cluster::Drain(member) => MapChangeBody::Drain(member.node),

@@ -7,6 +7,7 @@ mod backups;
 pub(super) mod certificates;
 mod configuration;
 mod disk;
+mod notes;
 mod open_files;
 mod permissions;
 mod raft_log;
@@ -66,6 +67,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
                 let of_nodes = survey.findings().into_iter();
                 findings.extend(of_nodes.filter(|it| !(is_known && is_ending(it))));
                 findings.extend(super::cluster::leaders::finding(&client, &survey).await);
+                findings.extend(survey.map.iter().flat_map(notes::of_map));
                 outages = survey.outages();
                 cluster = Some(survey.seen.cluster);
             }

@@ -13,7 +13,7 @@ use signal_hook::low_level::emulate_default_handler;
 use super::signals::FatalSignals;
 use crate::backup::{Progress, Snapshot};
 use crate::cli::{ExportArgs, FileFormat};
-use crate::export::{Destination, Export, INCOMPLETE};
+use crate::export::{Destination, Export, INCOMPLETE, describe_lost};
 use crate::output;
 use crate::records::Format;
 
@@ -45,8 +45,18 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     let is_stream = file.is_none_or(|path| path.metadata().is_ok_and(|it| !it.is_file()));
     let mut signals = FatalSignals::catch(if is_stream { &[] } else { &SIGNALS })?;
     let mut out = open(file)?;
+    let mut has_skipped = false;
     let exported = async {
         let progress = |count| bar.inc(count);
+        if args.skip_corrupt {
+            let skipped = |lost: &_| {
+                has_skipped = true;
+                bar.suspend(|| {
+                    output::note(format!("skipped as corrupt: {}", describe_lost(lost)));
+                });
+            };
+            return export.salvage(client, &mut out, progress, skipped).await;
+        }
         if !args.snapshot {
             return export.run(client, &mut out, progress).await;
         }
@@ -84,7 +94,11 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
              --format ndjson without --key keeps it"
         ));
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(if has_skipped {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    })
 }
 
 /// Shows how far the scan of a snapshot is.

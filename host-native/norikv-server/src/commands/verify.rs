@@ -12,7 +12,7 @@ use nori_env::{BlockStore, DirStore, Entropy, IoErrorKind, OsEntropy, Owner};
 use nori_lsm::{Error, Progress, Verified, verify_log, verify_store};
 use norikv_host::config::{self, FILE_NAME};
 use norikv_node::PortErrorKind;
-use norikv_runtime::{find_log_loss, log_loss_remedy};
+use norikv_runtime::{find_corrupt_files, find_log_loss, log_loss_remedy};
 use serde::Serialize;
 
 use crate::output::{self, Output};
@@ -58,10 +58,13 @@ pub(super) fn run(dir: &Path, output: Output) -> Result<ExitCode> {
         findings: Vec::new(),
     };
     let bar = bar();
-    for part in parts(dir)? {
+    let parts = parts(dir)?;
+    let has_whole_nodes = parts.len() > 1;
+    for part in parts {
         let path = part.path();
         let _lock = part.lock()?;
-        let is_log_missing = matches!(part, Part::Log(_)) && report.add_missing_log(path)?;
+        let is_log_missing =
+            matches!(part, Part::Log(_)) && report.add_files_beside(path, has_whole_nodes)?;
         if is_log_missing && !path.exists() {
             continue;
         }
@@ -208,11 +211,23 @@ impl Report {
             }));
     }
 
-    /// Compares a node's log with the files beside it. Returns whether the log is missing.
-    fn add_missing_log(&mut self, log: &Path) -> Result<bool> {
+    /// Compares a node's log with the files beside it, and checks those too for a whole node. Returns whether the log is missing.
+    fn add_files_beside(&mut self, log: &Path, is_whole_node: bool) -> Result<bool> {
         // Symbolic links are not resolved: the log may be a link to another volume.
         let mut store = std::path::absolute(log)?;
         store.pop();
+        let corrupt = if is_whole_node {
+            find_corrupt_files(&store)
+        } else {
+            Vec::new()
+        };
+        self.findings
+            .extend(corrupt.iter().map(|(name, what)| Finding {
+                file: log.with_file_name(name).display().to_string(),
+                start: 0,
+                end: None,
+                what: what.clone(),
+            }));
         let (what, is_missing) = match find_log_loss(&store) {
             Ok(Some(loss)) if loss.kind == PortErrorKind::LogMissing => {
                 let (detail, remedy) = (loss.detail, log_loss_remedy(&store));
@@ -223,6 +238,7 @@ impl Report {
             }
             // Corrupt bytes are reported segment by segment.
             Ok(_) => return Ok(false),
+            Err(_) if !corrupt.is_empty() => return Ok(false),
             Err(error) => (error.to_string(), false),
         };
         self.findings.push(Finding {

@@ -158,3 +158,38 @@ fn doctor_without_nodes_suggests_the_endpoint_flag() {
         output_text(&output)
     );
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn expiring_token_and_majority_in_one_zone_are_noted_without_a_remedy() {
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
+    let config = cluster.nodes[0].folder.join("norikv.toml");
+    let directory = cluster.stop();
+    fs::write(
+        &config,
+        format!("zone = \"west\"\n{}", fs::read_to_string(&config).unwrap()),
+    )
+    .unwrap();
+    let cluster = Cluster::start_with(directory, &[]);
+    for (name, days) in [("soon", "3"), ("late", "90")] {
+        wait_for("a token", || {
+            cluster
+                .run(&["token", "create", name, "--scope", "read", "--days", days])
+                .status
+                .success()
+                .then_some(())
+        });
+    }
+    let found = wait_for("the zone", || {
+        Some(findings(&cluster).0)
+            .filter(|found| format!("{found:?}").contains("the majority of 8 groups"))
+    });
+    let tokens = Vec::from_iter(
+        found
+            .iter()
+            .filter(|finding| finding["check"] == "tokens")
+            .map(|finding| &finding["found"]),
+    );
+    assert_eq!(tokens, ["note: it expires within 3 days"]);
+    assert!(remedies(&found, "tokens").is_empty() && remedies(&found, "zones").is_empty());
+}

@@ -17,6 +17,7 @@ mod client_threads;
 #[path = "../../../nori-observe-otlp/tests/it/collector.rs"]
 mod collector;
 mod command_line;
+mod corruption;
 mod damage;
 mod deploy;
 mod dev;

@@ -16,6 +16,8 @@ use super::nodes::Nodes;
 use super::promtool::{Then, assert_fires};
 use super::{doc, succeed, wait_until};
 use crate::cluster::signal;
+use crate::corruption::files::corrupt_value;
+use crate::corruption::value;
 use crate::{http, norikv, output_text, wait_for};
 
 #[test]
@@ -116,6 +118,59 @@ fn a_wrong_clock_and_a_slow_and_rotting_disk_raise_alerts() {
     segment.write_all_at(b"X", at).unwrap();
     let after = nodes.scrape_when(1, "norikv_log_damaged_total", |count| count > 0.0);
     assert_fires("NorikvLogDamaged", &before, &after, Then::Stays);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn a_very_slow_disk_and_a_cut_link_raise_alerts() {
+    let nodes = Nodes::init(3);
+    let _faulty = nodes.start(1, &mut with_faults(&nodes));
+    let _others = [2, 3].map(|node| nodes.start(node, &mut norikv()));
+    let before = nodes.healthy(1);
+
+    fs::write(nodes.path("node-1/very-slow-disk"), "").unwrap();
+    let after = wait_for("a stall", || {
+        let _any = nodes.command("--timeout 1 put a 1").output();
+        Some(nodes.scrape(1)).filter(|after| after.get("norikv_disk_stalled") == Some(&1.0))
+    });
+    assert_fires("NorikvDiskStalled", &before, &after, Then::Stays);
+    fs::remove_file(nodes.path("node-1/very-slow-disk")).unwrap();
+
+    let (before, (address, _)) = (
+        nodes.healthy(2),
+        nodes.addresses[1].split_once(':').unwrap(),
+    );
+    fs::write(nodes.path(&format!("node-1/{address}")), "").unwrap();
+    let after = nodes.scrape_when(2, "norikv_link_cut", |cut| cut > 0.0);
+    assert_fires("NorikvLinkCut", &before, &after, Then::Stays);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn a_lost_value_and_an_overdue_scrub_raise_alerts() {
+    let nodes = Nodes::init(1);
+    let node = nodes.start(1, &mut norikv());
+    let before = nodes.healthy(1);
+    // A pass over these takes a minute.
+    let records = (0..3_000).map(|number| format!("{number}\t{}\n", value(number)));
+    fs::write(nodes.path("all"), String::from_iter(records)).unwrap();
+    nodes.run("import all --format tsv");
+    nodes.run("compact");
+    drop(node);
+
+    let _node = nodes.start(1, &mut with_faults(&nodes));
+    nodes.healthy(1);
+    let age = "norikv_store_scrub_age_seconds";
+    nodes.scrape_when(1, age, |seconds| seconds > 0.0);
+    fs::write(nodes.path("node-1/nine-days-later"), "").unwrap();
+    let after = nodes.scrape_when(1, age, |seconds| seconds > 3_600.0);
+    assert_fires("NorikvScrubOverdue", &before, &after, Then::Stays);
+
+    corrupt_value(&nodes.path("node-1"), &value(7));
+    assert!(!nodes.command("get 7").output().unwrap().status.success());
+    let after = nodes.scrape_when(1, "norikv_repairs_stalled", |groups| groups > 0.0);
+    assert_fires("NorikvStoreCorrupt", &before, &after, Then::Stays);
+    assert_fires("NorikvRepairStalled", &before, &after, Then::Stays);
 }
 
 #[test]

@@ -1,0 +1,106 @@
+//! JSON bodies for the keys that no replica can read.
+
+pub use norikv_protocol::CorruptionState;
+use norikv_protocol::{Corruption, Lost, SalvagePage};
+use norikv_types::ShardId;
+use serde::{Deserialize, Serialize};
+
+use crate::{ItemBody, path};
+
+/// `POST /admin/groups/{group}/corruption`: `{}` lists the unreadable keys.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct CorruptionRequest {
+    /// Discards the keys of the list that had this [`confirmation`](CorruptionBody::confirmation).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub discard: Option<String>,
+}
+
+/// The response to a [`CorruptionRequest`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct CorruptionBody {
+    /// What can be done.
+    pub state: CorruptionState,
+    /// What is unreadable.
+    pub lost: Vec<LostBody>,
+    /// Identifies this list, in hexadecimal.
+    pub confirmation: String,
+}
+
+/// Unreadable data. Keys are percent-encoded, as in a path.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum LostBody {
+    /// The value of this key.
+    Key(String),
+    /// Unknown keys between two positions, each a shard and a key.
+    Range {
+        /// Included.
+        from: (u16, String),
+        /// Excluded.
+        to: (u16, String),
+    },
+}
+
+/// `POST /admin/groups/{group}/salvage`: reads a page of the keys that are still readable.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct SalvageRequest {
+    /// The [`next`](SalvageBody::next) of the previous page, or empty.
+    pub from: String,
+}
+
+/// The response to a [`SalvageRequest`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SalvageBody {
+    /// The readable keys, in the order of their shards.
+    pub items: Vec<ItemBody>,
+    /// What the page has skipped.
+    pub lost: Vec<LostBody>,
+    /// Where the next page begins; absent after the last.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+}
+
+impl From<&Corruption> for CorruptionBody {
+    fn from(corruption: &Corruption) -> Self {
+        Self {
+            state: corruption.state,
+            lost: corruption.lost.iter().map(LostBody::from).collect(),
+            confirmation: format!("{:016x}", corruption.confirmation),
+        }
+    }
+}
+
+impl From<&SalvagePage> for SalvageBody {
+    fn from(page: &SalvagePage) -> Self {
+        Self {
+            items: page.items.iter().map(ItemBody::of).collect(),
+            lost: page.lost.iter().map(LostBody::from).collect(),
+            next: page.next.as_deref().map(path::encode),
+        }
+    }
+}
+
+impl From<&Lost> for LostBody {
+    fn from(lost: &Lost) -> Self {
+        let position = |(shard, key): &(ShardId, bytes::Bytes)| (shard.0, path::encode(key));
+        match lost {
+            Lost::Key(key) => Self::Key(path::encode(key)),
+            Lost::Range { from, to } => Self::Range {
+                from: position(from),
+                to: position(to),
+            },
+            // Any key may be lost.
+            _ => Self::Range {
+                from: (0, String::new()),
+                to: (u16::MAX, String::new()),
+            },
+        }
+    }
+}

@@ -1,0 +1,138 @@
+//! `cluster discard-corrupt`: lists the keys that no replica can read, and deletes them on request.
+
+use std::process::ExitCode;
+
+use anyhow::{Context, Result, ensure};
+use norikv_api::corruption::{CorruptionBody, CorruptionRequest, CorruptionState};
+use norikv_client::{Client, Error};
+use norikv_types::{ErrorKind, GroupId};
+use serde::Serialize;
+
+use crate::export::describe_lost;
+use crate::output::{self, Output};
+
+#[derive(Default, Serialize)]
+struct Report {
+    groups: Vec<Group>,
+    /// Why some groups could not be checked or discarded.
+    errors: Vec<String>,
+    /// The code for `--confirm`, if something can be discarded.
+    confirm: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Group {
+    group: u32,
+    #[serde(flatten)]
+    corruption: CorruptionBody,
+}
+
+pub(super) async fn run(
+    client: &Client,
+    confirm: Option<&str>,
+    output: Output,
+) -> Result<ExitCode> {
+    let mut report = Report::gather(client).await?;
+    if let Some((given, current)) = confirm.zip(report.confirm.as_deref()) {
+        ensure!(
+            given == current,
+            "the code is not that of the current list, so nothing was discarded; run the command without --confirm to see the list"
+        );
+        report.discard(client).await;
+    }
+    match output {
+        Output::Json => output::json(&report)?,
+        Output::Table => output::line(report.text())?,
+    }
+    let is_clean = report.errors.is_empty()
+        && report
+            .groups
+            .iter()
+            .all(|group| group.corruption.state == CorruptionState::Discarded);
+    Ok(if is_clean {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    })
+}
+
+impl Report {
+    async fn gather(client: &Client) -> Result<Self> {
+        let groups = client.status().await?.groups;
+        let mut report = Self::default();
+        let mut code = None;
+        for group in groups
+            .iter()
+            .map(|group| group.group)
+            .chain([GroupId::MAP.0])
+        {
+            match client
+                .corruption(group, &CorruptionRequest::default())
+                .await
+            {
+                Ok(corruption) if corruption.state == CorruptionState::Intact => {}
+                Ok(corruption) => {
+                    if corruption.state == CorruptionState::Lost {
+                        let own = u64::from_str_radix(&corruption.confirmation, 16)
+                            .context("the node's confirmation is invalid")?;
+                        code = Some(own.wrapping_add(code.unwrap_or(0)));
+                    }
+                    report.groups.push(Group { group, corruption });
+                }
+                // A node that is down must not hold up the groups of the others.
+                Err(Error::Refused(error)) if error.code == ErrorKind::Corrupt => {
+                    report.errors.push(error.message);
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        report.confirm = code.map(|code| format!("{code:016x}"));
+        Ok(report)
+    }
+
+    async fn discard(&mut self, client: &Client) {
+        self.confirm = None;
+        for Group { group, corruption } in self
+            .groups
+            .iter_mut()
+            .filter(|group| group.corruption.state == CorruptionState::Lost)
+        {
+            let mut request = CorruptionRequest::default();
+            request.discard = Some(corruption.confirmation.clone());
+            match client.corruption(*group, &request).await {
+                Ok(result) => *corruption = result,
+                Err(error) => self.errors.push(error.to_string()),
+            }
+        }
+    }
+
+    fn text(&self) -> String {
+        let mut lines = Vec::new();
+        for Group { group, corruption } in &self.groups {
+            let (state, lost) = match corruption.state {
+                CorruptionState::Lost if corruption.lost.is_empty() => {
+                    ("an interrupted discard has to be completed", &[][..])
+                }
+                CorruptionState::Lost => ("no replica can read", &corruption.lost[..]),
+                CorruptionState::Discarded => ("discarded", &corruption.lost[..]),
+                CorruptionState::OwnRecordsLost => (OWN_RECORDS_LOST, &corruption.lost[..]),
+                _ => (
+                    "its replicas are repairing each other; check again in a moment",
+                    &[][..],
+                ),
+            };
+            lines.push(format!("group {group}: {state}"));
+            lines.extend(lost.iter().map(|lost| format!("  {}", describe_lost(lost))));
+        }
+        lines.extend(self.errors.iter().cloned());
+        if let Some(code) = &self.confirm {
+            lines.push(format!("nothing was changed. To delete these keys for good, run\n  norikv cluster discard-corrupt --confirm {code}"));
+        } else if lines.is_empty() {
+            lines.push("no replica has found corruption".to_owned());
+        }
+        lines.join("\n")
+    }
+}
+
+const OWN_RECORDS_LOST: &str = "its own records are lost, and those cannot be discarded. Restore a backup into a new \
+                                cluster, or import the output of `norikv export --skip-corrupt` there";

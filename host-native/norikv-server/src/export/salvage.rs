@@ -1,0 +1,69 @@
+//! Exports what is still readable, group by group, and reports the rest.
+
+use std::io::Write;
+
+use anyhow::{Result, anyhow};
+use norikv_api::corruption::{LostBody, SalvageRequest};
+use norikv_api::path;
+use norikv_client::Client;
+
+use super::Export;
+use crate::output;
+use crate::records::Record;
+
+impl Export<'_> {
+    /// Like [`run`](Self::run), but unsorted. Passes whatever it skips to `skipped`.
+    pub(crate) async fn salvage(
+        &self,
+        client: &Client,
+        out: &mut impl Write,
+        progress: impl Fn(u64),
+        mut skipped: impl FnMut(&LostBody),
+    ) -> Result<u64> {
+        let mut omitted_expiries = 0;
+        for group in client.status().await?.groups {
+            let mut request = SalvageRequest::default();
+            loop {
+                let page = client.salvage(group.group, &request).await?;
+                page.lost
+                    .iter()
+                    .filter(|lost| self.may_include(lost))
+                    .for_each(&mut skipped);
+                let records = page.items.into_iter().map(|item| {
+                    let item = item.into_item().map_err(|error| anyhow!(error))?;
+                    Ok(Record {
+                        key: item.key,
+                        value: item.value,
+                        expires_at_ms: item.expires_at.map(|at| at.0),
+                    })
+                });
+                let records = records.filter(|record| !matches!(record, Ok(Record { key, .. }) if !key.starts_with(self.prefix)));
+                omitted_expiries += self.write(records, out, &progress).await?;
+                match page.next {
+                    Some(next) => request.from = next,
+                    None => break,
+                }
+            }
+        }
+        Ok(omitted_expiries)
+    }
+
+    fn may_include(&self, lost: &LostBody) -> bool {
+        !matches!(lost, LostBody::Key(key) if path::decode(key).is_ok_and(|key| !key.starts_with(self.prefix)))
+    }
+}
+
+pub(crate) fn describe_lost(lost: &LostBody) -> String {
+    let text = |key: &str| output::text(&path::decode(key).unwrap_or_default());
+    match lost {
+        LostBody::Key(key) => format!("key {}", text(key)),
+        LostBody::Range { from, to } => format!(
+            "unknown keys from \"{}\" in shard {} to before \"{}\" in shard {}",
+            text(&from.1),
+            from.0,
+            text(&to.1),
+            to.0
+        ),
+        _ => "unknown keys".to_owned(),
+    }
+}
