@@ -294,8 +294,12 @@ pub(crate) fn next_step(
             (peer.match_index, Some(peer.state))
         });
         let lag = status.last.index.0.saturating_sub(matched.0);
-        let has_configuration = matched >= replica.bookkeeping().configuration_index;
-        if !has_configuration || lag > LAG_MAX || state != Some(PeerState::Replicate) {
+        let can_vote = matched
+            >= replica
+                .bookkeeping()
+                .promotion_index()
+                .min(status.last.index);
+        if !can_vote || lag > LAG_MAX || state != Some(PeerState::Replicate) {
             let how = match state {
                 Some(PeerState::Snapshot) => "is receiving a snapshot",
                 _ => "is catching up",

@@ -88,6 +88,7 @@ impl LocalReplica {
             member,
             configurations: Vec::new(),
             led_since: LogIndex(0),
+            invited_at: LogIndex(0),
             member_since: member_since.unwrap_or_default(),
         };
         let retention =
@@ -242,6 +243,8 @@ impl LocalReplica {
                 if self.leads() {
                     self.time.step();
                     self.bookkeeping_mut().led_since = self.retention.last_index();
+                    // The log may have been truncated since.
+                    self.bookkeeping_mut().invited_at = LogIndex(0);
                 }
                 if led != self.leads() {
                     metrics.groups_led.add(if led { -1 } else { 1 });

@@ -194,3 +194,34 @@ fn delayed_no_replica_message_does_not_demote_a_voter() {
         }
     }
 }
+
+#[test]
+fn learner_is_not_promoted_before_it_may_vote() {
+    let mut cluster = Cluster::with(4, 1, |config| {
+        config.raft.append_bytes_max = 1;
+        config.raft.inflight_messages_max = 1;
+    });
+    cluster.until_ready();
+    let (leader, own) = (
+        cluster.leader(HELLO).unwrap(),
+        configuration(&cluster).unwrap(),
+    );
+    let spare = (1..=4).map(NodeId).find(|id| !own.contains(*id)).unwrap();
+    cluster.kill(spare);
+    let change = Admin::ChangeReplicas {
+        group: HELLO,
+        add: vec![spare],
+        remove: vec![],
+    };
+    cluster.begin(leader, Call::Admin(change), Duration::from_secs(60));
+    // Its invitation will come after these.
+    let written = (0..100)
+        .map(|_| cluster.put(leader, "hello", "world").index)
+        .max();
+    cluster.start(spare);
+    cluster.run_until(Duration::from_secs(20), "fourth voter", |cluster| {
+        votes(cluster, spare)
+    });
+    let replica = cluster.status(spare).groups[2].replica.clone();
+    assert!(replica.map(|replica| replica.last_index) >= written);
+}

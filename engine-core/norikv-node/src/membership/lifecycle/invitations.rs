@@ -94,14 +94,14 @@ impl Lifecycle {
     pub(crate) fn leadership_confirmed(
         &mut self,
         cx: &mut Context,
-        replicas: &LocalReplicas,
+        replicas: &mut LocalReplicas,
         (bootstrap, map): (&Bootstrap, &MapCopy),
         read: raft::ReadId,
     ) -> bool {
         let Some(Invitation { group, node, boot }) = self.invitations.by_read.remove(&read) else {
             return read.0 & INTERNAL != 0;
         };
-        let Some(replica) = replicas.led(group) else {
+        let Some(replica) = replicas.get_mut(group).filter(|replica| replica.leads()) else {
             return true;
         };
         let configuration = replica.raft.configuration();
@@ -125,6 +125,7 @@ impl Lifecycle {
                 cx.frames.push(node, Lane::Control, &Item::Size(size));
             }
             cx.frames.push(node, Lane::Control, &item);
+            replica.bookkeeping_mut().invited_at = index;
         }
         true
     }

@@ -33,9 +33,19 @@ pub(crate) struct Bookkeeping {
     pub(crate) configurations: Vec<(LogIndex, bool)>,
     /// Where the log ended when this replica last became the leader.
     pub(crate) led_since: LogIndex,
+    /// Where the log ended when this replica last invited a learner.
+    pub(crate) invited_at: LogIndex,
 }
 
 impl Bookkeeping {
+    /// The index that a learner must reach before its promotion. It votes only once its log has reached its
+    /// invitation, or an entry of a later leader.
+    pub(crate) fn promotion_index(&self) -> LogIndex {
+        self.configuration_index
+            .max(self.invited_at)
+            .max(self.led_since.next())
+    }
+
     /// Whether the configuration in force is applied, and so committed.
     fn is_configuration_applied(&self) -> bool {
         self.configuration_index > LogIndex(0) && self.in_force_index <= self.configuration_index
