@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use norikv_node::Event;
 use norikv_node::health::GroupHealth;
 use norikv_node::io::Input;
+use norikv_node::{Event, Lane};
 use norikv_placement::MapChange;
 use norikv_protocol::Consistency;
 use norikv_types::{GroupId, NodeId};
 
-use crate::cluster::{Cluster, put};
+use crate::cluster::{Cluster, HELLO, put};
 use crate::map::{change, join, running, until_known, until_placed};
 
 const SICK: NodeId = NodeId(3);
@@ -216,4 +216,19 @@ fn a_peer_that_has_not_announced_the_new_items_gets_none() {
     assert_eq!(sent, [0, 2]);
     cluster.run_for(SAMPLE);
     assert_eq!(cluster.host_messages, [(SICK, NodeId(2), "report".into())]);
+}
+
+#[test]
+fn stalled_leader_hands_over_to_the_peer_that_needs_no_entries_from_it() {
+    for offset in 0..2 {
+        let mut cluster = placed(3, 1);
+        let sick = cluster.leader(HELLO).unwrap();
+        let [behind, current] = [offset, 1 - offset].map(|nth| NodeId((sick.0 + nth) % 3 + 1));
+        cluster.lossy_lanes.insert((sick, behind, Lane::Append));
+        cluster.put(sick, "hello", "world");
+        cluster.input(sick, Input::DiskWait(Duration::from_secs(5)));
+        cluster.run_until(Duration::from_secs(2), "the handover", |cluster| {
+            cluster.leader(HELLO) == Some(current)
+        });
+    }
 }

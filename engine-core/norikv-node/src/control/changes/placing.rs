@@ -6,6 +6,7 @@
 //! leadership to a node that stays.
 
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use norikv_protocol::MemberState;
 use norikv_types::{GroupId, NodeId};
@@ -94,8 +95,19 @@ impl Changes {
             if !liveness.has_sound_majority(cx, voters) {
                 return Step::Done;
             }
-            let mut others = plan.iter().chain(voters).filter(|node| **node != own);
-            let next = others.find(|node| voters.contains(node) && can_lead(node));
+            // A peer that is behind may be waiting for entries that this disk cannot read.
+            let peers = replica.raft.status().peers;
+            let matched = |node: &&NodeId| {
+                peers
+                    .iter()
+                    .find(|peer| peer.id == **node)
+                    .map(|peer| peer.match_index)
+            };
+            let able = plan
+                .iter()
+                .chain(voters)
+                .filter(|node| voters.contains(node) && can_lead(node));
+            let next = able.min_by_key(|node| Reverse(matched(node)));
             return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }
         if self.is_leaving {
