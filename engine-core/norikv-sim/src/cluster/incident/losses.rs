@@ -10,6 +10,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_node::ports::Query;
+use norikv_placement::shard_of;
 use norikv_protocol::{
     Admin, Answer, Call, Corruption, CorruptionState, Execute, Lost, RepairState, Txn, TxnStep,
 };
@@ -108,10 +109,23 @@ impl Simulation {
                 .as_ref()
                 .expect("it has a replica")
                 .storage;
-            let has_copy = |lost: &Lost| matches!(lost, Lost::Key(key) if matches!(self.stored_value(host, key), Some(Ok(_))));
-            if content::digest(&**storage, group).is_ok() || corruption.lost.iter().any(has_copy) {
+            let is_readable = |lost: &Lost| {
+                let Lost::Key(key) = lost else { return false };
+                // A scan that succeeds without the key has taken it for absent.
+                let scan = Query::ScanShards {
+                    group,
+                    shard: shard_of(key),
+                    prefix: key.clone(),
+                    after: None,
+                    limit: 1,
+                    bytes_max: u32::MAX,
+                };
+                storage.query(&scan).is_ok() || matches!(self.stored_value(host, key), Some(Ok(_)))
+            };
+            if content::digest(&**storage, group).is_ok() || corruption.lost.iter().any(is_readable)
+            {
                 self.mishandled(format!(
-                    "{} has a copy, but {group} reports {corruption:?}",
+                    "{} reads what {group} reports as lost: {corruption:?}",
                     self.hosts[host].id
                 ));
             }

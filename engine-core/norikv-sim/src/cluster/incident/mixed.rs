@@ -66,7 +66,22 @@ impl Simulation {
         }
         self.stop_random_operations();
         self.heal();
+        if self.below(6) == 0 {
+            self.lose_every_copy(&keys[0]);
+        }
         self.judge_losses(&keys);
+    }
+
+    /// No write waits for the key, so its group is not blocked. The restarts empty the caches.
+    fn lose_every_copy(&mut self, key: &Bytes) {
+        self.write_target(key.clone(), 0);
+        self.run_for_ms(2_000);
+        for host in self.members() {
+            self.settle_tables(host);
+            self.corrupt_value(host, key);
+            self.stop(host, false);
+            self.restart_after(host, 0);
+        }
     }
 
     /// Corrupts a value on each node: mostly different ones, and sometimes the same.

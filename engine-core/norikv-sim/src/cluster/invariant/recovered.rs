@@ -221,7 +221,8 @@ impl Replica {
             possible |= write.entries.is_empty() && self.explains(log);
         }
         let has = (log.entries.last()).map_or(log.start, |entry| entry.version());
-        if !possible || !is_damage_reported(log, restored) {
+        // A start that completes an erasure has no replica to tell.
+        if !possible || found.exists && !is_damage_reported(log, restored) {
             return Err(Violation::DurableLost {
                 node,
                 group,
