@@ -7,6 +7,7 @@
 
 mod apply_worker;
 mod begin;
+mod dependents;
 mod job_worker;
 mod log_loss;
 mod log_worker;

@@ -455,7 +455,6 @@ impl Node {
         let result = step(&mut self.repairs, &mut env);
         while let Some(group) = self.repairs.pop_discarded() {
             // Watches can begin again at the next entry.
-            self.watches.note_reset(self.cx.now, group);
             self.start(NewRequest::internal_tick(&self.cx, group));
         }
         result

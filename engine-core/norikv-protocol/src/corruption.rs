@@ -16,6 +16,9 @@ pub struct Corruption {
     pub state: CorruptionState,
     /// What the replica that is furthest ahead cannot read.
     pub lost: Vec<Lost>,
+    /// The keys of unapplied writes that depend on `lost`, up to about 1,000. After a discard those writes may
+    /// have other results than they had before a crash.
+    pub dependents: Vec<Bytes>,
     /// Identifies `lost` in [`Admin::DiscardCorruption`](crate::Admin::DiscardCorruption).
     pub confirmation: u64,
 }
@@ -61,6 +64,8 @@ pub struct SalvagePage {
     pub items: Vec<Item>,
     /// What the page has skipped.
     pub lost: Vec<Lost>,
+    /// The replica is blocked, so the page may lack acknowledged writes that are only in the log.
+    pub may_be_outdated: bool,
     /// Where the next page begins; `None` after the last.
     pub next: Option<Bytes>,
 }

@@ -25,6 +25,8 @@ pub struct CorruptionBody {
     pub state: CorruptionState,
     /// What is unreadable.
     pub lost: Vec<LostBody>,
+    /// The percent-encoded keys of unapplied writes whose results a discard may change.
+    pub dependents: Vec<String>,
     /// Identifies this list, in hexadecimal.
     pub confirmation: String,
 }
@@ -62,6 +64,8 @@ pub struct SalvageBody {
     pub items: Vec<ItemBody>,
     /// What the page has skipped.
     pub lost: Vec<LostBody>,
+    /// The group is blocked, so the page may lack its newest writes.
+    pub may_be_outdated: bool,
     /// Where the next page begins; absent after the last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
@@ -72,6 +76,11 @@ impl From<&Corruption> for CorruptionBody {
         Self {
             state: corruption.state,
             lost: corruption.lost.iter().map(LostBody::from).collect(),
+            dependents: corruption
+                .dependents
+                .iter()
+                .map(|key| path::encode(key))
+                .collect(),
             confirmation: format!("{:016x}", corruption.confirmation),
         }
     }
@@ -82,6 +91,7 @@ impl From<&SalvagePage> for SalvageBody {
         Self {
             items: page.items.iter().map(ItemBody::of).collect(),
             lost: page.lost.iter().map(LostBody::from).collect(),
+            may_be_outdated: page.may_be_outdated,
             next: page.next.as_deref().map(path::encode),
         }
     }

@@ -128,6 +128,7 @@ impl Bench {
     }
 
     fn open(&self, seed: u64) -> Lsm {
+        self.disk.restart();
         Lsm::open_for_repair(
             Arc::new(self.disk.clone()),
             self.clock.clone(),

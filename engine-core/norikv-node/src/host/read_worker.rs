@@ -3,12 +3,15 @@
 use alloc::sync::Arc;
 
 use nori_raft as raft;
+use norikv_types::GroupId;
 
 use super::ReadTask;
+use super::dependents::dependent_keys;
 use super::restore::restore_one;
-use crate::ReplicatedLog;
 use crate::io::Input;
-use crate::ports::Storage;
+use crate::ports::repair::{Content, Step};
+use crate::ports::{RepairRequest, RepairResponse, Storage};
+use crate::{PortError, ReplicatedLog};
 
 /// Answers queries, and reads log entries back for the node. Any number of them may run at once.
 #[derive(Debug, Clone)]
@@ -49,7 +52,7 @@ impl ReadWorker {
                 request,
             } => Input::Repaired {
                 step: *step,
-                result: self.storage.repair(*group, request).into(),
+                result: self.repair(*group, request).into(),
             },
             &ReadTask::Restore { group } => Input::Restored {
                 group,
@@ -68,5 +71,14 @@ impl ReadWorker {
                 result: (self.log.read(group, from, up_to, bytes_max)).map(raft::Entries::from),
             },
         }
+    }
+
+    fn repair(&self, group: GroupId, request: &RepairRequest) -> Result<RepairResponse, PortError> {
+        let mut response = self.storage.repair(group, request)?;
+        if request.0 == Step::Report {
+            response.content =
+                Content::Dependents(dependent_keys(&*self.log, group, &response.state)?);
+        }
+        Ok(response)
     }
 }

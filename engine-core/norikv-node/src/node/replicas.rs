@@ -140,7 +140,7 @@ impl Node {
         let Some(batch) = replicas.handle_applied(cx, group, results) else {
             return;
         };
-        self.watches.note_applied(cx.now, group, &entries);
+        self.watches.note_applied(cx, replicas, group, &entries);
         self.sweeps.note_applied(cx, replicas, group, &entries);
         self.requests.note_applied(cx, replicas, group, results);
         while let Some(replica) = self.replicas.get_mut(group)

@@ -29,6 +29,8 @@ pub struct RepairResponse {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Step {
     Inspect,
+    /// As `Inspect`, and the host adds the [`Content::Dependents`] from the log.
+    Report,
     /// Copies the first piece of a peer's holes for which this replica is recent enough.
     Read(Vec<Hole>),
     /// Fills holes from a peer's copy.
@@ -56,6 +58,8 @@ pub(crate) enum Content {
     None,
     Copy(RangeCopy),
     Page(SalvagePage),
+    /// The keys of unapplied writes that depend on the holes.
+    Dependents(Vec<Bytes>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,7 +85,8 @@ pub(crate) struct Hole {
 /// The records of a range, as of one index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RangeCopy {
-    pub(crate) at: LogIndex,
+    /// `None` for records of any age, which the receiver checks by their versions. Such a copy is incomplete.
+    pub(crate) at: Option<LogIndex>,
     pub(crate) range: Range<Bytes>,
     /// Ascending.
     pub(crate) records: Vec<(Bytes, Bytes)>,

@@ -112,6 +112,12 @@ impl LocalReplicas {
             })
     }
 
+    /// Whether the entry that was just applied is the first after a discard. The storage may apply it before
+    /// the node has heard that the replica is no longer frozen.
+    pub(crate) fn follows_discard(&self, group: GroupId, index: LogIndex) -> bool {
+        self.is_frozen(group) || self.corruption.discarded_log.get(&group) == Some(&index)
+    }
+
     pub(crate) fn in_need_of_repair(&self) -> BTreeSet<GroupId> {
         let Corruption {
             corrupt,

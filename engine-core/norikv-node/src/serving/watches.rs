@@ -131,9 +131,22 @@ impl Watches {
 
     /// Wakes the readers of the keys in `entries`. No watch may end between the change of the applied
     /// index and this call, or its cursor would skip these entries.
-    pub(crate) fn note_applied(&mut self, now: Mono, group: GroupId, entries: &Entries) {
+    pub(crate) fn note_applied(
+        &mut self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+        entries: &Entries,
+    ) {
+        // A discard has no events, so no idle cursor may move past it unread.
+        if entries
+            .first()
+            .is_some_and(|entry| replicas.follows_discard(group, entry.index))
+        {
+            self.note_reset(cx.now, group);
+        }
         self.table.note_applied(group, entries);
-        self.subscriptions.note_applied(now, group, entries);
+        self.subscriptions.note_applied(cx.now, group, entries);
     }
 
     /// As [`note_applied`](Self::note_applied), for a replica that was removed or has skipped entries.

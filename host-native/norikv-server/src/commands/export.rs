@@ -13,7 +13,7 @@ use signal_hook::low_level::emulate_default_handler;
 use super::signals::FatalSignals;
 use crate::backup::{Progress, Snapshot};
 use crate::cli::{ExportArgs, FileFormat};
-use crate::export::{Destination, Export, INCOMPLETE, describe_lost};
+use crate::export::{Destination, Export, INCOMPLETE};
 use crate::output;
 use crate::records::Format;
 
@@ -49,13 +49,11 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     let exported = async {
         let progress = |count| bar.inc(count);
         if args.skip_corrupt {
-            let skipped = |lost: &_| {
+            let warn = |warning| {
                 has_skipped = true;
-                bar.suspend(|| {
-                    output::note(format!("skipped as corrupt: {}", describe_lost(lost)));
-                });
+                bar.suspend(|| output::note(warning));
             };
-            return export.salvage(client, &mut out, progress, skipped).await;
+            return export.salvage(client, &mut out, progress, warn).await;
         }
         if !args.snapshot {
             return export.run(client, &mut out, progress).await;

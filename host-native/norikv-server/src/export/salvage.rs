@@ -12,23 +12,25 @@ use crate::output;
 use crate::records::Record;
 
 impl Export<'_> {
-    /// Like [`run`](Self::run), but unsorted. Passes whatever it skips to `skipped`.
+    /// Like [`run`](Self::run), but unsorted. Tells `warn` what the export lacks.
     pub(crate) async fn salvage(
         &self,
         client: &Client,
         out: &mut impl Write,
         progress: impl Fn(u64),
-        mut skipped: impl FnMut(&LostBody),
+        mut warn: impl FnMut(String),
     ) -> Result<u64> {
         let mut omitted_expiries = 0;
         for group in client.status().await?.groups {
             let mut request = SalvageRequest::default();
+            let mut may_be_outdated = false;
             loop {
                 let page = client.salvage(group.group, &request).await?;
                 page.lost
                     .iter()
                     .filter(|lost| self.may_include(lost))
-                    .for_each(&mut skipped);
+                    .for_each(|lost| warn(format!("skipped as corrupt: {}", describe_lost(lost))));
+                may_be_outdated |= page.may_be_outdated;
                 let records = page.items.into_iter().map(|item| {
                     let item = item.into_item().map_err(|error| anyhow!(error))?;
                     Ok(Record {
@@ -43,6 +45,12 @@ impl Export<'_> {
                     Some(next) => request.from = next,
                     None => break,
                 }
+            }
+            if may_be_outdated {
+                warn(format!(
+                    "group {} is blocked, so its keys may lack their newest writes",
+                    group.group
+                ));
             }
         }
         Ok(omitted_expiries)

@@ -4,7 +4,8 @@ pub(crate) mod files;
 mod rounds;
 
 use std::fs;
-use std::process::Output;
+use std::io::{self, Read as _};
+use std::process::{Output, Stdio};
 
 use norikv_types::Prng;
 use serde_json::Value;
@@ -32,6 +33,26 @@ pub(crate) fn value(number: u64) -> String {
 
 fn records(numbers: impl Iterator<Item = u64>) -> String {
     String::from_iter(numbers.map(|number| format!("key{number:02}\t{}\n", value(number))))
+}
+
+/// Returns once the watch has a cursor.
+fn open_watch(node: &Node) -> Started {
+    let mut watch = Started(
+        norikv()
+            .args(["watch", "--cursors", "--endpoint", &node.http])
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap(),
+    );
+    watch
+        .0
+        .stdout
+        .as_mut()
+        .unwrap()
+        .read_exact(&mut [0])
+        .unwrap();
+    watch
 }
 
 impl Stored {
@@ -163,6 +184,19 @@ fn footers_on_all_but_one_replica_lose_nothing() {
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
+fn replicas_that_have_lost_their_applied_index_still_supply_a_value() {
+    let stored = Stored::new("3", "1");
+    corrupt_value(&stored.nodes[0].folder, &value(50));
+    for node in &stored.nodes[1..] {
+        data_files(&node.folder, "sst")
+            .iter()
+            .for_each(|table| flip(table, 20));
+    }
+    stored.expect_everywhere(stored.start(), &records(0..KEYS));
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn value_lost_on_every_replica_costs_only_its_key() {
     let stored = Stored::new("3", "1");
     let mut running = stored.start();
@@ -183,6 +217,14 @@ fn value_lost_on_every_replica_costs_only_its_key() {
     );
     stored.until("doctor", "discard-corrupt");
     assert!(!stored.run("del key50").status.success());
+    let conditional = http::ask(
+        &stored.nodes[0].http,
+        "PUT",
+        "/kv/key50?timeout_ms=2000",
+        &[("If-None-Match", "*")],
+        b"",
+    );
+    assert_eq!(conditional.unwrap().json()["code"], "corrupt");
     assert!(stored.run("del key99").status.success());
 
     let kept = records((0..99).filter(|number| *number != 50));
@@ -201,7 +243,17 @@ fn value_lost_on_every_replica_costs_only_its_key() {
     running.pop();
     stored.until("cluster discard-corrupt", "node 3 does not respond");
     running.push(stored.nodes[2].restart());
+    stored.until_ready();
+    let watches = Vec::from_iter(stored.nodes.iter().map(open_watch));
     stored.discard();
+    for mut watch in watches {
+        wait_for("the end of a watch", || watch.0.try_wait().unwrap());
+        assert!(
+            io::read_to_string(watch.0.stderr.take().unwrap())
+                .unwrap()
+                .contains("compacted")
+        );
+    }
     wait_for("the snapshots", || stored.is_repaired().then_some(()));
     let backup = output_text(&stored.run("backup create backups --output json"));
     assert!(backup.contains("\"keys\":98"), "it is not full: {backup}");
@@ -214,8 +266,15 @@ fn committed_entry_that_needs_a_lost_value_blocks_its_group_until_the_discard() 
     let stored = Stored::new("1", "1");
     let (running, node) = (stored.start(), &stored.nodes[0]);
     stored.until_ready();
+    let txn = br#"{"compare":[{"key":"key50","exists":true}],"then":[{"op":"put","key":"other","value":"1"}]}"#;
+    assert_eq!(
+        http::ask(&node.http, "POST", "/txn", &[], txn)
+            .unwrap()
+            .status,
+        200
+    );
     assert!(stored.run("del key50").status.success());
-    // The restart applies the delete again, and needs the old value.
+    // The restart applies these again, and needs the old value.
     drop(running);
     corrupt_value(&node.folder, &value(50));
     let running = stored.start();
@@ -225,23 +284,69 @@ fn committed_entry_that_needs_a_lost_value_blocks_its_group_until_the_discard() 
         (readyz.status, &readyz.json()["code"]),
         (503, &"corrupt".into())
     );
+    stored.until(
+        "cluster discard-corrupt",
+        "afterwards check\n    key key50\n    key other\nnothing was changed",
+    );
+    let outdated = stored.until(
+        "export --skip-corrupt --prefix other",
+        "may lack their newest writes",
+    );
+    assert_eq!(outdated.status.code(), Some(1));
     stored.discard();
     stored.expect_everywhere(running, &records((0..KEYS).filter(|number| *number != 50)));
 }
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
-fn own_records_lost_on_every_replica_leave_an_export() {
+fn lost_value_that_expires_blocks_nothing() {
     let stored = Stored::new("1", "1");
-    let tables = data_files(&stored.nodes[0].folder, "sst");
+    let (running, node) = (stored.start(), &stored.nodes[0]);
+    stored.until_ready();
+    assert_eq!(
+        http::put(&node.http, "/kv/lost?ttl=10s", value(KEYS).as_bytes())
+            .unwrap()
+            .status,
+        200
+    );
+    assert!(
+        stored.run("put intact 1 --ttl 10s").status.success()
+            && stored.run("compact").status.success()
+    );
+    drop(running);
+    corrupt_value(&node.folder, &value(KEYS));
+    let _running = stored.start();
+    wait_for("the expiry", || {
+        let is_blocked = http::get(&node.http, "/readyz")
+            .is_some_and(|readyz| readyz.status == 503 && readyz.json()["code"] == "corrupt");
+        assert!(!is_blocked);
+        http::get(&node.http, "/kv/lost").filter(|read| read.status == 404)
+    });
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn own_records_lost_on_every_replica_leave_an_export() {
+    let stored = Stored::new("3", "1");
+    let tables = Vec::from_iter(
+        stored
+            .nodes
+            .iter()
+            .flat_map(|node| data_files(&node.folder, "sst")),
+    );
     tables.iter().for_each(|table| flip(table, 20));
+    stored
+        .nodes
+        .iter()
+        .for_each(|node| corrupt_value(&node.folder, &value(50 + node.number)));
     let _running = stored.start();
     let listed = stored.until(
         "cluster discard-corrupt",
         "group 0: its own records are lost",
     );
     assert!(!output_text(&listed).contains("--confirm") && !stored.nodes[0].ready());
-    assert!(output_text(&stored.run("export --skip-corrupt")).contains(&records(50..51)));
+    let exported = output_text(&stored.run("export --skip-corrupt"));
+    assert!((50..54).all(|number| exported.contains(&records(number..=number))));
     assert!(tables.iter().any(|table| table.exists()));
 }
 

@@ -16,7 +16,9 @@ use bytes::Bytes;
 use nori_env::ObjectId;
 use nori_env::sync::Ordering;
 use nori_lsm::{Error, Hole, Lsm, WriteBatch};
-use norikv_types::{GroupId, LogIndex};
+use norikv_placement::shard_of;
+use norikv_protocol::Answer;
+use norikv_types::{GroupId, LogIndex, WallMs};
 
 use super::errors::from_lsm;
 use super::hints::Hint;
@@ -25,7 +27,7 @@ use super::{Inner, origin};
 use crate::PortError;
 use crate::ports::Damage;
 use crate::ports::repair::{intersect, subtract};
-use crate::state_machine::index_range;
+use crate::state_machine::{data_key, index_range};
 
 /// Sets aside the tables that were corrupt before the restart, if they still are. Returns the stored list.
 pub(super) fn recall(lsm: &Lsm) -> Vec<u64> {
@@ -83,6 +85,20 @@ impl Inner {
             .iter()
             .flat_map(|range| clip(holes, range))
             .collect()
+    }
+
+    /// Postpones the timers of unreadable keys. Their entry would need the values, and block the group.
+    pub(super) fn without_unreadable_timers(&self, mut timers: Answer, now: WallMs) -> Answer {
+        if let Answer::Timers { keys, next, .. } = &mut timers
+            && !self.lsm.damaged_tables().is_empty()
+        {
+            let due = keys.len();
+            keys.retain(|key| self.lsm.get(&data_key(shard_of(key), key)).is_ok());
+            if keys.len() < due {
+                *next = Some(WallMs(now.0.saturating_add(1_000)));
+            }
+        }
+        timers
     }
 
     /// Updates the list of corrupt tables, and fills the holes that need no peer.

@@ -108,7 +108,8 @@ impl Inner {
                 from,
                 until,
                 limit,
-            } => state_machine::due_timers(&self.view(&[*group]), *group, from, *until, *limit),
+            } => state_machine::due_timers(&self.view(&[*group]), *group, from, *until, *limit)
+                .map(|timers| self.without_unreadable_timers(timers, *until)),
             Query::Position { group, prefix } => self.position(*group, prefix),
             Query::Growth {
                 group,

@@ -36,6 +36,7 @@ pub(super) struct Repair {
     may_narrow: bool,
     verify_at: Mono,
     failures: u32,
+    was_frozen: bool,
     /// The holes that an attempt has left although it asked every member, and narrowed them.
     pub(super) exhausted: Vec<Hole>,
     /// Whether this attempt can show that.
@@ -74,6 +75,7 @@ impl Repair {
             may_narrow: false,
             verify_at: now,
             failures: 0,
+            was_frozen: false,
             exhausted: Vec::new(),
             is_exhaustive: false,
             cause: RepairState::Pending,
@@ -124,7 +126,7 @@ impl Repair {
                     .get(self.group)
                     .map(|replica| replica.applied.index)
                     .max(own.applied);
-                let is_applied = applied >= Some(copy.at);
+                let is_applied = applied >= copy.at;
                 #[cfg(feature = "mutants")]
                 let is_applied = is_applied || crate::base::mutants::patches_ahead_of_log();
                 if is_applied {
@@ -145,6 +147,14 @@ impl Repair {
                     }
                     failure => self.end_attempt(env.cx.now, failure),
                 }
+            }
+            // Earlier failures say nothing about the snapshot that follows a discard.
+            Phase::Waiting { .. } if self.was_frozen != env.replicas.is_frozen(self.group) => {
+                *self = Self {
+                    was_frozen: !self.was_frozen,
+                    verify_at: self.verify_at,
+                    ..Self::new(self.group, env.cx.now)
+                };
             }
             phase => self.phase = phase,
         }

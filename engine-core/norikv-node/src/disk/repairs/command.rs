@@ -7,7 +7,7 @@
 //! 3. Every replica reports again, which shows that none was added meanwhile, and which is furthest ahead.
 //! 4. That one deletes the keys, and continues. The others continue once they have fetched its snapshot.
 //!
-//! **Invariant: no replica has applied more than the one that discards.** So every entry has the same result
+//! **Invariant: no replica is further than the one that discards.** So every entry has the same result
 //! everywhere. The coordinator stores nothing: after a failure, the operator repeats the request.
 
 use alloc::boxed::Box;
@@ -26,7 +26,7 @@ use super::calls::{Caller, Calls};
 use super::verdict::{self, Reports};
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
-use crate::ports::repair::{Content, Step};
+use crate::ports::repair::Step;
 use crate::state_machine::Discards;
 use crate::wire::{Activity, ReplicaReport};
 use crate::{PortError, RequestId};
@@ -165,23 +165,31 @@ impl Command {
 
     /// Asks the members that this node knows, and those that their reports name.
     fn ask_new_members(&mut self, env: &mut Env<'_>, calls: &mut Calls) {
+        let step = match self.goal {
+            Goal::List | Goal::Discard { .. } => Step::Report,
+            Goal::Salvage { .. } => Step::Inspect,
+        };
         let reports = self.results.values().flatten().flatten();
         let named = reports.flat_map(|report| report.members.iter().copied());
         for node in Vec::from_iter(named.chain(env.members(self.group))) {
             if !self.results.contains_key(&node) {
-                self.ask(env.cx, calls, node, Step::Inspect);
+                self.ask(env.cx, calls, node, step.clone());
             }
         }
     }
 
-    fn end_round(&mut self, cx: &mut Context, calls: &mut Calls, mut reports: Reports) -> Flow {
+    fn end_round(&mut self, cx: &mut Context, calls: &mut Calls, reports: Reports) -> Flow {
         let Some((furthest, state)) = verdict::furthest(&reports) else {
             return self.fail(ErrorKind::NoLeader, "no live node has a replica");
         };
         let corruption = verdict::judge(self.group, &reports);
         self.round = match (self.round.clone(), self.goal.clone()) {
             (Round::Survey { .. }, Goal::Salvage { from }) => {
-                self.ask(cx, calls, furthest, Step::Salvage { from });
+                // Without their own records, the replicas cannot gather all copies in one of them.
+                let asks_all = corruption.state == CorruptionState::OwnRecordsLost;
+                for &node in reports.keys().filter(|node| asks_all || **node == furthest) {
+                    self.ask(cx, calls, node, Step::Salvage { from: from.clone() });
+                }
                 Round::Salvage(corruption.state)
             }
             (Round::Survey { .. }, Goal::Discard { .. })
@@ -221,17 +229,17 @@ impl Command {
                 discarded.state = CorruptionState::Discarded;
                 return Break(Ok(Answer::Corruption(discarded)));
             }
-            (Round::Salvage(verdict), _) => match reports
-                .remove(&furthest)
-                .map(|report| report.stored.content)
-            {
-                Some(Content::Page(page))
+            (Round::Salvage(verdict), _) => match verdict::best_page(reports) {
+                Some(mut page)
                     if page.lost.is_empty()
                         || matches!(
                             verdict,
                             CorruptionState::Lost | CorruptionState::OwnRecordsLost
                         ) =>
                 {
+                    // The time of a blocked group stands still.
+                    page.items
+                        .retain(|item| item.expires_at.is_none_or(|at| at > cx.wall()));
                     return Break(Ok(Answer::Salvaged(Box::new(page))));
                 }
                 // Nothing is skipped while a peer may have it.

@@ -1,14 +1,16 @@
 //! Decides from the reports of a group's replicas whether any of its keys is lost.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use norikv_protocol::{Corruption, CorruptionState};
-use norikv_types::{GroupId, NodeId};
+use norikv_placement::shard_of;
+use norikv_protocol::{Corruption, CorruptionState, SalvagePage};
+use norikv_types::{GroupId, LogIndex, NodeId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::ports::repair::StoredState;
-use crate::state_machine::describe_lost;
+use crate::ports::repair::{Content, StoredState};
+use crate::state_machine::{data_key, describe_lost};
 use crate::wire::{Activity, ReplicaReport};
 
 /// The reports of the nodes that have a replica.
@@ -39,6 +41,9 @@ pub(super) fn judge(group: GroupId, reports: &Reports) -> Corruption {
         .iter()
         .filter_map(|hole| describe_lost(&hole.range))
         .collect();
+    if let Content::Dependents(keys) = &reports[&node].stored.content {
+        corruption.dependents.clone_from(keys);
+    }
     let bounds = best
         .holes
         .iter()
@@ -58,6 +63,44 @@ pub(super) fn judge(group: GroupId, reports: &Reports) -> Corruption {
         CorruptionState::Lost
     };
     corruption
+}
+
+/// Of the replicas' pages from one position, prefers one that skips nothing, then a newer, then a shorter one.
+pub(super) fn best_page(reports: Reports) -> Option<SalvagePage> {
+    let newest = furthest(&reports)?.1.applied;
+    let pages = reports.into_values().filter_map(|report| {
+        let applied = report.stored.state.applied;
+        match report.stored.content {
+            // A replica that has yet to be filled skips nothing either.
+            Content::Page(mut page) if applied != Some(LogIndex(0)) => {
+                page.may_be_outdated = report.activity == Activity::Blocked || applied < newest;
+                Some((applied, page))
+            }
+            _ => None,
+        }
+    });
+    let mut pages = Vec::from_iter(pages);
+    pages.sort_by_key(|(applied, page)| {
+        (
+            page.lost.is_empty(),
+            *applied,
+            page.next.clone().map(Reverse),
+        )
+    });
+    let (_, mut best) = pages.pop()?;
+    if !best.lost.is_empty() {
+        // Every replica has a hole here, but each may still look up other keys in it.
+        best.may_be_outdated |= pages.iter().any(|(_, page)| page.may_be_outdated);
+        let items = pages
+            .into_iter()
+            .flat_map(|(_, page)| page.items)
+            .chain(best.items);
+        let mut by_key =
+            BTreeMap::from_iter(items.map(|item| (data_key(shard_of(&item.key), &item.key), item)));
+        by_key.retain(|key, _| best.next.as_ref().is_none_or(|next| key < next));
+        best.items = by_key.into_values().collect();
+    }
+    Some(best)
 }
 
 /// The number of the last discard that has begun anywhere.

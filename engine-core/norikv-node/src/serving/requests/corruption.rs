@@ -5,6 +5,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use norikv_protocol::{Answer, Failure};
 use norikv_types::{ErrorKind, NodeId};
@@ -120,18 +121,20 @@ impl Requests {
         mut fallback: Fallback,
     ) -> Action {
         let pending = &mut self.table[id];
+        let has_time =
+            cx.now.since(pending.started) < pending.deadline.since(cx.now).min(RETRY_TIME_MAX);
         match pending.work.for_any_replica().zip(fallback.untried.pop()) {
             Some((work, peer)) => {
                 pending.detour = Detour::Fallback(Box::new(fallback));
                 self.send_work(cx, id, peer, work, 0);
                 Action::Wait
             }
-            None if fallback.may_retry && pending.retries < RETRIES_MAX => Action::RetryLater,
+            None if fallback.may_retry && has_time => Action::RetryLater,
             None => Action::Finish(Err(fallback.failure)),
         }
     }
 }
 
-/// These retries take over two seconds, in which a corrupt leader hands over or is repaired. If neither
-/// happens, the client gets the corruption error instead of a timeout.
-const RETRIES_MAX: u32 = 32;
+/// In this time a corrupt leader hands over or is repaired. A request also waits for at most half of its
+/// timeout, so that its client gets the corruption error.
+const RETRY_TIME_MAX: Duration = Duration::from_millis(2_500);

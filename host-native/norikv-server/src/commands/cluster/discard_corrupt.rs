@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
-use norikv_api::corruption::{CorruptionBody, CorruptionRequest, CorruptionState};
+use norikv_api::corruption::{CorruptionBody, CorruptionRequest, CorruptionState, LostBody};
 use norikv_client::{Client, Error};
 use norikv_types::{ErrorKind, GroupId};
 use serde::Serialize;
@@ -123,6 +123,15 @@ impl Report {
             };
             lines.push(format!("group {group}: {state}"));
             lines.extend(lost.iter().map(|lost| format!("  {}", describe_lost(lost))));
+            if !lost.is_empty() && !corruption.dependents.is_empty() {
+                lines.push(DEPENDENTS.to_owned());
+                lines.extend(
+                    corruption
+                        .dependents
+                        .iter()
+                        .map(|key| format!("    {}", describe_lost(&LostBody::Key(key.clone())))),
+                );
+            }
         }
         lines.extend(self.errors.iter().cloned());
         if let Some(code) = &self.confirm {
@@ -136,3 +145,5 @@ impl Report {
 
 const OWN_RECORDS_LOST: &str = "its own records are lost, and those cannot be discarded. Restore a backup into a new \
                                 cluster, or import the output of `norikv export --skip-corrupt` there";
+const DEPENDENTS: &str = "  warning: writes in the log depend on the lost values. A discard may change their results, even \
+                          if they were acknowledged. Run `norikv export --skip-corrupt` before it, and afterwards check";

@@ -1,6 +1,7 @@
 //! Each round corrupts a random block on all three nodes, while a client checks every result.
 //!
-//! The nodes are killed for it, so that no cache hides the block and their startup meets it too.
+//! The nodes restart for it, so that no cache hides the block and their startup meets it too. They stop cleanly:
+//! after a crash their tables differ in age, and the test could not tell which copies are current.
 
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -16,7 +17,7 @@ use norikv_types::Prng;
 
 use super::files::{data_files, flip};
 use super::{KEYS, Stored, value};
-use crate::cluster::Node;
+use crate::cluster::{Node, signal};
 use crate::{StopOnDrop, output_text, wait_for};
 
 /// The only writer of the keys.
@@ -84,10 +85,7 @@ fn corrupt_random_block(node: &Node, prng: &mut Prng) -> (PathBuf, RangeInclusiv
         let object = store
             .open(ObjectId::parse(path.file_name().unwrap().to_str().unwrap()).unwrap())
             .unwrap();
-        // The kill may have left a table half written.
-        let Ok(meta) = inspect::meta_of(&object) else {
-            continue;
-        };
+        let meta = inspect::meta_of(&object).unwrap();
         let mut start = meta.smallest.to_vec();
         for block in inspect::blocks(&Table::open(object, &meta, BlockCache::new(0)).unwrap())
             .map(Result::unwrap)
@@ -131,7 +129,12 @@ fn random_blocks_on_all_nodes_lose_nothing_and_need_no_operator() {
                 }
             });
             thread::sleep(Duration::from_millis(prng.below(200)));
-            running.clear();
+            running.iter().for_each(|node| signal(node.0.id(), "TERM"));
+            assert!(
+                running
+                    .drain(..)
+                    .all(|mut node| node.0.wait().unwrap().success())
+            );
             let (tables, ranges): (Vec<_>, Vec<_>) = stored
                 .nodes
                 .iter()

@@ -13,7 +13,7 @@ use super::super::errors::from_read;
 use super::{Inner, PIECE_BYTES, RECORD_COST, rejected};
 use crate::PortError;
 use crate::ports::repair::{Content, Hole, RangeCopy};
-use crate::state_machine::{data_range, describe_lost, split_data_key, split_value};
+use crate::state_machine::{data_range, describe_lost, single_key, split_data_key, split_value};
 
 /// The beginning of a range.
 struct Piece {
@@ -32,15 +32,22 @@ impl Inner {
         let writer = self.writer(group)?;
         let (state, snapshot) = (writer.inspect(), self.lsm.snapshot());
         drop(writer);
-        let Some(at) = state
+        let at = state
             .applied
-            .filter(|at| *at > LogIndex(0) && !state.is_frozen())
+            .filter(|at| *at > LogIndex(0) && !state.is_frozen());
+        let is_recent = |hole: &Hole| at >= Some(hole.unchanged_since);
+        let is_one_key = |hole: &Hole| single_key(&hole.range).is_some();
+        let Some(hole @ Hole { range, .. }) = wanted
+            .iter()
+            .find(|hole| is_recent(hole) || is_one_key(hole))
         else {
             return Ok(Content::None);
         };
-        let Some(Hole { range, .. }) = wanted.iter().find(|hole| at >= hole.unchanged_since) else {
-            return Ok(Content::None);
-        };
+        if is_one_key(hole)
+            && (!is_recent(hole) || self.lsm.get_at(&range.start, &snapshot).is_err())
+        {
+            return self.copy_of_any_age(&snapshot, range).map(Content::Copy);
+        }
         // An intact part gets a piece of its own, since only a complete copy can close a hole.
         let range = match state.first_intact(range) {
             Some(intact) if intact.start == range.start => intact,
@@ -60,15 +67,40 @@ impl Inner {
         }))
     }
 
+    /// The newest readable record of the one key in `range`, although a hole may hide a newer one.
+    fn copy_of_any_age(
+        &self,
+        snapshot: &Snapshot,
+        range: &Range<Bytes>,
+    ) -> Result<RangeCopy, PortError> {
+        let salvage = self.lsm.salvage(snapshot);
+        let readable = salvage
+            .as_ref()
+            .map_or(snapshot, |salvage| &salvage.readable);
+        let record = self
+            .lsm
+            .get_at(&range.start, readable)
+            .map_err(|error| from_read(&self.lsm, error))?;
+        Ok(RangeCopy {
+            at: None,
+            range: range.clone(),
+            records: Vec::from_iter(record.map(|record| (range.start.clone(), record))),
+            is_complete: false,
+        })
+    }
+
     /// This needs none of the group's own records.
     pub(super) fn salvage(&self, group: GroupId, from: &Bytes) -> Result<SalvagePage, PortError> {
         let Range { start, end } = data_range(&self.shards(group));
         let now = self.replica(group).positions.lock().last().stamp;
-        let piece = self.read_piece(
-            &self.lsm.snapshot(),
-            from.clone().clamp(start, end.clone())..end.clone(),
-            4 * PIECE_BYTES,
-        )?;
+        let rest = from.clone().clamp(start, end.clone())..end.clone();
+        // A hole gets a page of its own, so that another replica's page can take its place.
+        let limit = match clip(&self.holes(), &rest).first() {
+            Some(hole) if hole.range.start > rest.start => hole.range.start.clone(),
+            Some(hole) => hole.range.end.clone(),
+            None => rest.end,
+        };
+        let piece = self.read_piece(&self.lsm.snapshot(), rest.start..limit, 4 * PIECE_BYTES)?;
         let mut page = SalvagePage::default();
         for (stored_key, record) in piece.records {
             let ((_, key), (version, expires_at, value)) = split_data_key(&stored_key)

@@ -64,12 +64,15 @@ impl Writer<'_> {
         let Some(salvage) = lsm.salvage(&snapshot) else {
             return Ok(());
         };
-        self.check_fill(Fill::Copy(copy), &clip(&salvage.holes, &copy.range))?;
+        let is_current = self
+            .check_fill(Fill::Copy(copy), &clip(&salvage.holes, &copy.range))
+            .is_ok();
         let mut batch = WriteBatch::new();
         for (key, record) in &copy.records {
             if lsm
                 .get_at(key, &snapshot)
                 .is_err_and(|error| salvage.explains(&error))
+                && (is_current || self.is_indexed(key, record) == Ok(true))
             {
                 batch.put(key, record);
             }
@@ -136,7 +139,10 @@ impl Writer<'_> {
                 (Ok(own), _) => own,
                 (Err(error), _) if !salvage.explains(&error) => return Err(read_error(error)),
                 (Err(_), Fill::Copy(_)) => of_peer,
-                (Err(_), Fill::Index(_)) => self.keep_if_indexed(&key, maybe_outdated)?,
+                (Err(_), Fill::Index(_)) => match maybe_outdated {
+                    Some(record) if self.is_indexed(&key, &record)? => Some(record),
+                    _ => None,
+                },
                 (Err(_), Fill::Nothing { .. }) => None,
             };
             bytes += key.len() + record.as_ref().map_or(0, Bytes::len) + RECORD_COST;
@@ -161,13 +167,13 @@ impl Writer<'_> {
             _ if discards.is_frozen() => false,
             // Between these two indexes, the unreadable records are the same.
             Fill::Copy(copy) => {
-                let is_applied = copy.at <= self.applied();
+                let is_applied = copy.at <= Some(self.applied());
                 #[cfg(feature = "mutants")]
                 let is_applied = is_applied || crate::base::mutants::patches_ahead_of_log();
                 is_applied
                     && holes
                         .iter()
-                        .all(|hole| self.unchanged_since(hole) <= copy.at)
+                        .all(|hole| Some(self.unchanged_since(hole)) <= copy.at)
             }
             Fill::Index(checked) => holes
                 .iter()
@@ -178,15 +184,13 @@ impl Writer<'_> {
             .ok_or_else(|| rejected(self.group, "the replica has changed meanwhile"))
     }
 
-    fn keep_if_indexed(
-        &self,
-        stored_key: &[u8],
-        record: Option<Bytes>,
-    ) -> Result<Option<Bytes>, PortError> {
-        let (_, key) = split_data_key(stored_key).expect("only clients' keys are narrowed");
-        let version = self.indexed_version(key)?;
-        Ok(record
-            .filter(|record| split_value(record).is_some_and(|(own, ..)| Some(own) == version)))
+    /// Whether the index has the version of `record`, which proves that it is current.
+    fn is_indexed(&self, stored_key: &[u8], record: &[u8]) -> Result<bool, PortError> {
+        let Some(((_, key), (version, ..))) = split_data_key(stored_key).zip(split_value(record))
+        else {
+            return Ok(false);
+        };
+        Ok(self.indexed_version(key)? == Some(version))
     }
 
     /// A peer stores these two records at other times, so its copies may differ.
