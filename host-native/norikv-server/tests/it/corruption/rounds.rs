@@ -118,6 +118,8 @@ fn random_blocks_on_all_nodes_lose_nothing_and_need_no_operator() {
     let mut workload = Workload::new(&stored, prng.fork());
     let mut running = stored.start();
     for round in 1..=rounds {
+        // A node that has only just started does not handle SIGTERM yet.
+        stored.until_ready();
         let is_over = AtomicBool::new(false);
         let loss = thread::scope(|scope| {
             let _stop = StopOnDrop(&is_over);
