@@ -158,7 +158,7 @@ fn a_lost_value_and_an_overdue_scrub_raise_alerts() {
     nodes.run("compact");
     drop(node);
 
-    let _node = nodes.start(1, &mut with_faults(&nodes));
+    let node = nodes.start(1, &mut with_faults(&nodes));
     nodes.healthy(1);
     let age = "norikv_store_scrub_age_seconds";
     nodes.scrape_when(1, age, |seconds| seconds > 0.0);
@@ -166,7 +166,11 @@ fn a_lost_value_and_an_overdue_scrub_raise_alerts() {
     let after = nodes.scrape_when(1, age, |seconds| seconds > 3_600.0);
     assert_fires("NorikvScrubOverdue", &before, &after, Then::Stays);
 
+    // A running node may have the block in its cache.
+    drop(node);
     corrupt_value(&nodes.path("node-1"), &value(7));
+    let _node = nodes.start(1, &mut with_faults(&nodes));
+    nodes.scrape_when(1, "norikv_ready", |ready| ready > 0.0);
     assert!(!nodes.command("get 7").output().unwrap().status.success());
     let after = nodes.scrape_when(1, "norikv_repairs_stalled", |groups| groups > 0.0);
     assert_fires("NorikvStoreCorrupt", &before, &after, Then::Stays);
