@@ -47,7 +47,7 @@ pub(super) fn dependent_keys(
                     .any(|key| is_lost(key) || dependents.contains(key))
             {
                 operation.for_each_access(&mut |key, writes| {
-                    dependents.extend(writes.then(|| Bytes::copy_from_slice(key)))
+                    dependents.extend(writes.then(|| Bytes::copy_from_slice(key)));
                 });
             }
         }
