@@ -30,6 +30,8 @@ REFUSALS = [
     # A cursor is opaque: only a node can make one.
     (400, r" is not a cursor of a watch or a scan$"),
     (400, r"^the continuation does not belong to this request"),
+    (400, r"^`discard` must be the `confirmation` in the response"),
+    (400, r"^`from` must be the `next` of a page"),
     # Rules about the state of the cluster.
     (400, r"^the keys are in several groups"),
     (400, r"^there is no group \d+"),
