@@ -14,7 +14,7 @@ const MIB: usize = 1 << 20;
 fn ask(node: &str, method: &str, path: &str, body: &[u8]) -> Reply {
     let separator = if path.contains('?') { '&' } else { '?' };
     let path = format!("{path}{separator}timeout_ms=25000");
-    let reply = http::ask(node, method, &path, &[], body).unwrap();
+    let reply = http::ask(node, method, &path, &[], body).unwrap_or_else(|| panic!("{node} did not respond to {method} {path:.40}"));
     let start = String::from_utf8_lossy(&reply.body[..reply.body.len().min(400)]);
     assert_eq!(reply.status, 200, "{method} at {node}: {start}");
     reply
@@ -65,7 +65,8 @@ fn largest_requests_and_answers_pass_every_node() {
                 value.as_bytes(),
             ));
         });
-        at_once(6, |_| {
+        // A debug build spends a CPU second on the JSON of each page, on the node's own thread.
+        at_once(2, |_| {
             let page = ask(node, "GET", "/kv?prefix=wide", &[]);
             assert!(page.body.len() > MIB, "{} bytes", page.body.len());
         });
