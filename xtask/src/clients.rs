@@ -25,7 +25,7 @@ pub(crate) fn run(shell: &Shell) -> Result<()> {
 }
 
 /// Programs that use the Redis libraries of the page's table, and the versions of these libraries.
-const LIBRARIES: &str = "xtask/redis-libraries";
+pub(crate) const LIBRARIES: &str = "xtask/redis-libraries";
 
 pub(crate) const PAGES: &[Page] = &[GRPC, REDIS];
 

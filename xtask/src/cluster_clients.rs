@@ -1,15 +1,16 @@
 //! The cluster's clients for Python and TypeScript: their packages, their checks, and the scenarios
 //! that they share with the Rust client.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
-use crate::{artifacts, tools};
+use crate::{artifacts, clients, tools};
 
 pub(crate) const FOLDER: &str = "host-native/clients";
 const PYTHON: &str = "host-native/clients/python";
+const SCENARIOS: &str = "host-native/clients/scenarios";
 const TYPESCRIPT: &str = "host-native/clients/typescript";
 
 /// Lints all Python of the repository, and type-checks and tests the client.
@@ -34,6 +35,14 @@ pub(crate) fn check_typescript(shell: &Shell) -> Result<()> {
     Ok(())
 }
 
+/// Lints the TypeScript programs of the scenarios with the client's tools and rules.
+pub(crate) fn lint_scenarios(shell: &Shell) -> Result<()> {
+    tools::ensure_npm(shell, TYPESCRIPT)?;
+    // The benchmark imports ioredis.
+    tools::ensure_npm(shell, clients::LIBRARIES)?;
+    Ok(cmd!(shell, "sh {SCENARIOS}/lint.sh").run()?)
+}
+
 /// Runs the TypeScript client under Deno, Bun and Chromium.
 pub(crate) fn in_other_runtimes(shell: &Shell) -> Result<()> {
     let norikv = artifacts::norikv(shell)?;
@@ -46,10 +55,46 @@ pub(crate) fn in_other_runtimes(shell: &Shell) -> Result<()> {
     Ok(tests.run()?)
 }
 
-/// Builds the packages, and runs the scenarios with these further `arguments`.
+/// Runs the recipes and the scenarios with these further `arguments`.
 pub(crate) fn scenarios(shell: &Shell, arguments: &[&str]) -> Result<()> {
     let norikv = artifacts::norikv(shell)?;
-    let driver = artifacts::programs(shell).join("examples/scenario_driver");
+    let examples = artifacts::programs(shell).join("examples");
+    let examples = format!("--rust-examples={}", examples.display());
+    let mut arguments = arguments.to_vec();
+    arguments.push(&examples);
+    run_with_packages(shell, "run.py", &norikv, &arguments)
+}
+
+/// Sends requests to FastAPI, gunicorn and Next.js applications during a rolling restart.
+pub(crate) fn web_apps(shell: &Shell) -> Result<()> {
+    run_with_packages(shell, "web_apps.py", &artifacts::norikv(shell)?, &[])
+}
+
+/// Prints the table of `docs/internals/performance/clients.md`.
+pub(crate) fn benchmark(shell: &Shell, binary: Option<PathBuf>) -> Result<()> {
+    let norikv = match binary {
+        Some(binary) => binary.canonicalize().context("finding --binary")?,
+        None => {
+            cmd!(shell, "cargo build --release -p norikv-server").run()?;
+            tools::target_dir(shell).join("release/norikv")
+        }
+    };
+    run_with_packages(shell, "benchmark.py", &norikv, &[])
+}
+
+/// Checks that the benchmark works, with too few requests for a measurement.
+pub(crate) fn check_benchmark(shell: &Shell) -> Result<()> {
+    let arguments = ["--gets=64", "--rounds=1"];
+    run_with_packages(
+        shell,
+        "benchmark.py",
+        &artifacts::norikv(shell)?,
+        &arguments,
+    )
+}
+
+/// Builds the wheel and the npm tarball, and passes them to a `script` in [`SCENARIOS`].
+fn run_with_packages(shell: &Shell, script: &str, norikv: &Path, arguments: &[&str]) -> Result<()> {
     let (python, packages) = (ensure_python(shell)?, shell.create_temp_dir()?);
     let packages = packages.path();
     cmd!(
@@ -68,15 +113,8 @@ pub(crate) fn scenarios(shell: &Shell, arguments: &[&str]) -> Result<()> {
     };
     let run = cmd!(
         shell,
-        "{python} -B {FOLDER}/scenarios/run.py {arguments...}"
+        "{python} -B {SCENARIOS}/{script} --norikv {norikv} --wheel {wheel} --tarball {tarball} {arguments...}"
     );
-    let inputs = [
-        ("--norikv", norikv),
-        ("--rust-driver", driver),
-        ("--wheel", wheel),
-        ("--tarball", tarball),
-    ];
-    let run = (inputs.into_iter()).fold(run, |run, (flag, path)| run.arg(flag).arg(path));
     Ok(run.run()?)
 }
 

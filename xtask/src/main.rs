@@ -97,6 +97,12 @@ enum Command {
     },
     /// Build the npm package `norikv` into target/npm; prints the tarball's path.
     Npm,
+    /// Measure the CPU time per get of the Python and TypeScript clients, redis-py and ioredis.
+    BenchClients {
+        /// Start this `norikv` instead of building one.
+        #[arg(long, value_name = "FILE")]
+        binary: Option<PathBuf>,
+    },
     /// Check that a program written against a release still compiles.
     Compat(compat::Options),
     /// Miri, loom, cargo-fuzz, long seeds, rolling upgrades and members that come and go: what takes
@@ -166,6 +172,7 @@ fn main() -> anyhow::Result<ExitCode> {
             page,
         } => mutants::run(&shell, &names, max, write.then_some(&page)),
         Command::Npm => javascript::build(&shell).map(|tarball| println!("{}", tarball.display())),
+        Command::BenchClients { binary } => cluster_clients::benchmark(&shell, binary),
         Command::Compat(options) => compat::run(&shell, &options),
         Command::Nightly(options) => return nightly::run(&shell, &options),
         Command::Component { name: Some(name) } => {

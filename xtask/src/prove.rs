@@ -180,7 +180,8 @@ impl Run<'_> {
             .needs(&[GIT, PYTHON]);
         steps
             .add("TypeScript client", || {
-                cluster_clients::check_typescript(shell)
+                cluster_clients::check_typescript(shell)?;
+                cluster_clients::lint_scenarios(shell)
             })
             .needs(&[NODE]);
         steps
@@ -223,6 +224,18 @@ impl Run<'_> {
                 cluster_clients::in_other_runtimes(shell)
             })
             .needs(&[NODE, CHROMIUM])
+            .for_releases();
+        steps
+            .add("web apps through a rolling restart", || {
+                cluster_clients::web_apps(shell)
+            })
+            .needs(&[NODE, PYTHON])
+            .for_releases();
+        steps
+            .add("client benchmark", || {
+                cluster_clients::check_benchmark(shell)
+            })
+            .needs(&[NODE, PYTHON])
             .for_releases();
         steps
             .add("builds of the manual", || self.manual_builds.finish())

@@ -2,8 +2,10 @@
 #![expect(clippy::print_stdout, reason = "the runner reads the answers there")]
 
 use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::task::Poll;
 use std::time::Duration;
-use std::{env, fs};
+use std::{env, fs, io};
 
 use bytes::Bytes;
 use norikv_client::{
@@ -13,7 +15,9 @@ use norikv_client::{
 };
 use norikv_types::{LogIndex, Term, Version};
 use serde_json::{Value, json};
-use tokio::io::{AsyncBufReadExt, BufReader, stdin};
+use tokio::runtime::Handle;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::{JoinSet, LocalSet};
 
 const FRESH: Consistency = Consistency::Linearizable;
 
@@ -22,33 +26,46 @@ struct Driver {
     watch: Option<Watch>,
     events: VecDeque<WatchEvent>,
     lock: Option<Lock>,
+    signal_handlers: JoinSet<()>,
 }
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let authority = fs::read_to_string(env::var("NORIKV_CA")?)?;
-    let token = BearerToken::parse(&env::var("NORIKV_TOKEN")?)?;
-    let config = Config::new(env::var("NORIKV_ENDPOINTS")?.split(','));
-    let mut driver = Driver {
-        client: Client::secured(config, Security::trusting(&authority)?.with_token(token)),
-        watch: None,
-        events: VecDeque::new(),
-        lock: None,
-    };
-    let mut lines = BufReader::new(stdin()).lines();
-    while let Some(line) = lines.next_line().await? {
-        let answer = match driver.answer(&serde_json::from_str(&line)?).await {
-            Ok(answer) => json!({ "ok": answer }),
-            Err(error) => {
-                json!({ "error": { "code": code(&error), "applied": error.applied().as_str() } })
+    let mut driver = None;
+    // This blocks no worker. Tokio's `stdin` would start threads, which the runner counts as leaks.
+    for line in io::stdin().lines() {
+        let call: Value = serde_json::from_str(&line?)?;
+        let response = match (call["op"].as_str().unwrap_or_default(), &mut driver) {
+            ("connect", slot) => {
+                *slot = Some(Driver::new(connect(&call)?));
+                json!({ "ok": null })
             }
+            ("close", slot) => {
+                *slot = None;
+                json!({ "ok": null })
+            }
+            ("tasks", _) => json!({ "ok": Handle::current().metrics().num_alive_tasks() }),
+            ("parallel", Some(driver)) => json!({ "ok": parallel(&driver.client, &call).await }),
+            ("cancel", Some(driver)) => response(cancel(&driver.client, &call).await),
+            (_, Some(driver)) => response(driver.answer(&call).await),
+            (op, None) => panic!("{op:?} was called before `connect`"),
         };
-        println!("{answer}");
+        println!("{response}");
     }
     Ok(())
 }
 
 impl Driver {
+    fn new(client: Client) -> Self {
+        Self {
+            client,
+            watch: None,
+            events: VecDeque::new(),
+            lock: None,
+            signal_handlers: JoinSet::new(),
+        }
+    }
+
     async fn answer(&mut self, call: &Value) -> Result<Value, Error> {
         let (client, key) = (&self.client, &bytes(&call["key"]));
         Ok(match call["op"].as_str().unwrap_or_default() {
@@ -93,6 +110,16 @@ impl Driver {
                 json!(lock.map(|lock| self.lock.insert(lock).version().to_string()))
             }
             "unlock" => json!(self.lock.take().expect("a lock is held").release().await?),
+            "on_signal" => {
+                let (client, key) = (client.clone(), key.clone());
+                let mut signals = signal(SignalKind::user_defined2()).expect("SIGUSR2 is allowed");
+                self.signal_handlers.spawn(async move {
+                    while signals.recv().await.is_some() {
+                        client.increment(&key, 1).await.expect("the cluster is up");
+                    }
+                });
+                Value::Null
+            }
             other => panic!("no call is named {other:?}"),
         })
     }
@@ -108,6 +135,65 @@ impl Driver {
         });
         Ok(events.collect())
     }
+}
+
+fn connect(call: &Value) -> Result<Client, Box<dyn std::error::Error>> {
+    let setting = |name: &str, variable: &str| match call[name].as_str() {
+        Some(value) => Ok(value.to_owned()),
+        None => env::var(variable),
+    };
+    let ca = fs::read_to_string(setting("ca", "NORIKV_CA")?)?;
+    let token = BearerToken::parse(&setting("token", "NORIKV_TOKEN")?)?;
+    let mut config = Config::new(setting("endpoints", "NORIKV_ENDPOINTS")?.split(','));
+    if let Some(ms) = call.get("timeout_ms") {
+        config.timeout = millis(ms);
+    }
+    if let Some(ms) = call.get("attempt_timeout_ms") {
+        config.attempt_timeout = millis(ms);
+    }
+    let client = Client::secured(config, Security::trusting(&ca)?.with_token(token));
+    Ok(if call["routing"] == false {
+        client.without_routing()
+    } else {
+        client
+    })
+}
+
+/// Runs all `calls` concurrently, and returns their responses in order.
+async fn parallel(client: &Client, call: &Value) -> Vec<Value> {
+    let tasks = LocalSet::new();
+    let mut handles = Vec::new();
+    for call in items(&call["calls"]) {
+        let (mut driver, call) = (Driver::new(client.clone()), call.clone());
+        handles.push(tasks.spawn_local(async move { response(driver.answer(&call).await) }));
+    }
+    tasks.await;
+    let mut responses = Vec::new();
+    for handle in handles {
+        responses.push(handle.await.expect("a call does not panic"));
+    }
+    responses
+}
+
+/// Runs `calls` in order, and drops the future when it suspends for the `at`-th time. Returns
+/// whether that happened before the calls finished.
+async fn cancel(client: &Client, call: &Value) -> Result<Value, Error> {
+    let mut work = Box::pin(async {
+        let mut driver = Driver::new(client.clone());
+        for call in items(&call["calls"]) {
+            driver.answer(call).await?;
+        }
+        Ok::<_, Error>(json!(false))
+    });
+    let mut polls_left = count(&call["at"]);
+    poll_fn(|context| {
+        polls_left -= 1;
+        match work.as_mut().poll(context) {
+            Poll::Pending if polls_left == 0 => Poll::Ready(Ok(json!(true))),
+            poll => poll,
+        }
+    })
+    .await
 }
 
 async fn get_many(client: &Client, call: &Value) -> Result<Value, Error> {
@@ -180,9 +266,19 @@ async fn transfer(client: &Client, call: &Value) -> Result<bool, Error> {
     moved.await
 }
 
+fn response(result: Result<Value, Error>) -> Value {
+    match result {
+        Ok(value) => json!({ "ok": value }),
+        Err(error) => {
+            json!({ "error": { "code": code(&error), "applied": error.applied().as_str() } })
+        }
+    }
+}
+
 fn code(error: &Error) -> String {
     match error {
         Error::Refused(body) => body.code.code().to_owned(),
+        Error::Unreachable { .. } | Error::Unanswered { .. } => "unreachable".to_owned(),
         other => other.to_string(),
     }
 }
