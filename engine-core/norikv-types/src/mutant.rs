@@ -551,7 +551,7 @@ mutants! {
     DiscardWithoutFreeze: "norikv-node", Cluster,
         "discards keys on one replica while the others go on";
     /// A new replica replays it, and has the discarded keys.
-    DiscardKeepsLog: "norikv-node", Cluster,
+    DiscardKeepsLog: "norikv-node", Unit,
         "keeps the log from before a discard";
     /// It blocks all keys of its group.
     CorruptWriteProposed: "norikv-node", Cluster,
