@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_raft as raft;
-use norikv_protocol::{Consistency, Cut, Listing, Walk};
+use norikv_protocol::{Consistency, Cut, Listing, Turn, Walk};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
@@ -304,6 +304,8 @@ pub(crate) enum Work {
     Position { prefix: Bytes, pause: PauseOrder },
     /// Read events of several groups, without waiting for any. From cluster version 5 on.
     CatchUp(Box<CatchUp>),
+    /// Join or leave the queue of a key. From cluster version 5 on.
+    Turn(Turn),
     /// Read the timers that are due. Like the variants below, it never leaves its node. They stay
     /// the last ones.
     #[serde(skip_deserializing)]
@@ -450,7 +452,8 @@ impl Work {
             | Self::Transfer { .. }
             | Self::Coordinate { .. }
             | Self::Resolve(_)
-            | Self::Cut(_) => None,
+            | Self::Cut(_)
+            | Self::Turn(_) => None,
             Self::Position { .. } => Some(Consistency::Linearizable),
             Self::Get { consistency, .. }
             | Self::Scan { consistency, .. }

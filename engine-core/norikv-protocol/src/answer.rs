@@ -122,6 +122,11 @@ pub enum Answer {
     Corruption(Corruption),
     /// Keys of a group that are still readable.
     Salvaged(Box<SalvagePage>),
+    /// The state of a waiter in the queue of a key.
+    Turn {
+        /// Whether it may go ahead.
+        granted: bool,
+    },
 }
 
 /// A lock that a read has met.

@@ -7,7 +7,7 @@ use norikv_placement::{Leaders, MapChange, Scope};
 
 use crate::{
     Admin, Count, Cut, Delete, DeleteRange, Edit, EditPlan, Execute, Get, Idempotency, Increment,
-    Put, Scan, ScanShards, Transact, Transaction, Txn, Watch,
+    Put, Scan, ScanShards, Transact, Transaction, Turn, Txn, Watch,
 };
 
 /// One request of a client.
@@ -50,6 +50,8 @@ pub enum Call {
     Leaders,
     /// Changes where the leaders should be. Answered by the new preference; leaders move afterwards.
     SetLeaders(Leaders),
+    /// Joins or leaves the advisory queue of a key.
+    Turn(Turn),
 }
 
 impl Call {
@@ -89,7 +91,8 @@ impl Call {
             | Self::Map
             | Self::ChangeMap(_)
             | Self::Leaders
-            | Self::SetLeaders(_) => None,
+            | Self::SetLeaders(_)
+            | Self::Turn(_) => None,
         }
     }
 
@@ -114,7 +117,8 @@ impl Call {
             | Self::Map
             | Self::ChangeMap(_)
             | Self::Leaders
-            | Self::SetLeaders(_) => None,
+            | Self::SetLeaders(_)
+            | Self::Turn(_) => None,
         }
     }
 
@@ -138,7 +142,8 @@ impl Call {
             | Self::Edit(_)
             | Self::Execute(_)
             | Self::Increment(_)
-            | Self::Transact(_) => Scope::Write,
+            | Self::Transact(_)
+            | Self::Turn(_) => Scope::Write,
             Self::Admin(_)
             | Self::Map
             | Self::ChangeMap(_)
@@ -156,6 +161,7 @@ impl Call {
             | Self::Delete(Delete { key, .. })
             | Self::Increment(Increment { key, .. })
             | Self::Get(Get { key, .. })
+            | Self::Turn(Turn { key, .. })
             | Self::ScanShards(ScanShards { prefix: key, .. })
             | Self::Watch(Watch { prefix: key, .. }) => own = Some(&key[..]),
             Self::Scan(scan) => own = Some(scan.listing.bounds.narrow(&scan.prefix)),
@@ -186,6 +192,7 @@ impl Call {
             Self::Execute(_) => return Some(("a transaction with these steps or comparisons", 4)),
             Self::Cut(_) => return Some(("a snapshot of the cluster", 4)),
             Self::SetLeaders(_) => return Some(("a preference for leaders", 4)),
+            Self::Turn(_) => return Some(("waiting for a turn", 5)),
             Self::Edit(_) => "changing a value or its expiry in place",
             Self::DeleteRange(_) => "deleting a prefix or a range",
             Self::Count(_) => "counting keys",

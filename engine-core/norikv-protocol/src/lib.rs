@@ -18,6 +18,7 @@ mod reads;
 mod replica;
 mod source;
 mod status;
+mod turn;
 mod txn;
 pub mod txn_subsets;
 mod values;
@@ -37,6 +38,7 @@ pub use reads::{Get, Scan, ScanShards, Watch};
 pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
 pub use source::Source;
 pub use status::{GroupStatus, LockStatus, MapStatus, NodeStatus, RepairState, WaitingMove};
+pub use turn::Turn;
 pub use txn::{
     Action, Comparison, EditState, EditStatus, Effect, Execute, Executed, Refusal, Relation,
     StepResult, Test, Txn, TxnStep, parse_float, parse_integer,

@@ -35,6 +35,7 @@ mod text;
 pub mod token_recovery;
 mod transaction;
 pub mod ttl;
+pub mod turn;
 mod txn;
 mod watch;
 mod whole;

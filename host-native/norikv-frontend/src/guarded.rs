@@ -154,7 +154,24 @@ impl<S: Service> Guarded<S> {
 
     /// Logs `verdict` if it is a refusal.
     fn audited(&self, verdict: Result<(), Failure>) -> Result<(), Failure> {
-        verdict.inspect_err(|refusal| self.log_refusal(refusal))
+        verdict
+            .inspect_err(|refusal| self.log_refusal(refusal))
+            .map_err(|refusal| self.soften_if_stale(refusal))
+    }
+
+    /// Turns the rejection of an unknown token into `no_leader` if the token may be newer than this
+    /// node's map. Clients then try another node.
+    pub(crate) fn soften_if_stale(&self, rejection: Failure) -> Failure {
+        let may_be_new = rejection.kind == ErrorKind::Unauthenticated
+            && self.is_map_stale()
+            && matches!(self.caller, Caller::Bearer(_))
+            && self.caller.claimed(&self.access()).is_none();
+        if !may_be_new {
+            return rejection;
+        }
+        let message = "this node does not know the token, but its list of tokens may be stale: \
+                       it was removed, or is cut off from the cluster";
+        Failure::refused(ErrorKind::NoLeader, message)
     }
 
     /// Writes a refusal of this client to the audit log.
@@ -250,6 +267,10 @@ impl<S: Service> Service for Guarded<S> {
 
     async fn disk(&self) -> Option<norikv_api::DiskBody> {
         self.service.disk().await
+    }
+
+    fn is_map_stale(&self) -> bool {
+        self.service.is_map_stale()
     }
 
     fn cluster_version(&self) -> u16 {

@@ -232,7 +232,9 @@ impl<S: Service> Checks<S> {
         });
         let mut response = match (refused, known) {
             (Some(refused), _) => refused,
-            (None, Err(failure)) => reply::of_error(&ErrorBody::from(&failure)),
+            (None, Err(failure)) => {
+                reply::of_error(&ErrorBody::from(&guarded.soften_if_stale(failure)))
+            }
             (None, Ok(())) => route(request, guarded).await,
         };
         if let Some(counted) = counted {

@@ -81,6 +81,11 @@ pub trait Service: Send + Sync + 'static {
     /// it would let everybody into a cluster that requires tokens.
     fn access(&self) -> Arc<KnownAccess>;
 
+    /// Whether [`access`](Self::access) may lack the newest tokens; never by default.
+    fn is_map_stale(&self) -> bool {
+        false
+    }
+
     /// The time of day by which values, tokens and invitations expire. By default, this machine's.
     fn cluster_time(&self) -> WallMs {
         reply::now()

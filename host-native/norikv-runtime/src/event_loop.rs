@@ -304,6 +304,7 @@ impl EventLoop {
                 self.handle_output(output).await;
             }
             if self.out.results.is_empty() {
+                self.shared.set_map_stale(self.node.is_map_stale());
                 // Until there is a map, the rules also depend on the peers' introductions.
                 if self.node.map().is_none() {
                     self.shared.set_access(self.node.access());

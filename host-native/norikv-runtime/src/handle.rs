@@ -255,6 +255,12 @@ impl RuntimeHandle {
         self.0.shared.cluster_version()
     }
 
+    /// Whether the node was removed, or is cut off from the leader of the cluster's map. Never blocks.
+    #[must_use]
+    pub fn is_map_stale(&self) -> bool {
+        self.0.shared.is_map_stale()
+    }
+
     /// Waits until the node knows the access rules, and returns them.
     pub async fn known_access(&self) -> Arc<KnownAccess> {
         self.0.shared.known_access().await

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 
 use nori_observe::Meter;
 use norikv_node::Event;
@@ -74,6 +74,7 @@ pub(crate) struct Shared {
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
     time_at_zero: AtomicU64,
     cluster_version: AtomicU16,
+    is_map_stale: AtomicBool,
 }
 
 impl Shared {
@@ -94,6 +95,7 @@ impl Shared {
             members: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
             cluster_version: AtomicU16::new(1),
+            is_map_stale: AtomicBool::new(false),
         }
     }
 
@@ -153,6 +155,14 @@ impl Shared {
 
     pub(crate) fn cluster_version(&self) -> u16 {
         self.cluster_version.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_map_stale(&self, is_stale: bool) {
+        self.is_map_stale.store(is_stale, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_map_stale(&self) -> bool {
+        self.is_map_stale.load(Ordering::Relaxed)
     }
 
     /// Replaces the access rules.

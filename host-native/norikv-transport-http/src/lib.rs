@@ -21,6 +21,7 @@ mod status;
 mod tokens;
 mod transactions;
 mod ttl;
+mod turn;
 mod unused_body;
 mod watch;
 

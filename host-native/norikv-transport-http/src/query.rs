@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use norikv_api::{KeyRange, cursor, cut, path, scan_cursor, ttl};
 use norikv_frontend::defaults::{self, LIMIT, TIMEOUT, TIMEOUT_MS_MAX};
-use norikv_protocol::{Consistency, Cut, Expiry, Listing};
+use norikv_protocol::{Consistency, Cut, Expiry, Listing, Turn};
 use norikv_types::{GroupId, LogIndex, WallMs};
 
 /// The query parameters of all request types. Each may occur at most once.
@@ -31,6 +31,8 @@ pub(crate) struct Query {
     delimiter: Option<Bytes>,
     continuation: Option<String>,
     kind: Option<String>,
+    waiter: Option<String>,
+    wait_ms: Option<u64>,
     flags: BTreeMap<String, bool>,
 }
 
@@ -72,6 +74,8 @@ impl Query {
                 "delimiter" => query.delimiter.replace(bytes.clone()).is_none(),
                 "continuation" => query.continuation.replace(text()).is_none(),
                 "kind" => query.kind.replace(text()).is_none(),
+                "waiter" => query.waiter.replace(text()).is_none(),
+                "wait_ms" => query.wait_ms.replace(number()?).is_none(),
                 _ if FLAGS.contains(&name) => {
                     let is_set = text()
                         .parse()
@@ -154,6 +158,27 @@ impl Query {
     /// The cut that `kind` and `prefix` ask for.
     pub(crate) fn cut(&self) -> Result<Cut, String> {
         cut::parse(self.kind.as_deref().unwrap_or_default(), self.prefix())
+    }
+
+    /// The request to wait in the queue of `key`.
+    pub(crate) fn turn(&self, key: Bytes) -> Result<Turn, String> {
+        let is_id =
+            |text: &&str| text.len() <= 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let waiter = self
+            .waiter
+            .as_deref()
+            .filter(is_id)
+            .and_then(|digits| u64::from_str_radix(digits, 16).ok());
+        let waiter = waiter.ok_or("waiter must be a random ID of 1 to 16 hexadecimal digits")?;
+        let ttl_ms = self.ttl_ms.unwrap_or(Turn::TTL_MS_MAX);
+        let wait_ms = self.wait_ms.unwrap_or(Turn::WAIT_MS_MAX);
+        if wait_ms > Turn::WAIT_MS_MAX {
+            return Err(format!(
+                "wait_ms must be 0 to {}; repeat the request to wait longer",
+                Turn::WAIT_MS_MAX
+            ));
+        }
+        Ok(Turn::wait(key, waiter, ttl_ms, wait_ms))
     }
 
     /// Where a count or a range deletion goes on.

@@ -13,7 +13,7 @@ use norikv_types::ErrorKind;
 use crate::transactions::{increment, transact};
 use crate::watch::watch;
 use crate::{
-    admin, batch, cut, get_many, health, keys, openapi, ranges, reply, status, tokens, ttl,
+    admin, batch, cut, get_many, health, keys, openapi, ranges, reply, status, tokens, ttl, turn,
 };
 
 /// The HTTP API, for a [`Port`](norikv_frontend::Port).
@@ -26,6 +26,7 @@ impl Api for Http {
             .put(keys::write::<S>)
             .delete(keys::write::<S>);
         let expiry = put(ttl::set::<S>).delete(ttl::set::<S>);
+        let queue = post(turn::serve::<S>).delete(turn::serve::<S>);
         Router::new()
             .route("/kv", get(ranges::scan::<S>).delete(ranges::delete::<S>))
             .route("/kv/", one_key.clone())
@@ -35,6 +36,8 @@ impl Api for Http {
             .route("/ttl/{*key}", expiry)
             .route("/incr/", post(increment::<S>))
             .route("/incr/{*key}", post(increment::<S>))
+            .route("/turn/", queue.clone())
+            .route("/turn/{*key}", queue)
             .route("/get", post(get_many::post::<S>))
             .route("/txn", post(transact::<S>))
             .route("/batch", post(batch::post::<S>))
@@ -114,7 +117,7 @@ impl DirectApi for Http {
 async fn unknown_path(uri: Uri) -> Response<Body> {
     let path = uri.path();
     let message = format!(
-        "{path} is not a known path; a node's status page is at /ui, and its API at /kv, /count, /ttl, /incr, /get, /txn, /batch, /watch, /cut, /meta/cluster, /meta/token, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+        "{path} is not a known path; a node's status page is at /ui, and its API at /kv, /count, /ttl, /incr, /turn, /get, /txn, /batch, /watch, /cut, /meta/cluster, /meta/token, /admin/map, /livez, /readyz, /metrics, /openapi.json"
     );
     reply::with_status(
         reply::refused(ErrorKind::Invalid, message),

@@ -13,7 +13,7 @@
 use alloc::collections::BTreeMap;
 
 use norikv_placement::{ClusterMap, MapChange, NodeEntry, NodeRole};
-use norikv_types::GroupId;
+use norikv_types::{GroupId, NodeId};
 
 use super::planner::Planner;
 use crate::FoundingRole;
@@ -114,6 +114,27 @@ impl Readiness {
         !lost.any(|(group, _)| lacks_vote(cx, replicas, map, *group, &LocalReplica::ready))
             && data.all(|replica| serves(replica) || is_filling(replica))
     }
+}
+
+/// See `Node::is_map_stale`.
+pub(crate) fn is_map_stale(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    liveness: &Liveness,
+    map: &MapCopy,
+) -> bool {
+    let Some(holders) = map.get().map(|map| map.replicas(GroupId::MAP)) else {
+        return false;
+    };
+    let is_absent = |node: NodeId| liveness.is_down(node) || liveness.is_silent(node);
+    let absent_count = holders.iter().filter(|node| is_absent(**node)).count();
+    let is_leader_absent = || match replicas.get(GroupId::MAP) {
+        Some(replica) => replica.leader().is_none_or(is_absent),
+        // Without a replica the leader is unknown. It may be any holder that others still reach.
+        None => liveness.has_cut_link(cx, map),
+    };
+    map.is_dismissed()
+        || (absent_count > 0 && (absent_count * 2 >= holders.len() || is_leader_absent()))
 }
 
 /// Tells whether a replica has a way to its leader.

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use norikv_protocol::{Answer, Call, Failure, Source};
-use norikv_types::{Applied, ErrorKind, GroupId, Mono};
+use norikv_types::{Applied, GroupId, Mono};
 
 use super::Node;
 use crate::base::context::Context;
@@ -28,21 +28,13 @@ impl Node {
     ) {
         let kind = CallKind::of(&call);
         let now = self.cx.now;
-        if let Some(failure) = self.unavailability() {
+        let halted = self.halted.as_ref();
+        if let Err(failure) = limits::check_serving(&self.cx, &self.bootstrap, &self.map, halted) {
             let result = Err(failure);
             self.cx.outbox.push_back(Output::Reply { request, result });
         } else if let Err(failure) = self.start_call(request, source, kind, call, deadline) {
             self.cx.reply_to_host(request, kind, now, Err(failure));
         }
-    }
-
-    /// Why this node takes no calls; `None` if it does.
-    fn unavailability(&self) -> Option<Failure> {
-        if self.halted.is_none() && self.cx.is_undecided() {
-            let kind = ErrorKind::NoLeader;
-            return Some(self.bootstrap.undecided_failure(&self.cx, kind));
-        }
-        (self.halted.is_some() || self.map.is_dismissed()).then(|| self.final_failure(Applied::No))
     }
 
     /// Starts a call, or refuses it at once.

@@ -7,7 +7,7 @@ use norikv_types::{GroupId, Mono, WallMs};
 use super::Node;
 use crate::ReadToken;
 use crate::config::NodeConfig;
-use crate::control::report;
+use crate::control::{readiness, report};
 
 impl Node {
     /// The newest map of the cluster that this node knows.
@@ -28,6 +28,13 @@ impl Node {
     #[must_use]
     pub fn access(&self) -> KnownAccess {
         self.map.access(&self.cx, &self.bootstrap)
+    }
+
+    /// Whether the cluster's map may have changed without this node: it was removed, or is cut off from
+    /// the map's leader. A token that it does not know may then be valid.
+    #[must_use]
+    pub fn is_map_stale(&self) -> bool {
+        readiness::is_map_stale(&self.cx, &self.replicas, &self.liveness, &self.map)
     }
 
     /// When the request behind an [`Output::Read`](crate::io::Output::Read) times out; `None` if it

@@ -9,8 +9,8 @@ use crate::base::context::Context;
 use crate::command::{Command, Operation};
 use crate::wire::Work;
 
-/// The group and the work of a write, a get, a count, a scan of shards or a cut. The call has
-/// passed the limits. `version` is the cluster's.
+/// The group and the work of a write, a get, a count, a scan of shards, a cut or a turn. The call
+/// has passed the limits. `version` is the cluster's.
 pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work) {
     match call {
         Call::Get(get) => {
@@ -37,6 +37,7 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
             )
         }
         Call::Cut(cut) => (GroupId(0), Work::Cut(cut)),
+        Call::Turn(turn) => (cx.group_of(&turn.key), Work::Turn(turn)),
         write => write_of(cx, version, write),
     }
 }

@@ -13,13 +13,15 @@ use bytes::Bytes;
 use norikv_placement::{SHARD_COUNT, shard_of_prefix};
 use norikv_protocol::{
     Action, Call, Count, Cut, Delete, DeleteRange, Expiry, Failure, Get, Increment, Scan,
-    ScanShards, Step, Transaction, Txn, Watch,
+    ScanShards, Step, Transaction, Turn, Txn, Watch,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 
 use crate::PortError;
 use crate::base::context::Context;
 use crate::command::Command;
+use crate::membership::bootstrap::Bootstrap;
+use crate::membership::map::MapCopy;
 use crate::wire::{Request, Work};
 
 /// Checks a call in a cluster of this `version`.
@@ -40,6 +42,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
         }
         Call::Delete(Delete { key, .. })
         | Call::Increment(Increment { key, .. })
+        | Call::Turn(Turn { key, .. })
         | Call::Get(Get { key, .. }) => check_key(cx, key)?,
         Call::Transact(transact) => {
             check_transaction(cx, &transact.transaction)?;
@@ -186,6 +189,22 @@ fn check_call_count(cx: &Context, calls: usize, is_watch: bool) -> Result<(), Fa
     if calls as u64 >= u64::from(cx.config.limits.calls_max) {
         let message = format!("this node is at its limit of {calls} calls in progress");
         return Err(Failure::refused(ErrorKind::Overloaded, message));
+    }
+    Ok(())
+}
+
+/// Rejects every call at a node that has `halted`, was removed, or is not yet part of a cluster.
+pub(crate) fn check_serving(
+    cx: &Context,
+    bootstrap: &Bootstrap,
+    map: &MapCopy,
+    halted: Option<&PortError>,
+) -> Result<(), Failure> {
+    if halted.is_none() && cx.is_undecided() {
+        return Err(bootstrap.undecided_failure(cx, ErrorKind::NoLeader));
+    }
+    if halted.is_some() || map.is_dismissed() {
+        return Err(final_failure(cx, halted, Applied::No));
     }
     Ok(())
 }

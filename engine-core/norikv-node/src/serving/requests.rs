@@ -34,6 +34,7 @@
 //! | `ticks` | reads that wait for their group's time to advance |
 //! | `locked`, `queue` | reads and writes that wait for a transaction's lock |
 //! | `pause` | writes that wait for a cut |
+//! | `turns` | the advisory queues in which clients wait for a key |
 //! | `outcome` | turns the outcome of an applied entry into a response |
 
 mod action;
@@ -52,6 +53,7 @@ mod relays;
 mod routing;
 mod table;
 mod ticks;
+mod turns;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
@@ -74,6 +76,7 @@ use self::queue::Queue;
 pub(crate) use self::reads::read_failure;
 use self::relays::Relay;
 pub(crate) use self::table::PendingRequests;
+use self::turns::TurnQueues;
 use super::locks::KnownLocks;
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
@@ -98,6 +101,7 @@ pub(crate) struct Requests {
     ticks: BTreeMap<GroupId, Vec<PendingId>>,
     pub(crate) locks: KnownLocks,
     queue: Queue,
+    turns: TurnQueues,
     pub(crate) write_pauses: WritePauses,
     deferred: VecDeque<Deferred>,
 }
@@ -201,7 +205,11 @@ impl Requests {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
-        let timeouts = [self.table.poll_timeout(), self.write_pauses.poll_timeout()];
+        let timeouts = [
+            self.table.poll_timeout(),
+            self.write_pauses.poll_timeout(),
+            self.turns.poll_timeout(),
+        ];
         timeouts.into_iter().flatten().min()
     }
 
@@ -326,7 +334,10 @@ impl Requests {
             Some((Stage::Parked, Client::Peer { .. })) => {
                 Action::reject(ErrorKind::NoLeader, "no leader is known")
             }
-            Some((Stage::Backoff | Stage::Parked | Stage::AwaitsAdmission, _)) => Action::Dispatch,
+            Some((
+                Stage::Backoff | Stage::Parked | Stage::AwaitsAdmission | Stage::AwaitsTurn,
+                _,
+            )) => Action::Dispatch,
             Some((Stage::Changing, _)) => Action::Change,
             // Timers are not cancelled, so the request may have moved on or ended.
             _ => Action::Wait,
@@ -474,9 +485,10 @@ impl Requests {
         self.table.set_timer(at, id);
     }
 
-    /// Ends the pauses that have reached their limit, and frees the memory of a burst.
+    /// Ends the pauses and turns that have reached their limit, and frees the memory of a burst.
     pub(crate) fn handle_timeout(&mut self, cx: &Context) {
         self.end_long_pauses(cx);
+        self.expire_turns(cx.now);
         self.deferred.shrink_to(0);
         self.newly_blocked.shrink_to(0);
         self.table.trim();

@@ -49,6 +49,7 @@ enum WireAnswer {
     Executed(Executed),
     Cut(Vec<GroupPosition>),
     Internal(Bytes),
+    Turn(bool),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,6 +119,7 @@ fn encode(answer: Answer) -> Result<WireAnswer, Failure> {
         Answer::Executed(executed) => WireAnswer::Executed(executed),
         Answer::Cut(positions) => WireAnswer::Cut(positions),
         Answer::Internal(bytes) => WireAnswer::Internal(bytes),
+        Answer::Turn { granted } => WireAnswer::Turn(granted),
         _ => {
             let why = "the protocol between nodes cannot carry this answer";
             return Err(Failure::new(ErrorKind::Internal, Applied::Unknown, why));
@@ -166,6 +168,7 @@ fn decode(answer: WireAnswer) -> Answer {
         WireAnswer::Executed(executed) => Answer::Executed(executed),
         WireAnswer::Cut(positions) => Answer::Cut(positions),
         WireAnswer::Internal(bytes) => Answer::Internal(bytes),
+        WireAnswer::Turn(granted) => Answer::Turn { granted },
     }
 }
 

@@ -54,4 +54,5 @@ mod snapshots;
 mod stalls;
 mod transactions;
 mod transfers;
+mod turns;
 mod watchers;

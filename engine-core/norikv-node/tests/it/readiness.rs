@@ -140,3 +140,19 @@ fn nodes_stay_ready_while_a_drain_fills_their_learners() {
     }
     assert!(has_seen_learner);
 }
+
+#[test]
+fn only_a_partitioned_node_considers_its_map_stale() {
+    let mut cluster = Cluster::with_map(7, 1, |_| {});
+    let nodes = (1..=7).map(NodeId);
+    for partitioned in nodes.clone() {
+        cluster.partition(&[partitioned]);
+        cluster.run_for(Duration::from_secs(10));
+        let stale = nodes
+            .clone()
+            .filter(|node| cluster.node(*node).is_map_stale());
+        assert_eq!(Vec::from_iter(stale), [partitioned]);
+        cluster.heal();
+        cluster.run_for(Duration::from_secs(10));
+    }
+}

@@ -89,6 +89,8 @@ async fn every_route_requires_its_scope() {
         ("PUT", "/kv/k", "v", Some(1)),
         ("DELETE", "/kv/k", "", Some(1)),
         ("POST", "/incr/k", "", Some(1)),
+        ("POST", "/turn/k?waiter=1", "", Some(1)),
+        ("DELETE", "/turn/k?waiter=1", "", Some(1)),
         ("POST", "/txn", transaction, Some(1)),
         ("POST", "/batch", batch, Some(1)),
         ("GET", "/admin/map", "", Some(2)),

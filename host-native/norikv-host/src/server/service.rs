@@ -247,6 +247,10 @@ impl Service for Node {
         Ok(health)
     }
 
+    fn is_map_stale(&self) -> bool {
+        self.handle.is_map_stale()
+    }
+
     fn cluster_version(&self) -> u16 {
         self.handle.cluster_version()
     }

@@ -46,9 +46,9 @@ impl Counters {
         })
     }
 
-    /// Starts to count `call` if it reads or writes keys. A watch and a cut wait by design.
+    /// Starts to count `call` if it reads or writes keys. Watches, cuts and turns wait by design.
     pub(crate) fn begin(&self, call: &Call, start: Instant) -> Option<Request<'_>> {
-        if matches!(call, Call::Watch(_) | Call::Cut(_))
+        if matches!(call, Call::Watch(_) | Call::Cut(_) | Call::Turn(_))
             || !matches!(call.scope(), Scope::Read | Scope::Write)
         {
             return None;

@@ -14,7 +14,8 @@ const MIB: usize = 1 << 20;
 fn ask(node: &str, method: &str, path: &str, body: &[u8]) -> Reply {
     let separator = if path.contains('?') { '&' } else { '?' };
     let path = format!("{path}{separator}timeout_ms=25000");
-    let reply = http::ask(node, method, &path, &[], body).unwrap_or_else(|| panic!("{node} did not respond to {method} {path:.40}"));
+    let reply = http::ask(node, method, &path, &[], body)
+        .unwrap_or_else(|| panic!("{node} did not respond to {method} {path:.40}"));
     let start = String::from_utf8_lossy(&reply.body[..reply.body.len().min(400)]);
     assert_eq!(reply.status, 200, "{method} at {node}: {start}");
     reply

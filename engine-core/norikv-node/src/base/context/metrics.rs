@@ -320,7 +320,8 @@ impl CallKind {
             Call::Scan(_) | Call::ScanShards(_) | Call::Count(_) | Call::Cut(_) => Self::Scan,
             Call::Increment(_) => Self::Increment,
             Call::Transact(_) | Call::Edit(_) | Call::Execute(_) => Self::Transaction,
-            Call::Watch(_) => Self::Watch,
+            // Both wait by design, so they must not count as slow requests.
+            Call::Watch(_) | Call::Turn(_) => Self::Watch,
             _ => Self::Admin,
         }
     }

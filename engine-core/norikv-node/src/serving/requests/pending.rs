@@ -85,8 +85,8 @@ impl PendingRequest {
             key_age_ms: work.key_age_ms().map(|age| age.saturating_add(delay_ms)),
             is_age_estimated: unread_ms > 0,
             ticket: match (source, &work) {
-                // Cuts limit their own rate.
-                (None, _) | (_, Work::Cut(_)) => Ticket::NotNeeded,
+                // Cuts limit their own rate, and turns need neither the log nor the storage.
+                (None, _) | (_, Work::Cut(_) | Work::Turn(_)) => Ticket::NotNeeded,
                 (_, work) if work.is_local() => Ticket::NotNeeded,
                 (Some(source), _) => Ticket::Needed(source),
             },
@@ -224,6 +224,8 @@ pub(crate) enum Stage {
     Changing,
     /// A write waits for a lock to end, or for its turn after that.
     Queued,
+    /// A client waits to be first in the queue of a key.
+    AwaitsTurn,
     /// A write waits for the end of a cut.
     Paused,
     /// A transaction across groups waits for this attempt, which has not proposed its commit.

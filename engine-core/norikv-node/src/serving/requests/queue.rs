@@ -294,6 +294,7 @@ impl Requests {
     pub(crate) fn stop_leading(&mut self, cx: &Context, group: GroupId) {
         self.locks.remove_group(group);
         self.end_pause(cx, group);
+        self.drop_turns(group);
         let position = self.queue.start_of(group);
         while let Some(waiter) = self.queue.get(group, position) {
             let id = waiter.id;

@@ -181,6 +181,7 @@ impl Requests {
             | Work::Transfer { .. }
             | Work::Coordinate { .. }
             | Work::Resolve(_)
+            | Work::Turn(_)
             | Work::Cut(_) => unreachable!("`submit` hands this work to another module"),
         };
         self.table.set_stage(id, Stage::Reading);

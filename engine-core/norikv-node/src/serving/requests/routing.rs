@@ -126,7 +126,7 @@ impl Requests {
         if !pending.work.is_write() {
             return self.submit(cx, replicas, id);
         }
-        if let Break(action) = self.wait_for_turn(cx, id) {
+        if let Break(action) = self.wait_for_keys(cx, id) {
             return action;
         }
         if matches!(self.table[id].work, Work::Write { .. }) && self.begin_dry_run(replicas, id) {
@@ -149,7 +149,7 @@ impl Requests {
     }
 
     /// Holds a write back while its group is paused, or while earlier writes wait for its keys.
-    fn wait_for_turn(&mut self, cx: &Context, id: PendingId) -> ControlFlow<Action> {
+    fn wait_for_keys(&mut self, cx: &Context, id: PendingId) -> ControlFlow<Action> {
         if !self.write_pauses.is_empty() {
             self.wait_if_paused(id)?;
         }
@@ -250,6 +250,7 @@ impl Requests {
             Work::Coordinate { .. } => return Action::Coordinate,
             Work::Resolve(attempt) => return Action::Resolve(attempt),
             Work::Cut(_) => return Action::Cut,
+            Work::Turn(ref turn) => return self.serve_turn(cx, id, &turn.clone()),
             Work::Position { pause, .. } => {
                 self.begin_pause(cx, group, pause);
                 Consistency::Linearizable

@@ -1,0 +1,42 @@
+//! Joins or leaves the advisory queue of a key.
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{Method, Response, StatusCode};
+use norikv_api::turn::TurnBody;
+use norikv_frontend::{Guarded, Service};
+use norikv_protocol::{Answer, Call, Turn};
+
+use crate::request::{Refused, invalid, key};
+use crate::{reply, unused_body};
+
+/// `POST` and `DELETE /turn/{key}`.
+pub(crate) async fn serve<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
+    try_serve(&service, request)
+        .await
+        .unwrap_or_else(|rejection| *rejection)
+}
+
+async fn try_serve<S: Service>(
+    service: &Guarded<S>,
+    request: Request,
+) -> Result<Response<Body>, Refused> {
+    let (head, body) = request.into_parts();
+    let known: &[&str] = match head.method {
+        Method::DELETE => &["key", "waiter", "timeout_ms"],
+        _ => &["key", "waiter", "ttl", "wait_ms", "timeout_ms"],
+    };
+    let query = unused_body::query(&head.uri, body, known).await?;
+    let mut turn = query
+        .turn(key(&head.uri, "/turn/", &query)?)
+        .map_err(invalid)?;
+    if head.method == Method::DELETE {
+        turn = Turn::leave(turn.key, turn.waiter);
+    }
+    Ok(
+        match service.call(Call::Turn(turn), query.timeout()).await {
+            Ok(Answer::Turn { granted }) => reply::json(StatusCode::OK, &TurnBody::new(granted)),
+            other => reply::of_result(other),
+        },
+    )
+}
