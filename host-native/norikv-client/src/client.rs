@@ -5,6 +5,7 @@ mod backoff;
 mod batch;
 mod execute;
 mod expiry;
+mod failures;
 #[cfg(test)]
 mod fake;
 mod get_many;
@@ -20,6 +21,7 @@ mod scan;
 mod snapshot;
 mod transactions;
 mod upgrade;
+mod uploads;
 mod watch;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -77,6 +79,7 @@ struct Inner {
     /// The number of groups in the cluster, cached by the first call that needs it.
     group_count: OnceLock<usize>,
     overload_retries: backoff::OverloadRetries,
+    probes: uploads::Probes,
 }
 
 /// One call, as it is sent over HTTP in every attempt.
@@ -139,7 +142,7 @@ impl Client {
             .with_tls_config(security.tls())
             .https_or_http()
             .enable_http1()
-            .build();
+            .wrap_connector(uploads::tcp_connector());
         let connections = Pool::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
             .build(connector);
@@ -153,6 +156,7 @@ impl Client {
                 routes: routes.map(Mutex::new),
                 group_count: OnceLock::new(),
                 overload_retries: backoff::OverloadRetries::new(),
+                probes: uploads::Probes::default(),
             }),
         }
     }

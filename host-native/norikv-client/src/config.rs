@@ -99,14 +99,18 @@ pub(crate) fn split(endpoint: &str) -> Result<(Option<Scheme>, &str), Error> {
             "an IPv6 address must be in brackets; write [ADDRESS]:PORT",
         ));
     }
-    let (host, port) = rest.rsplit_once(':').unwrap_or((rest, ""));
+    let (host, port) = match rest.rsplit_once(':').filter(|_| !rest.ends_with(']')) {
+        Some((host, port)) => (host, Some(port)),
+        None => (rest, None),
+    };
     if host.is_empty() {
         return Err(refused("the host is missing; write HOST:PORT"));
     }
-    if port.is_empty() || port.ends_with(']') {
+    // As in any URL, a scheme implies its default port.
+    if port.map_or_else(|| scheme.is_none(), str::is_empty) {
         return Err(refused("the port is missing; write HOST:PORT"));
     }
-    if !port.parse::<u16>().is_ok_and(|port| port > 0) {
+    if port.is_some_and(|port| !port.parse::<u16>().is_ok_and(|port| port > 0)) {
         return Err(refused("a port is a number from 1 to 65535"));
     }
     match rest.parse::<Authority>() {

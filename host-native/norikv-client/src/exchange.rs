@@ -110,7 +110,7 @@ pub(crate) async fn exchange(
 }
 
 /// The root cause of an error. The HTTP client's outer errors add no information.
-fn cause(error: &dyn std::error::Error) -> String {
+pub(crate) fn cause(error: &dyn std::error::Error) -> String {
     let mut cause = error;
     while let Some(inner) = cause.source() {
         cause = inner;

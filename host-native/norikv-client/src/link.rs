@@ -53,11 +53,12 @@ impl Link {
         security: Security,
     ) -> Result<Self, LinkError> {
         let uri: Uri = origin.parse()?;
-        let (host, port) = uri.host().zip(uri.port_u16()).ok_or("no address")?;
-        let host = host.trim_matches(['[', ']']);
+        let uses_tls = uri.scheme() == Some(&Scheme::HTTPS);
+        let host = uri.host().ok_or("no address")?.trim_matches(['[', ']']);
+        let port = uri.port_u16().unwrap_or(if uses_tls { 443 } else { 80 });
         let socket = TcpStream::connect((host, port)).await?;
         socket.set_nodelay(true)?;
-        if uri.scheme() != Some(&Scheme::HTTPS) {
+        if !uses_tls {
             return Self::open_on(socket, endpoint, origin, security).await;
         }
         let mut tls = security.tls();

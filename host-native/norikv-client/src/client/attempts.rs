@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 use norikv_api::{ErrorBody, next_step};
 use norikv_types::{Applied, ErrorKind, Remedy};
 
+use super::failures::{Failures, Reason};
 use super::ranges::TIMEOUT_MS_MAX;
+use super::uploads::UPLOAD_BYTES_MIN;
 use super::{Call, Client, error_body, foreign};
 use crate::Error;
 use crate::exchange::{Answer, Failed, Timeouts};
@@ -28,6 +30,11 @@ pub(crate) trait Rpc: Sync {
     /// How long a node may be silent in an attempt, if not for the configured time.
     fn attempt_timeout(&self) -> Option<Duration> {
         None
+    }
+
+    /// The size of the request's body.
+    fn body_bytes(&self) -> usize {
+        0
     }
 
     /// The HTTP request.
@@ -62,23 +69,6 @@ enum AttemptError {
     Foreign(Error),
 }
 
-/// Why a call has not succeeded so far.
-enum Reason {
-    /// A node returned an error that allows a retry.
-    Refused(Box<ErrorBody>),
-    /// An endpoint gave no answer. Holds the endpoint and the cause.
-    Failed(String),
-    /// The answer to a read was still arriving. Holds the endpoint and the progress.
-    TooSlow(String),
-}
-
-impl Reason {
-    /// Whether a node has said what the call waited for.
-    fn is_timeout(&self) -> bool {
-        matches!(self, Self::Refused(body) if body.code == ErrorKind::TimedOut)
-    }
-}
-
 impl Client {
     /// Retries the call until it succeeds, fails with a non-retryable error, or times out.
     pub(crate) async fn call<A: Rpc>(&self, rpc: &A) -> Result<A::Output, Error> {
@@ -88,7 +78,8 @@ impl Client {
         let deadline = now + config.timeout;
         let mut backoff = config.backoff;
         let mut maybe_applied = false;
-        let mut last: Option<Reason> = None;
+        let mut failures = Failures::default();
+        let is_upload = rpc.body_bytes() >= UPLOAD_BYTES_MIN;
         let attempt_timeout = rpc.attempt_timeout().unwrap_or(config.attempt_timeout);
         let full_attempt = attempt_timeout.min(config.timeout);
         // The link that the previous attempt used. The next attempt avoids it.
@@ -104,7 +95,11 @@ impl Client {
             // The deadline can leave the last attempt a few milliseconds.
             let is_short = remaining < full_attempt / 2;
             let timeouts = Timeouts {
-                silence,
+                silence: if is_upload {
+                    remaining.min(attempt_timeout.saturating_mul(1 << DOUBLINGS_MAX))
+                } else {
+                    silence
+                },
                 total: remaining,
                 node_ms: node_timeout_ms(silence)
                     .filter(|_| (silences > 0 && !is_short) || overload_waits > 0),
@@ -117,14 +112,24 @@ impl Client {
             };
             let route = self.route(target, now).filter(is_new);
             let endpoint = (route.as_ref()).map_or(preferred, |route| &route.link.endpoint);
-            let answered = match &route {
-                Some(route) => {
-                    self.attempt_via_route(route, rpc, maybe_applied, timeouts)
-                        .await
+            let attempt = async {
+                match &route {
+                    Some(route) => {
+                        self.attempt_via_route(route, rpc, maybe_applied, timeouts)
+                            .await
+                    }
+                    None => {
+                        self.attempt_via_http(endpoint, rpc, maybe_applied, timeouts)
+                            .await
+                    }
                 }
-                None => {
-                    self.attempt_via_http(endpoint, rpc, maybe_applied, timeouts)
-                        .await
+            };
+            let answered = tokio::select! {
+                biased;
+                answered = attempt => answered,
+                // Boxed, and only if it is polled, to keep small calls cheap.
+                () = async { Box::pin(self.until_silent(endpoint, silence)).await }, if is_upload => {
+                    Err(AttemptError::Failed(Failed::after(silence)))
                 }
             };
             drop(retry_turn.take());
@@ -134,30 +139,33 @@ impl Client {
                 Err(AttemptError::Foreign(error)) => return Err(error),
                 Err(AttemptError::Refused(body)) => {
                     maybe_applied |= body.applied == Applied::Unknown;
-                    if body.code.remedy() != Remedy::Retry {
+                    if body.code.remedy() != Remedy::Retry
+                        && body.code != ErrorKind::Unauthenticated
+                    {
                         return Err(refusal(body, maybe_applied && rpc.is_write()));
                     }
                     let has_given_up =
                         timeouts.node_ms.is_some() && body.code == ErrorKind::TimedOut;
                     silences += usize::from(has_given_up);
-                    last = Some(Reason::Refused(body));
+                    failures.note(Reason::Rejected(body));
                 }
                 Err(AttemptError::Failed(Failed::Unfinished(progress))) if !rpc.is_write() => {
-                    last = Some(Reason::TooSlow(format!("{endpoint}: {progress}")));
+                    failures.note(Reason::TooSlow(format!("{endpoint}: {progress}")));
                 }
                 Err(AttemptError::Failed(failed)) => {
                     maybe_applied |= rpc.is_write() && !matches!(failed, Failed::NotSent(_));
-                    silences += usize::from(now.elapsed() >= timeouts.silence);
-                    let what = failed.into_cause();
-                    // This silence must not hide an earlier cause, such as an untrusted certificate
-                    // or a locked key.
-                    let cut_short = is_short && Instant::now() >= deadline;
-                    if !(cut_short && last.is_some()
-                        || last.as_ref().is_some_and(Reason::is_timeout))
-                    {
-                        last = Some(Reason::Failed(format!("{endpoint}: {what}")));
-                    }
+                    silences += usize::from(now.elapsed() >= silence);
+                    let cause = format!("{endpoint}: {}", failed.into_cause());
+                    let is_cut_short = is_short && Instant::now() >= deadline;
+                    failures.note(if is_cut_short {
+                        Reason::CutShort(cause)
+                    } else {
+                        Reason::NoResponse(cause)
+                    });
                 }
+            }
+            if failures.is_token_rejected(config.endpoints.len()) {
+                break;
             }
             if endpoint == preferred {
                 self.inner.preferred.store(at + 1, Ordering::Relaxed);
@@ -175,15 +183,22 @@ impl Client {
             }
             now = Instant::now();
         }
-        Err(match last {
-            Some(Reason::Refused(body)) => refusal(body, maybe_applied && rpc.is_write()),
-            Some(Reason::Failed(why)) => self.timeout_error(maybe_applied, why),
+        Err(self.error_of(failures, maybe_applied && rpc.is_write()))
+    }
+
+    /// The error of a call that has given up.
+    pub(super) fn error_of(&self, failures: Failures, maybe_applied: bool) -> Error {
+        match failures.into_reason() {
+            Some(Reason::Rejected(body)) => refusal(body, maybe_applied),
+            Some(Reason::NoResponse(cause) | Reason::CutShort(cause)) => {
+                self.timeout_error(maybe_applied, cause)
+            }
             Some(Reason::TooSlow(last)) => Error::TooSlow {
-                seconds: config.timeout.as_secs(),
+                seconds: self.config().timeout.as_secs(),
                 last,
             },
             None => self.timeout_error(maybe_applied, "the timeout is zero".to_owned()),
-        })
+        }
     }
 
     /// Makes one attempt at the node of `route`, on the link's stream if possible.
@@ -267,6 +282,10 @@ impl Rpc for Call {
         self.method != hyper::Method::GET
     }
 
+    fn body_bytes(&self) -> usize {
+        self.body.len()
+    }
+
     fn http(&self) -> Call {
         self.clone()
     }
@@ -290,7 +309,7 @@ fn node_timeout_ms(silence: Duration) -> Option<u32> {
 
 /// Only requests for keys get it, since they can wait for a lock.
 fn add_timeout(path: &mut String, timeout_ms: u32) {
-    let routes = ["/kv", "/incr/", "/ttl/", "/txn", "/get"];
+    let routes = ["/kv", "/incr/", "/ttl/", "/txn", "/get", "/turn/"];
     if routes.iter().any(|route| path.starts_with(route)) && !path.contains("&timeout_ms=") {
         let separator = if path.contains('?') { '&' } else { '?' };
         *path = format!("{path}{separator}timeout_ms={timeout_ms}");

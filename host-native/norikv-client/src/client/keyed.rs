@@ -51,6 +51,10 @@ impl Rpc for Put<'_> {
         true
     }
 
+    fn body_bytes(&self) -> usize {
+        self.value.as_ref().map_or(0, Bytes::len)
+    }
+
     fn http(&self) -> Call {
         let condition = match self.expect {
             Expect::Any => None,

@@ -4,8 +4,10 @@
 //! their clocks run at the same rate. The cluster starts the time to live when it receives a
 //! renewal. The client starts it earlier, before it sends the renewal.
 
+mod place;
 mod waiter;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,6 +17,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
+use self::place::Place;
 use self::waiter::Waiter;
 use super::idempotency::IdempotencyKey;
 use super::{Client, Expiry};
@@ -41,9 +44,11 @@ struct Renewer {
     version: Version,
     /// The earliest time at which the value expires.
     deadline: Instant,
+    place: Option<Arc<Place>>,
 }
 
 /// One write that tries to take a lock, with its repetitions.
+#[derive(Clone)]
 struct Attempt {
     idempotency_key: IdempotencyKey,
     sent: Instant,
@@ -63,6 +68,9 @@ impl Client {
     /// value `owner`. The lock can therefore be used for leader election: any client can read the
     /// key to find the leader. If this client fails, the lock becomes free after `ttl`.
     ///
+    /// Waiters get the lock in the order of their arrival. If the future is dropped, it gives up its
+    /// place, and releases a lock that it was about to get.
+    ///
     /// Once a node has answered, the call outlasts restarts and outages of any length.
     ///
     /// # Errors
@@ -74,7 +82,10 @@ impl Client {
         owner: impl Into<Bytes>,
         ttl: Duration,
     ) -> Result<Lock, Error> {
-        Waiter::new(self, key, owner.into(), ttl).acquire().await
+        let lock = Waiter::new(self, key, owner.into(), ttl)
+            .acquire(None)
+            .await?;
+        Ok(lock.unwrap_or_else(|| unreachable!("a wait without a limit never runs out")))
     }
 
     /// Like [`lock`](Self::lock), but gives up after `wait` and returns `None`. It tries at least
@@ -93,7 +104,7 @@ impl Client {
         wait: Duration,
     ) -> Result<Option<Lock>, Error> {
         let waiter = Waiter::new(self, key, owner.into(), ttl);
-        waiter.acquire_within(wait).await
+        waiter.acquire(Some(wait)).await
     }
 
     /// Like [`lock`](Self::lock), without waiting: `None` when the lock is held.
@@ -106,7 +117,7 @@ impl Client {
         owner: impl Into<Bytes>,
         ttl: Duration,
     ) -> Result<Option<Lock>, Error> {
-        self.take_lock(key, owner.into(), ttl, &Attempt::new())
+        self.take_lock(key, owner.into(), ttl, Attempt::new(), None)
             .await
     }
 
@@ -115,35 +126,23 @@ impl Client {
         key: &[u8],
         owner: Bytes,
         ttl: Duration,
-        attempt: &Attempt,
+        attempt: Attempt,
+        place: Option<Arc<Place>>,
     ) -> Result<Option<Lock>, Error> {
-        let mut renewer = Renewer {
+        let renewer = Renewer {
             client: self.clone(),
             key: key.to_vec(),
             owner,
             ttl,
             version: Version::default(),
             deadline: Instant::now(),
+            place,
         };
-        match renewer
-            .store(Expect::Absent, &attempt.idempotency_key, attempt.sent)
-            .await
-        {
-            Ok(()) => {}
-            Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
-                return Ok(None);
-            }
-            Err(error) => return Err(error),
+        // The task outlives a cancelled caller. Its result is then dropped, which releases the lock.
+        match tokio::spawn(renewer.take(attempt)).await {
+            Ok(taken) => taken,
+            Err(stopped) => Err(self.timeout_error(true, stopped.to_string())),
         }
-        let version = renewer.version;
-        let (stop_tx, stop_rx) = oneshot::channel();
-        let (renewals, expiry) = watch::channel(Some(renewer.deadline));
-        Ok(Some(Lock {
-            version,
-            expiry,
-            stop_tx,
-            renewer: tokio::spawn(renewer.run(stop_rx, renewals)),
-        }))
     }
 }
 
@@ -186,9 +185,44 @@ impl Lock {
 }
 
 impl Renewer {
-    /// Renews the lock until it is given up or lost.
+    /// Writes the key if it is absent, and starts the renewals.
+    async fn take(mut self, attempt: Attempt) -> Result<Option<Lock>, Error> {
+        match self
+            .store(Expect::Absent, &attempt.idempotency_key, attempt.sent)
+            .await
+        {
+            Ok(()) => {}
+            Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
+                return Ok(None);
+            }
+            Err(error) => return Err(error),
+        }
+        let version = self.version;
+        let (stop_tx, stop_rx) = oneshot::channel();
+        let (renewals, expiry) = watch::channel(Some(self.deadline));
+        Ok(Some(Lock {
+            version,
+            expiry,
+            stop_tx,
+            renewer: tokio::spawn(self.run(stop_rx, renewals)),
+        }))
+    }
+
     async fn run(
         mut self,
+        stop_rx: oneshot::Receiver<()>,
+        renewals: watch::Sender<Option<Instant>>,
+    ) -> Result<(), Error> {
+        let released = self.hold(stop_rx, renewals).await;
+        if let Some(place) = &self.place {
+            place.leave().await;
+        }
+        released
+    }
+
+    /// Renews the lock until it is given up or lost.
+    async fn hold(
+        &mut self,
         mut stop_rx: oneshot::Receiver<()>,
         renewals: watch::Sender<Option<Instant>>,
     ) -> Result<(), Error> {

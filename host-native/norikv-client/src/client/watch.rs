@@ -18,10 +18,12 @@ use norikv_protocol::{Change, WatchEvent};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Remedy};
 use tokio::time::timeout;
 
+use super::failures::{Failures, Reason};
 use super::query::flag;
 use super::scan::ScannedRanges;
 use super::{Client, foreign, upgrade};
 use crate::Error;
+use crate::exchange::cause;
 
 /// A watch of the keys that begin with a prefix. If its node fails, it resumes on another node.
 #[derive(Debug)]
@@ -185,20 +187,24 @@ impl Watch {
         let mut backoff = config.backoff;
         // The first `compacted`, and the attempt by which every other node was asked.
         let mut compacted = None;
+        let mut failures = Failures::default();
         loop {
             let error = match self.next_at_node().await {
                 Ok(watched) => return Ok(watched),
                 Err(error) => error,
             };
             self.disconnect();
-            let why = match error {
+            match error {
                 ReadError::Fatal(error) => return Err(error),
                 ReadError::Compacted(body) => {
                     compacted.get_or_insert((body, self.attempt + config.endpoints.len()));
-                    String::new()
                 }
-                ReadError::Node(why) => why,
-            };
+                ReadError::Rejected(body) => failures.note(Reason::Rejected(body)),
+                ReadError::Node(cause) => failures.note(Reason::NoResponse(cause)),
+            }
+            if failures.is_token_rejected(config.endpoints.len()) {
+                return Err(client.error_of(failures, false));
+            }
             self.attempt += 1;
             if let Some((body, _)) = compacted.take_if(|(_, last)| self.attempt >= *last) {
                 return Err(Error::Refused(body));
@@ -206,7 +212,11 @@ impl Watch {
             if compacted.is_none() {
                 let now = Instant::now();
                 if now >= *deadline.get_or_insert(now + config.timeout) {
-                    return Err(client.timeout_error(false, why));
+                    return Err(match client.error_of(failures, false) {
+                        // Callers rely on `Unreachable` for every failure after which the watch can go on.
+                        Error::Refused(body) => client.timeout_error(false, body.to_string()),
+                        error => error,
+                    });
                 }
                 tokio::time::sleep(backoff).await;
                 backoff = (backoff * 2).min(config.backoff * 16);
@@ -240,7 +250,7 @@ impl Watch {
                     let events = self.pending.drain(..).map(|(event, _)| event).collect();
                     return Ok(Some(Watched { events, cursor }));
                 }
-                WatchLine::Error(body) => return Err(ReadError::of("a node", body)),
+                WatchLine::Error(body) => return Err(ReadError::of(body)),
             };
             let event = event.map_err(|why| ReadError::Fatal(foreign("a node", why)))?;
             let is_skipped = cursor::index_of(&self.skipped, event.group).is_some();
@@ -295,14 +305,14 @@ impl Watch {
         let answer: Response<Incoming> = timeout(inner.config.attempt_timeout, answer)
             .await
             .map_err(|_elapsed| lost("no answer in time".to_owned()))?
-            .map_err(|why| lost(why.to_string()))?;
+            .map_err(|error| lost(cause(&error)))?;
         if answer.status().is_success() {
             return Ok(answer.into_body());
         }
         let collected = answer.into_body().collect().await;
         let body = collected.map_err(|why| lost(why.to_string()))?.to_bytes();
         match serde_json::from_slice::<ErrorBody>(&body) {
-            Ok(body) => Err(ReadError::of(endpoint, upgrade::explain(endpoint, body))),
+            Ok(body) => Err(ReadError::of(upgrade::explain(endpoint, body))),
             Err(why) => Err(ReadError::Fatal(foreign(endpoint, why.to_string()))),
         }
     }
@@ -320,6 +330,8 @@ impl Watch {
 enum ReadError {
     /// This node failed; another one may answer.
     Node(String),
+    /// This node returned an error that another one may not.
+    Rejected(Box<ErrorBody>),
     /// This node no longer has the events; another one may.
     Compacted(Box<ErrorBody>),
     /// Every node would give the same answer.
@@ -327,11 +339,13 @@ enum ReadError {
 }
 
 impl ReadError {
-    fn of(node: &str, body: ErrorBody) -> Self {
+    fn of(body: ErrorBody) -> Self {
         match body.code {
             ErrorKind::Compacted => Self::Compacted(Box::new(body)),
-            code if code.remedy() == Remedy::Fix => Self::Fatal(Error::Refused(Box::new(body))),
-            _ => Self::Node(format!("{node}: {body}")),
+            code if code.remedy() == Remedy::Fix && code != ErrorKind::Unauthenticated => {
+                Self::Fatal(Error::Refused(Box::new(body)))
+            }
+            _ => Self::Rejected(Box::new(body)),
         }
     }
 }

@@ -30,7 +30,7 @@ fn invalid_endpoint_is_refused_with_a_hint() {
         ("ann@127.0.0.1:8001", "no user name"),
         ("::1:8001", "in brackets"),
         ("127.0.0.1", "port is missing"),
-        ("http://localhost", "port is missing"),
+        ("http://localhost:", "port is missing"),
         ("[::1]", "port is missing"),
         ("localhost:", "port is missing"),
         ("localhost:http", "a number"),
@@ -44,5 +44,12 @@ fn invalid_endpoint_is_refused_with_a_hint() {
         let refused = Config::new([endpoint]).check().unwrap_err().to_string();
         assert!(refused.contains(hint), "{endpoint}: {refused}");
         assert!(refused.contains(&format!("{endpoint:?}")), "{refused}");
+    }
+}
+
+#[test]
+fn url_needs_no_port() {
+    for host in ["db.example", "[::1]"] {
+        assert_eq!(split(&format!("https://{host}/")).unwrap().1, host);
     }
 }

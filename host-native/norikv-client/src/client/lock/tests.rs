@@ -27,14 +27,25 @@ fn held() -> Reply {
     Reply::failure(&Failure::refused(ErrorKind::PreconditionFailed, "held"))
 }
 
+fn no_queue() -> Reply {
+    Reply::failure(&Failure::upgrade_needed("waiting for a turn", 5))
+}
+
+fn turn(granted: bool) -> Reply {
+    Reply::text(&[&format!(r#"{{"granted":{granted}}}"#)])
+}
+
 fn holder(ttl_ms: &str) -> Reply {
     Reply::text(&[])
         .with("etag", "\"3-1\"")
         .with("norikv-ttl-ms", ttl_ms)
 }
 
-/// Whether a waiter gets the lock from a node with these replies, and its requests.
-async fn acquire(replies: Vec<Reply>, wait: Duration) -> (bool, Vec<String>) {
+/// Whether a waiter gets the lock from a node without queues that has these replies, and its requests.
+async fn acquire(mut replies: Vec<Reply>, wait: Duration) -> (bool, Vec<String>) {
+    if !wait.is_zero() {
+        replies.insert(0, no_queue());
+    }
     let node = FakeNode::start(replies).await;
     let client = Client::new(Config::new([node.address.clone()]));
     let lock = client.lock_within(b"job", "", HOUR, wait).await.unwrap();
@@ -49,7 +60,7 @@ async fn waiter_wakes_on_the_expiry_event() {
     let replies = vec![held(), watch, holder("3600000"), Reply::text(&[TAKEN])];
     let (is_acquired, requests) = acquire(replies, Duration::MAX).await;
     assert!(is_acquired);
-    assert_eq!(requests[1], "/watch?prefix=job&cursor=&expiries=true");
+    assert_eq!(requests[2], "/watch?prefix=job&cursor=&expiries=true");
 }
 
 #[tokio::test]
@@ -69,7 +80,7 @@ async fn waiter_uses_its_timer_on_an_old_node_or_cluster() {
         ];
         let (is_acquired, requests) = acquire(replies, HOUR).await;
         assert!(is_acquired);
-        assert_eq!(requests[2], "/watch?prefix=job&cursor=");
+        assert_eq!(requests[3], "/watch?prefix=job&cursor=");
     }
 }
 
@@ -89,6 +100,7 @@ async fn waiter_tries_again_after_an_outage_longer_than_the_ttl() {
     let outage = Reply::failure(&Failure::refused(ErrorKind::NoLeader, ""));
     let again = Reply::text(&[&TAKEN.replace("41", "43")]);
     let node = FakeNode::start(vec![
+        no_queue(),
         outage,
         Reply::text(&[TAKEN]),
         Reply::text(&[TAKEN]),
@@ -122,7 +134,7 @@ fn hasty(node: &FakeNode) -> Client {
 async fn waiter_outlasts_an_outage_that_is_longer_than_its_calls() {
     for wait in [Some(HOUR), None] {
         let mut replies = vec![Reply::failure(&Failure::refused(ErrorKind::NoLeader, "")); 4];
-        replies.push(Reply::text(&[TAKEN]));
+        replies.extend([turn(true), Reply::text(&[TAKEN])]);
         let node = FakeNode::start(replies).await;
         let client = hasty(&node);
         let lock = match wait {
@@ -136,7 +148,7 @@ async fn waiter_outlasts_an_outage_that_is_longer_than_its_calls() {
 #[tokio::test]
 async fn refusal_ends_a_waiter_at_once() {
     let revoked = Reply::failure(&Failure::refused(ErrorKind::Unauthenticated, "revoked"));
-    let node = FakeNode::start(vec![held(), revoked.clone(), revoked]).await;
+    let node = FakeNode::start(vec![no_queue(), held(), revoked.clone(), revoked]).await;
     let client = Client::new(Config::new([node.address.clone()]));
     let error = client.lock(b"job", "", HOUR).await.unwrap_err();
     assert!(error.to_string().contains("revoked"), "{error}");
@@ -147,4 +159,32 @@ async fn waiter_without_a_limit_fails_if_no_node_ever_answers() {
     let node = FakeNode::start(Vec::new()).await;
     let error = hasty(&node).lock(b"job", "", HOUR).await.unwrap_err();
     assert!(!matches!(error, Error::Refused(_)), "{error}");
+}
+
+#[tokio::test]
+async fn waiter_writes_in_its_turn_and_leaves_the_queue_after_the_release() {
+    let written = Reply::text(&[TAKEN]);
+    let node = FakeNode::start(vec![
+        turn(false),
+        turn(true),
+        written.clone(),
+        written,
+        turn(false),
+    ])
+    .await;
+    let client = Client::new(Config::new([node.address.clone()])).without_routing();
+    client
+        .lock(b"job", "", HOUR)
+        .await
+        .unwrap()
+        .release()
+        .await
+        .unwrap();
+    let requests = node.requests();
+    let leave = &requests[4];
+    let wait = &format!("{leave}&ttl=5000ms&wait_ms=1000");
+    assert_eq!(
+        requests,
+        [wait, wait, "/kv/job?ttl=3600000ms", "/kv/job", leave]
+    );
 }

@@ -1,8 +1,10 @@
 //! Waits for a lock.
 //!
 //! **Invariant: only a refusal or the end of its time stops a waiter.** Reads of the key decide
-//! whether the lock is free. The watch only shortens the time between them.
+//! whether the lock is free. The watch only shortens the time between them, and the queue only decides
+//! which waiter tries next.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,7 +12,7 @@ use norikv_protocol::{Change, Consistency, WatchEvent};
 use norikv_types::{Applied, ErrorKind, Remedy};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{Attempt, Lock};
+use super::{Attempt, Lock, Place};
 use crate::{Client, Error, Watch};
 
 /// A client that wants a lock.
@@ -19,6 +21,8 @@ pub(super) struct Waiter<'a> {
     key: &'a [u8],
     owner: Bytes,
     ttl: Duration,
+    /// `None` if the waiter does not use the queue.
+    place: Option<Arc<Place>>,
     /// An attempt that may have taken the lock. A new one would wait for that lock to expire.
     unanswered: Option<Attempt>,
     /// Whether the endpoints have proved to be those of a cluster.
@@ -33,37 +37,40 @@ impl<'a> Waiter<'a> {
             key,
             owner,
             ttl,
+            place: None,
             unanswered: None,
             has_answer: false,
             backoff: client.config().backoff,
         }
     }
 
-    /// Waits without a limit. A wrong endpoint must not do that, so the first call has to get through.
-    pub(super) async fn acquire(mut self) -> Result<Lock, Error> {
-        loop {
-            let waited = match self.try_in_time().await {
-                Ok(Some(lock)) => return Ok(lock),
-                Ok(None) => self.wait_until_free().await,
-                Err(error) => Err(error),
-            };
-            match waited {
-                Ok(()) => {}
-                Err(error) if self.can_pass(&error) && self.has_answer => sleep(self.pause()).await,
-                Err(error) => return Err(error),
-            }
+    /// Returns `None` if the lock was held at the last response within `wait`.
+    pub(super) async fn acquire(mut self, wait: Option<Duration>) -> Result<Option<Lock>, Error> {
+        if wait != Some(Duration::ZERO) {
+            self.place = Some(Arc::new(Place::new(self.client, self.key, self.ttl)));
         }
+        let result = self.compete(wait).await;
+        if !matches!(result, Ok(Some(_)))
+            && self.has_answer
+            && let Some(place) = &self.place
+        {
+            // A process that exits now would not run the task that dropping the place starts.
+            place.leave().await;
+        }
+        result
     }
 
-    /// Returns `None` if the lock was held at the last answer within `wait`.
-    pub(super) async fn acquire_within(mut self, wait: Duration) -> Result<Option<Lock>, Error> {
+    async fn compete(&mut self, wait: Option<Duration>) -> Result<Option<Lock>, Error> {
         let started = Instant::now();
-        let remaining = || wait.saturating_sub(started.elapsed());
+        let remaining = || {
+            wait.unwrap_or(Duration::MAX)
+                .saturating_sub(started.elapsed())
+        };
         loop {
-            let waited = match self.try_in_time().await {
+            let waited = match self.try_in_turn(remaining).await {
                 Ok(Some(lock)) => return Ok(Some(lock)),
                 Ok(None) if remaining().is_zero() => return Ok(None),
-                Ok(None) => match timeout(remaining(), self.wait_until_free()).await {
+                Ok(None) => match timeout(remaining(), self.wait_as_first()).await {
                     Ok(waited) => waited,
                     Err(_elapsed) => return Ok(None),
                 },
@@ -71,11 +78,51 @@ impl<'a> Waiter<'a> {
             };
             if let Err(error) = waited {
                 let pause = self.pause();
-                if !self.can_pass(&error) || remaining() <= pause {
+                // Wrong endpoints must not make a caller wait forever.
+                let may_be_misconfigured = wait.is_none() && !self.has_answer;
+                if !self.can_pass(&error) || may_be_misconfigured || remaining() <= pause {
                     return Err(error);
                 }
                 sleep(pause).await;
             }
+        }
+    }
+
+    /// Tries for the lock when it is this waiter's turn. It also does when the time is up, since the lock
+    /// may be free behind a dead waiter.
+    async fn try_in_turn(
+        &mut self,
+        remaining: impl Fn() -> Duration,
+    ) -> Result<Option<Lock>, Error> {
+        while let Some(place) = &self.place
+            && self.unanswered.is_none()
+        {
+            let granted = place.request_turn(remaining()).await;
+            self.has_answer |= matches!(granted, Ok(_) | Err(Error::Refused(_)));
+            match granted {
+                Ok(false) if !remaining().is_zero() => {}
+                Ok(_) => break,
+                Err(error) if self.can_pass(&error) && !matches!(error, Error::Foreign { .. }) => {
+                    return Err(error);
+                }
+                // An older cluster or a proxy has no queue. The put reports any other problem.
+                Err(_) => {
+                    place.forget();
+                    self.place = None;
+                }
+            }
+        }
+        self.try_in_time().await
+    }
+
+    /// Waits until the key is free, or the turn is lost.
+    async fn wait_as_first(&mut self) -> Result<(), Error> {
+        let Some(place) = self.place.clone() else {
+            return self.wait_until_free().await;
+        };
+        tokio::select! {
+            freed = self.wait_until_free() => freed,
+            () = place.keep_turn() => Ok(()),
         }
     }
 
@@ -94,7 +141,13 @@ impl<'a> Waiter<'a> {
     }
 
     async fn send(&mut self, mut attempt: Attempt) -> Result<Option<Lock>, Error> {
-        let taken = (self.client).take_lock(self.key, self.owner.clone(), self.ttl, &attempt);
+        let taken = (self.client).take_lock(
+            self.key,
+            self.owner.clone(),
+            self.ttl,
+            attempt.clone(),
+            self.place.clone(),
+        );
         let taken = taken.await;
         self.has_answer |= matches!(taken, Ok(_) | Err(Error::Refused(_)));
         match &taken {
