@@ -43,7 +43,7 @@ pub(crate) use keys::{
     shard_in, single_key, split_data_key,
 };
 pub(crate) use lock_table::{Claim, Covered, LockTable};
-pub(crate) use lookup::{get, stored_record};
+pub(crate) use lookup::{get, get_group, stored_record};
 pub(crate) use owned::detach;
 pub(crate) use reads::{for_each_lookup, reads_only_cached};
 pub(crate) use records::{

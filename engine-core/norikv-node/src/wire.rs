@@ -306,6 +306,12 @@ pub(crate) enum Work {
     CatchUp(Box<CatchUp>),
     /// Join or leave the queue of a key. From cluster version 5 on.
     Turn(Turn),
+    /// Read several keys. From cluster version 5 on.
+    GetGroup {
+        keys: Vec<Bytes>,
+        keys_only: bool,
+        consistency: Consistency,
+    },
     /// Read the timers that are due. Like the variants below, it never leaves its node. They stay
     /// the last ones.
     #[serde(skip_deserializing)]
@@ -431,6 +437,7 @@ impl Work {
         let mut work = self.clone();
         match &mut work {
             Self::Get { consistency, .. }
+            | Self::GetGroup { consistency, .. }
             | Self::Scan { consistency, .. }
             | Self::List { consistency, .. }
             | Self::Count { consistency, .. }
@@ -456,6 +463,7 @@ impl Work {
             | Self::Turn(_) => None,
             Self::Position { .. } => Some(Consistency::Linearizable),
             Self::Get { consistency, .. }
+            | Self::GetGroup { consistency, .. }
             | Self::Scan { consistency, .. }
             | Self::List { consistency, .. }
             | Self::Count { consistency, .. }

@@ -6,8 +6,8 @@
 use norikv_placement::{Leaders, MapChange, Scope};
 
 use crate::{
-    Admin, Count, Cut, Delete, DeleteRange, Edit, EditPlan, Execute, Get, Idempotency, Increment,
-    Put, Scan, ScanShards, Transact, Transaction, Turn, Txn, Watch,
+    Admin, Count, Cut, Delete, DeleteRange, Edit, EditPlan, Execute, Get, GetGroup, Idempotency,
+    Increment, Put, Scan, ScanShards, Transact, Transaction, Turn, Txn, Watch,
 };
 
 /// One request of a client.
@@ -52,6 +52,8 @@ pub enum Call {
     SetLeaders(Leaders),
     /// Joins or leaves the advisory queue of a key.
     Turn(Turn),
+    /// Reads several keys of one group.
+    GetGroup(GetGroup),
 }
 
 impl Call {
@@ -82,6 +84,7 @@ impl Call {
             | Self::DeleteRange(DeleteRange { idempotency, .. })
             | Self::Transact(Transact { idempotency, .. }) => Some(idempotency),
             Self::Get(_)
+            | Self::GetGroup(_)
             | Self::Count(_)
             | Self::Cut(_)
             | Self::Scan(_)
@@ -108,6 +111,7 @@ impl Call {
             | Self::DeleteRange(DeleteRange { idempotency, .. })
             | Self::Transact(Transact { idempotency, .. }) => Some(idempotency),
             Self::Get(_)
+            | Self::GetGroup(_)
             | Self::Count(_)
             | Self::Cut(_)
             | Self::Scan(_)
@@ -128,6 +132,7 @@ impl Call {
     pub fn scope(&self) -> Scope {
         match self {
             Self::Get(_)
+            | Self::GetGroup(_)
             | Self::Count(_)
             | Self::Cut(_)
             | Self::Scan(_)
@@ -156,6 +161,7 @@ impl Call {
     /// touch.
     pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
         let (mut own, mut transaction, mut edit, mut txn) = (None, None, None, None);
+        let mut listed = [].iter();
         match self {
             Self::Put(Put { key, .. })
             | Self::Delete(Delete { key, .. })
@@ -171,6 +177,7 @@ impl Call {
             Self::Transact(call) => transaction = Some(&call.transaction),
             Self::Edit(call) => edit = Some(&call.plan),
             Self::Execute(call) => txn = Some(&call.txn),
+            Self::GetGroup(get) => listed = get.keys.iter(),
             Self::Cut(cut) => own = Some(cut.prefix()),
             Self::Admin(_)
             | Self::Map
@@ -180,7 +187,9 @@ impl Call {
         }
         let others = transaction.into_iter().flat_map(Transaction::keys);
         let others = others.chain(edit.into_iter().flat_map(EditPlan::keys));
-        let others = others.chain(txn.into_iter().flat_map(Txn::keys));
+        let others = others
+            .chain(txn.into_iter().flat_map(Txn::keys))
+            .chain(listed);
         own.into_iter().chain(others.map(|key| &key[..]))
     }
 
@@ -189,6 +198,10 @@ impl Call {
     #[must_use]
     pub fn requirement(&self) -> Option<(&'static str, u16)> {
         let feature = match self {
+            Self::Execute(call) if call.is_bulk => {
+                return Some(("a transaction of more than 1,024 operations", 5));
+            }
+            Self::GetGroup(_) => return Some(("reading several keys at once", 5)),
             Self::Execute(_) => return Some(("a transaction with these steps or comparisons", 4)),
             Self::Cut(_) => return Some(("a snapshot of the cluster", 4)),
             Self::SetLeaders(_) => return Some(("a preference for leaders", 4)),

@@ -34,7 +34,7 @@ pub use cut::{Cut, GroupPosition};
 pub use failure::Failure;
 pub use member::{Member, MemberState};
 pub use ranges::{Bounds, Count, DeleteRange, Listing, Position, Walk, Walked};
-pub use reads::{Get, Scan, ScanShards, Watch};
+pub use reads::{Get, GetGroup, Scan, ScanShards, Watch};
 pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
 pub use source::Source;
 pub use status::{GroupStatus, LockStatus, MapStatus, NodeStatus, RepairState, WaitingMove};

@@ -17,6 +17,28 @@ pub struct Get {
     pub consistency: Consistency,
 }
 
+/// Reads several keys of one group. The read of each key is linearizable.
+///
+/// The response is a page of the keys that exist. Its cursor is an index after which none of the others
+/// was written or deleted. So if two calls return the same versions and cursor, no key changed between
+/// them. The page is incomplete, and has `more`, if the values exceed 1 MiB.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GetGroup {
+    /// 1 to 1,024 keys.
+    pub keys: Vec<Bytes>,
+    /// Whether the values are left empty.
+    pub keys_only: bool,
+}
+
+impl GetGroup {
+    /// A read of `keys`, which must be in one group.
+    #[must_use]
+    pub const fn new(keys: Vec<Bytes>, keys_only: bool) -> Self {
+        Self { keys, keys_only }
+    }
+}
+
 /// Reads the keys that begin with a prefix, in byte order. A page shows each group at one position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]

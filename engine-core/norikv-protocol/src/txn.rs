@@ -34,6 +34,8 @@ pub struct Execute {
     pub idempotency: Idempotency,
     /// Whether its keys may be in several groups.
     pub across_groups: bool,
+    /// Whether it may have up to [`Txn::BULK_STEPS_MAX`] steps.
+    pub is_bulk: bool,
 }
 
 /// Comparisons, and what to do if all of them hold or one does not.
@@ -159,6 +161,7 @@ impl Execute {
             txn,
             idempotency: Idempotency::default(),
             across_groups: true,
+            is_bulk: false,
         }
     }
 
@@ -180,6 +183,8 @@ impl Execute {
 impl Txn {
     /// The limit on the steps of both branches. There may be three times as many comparisons.
     pub const STEPS_MAX: usize = 1_024;
+    /// The same for a [bulk](Execute::is_bulk) transaction.
+    pub const BULK_STEPS_MAX: usize = 20_000;
     /// The limit on the values of all steps, which each step may read and copy.
     pub const VISITED_BYTES_MAX: u64 = 128 << 20;
     /// The limit on the values in the results.

@@ -419,12 +419,7 @@ impl Storage for LsmStorage {
     }
 
     fn query_in_memory(&self, query: &Query) -> Option<Answer> {
-        match query {
-            Query::Get { group, key } => self.inner.get_in_memory(*group, key),
-            // All watches of a peer wait for this, so it must not queue behind scans.
-            Query::Changes { .. } => self.inner.query(query).ok(),
-            _ => None,
-        }
+        self.inner.query_in_memory(query)
     }
 
     fn flushed(&self, group: GroupId) -> LogIndex {

@@ -2,7 +2,7 @@
 //! and wait as bytes, and these functions run for each of them.
 
 use bytes::{Bytes, BytesMut};
-use norikv_protocol::EditPlan;
+use norikv_protocol::Txn;
 use norikv_types::{LogIndex, WallMs};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -113,13 +113,13 @@ impl Command {
         let operation = tracked.and_then(|(_, body)| Kind::split(body));
         operation.map_or(0, |(kind, fields)| match kind {
             Kind::Put => 1,
-            // Each step takes more than four bytes, and an edit has more of them than a transaction.
+            // Each step takes more than four bytes.
             Kind::Transaction | Kind::Edit | Kind::Execute | Kind::Commit | Kind::Finish => {
                 #[cfg(feature = "mutants")]
                 if super::mutants::sets_timers_unnoticed(kind) {
                     return 0;
                 }
-                u32::try_from((fields.len() / 4).min(EditPlan::STEPS_MAX)).unwrap_or(u32::MAX)
+                u32::try_from((fields.len() / 4).min(Txn::BULK_STEPS_MAX)).unwrap_or(u32::MAX)
             }
             Kind::Delete
             | Kind::Increment

@@ -308,7 +308,7 @@ fn format_6_has_the_documented_bytes_and_only_its_own_operations() {
 fn timers_max_covers_every_step_of_the_largest_edit() {
     let action = Action::SetExpiry(Expiry::AfterMs(1));
     let mut plan = EditPlan::default();
-    plan.steps = vec![EditStep::new(key(), action); EditPlan::STEPS_MAX];
+    plan.steps = vec![EditStep::new(key(), action); norikv_protocol::Txn::BULK_STEPS_MAX];
     let edit = Operation::Edit {
         lead_ms: 0,
         value_bytes_max: 1,
@@ -320,7 +320,7 @@ fn timers_max_covers_every_step_of_the_largest_edit() {
     };
     assert_eq!(
         Command::timers_max(&command.encode()) as usize,
-        EditPlan::STEPS_MAX
+        norikv_protocol::Txn::BULK_STEPS_MAX
     );
 }
 

@@ -447,6 +447,15 @@ pub enum Query {
         /// As in `Growth`.
         since: Option<WallMs>,
     },
+    /// See [`GetGroup`](norikv_protocol::GetGroup). Answered by `Page`.
+    GetGroup {
+        /// The group that has the keys.
+        group: GroupId,
+        /// The keys.
+        keys: Vec<Bytes>,
+        /// Whether the values are left empty.
+        keys_only: bool,
+    },
 }
 
 /// The result of a piece of background work.

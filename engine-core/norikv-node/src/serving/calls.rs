@@ -2,7 +2,7 @@
 
 use alloc::boxed::Box;
 
-use norikv_protocol::{Call, Expiry, Put};
+use norikv_protocol::{Call, Consistency, Expiry, GetGroup, Put};
 use norikv_types::GroupId;
 
 use crate::base::context::Context;
@@ -18,6 +18,16 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
             let consistency = get.consistency;
             (cx.group_of(&key), Work::Get { key, consistency })
         }
+        Call::GetGroup(GetGroup {
+            keys, keys_only, ..
+        }) => (
+            cx.group_of(&keys[0]),
+            Work::GetGroup {
+                keys,
+                keys_only,
+                consistency: Consistency::Linearizable,
+            },
+        ),
         Call::ScanShards(scan) => {
             let work = Work::ScanShards {
                 shard: scan.shard,

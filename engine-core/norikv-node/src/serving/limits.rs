@@ -44,18 +44,36 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
         | Call::Increment(Increment { key, .. })
         | Call::Turn(Turn { key, .. })
         | Call::Get(Get { key, .. }) => check_key(cx, key)?,
+        Call::GetGroup(get) => {
+            if !(1..=Txn::STEPS_MAX).contains(&get.keys.len()) {
+                let message = format!("a get must have 1 to {} keys", Txn::STEPS_MAX);
+                return Err(Failure::refused(ErrorKind::Invalid, message));
+            }
+            get.keys.iter().try_for_each(|key| check_key(cx, key))?;
+            check_groups(cx, version, call, false)?;
+        }
         Call::Transact(transact) => {
             check_transaction(cx, &transact.transaction)?;
             check_groups(cx, version, call, transact.across_groups)?;
         }
         Call::Edit(edit) => {
-            check_txn(cx, &edit.plan.clone().into(), ("edit", "an edit", "guards"))?;
+            check_txn(
+                cx,
+                &edit.plan.clone().into(),
+                Txn::STEPS_MAX,
+                ("edit", "an edit", "guards"),
+            )?;
             check_groups(cx, version, call, edit.across_groups)?;
         }
         Call::Execute(execute) => {
             check_txn(
                 cx,
                 &execute.txn,
+                if execute.is_bulk {
+                    Txn::BULK_STEPS_MAX
+                } else {
+                    Txn::STEPS_MAX
+                },
                 ("transaction", "a transaction", "comparisons"),
             )?;
             check_groups(cx, version, call, execute.across_groups)?;
@@ -301,6 +319,7 @@ fn check_transaction(cx: &Context, transaction: &Transaction) -> Result<(), Fail
 fn check_txn(
     cx: &Context,
     txn: &Txn,
+    steps_max: usize,
     (noun, one, tests): (&str, &str, &str),
 ) -> Result<(), Failure> {
     let (steps, comparisons) = (txn.steps().count(), txn.comparisons().count());
@@ -309,8 +328,8 @@ fn check_txn(
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
     for (what, count, max) in [
-        ("steps", steps, Txn::STEPS_MAX),
-        (tests, comparisons, 3 * Txn::STEPS_MAX),
+        ("steps", steps, steps_max),
+        (tests, comparisons, 3 * steps_max),
     ] {
         if count > max {
             let message = format!("{one} of {count} {what} is over the limit of {max}");

@@ -56,6 +56,7 @@ pub(crate) struct Claim {
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Covered<'a> {
     Key(&'a [u8]),
+    Keys(&'a [Bytes]),
     Range(&'a [u8], Option<&'a Bounds>),
 }
 
@@ -119,6 +120,9 @@ impl LockTable {
         match covered {
             _ if self.by_key.is_empty() => {}
             Covered::Key(key) => found.extend(self.by_key.get(key).into_iter().flatten()),
+            Covered::Keys(keys) => {
+                found.extend(keys.iter().filter_map(|key| self.by_key.get(key)).flatten())
+            }
             Covered::Range(prefix, bounds) => {
                 let whole = Bounds::default();
                 let span = Span::new(prefix, bounds.unwrap_or(&whole));

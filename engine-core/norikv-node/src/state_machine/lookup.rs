@@ -1,12 +1,16 @@
 //! Point lookups in the state of one group.
 
+use alloc::vec::Vec;
+
+use bytes::Bytes;
 use norikv_placement::shard_for;
-use norikv_protocol::Answer;
-use norikv_types::GroupId;
+use norikv_protocol::{Answer, Item, Page, Txn};
+use norikv_types::{GroupId, LogIndex};
 
 use super::keys::{data_key, group_key};
 use super::owned::detach;
 use super::records::{GroupRecord, decode_group, decode_value};
+use super::timers::absent_since;
 use super::view::StateView;
 use crate::PortError;
 
@@ -44,4 +48,47 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
         version: stored.version,
         expires_at: stored.expires_at,
     })
+}
+
+/// Answers [`Query::GetGroup`](crate::ports::Query::GetGroup).
+///
+/// # Errors
+/// As [`get`].
+pub(crate) fn get_group<V: StateView>(
+    view: &V,
+    group: GroupId,
+    keys: &[Bytes],
+    keys_only: bool,
+) -> Result<Answer, PortError> {
+    let mut items = Vec::new();
+    let mut value_bytes = 0;
+    let mut all_absent_since = LogIndex(0);
+    for key in keys {
+        let Answer::Value {
+            value,
+            version,
+            expires_at,
+        } = get(view, group, key)?
+        else {
+            let since = absent_since(group, key, |stored_key| view.get(stored_key))?;
+            all_absent_since = all_absent_since.max(since);
+            continue;
+        };
+        value_bytes += value.len() as u64;
+        if value_bytes > Txn::READ_BYTES_MAX {
+            break;
+        }
+        let value = if keys_only { Bytes::new() } else { value };
+        items.push(Item {
+            key: key.clone(),
+            value,
+            version,
+            expires_at,
+        });
+    }
+    Ok(Answer::Page(Page {
+        items,
+        more: value_bytes > Txn::READ_BYTES_MAX,
+        cursor: alloc::vec![(group, all_absent_since)],
+    }))
 }

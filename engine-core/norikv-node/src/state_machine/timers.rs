@@ -85,10 +85,8 @@ impl<V: StateView> StateMachine<'_, V> {
         Ok(Outcome::Written { version })
     }
 
-    /// An index after which the absent `key` was neither written nor deleted.
     pub(super) fn absent_since(&self, key: &[u8]) -> Result<LogIndex, PortError> {
-        let written_at = self.timer(key)?.map(|timer| timer.index);
-        Ok(self.removal_mark(key)?.max(written_at.unwrap_or_default()))
+        absent_since(self.group, key, |stored_key| self.lookup(stored_key))
     }
 
     fn remove_timer(&mut self, key: &[u8], timer: Timer) {
@@ -108,6 +106,25 @@ impl<V: StateView> StateMachine<'_, V> {
         self.lookup(&key)?
             .map_or(Ok(LogIndex(0)), |stored| decode_removal(&key, &stored))
     }
+}
+
+/// An index after which the absent `key` was neither written nor deleted. A value that has expired
+/// leaves its timer, and any other a removal mark.
+pub(super) fn absent_since(
+    group: GroupId,
+    key: &[u8],
+    lookup: impl Fn(&Bytes) -> Result<Option<Bytes>, PortError>,
+) -> Result<LogIndex, PortError> {
+    let (timer, removal) = (timer_key(group, key), removal_key(group, key));
+    let written_at = lookup(&timer)?
+        .map(|stored| decode_timer(&timer, &stored))
+        .transpose()?;
+    let removed_at = lookup(&removal)?
+        .map(|stored| decode_removal(&removal, &stored))
+        .transpose()?;
+    Ok(removed_at
+        .max(written_at.map(|timer| timer.index))
+        .unwrap_or_default())
 }
 
 /// Answers [`Query::Timers`](crate::ports::Query::Timers).

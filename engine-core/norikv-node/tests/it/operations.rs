@@ -562,3 +562,38 @@ fn admin_flush_flushes_only_the_addressed_node() {
     let nowhere = cluster.call(NodeId(2), flush(GroupId(99)));
     assert_eq!(nowhere.unwrap_err().kind, ErrorKind::Invalid);
 }
+
+#[test]
+fn read_of_a_group_shows_that_an_absent_key_came_and_went() {
+    use norikv_protocol::{Delete, Expiry, GetGroup, Put};
+
+    let mut cluster = Cluster::with_map(3, 1, |_| {});
+    let node = NodeId(1);
+    let read = |cluster: &mut Cluster| {
+        let get = GetGroup::new(vec!["{t}present".into(), "{t}absent".into()], false);
+        let Ok(Answer::Page(page)) = cluster.call(node, Call::GetGroup(get)) else {
+            panic!("the response is a page");
+        };
+        assert_eq!(
+            Vec::from_iter(page.items.iter().map(|item| &item.value)),
+            ["v"]
+        );
+        page.cursor
+    };
+    cluster.put(node, "{t}present", "v");
+    let first = read(&mut cluster);
+    cluster.put(node, "{t}other", "v");
+    assert_eq!(read(&mut cluster), first);
+
+    cluster.put(node, "{t}absent", "v");
+    cluster
+        .call(node, Call::Delete(Delete::new("{t}absent".into())))
+        .unwrap();
+    let after_delete = read(&mut cluster);
+    assert!(after_delete > first);
+
+    let put = Put::new("{t}absent".into(), "v".into()).with_expiry(Expiry::AfterMs(1));
+    cluster.call(node, Call::Put(put)).unwrap();
+    cluster.run_for(Duration::from_millis(10));
+    assert!(read(&mut cluster) > after_delete);
+}

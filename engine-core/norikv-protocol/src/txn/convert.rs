@@ -18,6 +18,9 @@ impl Execute {
     /// reports a failed comparison as `precondition_failed`.
     #[must_use]
     pub fn into_call(self) -> Call {
+        if self.is_bulk {
+            return Call::Execute(self);
+        }
         if let Some(transaction) = self.txn.to_transaction() {
             let call = Transact::new(transaction).with_idempotency(self.idempotency);
             return Call::Transact(call.with_across_groups(self.across_groups));

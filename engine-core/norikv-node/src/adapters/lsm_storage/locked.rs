@@ -13,7 +13,7 @@ use super::Inner;
 use super::lsm_view::LsmView;
 use crate::PortError;
 use crate::response::{Position, Response};
-use crate::state_machine::{self, Claim, Covered, LockTable, StateView as _};
+use crate::state_machine::{Claim, Covered, LockTable, StateView as _};
 
 impl Inner {
     /// Answers by `read` from one view of `groups`, which are ascending.
@@ -27,17 +27,22 @@ impl Inner {
         Ok(with_holders(read(&view)?, holders))
     }
 
-    /// The value of `key`, if neither it nor the locks need the disk.
-    pub(super) fn get_in_memory(&self, group: GroupId, key: &[u8]) -> Option<Answer> {
+    /// Like [`Self::read_with_locks`], if neither the keys nor the locks need the disk.
+    pub(super) fn read_in_memory(
+        &self,
+        group: GroupId,
+        covered: Covered<'_>,
+        read: impl FnOnce(&LsmView<'_>) -> Result<Answer, PortError>,
+    ) -> Option<Answer> {
         self.replica(group).check_usable(group).ok()?;
         let table = self.replica(group).locks.lock();
-        let claims = table.is_loaded().then(|| table.claims(Covered::Key(key)))?;
+        let claims = table.is_loaded().then(|| table.claims(covered))?;
         let groups = [group];
         let view = self.view(&groups).cached();
         drop(table);
         let mut holders = Vec::new();
         add_holders(&view, group, claims, false, &mut holders).ok()?;
-        let answer = state_machine::get(&view, group, key).ok()?;
+        let answer = read(&view).ok()?;
         Some(with_holders(answer, holders))
     }
 

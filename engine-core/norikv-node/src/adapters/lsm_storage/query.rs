@@ -28,6 +28,13 @@ impl Inner {
                     state_machine::get(view, *group, key)
                 })
             }
+            Query::GetGroup {
+                group,
+                keys,
+                keys_only,
+            } => self.read_with_locks(&[*group], Covered::Keys(keys), &|view| {
+                state_machine::get_group(view, *group, keys, *keys_only)
+            }),
             Query::Scan {
                 group,
                 prefix,
@@ -131,6 +138,25 @@ impl Inner {
                     machine.dry_run(command).map(|()| Answer::Absent)
                 })
             }
+        }
+    }
+
+    pub(super) fn query_in_memory(&self, query: &Query) -> Option<Answer> {
+        match query {
+            Query::Get { group, key } => self.read_in_memory(*group, Covered::Key(key), |view| {
+                state_machine::get(view, *group, key)
+            }),
+            // More keys would delay the node's thread.
+            Query::GetGroup {
+                group,
+                keys,
+                keys_only,
+            } if keys.len() <= 32 => self.read_in_memory(*group, Covered::Keys(keys), |view| {
+                state_machine::get_group(view, *group, keys, *keys_only)
+            }),
+            // All watches of a peer wait for this, so it must not queue behind scans.
+            Query::Changes { .. } => self.query(query).ok(),
+            _ => None,
         }
     }
 

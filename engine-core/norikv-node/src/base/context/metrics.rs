@@ -316,7 +316,7 @@ impl CallKind {
         match call {
             Call::Put(_) => Self::Put,
             Call::Delete(_) | Call::DeleteRange(_) => Self::Delete,
-            Call::Get(_) => Self::Get,
+            Call::Get(_) | Call::GetGroup(_) => Self::Get,
             Call::Scan(_) | Call::ScanShards(_) | Call::Count(_) | Call::Cut(_) => Self::Scan,
             Call::Increment(_) => Self::Increment,
             Call::Transact(_) | Call::Edit(_) | Call::Execute(_) => Self::Transaction,

@@ -79,6 +79,13 @@ impl Requests {
                 group,
                 key: key.clone(),
             },
+            Work::GetGroup {
+                keys, keys_only, ..
+            } => Query::GetGroup {
+                group,
+                keys: keys.clone(),
+                keys_only: *keys_only,
+            },
             Work::Scan {
                 prefix,
                 after,

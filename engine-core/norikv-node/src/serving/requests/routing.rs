@@ -269,6 +269,7 @@ impl Requests {
                 return Action::Read;
             }
             Work::Get { consistency, .. }
+            | Work::GetGroup { consistency, .. }
             | Work::Scan { consistency, .. }
             | Work::List { consistency, .. }
             | Work::Count { consistency, .. }

@@ -74,7 +74,7 @@ pub(in crate::serving::requests) struct Slot {
 impl Class {
     pub(super) const fn of(work: &Work) -> Self {
         match (work, work.command()) {
-            (Work::Get { .. }, _) => Self::Get,
+            (Work::Get { .. } | Work::GetGroup { .. }, _) => Self::Get,
             (_, None) => Self::Scan,
             (_, Some(command)) if command.len() <= SMALL_WRITE_BYTES_MAX => Self::SmallWrite,
             (_, Some(_)) => Self::LargeWrite,
