@@ -13,14 +13,16 @@ use axum::extract::FromRequestParts;
 use axum::http::Extensions;
 use axum::http::request::Parts;
 use norikv_api::{HealthBody, KeyRange};
-use norikv_placement::{NarrowScope, Token};
+use norikv_placement::{NarrowScope, Tenant, Token};
 use norikv_protocol::{
     Admin, Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source, Watch,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, WallMs};
 
 use crate::connections::Account;
-use crate::{Budget, Caller, ClientProtocol, RateLimit, RequestKind, Service, Visitor, audit};
+use crate::{
+    Budget, Caller, ClientProtocol, RateLimit, RequestKind, Service, Statistics, Visitor, audit,
+};
 
 /// The node's service, limited to what one client may do.
 #[derive(Debug)]
@@ -152,6 +154,20 @@ impl<S: Service> Guarded<S> {
         )
     }
 
+    /// Whether the client may make `call`. Unlike [`authorize`](Self::authorize), this logs nothing.
+    #[must_use]
+    pub fn is_allowed(&self, call: &Call) -> bool {
+        self.caller
+            .authorize(&self.access(), call, self.cluster_time())
+            .is_ok()
+    }
+
+    /// Identifies the name of the client's token. [`check`](Self::check) the client first.
+    #[must_use]
+    pub fn tenant(&self) -> Tenant {
+        self.caller.tenant(&self.access())
+    }
+
     /// Logs `verdict` if it is a refusal.
     fn audited(&self, verdict: Result<(), Failure>) -> Result<(), Failure> {
         verdict
@@ -177,6 +193,17 @@ impl<S: Service> Guarded<S> {
     /// Writes a refusal of this client to the audit log.
     pub fn log_refusal(&self, refusal: &Failure) {
         audit::refused(&self.caller, self.visitor.as_deref(), refusal);
+    }
+}
+
+impl<S> Clone for Guarded<S> {
+    fn clone(&self) -> Self {
+        Self {
+            service: Arc::clone(&self.service),
+            caller: self.caller.clone(),
+            visitor: self.visitor.clone(),
+            retries_overload: self.retries_overload,
+        }
     }
 }
 
@@ -287,6 +314,15 @@ impl<S: Service> Service for Guarded<S> {
 
     fn recent_load(&self) -> Option<norikv_api::LoadBody> {
         self.service.recent_load()
+    }
+
+    fn statistics(&self) -> Statistics {
+        let mut statistics = self.service.statistics();
+        let all_keys = Call::Watch(Watch::new(bytes::Bytes::new(), Vec::new(), 0));
+        if !self.is_allowed(&all_keys) {
+            (statistics.keys, statistics.expiring_keys) = (None, 0);
+        }
+        statistics
     }
 
     fn founders(&self) -> &[NodeId] {

@@ -36,6 +36,6 @@ pub use guarded::Guarded;
 pub use port::{Api, DirectApi, DirectRoutes, ErrorFormat, Port, refuse_operators};
 pub use report::report;
 pub use responses::{ClientProtocol, RequestKind};
-pub use service::Service;
+pub use service::{Service, Statistics};
 pub use walk::{Deletion, Progress, RangeWalk};
 pub use watch::{Pages, Stopping};

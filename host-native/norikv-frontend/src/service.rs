@@ -126,6 +126,11 @@ pub trait Service: Send + Sync + 'static {
         None
     }
 
+    /// The node's latest measurements; none by default. Never blocks.
+    fn statistics(&self) -> Statistics {
+        Statistics::default()
+    }
+
     /// The host names, without ports, under which browsers may reach the node. IP addresses and
     /// `localhost` are always allowed.
     fn names(&self) -> &[String] {
@@ -134,6 +139,20 @@ pub trait Service: Send + Sync + 'static {
 
     /// The node's metrics in the OpenMetrics text format.
     fn metrics(&self) -> String;
+}
+
+/// See [`Service::statistics`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Statistics {
+    /// The time since the node started.
+    pub uptime: Option<Duration>,
+    /// The resident memory of the process.
+    pub memory_bytes: Option<u64>,
+    /// An estimate of the keys in the cluster.
+    pub keys: Option<u64>,
+    /// How many of them have a TTL.
+    pub expiring_keys: u64,
 }
 
 /// The failure for an answer that belongs to another kind of call.

@@ -61,6 +61,9 @@ pub struct NodeFile {
     /// checked, they also need an admin token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis_flush: Option<bool>,
+    /// Whether Redis clients may run Lua scripts, which most libraries for locks and rate limits need.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub redis_scripts: Option<bool>,
     /// How many Raft groups share the 1,024 shards evenly; fixed when the cluster is made.
     pub groups: u32,
     /// Its failure domain: nodes in the same zone may fail together, so replicas of a group are in

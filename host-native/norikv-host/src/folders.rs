@@ -94,6 +94,7 @@ pub fn make(
             operators: None,
             redis: None,
             redis_flush: None,
+            redis_scripts: None,
             groups,
             zone: None,
             weight: None,

@@ -76,7 +76,7 @@ impl ReadQueues {
         if result.is_none() {
             let queue = match task {
                 ReadTask::Query {
-                    query: Query::Get { .. },
+                    query: Query::Get { .. } | Query::GetGroup { .. },
                     ..
                 } => &self.lookups,
                 _ => &self.scans,

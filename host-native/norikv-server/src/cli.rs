@@ -300,7 +300,8 @@ pub(crate) struct Dev {
     /// that no old version matches a new one.
     #[arg(long, value_name = "STORE")]
     pub(crate) after_backup: Option<String>,
-    /// Serve Redis clients on this port of the first node. Redis clients use 6379 by default.
+    /// Serve Redis clients on this port of the first node, with scripts enabled. Redis clients use
+    /// 6379 by default.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) redis: Option<u16>,
     /// Let Redis clients erase every key with FLUSHDB or FLUSHALL. Like the port, this is kept for

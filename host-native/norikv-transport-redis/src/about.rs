@@ -1,9 +1,11 @@
 //! The commands that need no keys, such as `HELLO`, `PING`, `INFO`, `CONFIG` and `COMMAND`.
 
 use bytes::Bytes;
+use norikv_types::WallMs;
 
 use crate::command::{COMMANDS, Constant, Spec};
 use crate::glob::Pattern;
+use crate::info::{self, REDIS_VERSION};
 use crate::reply::{Protocol, Reply};
 
 pub(crate) fn answer(command: Constant) -> Reply {
@@ -12,7 +14,7 @@ pub(crate) fn answer(command: Constant) -> Reply {
         Constant::Echo(text) => Reply::Bulk(text),
         Constant::Select(index) if index == "0" => Reply::OK,
         Constant::Select(_) => Reply::error("DB index is out of range; there is only 0"),
-        Constant::Info => Reply::text(info()),
+        Constant::Info(sections) => info::without_statistics(&sections),
         Constant::Config(words) => config(&words).unwrap_or_else(|error| error),
         Constant::Commands(words) => commands(&words).unwrap_or_else(|error| error),
     }
@@ -35,13 +37,10 @@ pub(crate) fn hello(id: i64, protocol: Protocol) -> Reply {
     ])
 }
 
-/// The reply to `INFO`. It is the same for every section.
-fn info() -> String {
-    let own = env!("CARGO_PKG_VERSION");
-    format!(
-        "# Server\r\nredis_version:{REDIS_VERSION}\r\nnorikv_version:{own}\r\nredis_mode:standalone\r\n\r\n\
-         # Replication\r\nrole:master\r\n"
-    )
+/// The reply to `TIME`: seconds and microseconds.
+pub(crate) fn time(WallMs(now): WallMs) -> Reply {
+    let parts = [now / 1_000, now % 1_000 * 1_000];
+    Reply::Array(parts.map(|part| Reply::text(part.to_string())).into())
 }
 
 /// The reply to `CONFIG GET`. Other subcommands, such as `CONFIG SET`, are rejected.
@@ -95,8 +94,6 @@ fn commands(words: &[Bytes]) -> Result<Reply, Reply> {
     })
 }
 
-/// The Redis version reported to clients. The supported commands follow this release.
-const REDIS_VERSION: &str = "7.0.0";
 /// The Redis settings that tools commonly query.
 const CONFIG: [(&str, &str); 4] = [
     ("appendonly", "yes"),

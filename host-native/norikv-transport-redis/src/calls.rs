@@ -46,13 +46,28 @@ pub(crate) async fn execute<S: Service>(
     node: &S,
     txn: &Txn,
 ) -> Result<Option<Vec<StepResult>>, Failure> {
-    let call = Execute::new(txn.clone()).into_call();
+    send(node, Execute::new(txn.clone())).await
+}
+
+/// Like [`execute`], with the higher limit of `EXEC`.
+pub(crate) async fn execute_bulk<S: Service>(
+    node: &S,
+    txn: &Txn,
+) -> Result<Option<Vec<StepResult>>, Failure> {
+    let mut call = Execute::new(txn.clone());
+    call.is_bulk = true;
+    send(node, call).await
+}
+
+async fn send<S: Service>(node: &S, call: Execute) -> Result<Option<Vec<StepResult>>, Failure> {
+    let step_count = call.txn.then.len();
+    let call = call.into_call();
     let executed = match node.call(call, COMMAND_TIMEOUT).await {
         // An edit reports a failed comparison as a failure.
         Err(failure) if failure.kind == ErrorKind::PreconditionFailed => return Ok(None),
         answer => Executed::from_answer(answer?).ok_or_else(unexpected_answer)?,
     };
-    if executed.results.len() != txn.branch(executed.succeeded).len() {
+    if executed.succeeded && executed.results.len() != step_count {
         return Err(unexpected_answer());
     }
     Ok(executed.succeeded.then_some(executed.results))

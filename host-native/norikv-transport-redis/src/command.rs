@@ -2,6 +2,7 @@
 
 mod arguments;
 mod keys;
+mod scripts;
 mod table;
 
 use bytes::Bytes;
@@ -9,6 +10,7 @@ use bytes::Bytes;
 use crate::data::Data;
 use crate::reply::Reply;
 use arguments::{page, syntax, wrong_arity};
+pub(crate) use scripts::{Eval, ScriptCommand, Source};
 pub(crate) use table::{COMMANDS, Spec};
 
 /// A parsed client command.
@@ -21,6 +23,9 @@ pub(crate) enum Command {
     CountKeys,
     Flush,
     Constant(Constant),
+    Time,
+    Eval(Eval),
+    Script(ScriptCommand),
     Auth(Bytes),
     Hello(Vec<Bytes>),
     Multi,
@@ -39,7 +44,8 @@ pub(crate) enum Constant {
     Ping,
     Echo(Bytes),
     Select(Bytes),
-    Info,
+    /// With the requested sections.
+    Info(Vec<Bytes>),
     Config(Vec<Bytes>),
     Commands(Vec<Bytes>),
 }
@@ -92,7 +98,12 @@ impl Command {
             "discard" => Ok(Self::Discard),
             "watch" => Ok(Self::Watch(all())),
             "unwatch" => Ok(Self::Unwatch),
-            "info" => constant(Constant::Info),
+            "info" => constant(Constant::Info(all())),
+            "time" => Ok(Self::Time),
+            "eval" | "eval_ro" | "evalsha" | "evalsha_ro" => {
+                Eval::parse(spec.name, rest).map(Self::Eval)
+            }
+            "script" => ScriptCommand::parse(rest).map(Self::Script),
             "config" => constant(Constant::Config(all())),
             "command" => constant(Constant::Commands(all())),
             "client" => Ok(Self::Client(all())),

@@ -15,7 +15,7 @@ use crate::calls::{
 };
 use crate::data::{Aggregate, Data, Format};
 use crate::reply::Reply;
-use crate::{exists, optimistic};
+use crate::{exists, mget, optimistic};
 
 /// Executes a command outside a transaction.
 pub(crate) async fn run<S: Service>(node: &S, groups: u32, data: &Data) -> Result<Reply, Reply> {
@@ -92,8 +92,14 @@ async fn run_independent<S: Service>(
     {
         return Ok(replies);
     }
-    // `MGET` reads key by key: caches call it often, and its values may exceed a transaction's bounds.
-    if data.aggregate != Aggregate::Each && data.txn.then.len() <= Txn::STEPS_MAX {
+    if data.aggregate == Aggregate::Each {
+        match Box::pin(mget::read(node, groups, &data.txn.then)).await? {
+            mget::Outcome::Atomic(replies) => return Ok(replies),
+            mget::Outcome::Unsupported => return run_in_batches(node, groups, data).await,
+            mget::Outcome::Conflict => {}
+        }
+    }
+    if data.txn.then.len() <= Txn::STEPS_MAX {
         match calls::execute(node, &data.txn).await {
             Err(failure) if failure.kind == ErrorKind::SeveralGroups => {}
             Err(failure) if failure.needs_upgrade || calls::is_too_large(&failure) => {}
@@ -168,7 +174,7 @@ fn batches(txn: &Txn, groups: u32) -> VecDeque<Vec<&TxnStep>> {
 }
 
 /// Refuses a bad key or value before anything is written.
-fn check_sizes(txn: &Txn) -> Result<(), Reply> {
+pub(crate) fn check_sizes(txn: &Txn) -> Result<(), Reply> {
     if txn.keys().any(|key| key.is_empty()) {
         return Err(Reply::error("the key is empty"));
     }

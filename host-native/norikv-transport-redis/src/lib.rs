@@ -13,10 +13,13 @@ mod database;
 mod execution;
 mod exists;
 mod glob;
+mod info;
+mod mget;
 mod optimistic;
 mod reply;
 mod request;
 mod scan;
+mod script;
 mod server;
 mod session;
 #[cfg(test)]
@@ -24,6 +27,7 @@ mod store;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod view;
 
 pub use request::{Decoder, Malformed};
 pub use server::Redis;

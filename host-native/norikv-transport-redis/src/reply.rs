@@ -19,6 +19,8 @@ pub(crate) enum Protocol {
 pub(crate) enum Reply {
     /// A word, such as `OK`.
     Simple(&'static str),
+    /// A status that a script has returned.
+    Status(String),
     /// The kind is for the metrics. Clients read it from the first word of the text.
     Error(ErrorKind, String),
     Integer(i64),
@@ -72,7 +74,8 @@ impl Reply {
     pub(crate) fn size(&self) -> usize {
         match self {
             Self::Bulk(bytes) => bytes.len() + 16,
-            Self::Array(replies) => replies.iter().map(Self::size).sum(),
+            Self::Array(replies) => 16 + replies.iter().map(Self::size).sum::<usize>(),
+            Self::Status(text) | Self::Error(_, text) => text.len() + 16,
             _ => 64,
         }
     }
@@ -84,6 +87,7 @@ impl Reply {
             Self::Simple(word) => line(out, '+', word),
             // A line break would end the error early.
             Self::Error(_, why) => line(out, '-', why.replace(['\r', '\n'], " ")),
+            Self::Status(text) => line(out, '+', text.replace(['\r', '\n'], " ")),
             Self::Integer(number) => line(out, ':', number),
             Self::Bulk(bytes) => {
                 line(out, '$', bytes.len());

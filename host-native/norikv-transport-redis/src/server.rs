@@ -1,12 +1,11 @@
 //! Serves Redis clients from a node.
 
-use core::sync::atomic::{AtomicI64, Ordering};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use norikv_frontend::{Client, Protocol, Service};
 
 use crate::connection;
-use crate::session::Session;
+use crate::session::{Session, Shared};
 
 /// A node that speaks the Redis protocol, for
 /// [`Connections::serve_protocol`](norikv_frontend::Connections::serve_protocol).
@@ -15,7 +14,8 @@ pub struct Redis<S> {
     service: Arc<S>,
     groups: u32,
     offers_flush: bool,
-    clients: AtomicI64,
+    offers_scripts: bool,
+    shared: OnceLock<Arc<Shared>>,
 }
 
 impl<S: Service> Redis<S> {
@@ -26,7 +26,8 @@ impl<S: Service> Redis<S> {
             service,
             groups,
             offers_flush: false,
-            clients: AtomicI64::new(0),
+            offers_scripts: false,
+            shared: OnceLock::new(),
         }
     }
 
@@ -37,15 +38,24 @@ impl<S: Service> Redis<S> {
         self.offers_flush = is_on;
         self
     }
+
+    /// Turns `EVAL` and `SCRIPT` on or off. They run the clients' code, and are off by default.
+    #[must_use]
+    pub const fn with_scripts(mut self, is_on: bool) -> Self {
+        self.offers_scripts = is_on;
+        self
+    }
 }
 
 impl<S: Service> Protocol for Redis<S> {
     const FULL: &'static [u8] = b"-ERR max number of clients reached\r\n";
 
     async fn serve(&self, client: Client) {
-        let id = self.clients.fetch_add(1, Ordering::Relaxed) + 1;
+        let shared = self.shared.get_or_init(|| Shared::new(self.offers_scripts));
+        let counted = shared.counters.open_connection();
         let service = Arc::clone(&self.service);
-        let session = Session::new(service, self.groups, client.is_readable, id)
+        let session = Session::new(service, self.groups, client.is_readable, counted.id)
+            .sharing(shared)
             .with_flush(self.offers_flush);
         let session = session.visited_by(Arc::clone(&client.visitor));
         let (stream, budget) = (client.stream, client.visitor.budget());

@@ -14,12 +14,39 @@ use norikv_protocol::{Admin, Call, Execute, Failure};
 use norikv_types::{ErrorKind, GroupId};
 
 use crate::calls::CONCURRENCY_MAX;
-use crate::command::Command;
+use crate::command::{Command, Constant, Eval};
 use crate::data::Data;
 use crate::execution::run;
+use crate::info::{self, Counters};
 use crate::reply::{Protocol, Reply};
+use crate::script::Scripts;
 use crate::transaction::{self, Queue, Queued, Watched};
 use crate::{about, database, scan};
+
+/// What the connections of one port share.
+#[derive(Debug, Default)]
+pub(crate) struct Shared {
+    pub(crate) counters: Counters,
+    /// `None` while scripts are turned off.
+    scripts: Option<Scripts>,
+}
+
+impl Shared {
+    pub(crate) fn new(offers_scripts: bool) -> Arc<Self> {
+        Arc::new(Self {
+            counters: Counters::default(),
+            scripts: offers_scripts.then(Scripts::default),
+        })
+    }
+
+    fn scripts(&self) -> Result<&Scripts, Reply> {
+        let message = "scripts are turned off; set `redis_scripts = true` in norikv.toml, and restart the node";
+        self.scripts.as_ref().ok_or_else(|| Reply::error(message))
+    }
+}
+
+// It holds only counters and a cache, so `Redis` is unwind safe.
+impl core::panic::RefUnwindSafe for Shared {}
 
 /// One client's connection.
 pub(crate) struct Session<S> {
@@ -27,6 +54,7 @@ pub(crate) struct Session<S> {
     /// The node, restricted to what this client is authorised to do.
     node: Guarded<S>,
     groups: u32,
+    shared: Arc<Shared>,
     /// Whether `FLUSHDB` and `FLUSHALL` are turned on.
     offers_flush: bool,
     /// Limits the connections of clients that are not authorised.
@@ -47,6 +75,7 @@ impl<S: Service> Session<S> {
             node: Guarded::new(Arc::clone(&service), Caller::Anybody).retrying_overload(),
             service,
             groups,
+            shared: Arc::default(),
             offers_flush: false,
             visitor: None,
             is_plaintext,
@@ -63,6 +92,13 @@ impl<S: Service> Session<S> {
         Self {
             node: self.node.visited_by(Some(&visitor)),
             visitor: Some(visitor),
+            ..self
+        }
+    }
+
+    pub(crate) fn sharing(self, shared: &Arc<Shared>) -> Self {
+        Self {
+            shared: Arc::clone(shared),
             ..self
         }
     }
@@ -100,6 +136,7 @@ impl<S: Service> Session<S> {
     fn respond(&self, kind: RequestKind, reply: &Reply, out: &mut Vec<u8>) {
         self.node
             .count_response(ClientProtocol::Redis, kind, reply.error_kind());
+        self.shared.counters.count_command();
         self.encode(reply, out);
     }
 
@@ -108,6 +145,10 @@ impl<S: Service> Session<S> {
         match command {
             Some(Command::Exec | Command::Flush) => RequestKind::Write,
             Some(Command::Data(data)) if self.queue.is_none() => kind_of_data(data),
+            Some(Command::Eval(eval)) if self.queue.is_none() && eval.is_read_only => {
+                RequestKind::Read
+            }
+            Some(Command::Eval(_)) if self.queue.is_none() => RequestKind::Write,
             Some(Command::Scan(_) | Command::Keys(_) | Command::CountKeys) => RequestKind::Read,
             _ => RequestKind::Other,
         }
@@ -219,12 +260,19 @@ impl<S: Service> Session<S> {
 
     /// Handles a command between `MULTI` and `EXEC`.
     async fn enqueue(&mut self, command: Command) -> Reply {
-        let queue = self.queue.get_or_insert_default();
         match command {
-            Command::Data(data) => queue.push(Queued::Data(data)),
-            Command::Constant(command) => queue.push(Queued::Constant(about::answer(command))),
+            Command::Data(data) => self.push(Queued::Data(data)),
+            Command::Time => self.push(Queued::Time),
+            Command::Eval(eval) => match self.resolve(eval).await {
+                Ok(script) => self.push(script),
+                Err(rejection) => self.refuse(rejection),
+            },
+            Command::Constant(_) | Command::Script(_) => {
+                let reply = self.dispatch(command).await.unwrap_or_else(|error| error);
+                self.push(Queued::Constant(reply))
+            }
             // It would run after `EXEC` has checked the watched keys, so it has no effect.
-            Command::Unwatch => queue.push(Queued::Constant(Reply::OK)),
+            Command::Unwatch => self.push(Queued::Constant(Reply::OK)),
             Command::Exec => {
                 let queue = self.queue.take().unwrap_or_default();
                 let watched = core::mem::take(&mut self.watched);
@@ -236,7 +284,11 @@ impl<S: Service> Session<S> {
                 // rejected instead, the commands pipelined after it would run outside a
                 // transaction.
                 match self.node.count_request() {
-                    Ok(()) => queue.execute(&self.node, watched).await,
+                    Ok(()) => {
+                        queue
+                            .execute(&self.node, self.shared.scripts.as_ref(), watched)
+                            .await
+                    }
                     Err(failure) => failure.into(),
                 }
             }
@@ -258,12 +310,37 @@ impl<S: Service> Session<S> {
         }
     }
 
+    fn push(&mut self, command: Queued) -> Reply {
+        self.queue.get_or_insert_default().push(command)
+    }
+
+    async fn resolve(&self, eval: Eval) -> Result<Queued, Reply> {
+        self.shared.scripts()?.resolve(&self.node, eval).await
+    }
+
+    async fn eval(&self, eval: Eval) -> Result<Reply, Reply> {
+        let script = match self.resolve(eval).await? {
+            Queued::Constant(error) => return Err(error),
+            script => script,
+        };
+        let replies = self
+            .shared
+            .scripts()?
+            .execute(&self.node, vec![script], &Watched::new())
+            .await?;
+        Ok(replies
+            .and_then(|mut replies| replies.pop())
+            .expect("no key is watched"))
+    }
+
     /// Runs a command that is not queued for a transaction.
     async fn dispatch(&mut self, command: Command) -> Result<Reply, Reply> {
         if let Command::Scan(_)
         | Command::Keys(_)
         | Command::CountKeys
         | Command::Flush
+        | Command::Eval(_)
+        | Command::Script(_)
         | Command::Watch(_) = command
         {
             self.node.count_request()?;
@@ -278,6 +355,12 @@ impl<S: Service> Session<S> {
             }
             Command::CountKeys => database::count(&self.node, self.groups).await?,
             Command::Flush => self.flush().await?,
+            Command::Time => about::time(self.node.cluster_time()),
+            Command::Eval(eval) => self.eval(eval).await?,
+            Command::Script(command) => self.shared.scripts()?.manage(&self.node, command).await?,
+            Command::Constant(Constant::Info(sections)) => {
+                info::reply(&sections, &self.shared.counters, self.node.statistics())
+            }
             Command::Constant(command) => about::answer(command),
             Command::Auth(token) => {
                 self.authenticate(&token).await?;
@@ -301,6 +384,7 @@ impl<S: Service> Session<S> {
             Command::Reset => {
                 let service = Arc::clone(&self.service);
                 let fresh = Self::new(service, self.groups, self.is_plaintext, self.id)
+                    .sharing(&self.shared)
                     .with_flush(self.offers_flush);
                 *self = match self.visitor.take() {
                     Some(visitor) => fresh.visited_by(visitor),

@@ -117,7 +117,7 @@ impl State {
 
     fn execute(&mut self, name: &'static str, txn: &Txn) -> Result<Executed, Failure> {
         self.calls.push(name);
-        if txn.then.len() > Txn::STEPS_MAX {
+        if txn.then.len() > Txn::STEPS_MAX && name != "bulk" {
             return Err(Failure::refused(ErrorKind::TooLarge, "too many steps"));
         }
         let Ok(effect) = txn.evaluate(self);
@@ -141,7 +141,11 @@ impl State {
         let version = self.version.unwrap_or(u16::MAX);
         // This fake has no walks.
         if let Some((feature, needed)) = call.requirement()
-            && (version < needed || !matches!(call, Call::Edit(_) | Call::Execute(_)))
+            && (version < needed
+                || !matches!(
+                    call,
+                    Call::Edit(_) | Call::Execute(_) | Call::GetGroup(_) | Call::Turn(_)
+                ))
         {
             return Err(Failure::upgrade_needed(feature, needed));
         }
@@ -160,8 +164,18 @@ impl State {
         Ok(())
     }
 
+    fn rename_concurrently(&mut self) {
+        if let Some((from, to)) = self.concurrent_renames.pop_front().flatten() {
+            let moved = self.keys.remove(from.as_bytes()).unwrap();
+            self.put(to.into(), moved.value, None);
+        }
+    }
+
     fn answer(&mut self, call: Call) -> Result<Answer, Failure> {
         self.check(&call)?;
+        if call.keys().any(|key| key == b"down") {
+            return Err(Failure::refused(ErrorKind::NoLeader, "its group is down"));
+        }
         if call.is_write() {
             for (key, value) in core::mem::take(&mut self.concurrent_writes) {
                 self.put(key.into(), value.into(), None);
@@ -174,10 +188,7 @@ impl State {
         match call {
             Call::Get(Get { key, .. }) => {
                 self.calls.push("get");
-                if let Some((from, to)) = self.concurrent_renames.pop_front().flatten() {
-                    let moved = self.keys.remove(from.as_bytes()).unwrap();
-                    self.put(to.into(), moved.value, None);
-                }
+                self.rename_concurrently();
                 let Some(stored) = self.get(&key).cloned() else {
                     return Ok(Answer::Absent);
                 };
@@ -187,7 +198,26 @@ impl State {
                     expires_at: stored.expires_at,
                 })
             }
-            Call::Execute(call) => self.execute("execute", &call.txn).map(Answer::Executed),
+            Call::Execute(call) => self
+                .execute(if call.is_bulk { "bulk" } else { "execute" }, &call.txn)
+                .map(Answer::Executed),
+            Call::Turn(_) => Ok(Answer::Turn { granted: true }),
+            Call::GetGroup(get) => {
+                self.calls.push("get group");
+                self.rename_concurrently();
+                let items = get
+                    .keys
+                    .iter()
+                    .filter_map(|key| EditState::get(self, key).unwrap());
+                let absent = get.keys.iter().filter(|key| self.get(key).is_none());
+                let since = absent.filter_map(|key| self.stored_at.get(key)).max();
+                let group = GroupId((shard_of(&get.keys[0]).0 / (SHARD_COUNT / 4)).into());
+                Ok(Answer::Page(Page {
+                    items: items.collect(),
+                    more: false,
+                    cursor: vec![(group, since.copied().unwrap_or_default())],
+                }))
+            }
             Call::Edit(edit) => {
                 let executed = self.execute("edit", &edit.plan.into())?;
                 if !executed.succeeded {
@@ -314,6 +344,10 @@ impl Service for Store {
 
     fn access(&self) -> Arc<KnownAccess> {
         Arc::clone(&self.access)
+    }
+
+    fn cluster_version(&self) -> u16 {
+        self.state().version.unwrap_or(5)
     }
 
     fn metrics(&self) -> String {

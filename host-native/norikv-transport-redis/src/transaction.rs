@@ -1,13 +1,13 @@
 //! `MULTI`, `EXEC` and `WATCH`.
 //!
 //! **Invariant: a transaction is one [`Txn`].** Its commands are the steps, and its watched keys are
-//! the comparisons.
+//! the comparisons. One that contains a script runs as a script does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures::future::try_join_all;
-use norikv_frontend::Service;
+use norikv_frontend::{Guarded, Service};
 use norikv_protocol::{
     Action, Answer, Call, Consistency, EditStatus, Expiry, Failure, ScanShards, StepResult, Test,
     Txn, TxnStep,
@@ -15,11 +15,13 @@ use norikv_protocol::{
 use norikv_types::WallMs;
 use tokio::time::Instant;
 
+use crate::about;
 use crate::calls::{self, COMMAND_TIMEOUT, CONCURRENCY_MAX, left};
 use crate::data::Data;
 use crate::execution::atomically;
 use crate::reply::Reply;
 use crate::request::REQUEST_BYTES_MAX;
+use crate::script::{Invocation, Scripts};
 
 /// The watched keys, each with the condition that holds until it changes.
 pub(crate) type Watched = BTreeMap<Bytes, Test>;
@@ -30,6 +32,8 @@ pub(crate) struct Queue {
     commands: Vec<Queued>,
     steps: usize,
     bytes: usize,
+    /// The digests of its scripts. The text of each counts once.
+    scripts: BTreeSet<String>,
     /// Whether a command was refused; `EXEC` then runs none of them.
     pub(crate) is_refused: bool,
 }
@@ -37,6 +41,8 @@ pub(crate) struct Queue {
 #[derive(Debug)]
 pub(crate) enum Queued {
     Data(Data),
+    Script(Invocation),
+    Time,
     /// The reply of a command that depends on no key, such as `PING`.
     Constant(Reply),
 }
@@ -51,6 +57,14 @@ impl Queue {
                 self.steps += txn.then.len();
                 self.bytes += txn.bytes() - shared;
             }
+            Queued::Script(invocation) => {
+                self.steps += 1;
+                self.bytes += invocation.argument_bytes();
+                if self.scripts.insert(invocation.script.digest.clone()) {
+                    self.bytes += invocation.script.text.len();
+                }
+            }
+            Queued::Time => self.steps += 1,
             Queued::Constant(reply) => {
                 self.steps += 1;
                 self.bytes += reply.size();
@@ -58,6 +72,7 @@ impl Queue {
         }
         if self.steps > QUEUE_MAX || self.bytes > REQUEST_BYTES_MAX {
             self.commands.clear();
+            self.scripts.clear();
             self.is_refused = true;
             return Reply::error(format_args!(
                 "a transaction has at most {QUEUE_MAX} operations and {REQUEST_BYTES_MAX} bytes"
@@ -70,10 +85,22 @@ impl Queue {
     /// The memory of the commands.
     pub(crate) fn size(&self) -> usize {
         self.bytes.min(REQUEST_BYTES_MAX)
+            + self.steps.min(QUEUE_MAX) * (size_of::<Queued>() + size_of::<TxnStep>())
     }
 
     /// Carries out the commands, unless a key in `watched` has changed.
-    pub(crate) async fn execute<S: Service>(self, node: &S, watched: Watched) -> Reply {
+    pub(crate) async fn execute<S: Service>(
+        self,
+        node: &Guarded<S>,
+        scripts: Option<&Scripts>,
+        watched: Watched,
+    ) -> Reply {
+        if let Some(scripts) = scripts.filter(|_| !self.scripts.is_empty()) {
+            return match scripts.execute(node, self.commands, &watched).await {
+                Ok(replies) => replies.map_or(Reply::NullArray, Reply::Array),
+                Err(error) => error,
+            };
+        }
         let mut txn = calls::lenient(Vec::new());
         for (key, test) in watched {
             txn = txn.when(key, test);
@@ -83,7 +110,12 @@ impl Queue {
                 txn.then.extend_from_slice(&data.txn.then);
             }
         }
-        let mut results = match atomically(node, &txn).await {
+        let executed = if txn.then.len() > Txn::STEPS_MAX {
+            calls::execute_bulk(node, &txn).await
+        } else {
+            atomically(node, &txn).await
+        };
+        let mut results = match executed {
             Ok(Some(results)) => results.into_iter(),
             Ok(None) => return Reply::NullArray,
             Err(failure) => return failure.into(),
@@ -95,6 +127,8 @@ impl Queue {
             .unwrap_or_else(|| node.cluster_time());
         let replies = self.commands.into_iter().map(|command| match command {
             Queued::Constant(reply) => reply,
+            Queued::Time => about::time(now),
+            Queued::Script(_) => unreachable!("a script is queued only while scripts are on"),
             Queued::Data(data) => {
                 let own = results.by_ref().take(data.txn.then.len());
                 data.answer(own.map(|result| data.format.reply(result, now)))
@@ -128,8 +162,8 @@ pub(crate) async fn watch<S: Service>(
     let deadline = Instant::now() + COMMAND_TIMEOUT;
     let new = BTreeSet::from_iter(keys.into_iter().filter(|key| !watched.contains_key(key)));
     let new = Vec::from_iter(new);
-    if watched.len() + new.len() > QUEUE_MAX {
-        let why = format!("at most {QUEUE_MAX} keys can be watched");
+    if watched.len() + new.len() > WATCHED_MAX {
+        let why = format!("at most {WATCHED_MAX} keys can be watched");
         return Err(Reply::error(why));
     }
     let mut tests = Vec::with_capacity(new.len());
@@ -164,8 +198,9 @@ async fn unchanged<S: Service>(
     Ok(position.map_or(Test::Absent, |(_, index)| Test::AbsentSince(*index)))
 }
 
-/// Maximum number of steps in a transaction, and of watched keys.
-const QUEUE_MAX: usize = Txn::STEPS_MAX;
+/// Maximum number of steps in a transaction. Cache libraries wrap their bulk calls in one.
+const QUEUE_MAX: usize = Txn::BULK_STEPS_MAX;
+const WATCHED_MAX: usize = Txn::STEPS_MAX;
 
 #[cfg(test)]
 mod tests;

@@ -21,7 +21,7 @@ pub(super) enum Pool {
 pub(super) fn reservation_for(call: &Call) -> (Pool, usize) {
     let reads = |step: &Step| matches!(step, Step::Get { .. });
     match call {
-        Call::Get(_) => (Pool::Values, VALUE_BYTES_MAX),
+        Call::Get(_) | Call::GetGroup(_) => (Pool::Values, VALUE_BYTES_MAX),
         Call::Transact(call) if call.transaction.steps().any(reads) => {
             (Pool::Values, VALUE_BYTES_MAX)
         }

@@ -22,6 +22,7 @@ pub const KEYS: &[&str] = &[
     "operators",
     "redis",
     "redis_flush",
+    "redis_scripts",
     "groups",
     "zone",
     "weight",

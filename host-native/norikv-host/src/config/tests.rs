@@ -20,6 +20,7 @@ fn example() -> NodeFile {
         operators: Some("127.0.0.1:7003".parse().unwrap()),
         redis: Some("127.0.0.1:6379".parse().unwrap()),
         redis_flush: Some(true),
+        redis_scripts: Some(true),
         groups: Placement::GROUPS_DEFAULT,
         zone: Some("north".to_owned()),
         weight: Some(50),

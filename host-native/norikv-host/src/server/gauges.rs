@@ -144,6 +144,7 @@ async fn keys(gauges: Arc<Gauges>, node: Arc<Node>, counter: KeyCounter) {
             if let Ok(Some(count)) = spawn_blocking(move || counter.count(&status)).await {
                 let help = "Keys in the cluster, estimated from a sample of this node's shards.";
                 gauges.set(KEYS, help, count.keys);
+                node.key_count.send_replace(Some(count));
                 pause += Duration::from_secs(count.bytes_read / COUNT_BYTES_PER_SECOND);
             }
             // Deleted keys take time, but yield no bytes.

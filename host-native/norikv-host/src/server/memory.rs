@@ -80,6 +80,13 @@ impl Memory {
     }
 }
 
+/// The resident memory of this process; `None` except on Linux.
+pub(super) fn resident_bytes() -> Option<u64> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let kib = status.split_once("VmRSS:")?.1.split_whitespace().next()?;
+    Some(kib.parse::<u64>().ok()? << 10)
+}
+
 const ABSENCE_LOG_BYTES: u64 = 1 << 30;
 /// The largest response has 32 MiB.
 const CONNECTION_BYTES_MIN: usize = 40 << 20;

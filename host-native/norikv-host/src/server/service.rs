@@ -8,11 +8,12 @@ use std::time::{Duration, Instant};
 
 use norikv_api::{HealthBody, LoadBody, MapBody, ReportBody};
 use norikv_client::{Client, Config, Security};
-use norikv_frontend::{Caller, RateLimit, Service};
+use norikv_frontend::{Caller, RateLimit, Service, Statistics};
 use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source};
-use norikv_runtime::{Runtime, RuntimeHandle};
+use norikv_runtime::{KeyCount, Runtime, RuntimeHandle};
 use norikv_transport_quic::Credentials;
 use norikv_types::{ErrorKind, NodeId};
+use tokio::sync::watch;
 
 use super::last_scrape::Scrapes;
 use super::timeouts::Timeouts;
@@ -36,6 +37,8 @@ pub(super) struct Node {
     telemetry: Option<Arc<Telemetry>>,
     pub(super) scrapes: Scrapes,
     timeouts: Timeouts,
+    started_at: Instant,
+    pub(super) key_count: watch::Sender<Option<KeyCount>>,
     pub(super) traffic: Traffic,
     /// When the first of the certificates in use ends, in seconds since 1970; 0 if that is unknown.
     pub(super) certificate_ends_at: AtomicI64,
@@ -61,6 +64,8 @@ impl Node {
             telemetry,
             scrapes: Scrapes::default(),
             timeouts: Timeouts::default(),
+            started_at: Instant::now(),
+            key_count: watch::Sender::default(),
             traffic: Traffic::new(runtime.handle().clone(), file.groups)?,
             certificate_ends_at: AtomicI64::new(0),
         })
@@ -245,6 +250,17 @@ impl Service for Node {
             return Err(Failure::refused(ErrorKind::TimedOut, why));
         }
         Ok(health)
+    }
+
+    fn statistics(&self) -> Statistics {
+        let mut statistics = Statistics::default();
+        statistics.uptime = Some(self.started_at.elapsed());
+        statistics.memory_bytes = super::memory::resident_bytes();
+        if let Some(count) = *self.key_count.borrow() {
+            statistics.keys = Some(count.keys);
+            statistics.expiring_keys = count.expiring_keys;
+        }
+        statistics
     }
 
     fn is_map_stale(&self) -> bool {

@@ -154,7 +154,9 @@ impl Start {
         let mut listeners = JoinSet::new();
         if let Some(listener) = redis {
             let redis = Redis::new(Arc::clone(&service), file.groups);
-            let redis = redis.with_flush(file.redis_flush == Some(true));
+            let redis = redis
+                .with_flush(file.redis_flush == Some(true))
+                .with_scripts(file.redis_scripts == Some(true));
             let served = connections
                 .clone()
                 .serve_protocol(listener, redis, stopped());

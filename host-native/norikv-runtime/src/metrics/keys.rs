@@ -25,6 +25,8 @@ pub struct KeyCounter(pub(crate) Option<Weak<dyn Storage>>);
 pub struct KeyCount {
     /// The keys in the whole cluster; 0 if the node votes in no group.
     pub keys: u64,
+    /// How many of them have a TTL.
+    pub expiring_keys: u64,
     /// The bytes of the keys and values in the sample.
     pub bytes_read: u64,
 }
@@ -51,7 +53,9 @@ impl KeyCounter {
                 break;
             }
         }
-        sample.keys = sample.keys * u64::from(SHARD_COUNT) / shards_read.max(1);
+        for count in [&mut sample.keys, &mut sample.expiring_keys] {
+            *count = *count * u64::from(SHARD_COUNT) / shards_read.max(1);
+        }
         Some(sample)
     }
 
@@ -71,6 +75,7 @@ impl KeyCounter {
                     return Some(Some(own));
                 }
                 sample.keys += 1;
+                sample.expiring_keys += u64::from(item.expires_at.is_some());
                 sample.bytes_read += (item.key.len() + item.value.len()) as u64;
                 (shard, after) = (own, Some(item.key));
             }

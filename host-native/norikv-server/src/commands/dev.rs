@@ -92,13 +92,16 @@ async fn supervise(
     }
     let address = layout.nodes.first().map(|node| node.file.http);
     let page = address.map(|address| format!("\nIn a browser:\n  http://{address}/ui"));
+    let redis = layout.nodes.iter().find_map(|node| node.file.redis);
+    let redis = redis.map(|address| format!("\nFor Redis clients:\n  redis://{address}"));
     match output {
         Output::Json => output::json(&serde_json::json!({ "ready": true }))?,
         Output::Table => output::line(format!(
-            "ready; Ctrl-C stops {what}. In another terminal:\n  {} --data-dir {} put hello world{}",
+            "ready; Ctrl-C stops {what}. In another terminal:\n  {} --data-dir {} put hello world{}{}",
             shell::norikv(),
             shell::path(&layout.data_dir),
-            page.unwrap_or_default()
+            page.unwrap_or_default(),
+            redis.unwrap_or_default()
         ))?,
     }
     loop {

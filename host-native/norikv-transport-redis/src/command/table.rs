@@ -19,6 +19,10 @@ impl Spec {
         self.name.as_bytes().eq_ignore_ascii_case(name)
     }
 
+    pub(crate) fn writes(&self) -> bool {
+        self.flag == "write"
+    }
+
     pub(crate) fn takes(&self, words: usize) -> bool {
         let words = i64::try_from(words).unwrap_or(i64::MAX);
         words == self.arity || self.arity < 0 && words >= -self.arity
@@ -42,7 +46,7 @@ const fn spec(name: &'static str, arity: i64, flag: &'static str, keys: [i64; 3]
 }
 
 /// Sorted by name.
-pub(crate) const COMMANDS: [Spec; 58] = [
+pub(crate) const COMMANDS: [Spec; 64] = [
     spec("append", 3, "write", [1, 1, 1]),
     spec("auth", -2, "fast", [0, 0, 0]),
     spec("client", -2, "fast", [0, 0, 0]),
@@ -55,6 +59,10 @@ pub(crate) const COMMANDS: [Spec; 58] = [
     spec("delifeq", 3, "write", [1, 1, 1]),
     spec("discard", 1, "fast", [0, 0, 0]),
     spec("echo", 2, "fast", [0, 0, 0]),
+    spec("eval", -3, "movablekeys", [0, 0, 0]),
+    spec("eval_ro", -3, "movablekeys", [0, 0, 0]),
+    spec("evalsha", -3, "movablekeys", [0, 0, 0]),
+    spec("evalsha_ro", -3, "movablekeys", [0, 0, 0]),
     spec("exec", 1, "fast", [0, 0, 0]),
     spec("exists", -2, "readonly", [1, -1, 1]),
     spec("expire", -3, "write", [1, 1, 1]),
@@ -89,12 +97,14 @@ pub(crate) const COMMANDS: [Spec; 58] = [
     spec("renamenx", 3, "write", [1, 2, 1]),
     spec("reset", 1, "fast", [0, 0, 0]),
     spec("scan", -2, "readonly", [0, 0, 0]),
+    spec("script", -2, "fast", [0, 0, 0]),
     spec("select", 2, "fast", [0, 0, 0]),
     spec("set", -3, "write", [1, 1, 1]),
     spec("setex", 4, "write", [1, 1, 1]),
     spec("setnx", 3, "write", [1, 1, 1]),
     spec("setrange", 4, "write", [1, 1, 1]),
     spec("strlen", 2, "readonly", [1, 1, 1]),
+    spec("time", 1, "fast", [0, 0, 0]),
     spec("touch", -2, "readonly", [1, -1, 1]),
     spec("ttl", 2, "readonly", [1, 1, 1]),
     spec("type", 2, "readonly", [1, 1, 1]),

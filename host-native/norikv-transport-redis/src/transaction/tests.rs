@@ -272,3 +272,22 @@ async fn long_transaction_is_one_edit_at_one_time() {
     assert!(answer.ends_with(":1 :150000"), "{answer}");
     assert_eq!(store.state().calls, ["edit"]);
 }
+
+#[tokio::test]
+async fn exec_takes_20000_operations_as_one_transaction_from_cluster_version_5() {
+    for (version, count, expected) in [
+        (5, 20_000, "*1 +OK"),
+        (5, 20_001, "EXECABORT"),
+        (4, 1_025, "needs cluster version 5"),
+    ] {
+        let store = Store::of_version(version);
+        let pairs = String::from_iter((0..count).map(|n| format!(" k{n} v")));
+        let replies = ask(
+            &mut client(&store),
+            &["MULTI", &format!("MSET{pairs}"), "EXEC"],
+        )
+        .await;
+        assert!(replies.contains(expected), "{replies}");
+        assert_eq!(store.state().calls.len(), usize::from(count == 20_000));
+    }
+}

@@ -140,6 +140,9 @@ impl Nodes {
             .append(true)
             .open(&log)
             .with_context(|| format!("opening {}", log.display()))?;
+        // Not in the node's file, which the previous release must still be able to read.
+        let scripts = (node.file.redis.is_some() && node.file.redis_scripts.is_none())
+            .then_some(("NORIKV_REDIS_SCRIPTS", "true"));
         let mut child = Command::new(&self.binary)
             .arg("start")
             .arg("--config")
@@ -147,6 +150,7 @@ impl Nodes {
             .arg("--until-stdin-ends")
             .arg(format!("--nodes-on-machine={}", layout.nodes.len()))
             .envs(norikv_host::config::environment::layout_variables().map(|name| (name, "")))
+            .envs(scripts)
             .stdin(Stdio::piped())
             // The node reports its last error here, since the disk with its log may be full.
             .stdout(Stdio::piped())
@@ -164,7 +168,10 @@ impl Nodes {
             "restarting it".to_owned()
         } else {
             format!(
-                "bring it back with: {} start --config {}",
+                "bring it back with: {}{} start --config {}",
+                scripts
+                    .map(|(name, value)| format!("env {name}={value} "))
+                    .unwrap_or_default(),
                 shell::norikv(),
                 shell::path(&config)
             )

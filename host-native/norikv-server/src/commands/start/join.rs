@@ -84,6 +84,7 @@ pub(in crate::commands) fn file_of(
         operators: None,
         redis: None,
         redis_flush: None,
+        redis_scripts: None,
         groups: invitation.groups,
         zone: None,
         weight: None,

@@ -1,0 +1,240 @@
+//! Reads a script's keys, runs it and commits it, until there is no conflict.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures::future::{try_join, try_join_all};
+use norikv_frontend::{Charge, Guarded, Service};
+use norikv_protocol::{Answer, Call, Comparison, Execute, Failure, Item, Txn, TxnStep};
+use norikv_types::ErrorKind;
+use tokio::time::Instant;
+
+use super::cache::Account;
+use super::run::{self, Input, KEYS_MAX, Stop};
+use super::threads::Threads;
+use super::turn::Place;
+use crate::calls::{self, COMMAND_TIMEOUT, CONCURRENCY_MAX, KEY_BYTES_MAX, left};
+use crate::reply::Reply;
+use crate::transaction::{Queued, Watched};
+use crate::view::{Items, View};
+
+/// The keys that an attempt has read. A run validates only those that it uses.
+struct Reads<'a, S> {
+    node: &'a Guarded<S>,
+    items: Arc<Items>,
+    value_bytes: usize,
+    charge: Option<Charge>,
+    /// Whether one transaction has read them all.
+    is_snapshot: bool,
+}
+
+pub(super) async fn execute<S: Service>(
+    node: &Guarded<S>,
+    threads: &Threads,
+    account: &Account,
+    commands: Arc<[Queued]>,
+    watched: &Watched,
+) -> Result<Option<Vec<Reply>>, Reply> {
+    let random = || getrandom::u64().map_err(Reply::error);
+    let (waiter, seed) = (random()?, random()?);
+    let place = first_written_key(&commands).and_then(|key| Place::new(node, key, waiter));
+    let mut reads = read_in_turn(node, place.as_ref(), &declared_keys(&commands)).await?;
+    let deadline = Instant::now() + COMMAND_TIMEOUT;
+    let mut now = node.cluster_time();
+    while Instant::now() < deadline {
+        let client = node.clone();
+        let input = Input {
+            commands: Arc::clone(&commands),
+            items: Arc::clone(&reads.items),
+            now,
+            seed,
+            deadline: deadline.into_std(),
+            authorize: Box::new(move |txn| {
+                client.authorize(&Call::Execute(Execute::new(txn.clone())))
+            }),
+        };
+        let (view, result) = threads
+            .run(account, deadline, move |sandbox| run::run(&input, sandbox))
+            .await?;
+        let result = match result {
+            Ok(replies) => Ok(Some(replies)),
+            // An error is validated too, since an inconsistent read may have caused it.
+            Err(Stop::Abort(error)) => Err(error),
+            Err(Stop::Needs(keys)) => {
+                reads.add(&keys, deadline).await?;
+                continue;
+            }
+        };
+        let reply_bytes = result.iter().flatten().flatten().map(Reply::size).sum();
+        let _charge = node
+            .budget()
+            .map(|budget| budget.charge_request(reply_bytes));
+        if commit(node, &view, reads.is_snapshot, watched).await? {
+            return result;
+        }
+        if !watched.is_empty() && !commit(node, &View::new(now), false, watched).await? {
+            return Ok(None);
+        }
+        let only_reads = view.change_count() == 0;
+        let keys = Vec::from_iter(view.read.into_keys());
+        reads = Reads::new(node);
+        if !(only_reads && reads.take_snapshot(&keys).await?) {
+            reads.add(&keys, Instant::now() + COMMAND_TIMEOUT).await?;
+        }
+        now = node.cluster_time();
+    }
+    let message = format!("other clients kept changing the script's keys for {COMMAND_TIMEOUT:?}");
+    Err(Failure::refused(ErrorKind::TimedOut, message).into())
+}
+
+/// Returns `false` after a conflict, which has written nothing.
+async fn commit<S: Service>(
+    node: &Guarded<S>,
+    view: &View,
+    is_snapshot: bool,
+    watched: &Watched,
+) -> Result<bool, Failure> {
+    let mut txn = view.to_edit();
+    let is_consistent = !view.needs_validation() || (is_snapshot && view.change_count() == 0);
+    if is_consistent && watched.is_empty() {
+        return node
+            .authorize(&Call::Execute(Execute::new(txn)))
+            .map(|()| true);
+    }
+    txn.compares.extend(
+        watched
+            .iter()
+            .map(|(key, test)| Comparison::new(key.clone(), test.clone())),
+    );
+    match calls::execute(node, &txn).await {
+        Ok(results) => Ok(results.is_some()),
+        Err(failure) if txn.writes() => Err(failure),
+        // Without a write, there is no outcome that could be unknown.
+        Err(failure) => Err(Failure::refused(failure.kind, failure.message)),
+    }
+}
+
+/// Reads `keys` once the turn has come. Without contention, the two requests share a round trip.
+async fn read_in_turn<'a, S: Service>(
+    node: &'a Guarded<S>,
+    place: Option<&Place<S>>,
+    keys: &[Bytes],
+) -> Result<Reads<'a, S>, Failure> {
+    if let Some(place) = place {
+        if let (true, reads) = try_join(place.request(0), Reads::of(node, keys)).await? {
+            return Ok(reads);
+        }
+        place.wait().await?;
+    }
+    Reads::of(node, keys).await
+}
+
+fn first_written_key(commands: &[Queued]) -> Option<&Bytes> {
+    commands.iter().find_map(|command| match command {
+        Queued::Script(script) if !script.is_read_only => script.keys.first().filter(is_valid_key),
+        _ => None,
+    })
+}
+
+fn declared_keys(commands: &[Queued]) -> Vec<Bytes> {
+    let mut keys = BTreeSet::new();
+    for command in commands {
+        match command {
+            Queued::Script(script) => keys.extend(&script.keys),
+            Queued::Data(data) => keys.extend(View::keys_to_read(&data.txn)),
+            Queued::Time | Queued::Constant(_) => {}
+        }
+    }
+    keys.into_iter().filter(is_valid_key).cloned().collect()
+}
+
+/// An invalid key is an error only if the script uses it.
+fn is_valid_key(key: &&Bytes) -> bool {
+    (1..=KEY_BYTES_MAX as usize).contains(&key.len())
+}
+
+impl<'a, S: Service> Reads<'a, S> {
+    fn new(node: &'a Guarded<S>) -> Self {
+        Self {
+            node,
+            items: Arc::default(),
+            value_bytes: 0,
+            charge: node.budget().map(|budget| budget.charge_request(0)),
+            is_snapshot: false,
+        }
+    }
+
+    async fn of(node: &'a Guarded<S>, keys: &[Bytes]) -> Result<Self, Failure> {
+        let mut reads = Self::new(node);
+        reads.add(keys, Instant::now() + COMMAND_TIMEOUT).await?;
+        Ok(reads)
+    }
+
+    async fn add(&mut self, keys: &[Bytes], deadline: Instant) -> Result<(), Failure> {
+        if self.items.len() + keys.len() > KEYS_MAX {
+            return Err(too_large());
+        }
+        self.is_snapshot = false;
+        for keys in keys.chunks(CONCURRENCY_MAX) {
+            let items = try_join_all(
+                keys.iter()
+                    .map(|key| calls::get(self.node, key, left(deadline))),
+            )
+            .await?;
+            for (key, item) in keys.iter().zip(items) {
+                self.insert(key, item)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads `keys` in one transaction, so that writers cannot starve a script that only reads. Returns
+    /// `false` if that is impossible.
+    async fn take_snapshot(&mut self, keys: &[Bytes]) -> Result<bool, Failure> {
+        let txn = Txn::new(keys.iter().cloned().map(TxnStep::get).collect());
+        let call = Call::Execute(Execute::new(txn));
+        let Ok(Answer::Executed(executed)) = self.node.call(call, COMMAND_TIMEOUT).await else {
+            return Ok(false);
+        };
+        for (key, result) in keys.iter().zip(executed.results) {
+            let item = result
+                .value
+                .zip(result.version)
+                .map(|(value, version)| Item {
+                    key: key.clone(),
+                    value,
+                    version,
+                    expires_at: result.expires_at,
+                });
+            self.insert(key, item)?;
+        }
+        self.is_snapshot = true;
+        Ok(true)
+    }
+
+    fn insert(&mut self, key: &Bytes, mut item: Option<Item>) -> Result<(), Failure> {
+        if let Some(item) = &mut item {
+            self.value_bytes += item.value.len();
+            if self.value_bytes > READ_BYTES_MAX {
+                return Err(too_large());
+            }
+            // While it counted as an unsent response, later reads could wait for it forever.
+            item.value = Bytes::copy_from_slice(&item.value);
+        }
+        if let Some(charge) = &self.charge {
+            charge.set(self.value_bytes);
+        }
+        Arc::make_mut(&mut self.items).insert(key.clone(), item);
+        Ok(())
+    }
+}
+
+fn too_large() -> Failure {
+    let message = format!(
+        "a script may declare or read {KEYS_MAX} keys with {READ_BYTES_MAX} bytes; nothing was written"
+    );
+    Failure::refused(ErrorKind::TooLarge, message)
+}
+
+const READ_BYTES_MAX: usize = 4 << 20;
