@@ -8,6 +8,7 @@ export { NoriKVError } from "./error.ts";
 export type { Applied, ErrorCode } from "./error.ts";
 export type { DeleteOptions, PutOptions } from "./keys.ts";
 export type { Lock, LockOptions } from "./lock.ts";
+export type { CallOptions, Consistency, ReadOptions, WriteOptions } from "./options.ts";
 export type { DeleteRangeOptions, Range, Scan, ScanEntry, ScanOptions } from "./ranges.ts";
 export type { Tx } from "./run.ts";
 export type { Comparison, Step, StepResult, Txn, TxnResult } from "./txn.ts";

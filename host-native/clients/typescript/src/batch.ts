@@ -4,9 +4,10 @@
  */
 
 import { type Data, type Version, list } from "./arguments.ts";
-import { IdempotencyKey, call } from "./call.ts";
+import { call } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import { type NoriKVError, hasCode, invalid, isTransient, uncertain } from "./error.ts";
+import { type WriteOptions, WRITE_OPTIONS, checkOptions, writeFields } from "./options.ts";
 import { stepBody } from "./txn.ts";
 import {
   type ErrorBody,
@@ -23,13 +24,18 @@ export type Write =
 export type WriteResult =
   { version: Version; error?: undefined } | { version?: undefined; error: NoriKVError };
 
-export async function batch(cluster: Cluster, writes: readonly Write[]): Promise<WriteResult[]> {
+export async function batch(
+  cluster: Cluster,
+  writes: readonly Write[],
+  options: WriteOptions,
+): Promise<WriteResult[]> {
+  checkOptions("batch", options, WRITE_OPTIONS);
   const steps = list("writes", writes).map(stepBody);
   if (steps.some(({ op }) => op !== "put" && op !== "delete")) {
     throw invalid("a batch can only put and delete", "use txn");
   }
   if (steps.length === 0) return [];
-  const idempotency = new IdempotencyKey();
+  const { idempotency, signal } = writeFields(options);
   let known: WriteResult[] = [];
 
   /** Combines a write's result with what the earlier attempts showed. */
@@ -51,6 +57,7 @@ export async function batch(cluster: Cluster, writes: readonly Write[]): Promise
       path: "/batch",
       body: formatJson({ writes: steps }),
       idempotency,
+      signal,
       parse: (body) => {
         const { results } = parseJson(body) as { results: ItemBody[] };
         if (results.length !== steps.length) throw new Error("a result is missing");
@@ -61,7 +68,7 @@ export async function batch(cluster: Cluster, writes: readonly Write[]): Promise
       unfinished: (results) => results.find(({ error }) => isTransient(error))?.error,
     });
   } catch (error) {
-    if (known.length === 0) throw error;
+    if (known.length === 0 || signal?.aborted) throw error;
     // An attempt after the last answer may have applied more.
     return known.map((result) => (result.error ? { error: doubt(result.error) } : result));
   }

@@ -6,23 +6,29 @@
 
 import type { Bytes } from "./arguments.ts";
 import type { Cluster } from "./cluster.ts";
-import { NoriKVError, hasCode, isTransient, uncertain } from "./error.ts";
-import { Exchange, type FetchResponse } from "./exchange.ts";
+import { NoriKVError, hasCode, isTransient, notApplied, uncertain } from "./error.ts";
+import { Exchange } from "./exchange.ts";
+import { Failures } from "./failures.ts";
 import type { Queue } from "./queue.ts";
 import { backoffMs, sleep, stopwatch, withJitter } from "./time.ts";
-import { type Query, hex, queryString } from "./wire.ts";
+import type { HttpRequest, ResponseHeaders } from "./transport.ts";
+import { UPLOAD_BYTES_MIN } from "./uploads.ts";
+import { type Query, queryString, randomHex } from "./wire.ts";
 
 const OVERLOAD_DELAY_MS = 250;
 const OVERLOAD_RETRIES_MAX = 8;
+/** Keeps the age of a repeated upload well below the ten minutes that a group remembers its key. */
+const REPEATED_UPLOAD_MS_MAX = 120_000;
 
 export class IdempotencyKey {
   ageMs = stopwatch();
   /** Whether an attempt with this key may have been applied. */
   maybeApplied = false;
 
-  // A page on plain HTTP has no `crypto.randomUUID`.
   constructor(
-    readonly text = Array.from(crypto.getRandomValues(new Uint8Array(16)), hex).join(""),
+    readonly text = randomHex(16),
+    /** False for a caller's key, which another call may have used at any time. */
+    readonly hasKnownAge = true,
   ) {}
 }
 
@@ -34,8 +40,11 @@ export interface Request<T> {
   body?: Bytes;
   /** A request has one exactly if it writes. */
   idempotency?: IdempotencyKey | undefined;
+  signal?: AbortSignal | undefined;
+  /** How long the node may hold the request on purpose. That time is not silence. */
+  holdMs?: number;
   /** Decodes a successful response. */
-  parse: (body: Bytes, headers: FetchResponse["headers"]) => T;
+  parse: (body: Bytes, headers: ResponseHeaders) => T;
   /** The error within a successful response, if another attempt may get further. */
   unfinished?: (result: T) => NoriKVError | undefined;
 }
@@ -47,14 +56,22 @@ interface Limits {
   attemptTimeoutMs?: number;
 }
 
-export function call<T>(cluster: Cluster, request: Request<T>, limits: Limits = {}): Promise<T> {
-  const { queue = cluster.queue, leftMs = () => Infinity, attemptTimeoutMs } = limits;
-  const { idempotency } = request;
-  const queuedMs = stopwatch();
-  return queue.run(() => {
+export async function call<T>(
+  cluster: Cluster,
+  request: Request<T>,
+  limits: Limits = {},
+): Promise<T> {
+  const { queue = cluster.queue, leftMs, attemptTimeoutMs } = limits;
+  const { idempotency, signal } = request;
+  let usedMs = 0;
+  if (!queue.tryEnter()) {
+    const queuedMs = stopwatch();
+    if (!(await queue.enter(signal))) throw signal?.reason;
     // The queue uses up a call's time only while no node serves.
-    const usedMs = Math.min(queuedMs(), cluster.sinceServedMs());
-    const timeoutMs = Math.min(cluster.timeoutMs - usedMs, leftMs());
+    usedMs = Math.min(queuedMs(), cluster.sinceServedMs());
+  }
+  try {
+    const timeoutMs = Math.min(cluster.timeoutMs - usedMs, leftMs?.() ?? Infinity);
     if (timeoutMs <= 0) {
       const reason = "the call was queued behind calls that got no result";
       const next = "check that the nodes run, and try again";
@@ -62,8 +79,10 @@ export function call<T>(cluster: Cluster, request: Request<T>, limits: Limits = 
     }
     // A lock repeats an unanswered put in a new call. Its age still counts from the first.
     if (idempotency && !idempotency.maybeApplied) idempotency.ageMs = stopwatch();
-    return retry(cluster, request, timeoutMs, attemptTimeoutMs);
-  });
+    return await retry(cluster, request, timeoutMs, attemptTimeoutMs);
+  } finally {
+    queue.leave();
+  }
 }
 
 /** Like `call`, ahead of the calls that queue. */
@@ -73,91 +92,130 @@ export async function retry<T>(
   timeoutMs = cluster.timeoutMs,
   attemptTimeoutMs = cluster.attemptTimeoutMs,
 ): Promise<T> {
-  const { idempotency } = request;
+  const { idempotency, signal, holdMs = 0 } = request;
+  signal?.throwIfAborted();
   checkSize(request);
+  const size = request.body?.length ?? 0;
   const elapsedMs = stopwatch();
   const leftMs = () => timeoutMs - elapsedMs();
-  let last: NoriKVError | undefined;
-  let overloads = 0;
-  for (let attempts = 1, silences = 0; ; attempts++) {
-    const isOverloadRetry = last?.code === "overloaded";
+  const failures = new Failures(cluster);
+  let wasOverloaded = false;
+  let isLineSlow = false;
+  for (let attempts = 1, silences = 0, overloads = 0; ; attempts++) {
+    const isOverloadRetry = wasOverloaded;
     if (isOverloadRetry) cluster.overloadRetries++;
-    const silenceMs = Math.min(cluster.silenceMs(silences, attemptTimeoutMs), leftMs());
-    const exchange = new Exchange(cluster.pick(), () => Math.min(silenceMs, leftMs()));
+    const origin = failures.pick();
+    const silenceMs = Math.min(holdMs + cluster.silenceMs(silences, attemptTimeoutMs), leftMs());
+    const exchange = new Exchange(origin, () => Math.min(silenceMs, leftMs()), signal);
+    const extensionMs = uploadExtensionMs(idempotency, isLineSlow, timeoutMs);
+    const upload =
+      size < UPLOAD_BYTES_MIN
+        ? undefined
+        : cluster.uploadsTo(origin).track(exchange, { size, silenceMs, extensionMs });
+    let reported: NoriKVError;
     try {
-      const result = await attempt(cluster, exchange, request, silenceMs);
-      cluster.answered(exchange.origin);
+      const [body, headers] = await exchange.request(
+        cluster.send,
+        encode(request, silenceMs, extensionMs),
+      );
+      const result = exchange.decode(() => request.parse(body, headers));
+      const unfinished = request.unfinished?.(result);
+      if (unfinished) throw unfinished;
+      failures.accepted(origin);
+      cluster.answered(origin);
       cluster.sinceServedMs = stopwatch();
       return result;
     } catch (error) {
       if (!(error instanceof NoriKVError)) throw error;
       if (idempotency && error.applied !== "no") idempotency.maybeApplied = true;
+      signal?.throwIfAborted();
+      wasOverloaded = error.code === "overloaded";
+      if (exchange.wasSilent && upload?.isNodeAlive) isLineSlow = true;
       const ranOut = exchange.wasSilent || error.code === "timed_out";
       // A longer timeout also lets the request wait longer for admission.
-      silences += Number(ranOut || error.code === "overloaded");
+      silences += Number(ranOut || wasOverloaded);
       // The deadline can leave the last attempt a few milliseconds. That says nothing about the
       // node, and must not hide an earlier cause.
-      const wasCutShort = ranOut && silenceMs < attemptTimeoutMs / 2;
+      const wasCutShort = ranOut && silenceMs < holdMs + attemptTimeoutMs / 2;
+      const final = failures.finalError(origin, error, isTransient(error));
       if (!wasCutShort && (isTransient(error) || error.code === "bad_response")) {
-        cluster.failed(exchange.origin, error);
+        cluster.failed(origin, error);
       }
-      if (!isTransient(error)) {
-        // A refusal such as `not_found` also shows that the queue moves.
+      if (final) {
+        // A rejection such as `not_found` also shows that the queue moves.
         cluster.sinceServedMs = stopwatch();
-        throw outcome(error, idempotency);
+        throw outcome(final, idempotency);
       }
-      if (!last || !wasCutShort) last = error;
+      reported = failures.mostInformative(exchange, error, wasCutShort);
     } finally {
+      upload?.end();
       if (isOverloadRetry) cluster.overloadRetries--;
     }
     // Each node gets one attempt without a delay.
     const retries = attempts - cluster.origins.length;
-    if (last.code === "overloaded") await waitAfterOverload(cluster, overloads++, leftMs());
-    else if (retries >= 0) await sleep(Math.min(backoffMs(retries), leftMs()));
-    if (leftMs() <= 0) throw outcome(last, idempotency);
+    if (wasOverloaded) await waitAfterOverload(cluster, overloads++, leftMs(), signal);
+    else if (retries >= 0) await sleep(Math.min(backoffMs(retries), leftMs()), signal);
+    signal?.throwIfAborted();
+    if (leftMs() <= 0) throw outcome(reported, idempotency);
   }
+}
+
+/**
+ * How long a slow upload may extend its attempt. A repeated write declares that time in its key's
+ * age, and a busy group rejects old keys. So it gets an extension only once it has needed one.
+ */
+function uploadExtensionMs(
+  idempotency: IdempotencyKey | undefined,
+  isLineSlow: boolean,
+  timeoutMs: number,
+): number {
+  if (!idempotency?.maybeApplied) return timeoutMs;
+  return isLineSlow ? Math.min(timeoutMs, REPEATED_UPLOAD_MS_MAX) : 0;
 }
 
 /**
  * Backs off, and then waits until few other rejected calls are retrying. So each rejection lowers the
  * client's concurrency. Half of `leftMs` remains for the attempt.
  */
-async function waitAfterOverload(cluster: Cluster, earlier: number, leftMs: number): Promise<void> {
+async function waitAfterOverload(
+  cluster: Cluster,
+  earlier: number,
+  leftMs: number,
+  signal?: AbortSignal,
+): Promise<void> {
   const limitMs = Math.min(Math.max(leftMs / 2, OVERLOAD_DELAY_MS), leftMs);
   const waitedMs = stopwatch();
   do {
     const delayMs = withJitter(OVERLOAD_DELAY_MS * 2 ** Math.min(earlier, 3));
-    await sleep(Math.min(delayMs, limitMs - waitedMs()));
+    await sleep(Math.min(delayMs, limitMs - waitedMs()), signal);
+    signal?.throwIfAborted();
   } while (cluster.overloadRetries >= OVERLOAD_RETRIES_MAX && waitedMs() < limitMs);
 }
 
-async function attempt<T>(
-  cluster: Cluster,
-  exchange: Exchange,
-  { method, path, query, body, idempotency, parse, unfinished, ...request }: Request<T>,
-  silenceMs: number,
-): Promise<T> {
+/** The HTTP request of one attempt. */
+function encode<T>(request: Request<T>, silenceMs: number, extensionMs: number): HttpRequest {
+  const { method, path, query = {}, body = null, idempotency, holdMs = 0 } = request;
   const headers = { ...request.headers };
-  if (idempotency) {
+  if (idempotency) headers["idempotency-key"] = idempotency.text;
+  if (idempotency?.hasKnownAge) {
     // The request may take as long as the attempt to arrive.
-    const ageMs = idempotency.maybeApplied ? idempotency.ageMs() + silenceMs : 0;
-    headers["idempotency-key"] = idempotency.text;
+    const ageMs = idempotency.maybeApplied ? idempotency.ageMs() + silenceMs + extensionMs : 0;
     headers["idempotency-key-age"] = String(Math.ceil(ageMs));
   }
   // A node that waits for a frozen leader must say so in time, or it would seem frozen itself.
-  const timeout_ms = Math.min(Math.max(Math.floor(silenceMs * 0.8), 1), 60_000);
-  const target = `${path}?${queryString({ ...query, timeout_ms })}`;
-  const head = await exchange.send(cluster.fetch, target, { method, headers, body: body ?? null });
-  const answer = await exchange.readAll();
-  const result = exchange.decode(() => parse(answer, head));
-  const error = unfinished?.(result);
-  if (error) throw error;
-  return result;
+  const nodeMs = Math.min(Math.max(Math.floor(holdMs + (silenceMs - holdMs) * 0.8), 1), 60_000);
+  const parameters = queryString(query);
+  return {
+    method,
+    path: `${path}?${parameters}${parameters && "&"}timeout_ms=${nodeMs}`,
+    headers,
+    body,
+  };
 }
 
-/** The error of a whole call, given that of its last attempt. */
+/** The error of a whole call, given that of one attempt. */
 function outcome(error: NoriKVError, idempotency?: IdempotencyKey): NoriKVError {
-  if (!idempotency) return new NoriKVError(error.code, error.reason, "no", error.next);
+  if (!idempotency) return notApplied(error);
   // These are the group's results for the key. Every other attempt got the same.
   const isFinal = hasCode(
     error,

@@ -7,6 +7,8 @@ import type { Cluster } from "./cluster.ts";
 import { unless } from "./error.ts";
 import * as keys from "./keys.ts";
 import { type Lock, type LockOptions, lock } from "./lock.ts";
+import type { CallOptions, ReadOptions, WriteOptions } from "./options.ts";
+import { READ_OPTIONS, WRITE_OPTIONS, checkOptions } from "./options.ts";
 import * as ranges from "./ranges.ts";
 import { type Tx, run } from "./run.ts";
 import { type Txn, type TxnResult, txn } from "./txn.ts";
@@ -15,7 +17,7 @@ import type { Entry, Expiry } from "./wire.ts";
 
 /**
  * What a client does in every runtime. Each call is retried at other nodes until its time is up, and
- * each write is applied at most once. Reads are linearizable. A call fails with a `NoriKVError`.
+ * each write is applied at most once. A call fails with a `NoriKVError`.
  */
 export class BaseClient {
   readonly #cluster: Cluster;
@@ -24,25 +26,33 @@ export class BaseClient {
     this.#cluster = cluster;
   }
 
+  /** The URLs of the nodes that the client uses. */
+  get endpoints(): string[] {
+    return [...this.#cluster.origins];
+  }
+
   /** The value of `key`, or `undefined` if it is absent. `text` makes a string of it. */
-  async get(key: Data): Promise<Bytes | undefined> {
-    return (await unless("not_found", call(this.#cluster, keys.get(key))))?.value;
+  async get(key: Data, options: ReadOptions = {}): Promise<Bytes | undefined> {
+    checkOptions("get", options, READ_OPTIONS);
+    return (await unless("not_found", call(this.#cluster, keys.get(key, options))))?.value;
   }
 
   /** Like `get`, with the version and the expiry. */
-  async getEntry(key: Data): Promise<Entry | undefined> {
-    return (await call(this.#cluster, keys.getMany([key], false)))[0];
+  async getEntry(key: Data, options: ReadOptions = {}): Promise<Entry | undefined> {
+    checkOptions("getEntry", options, READ_OPTIONS);
+    return (await call(this.#cluster, keys.getMany([key], false, options)))[0];
   }
 
   /** The values of up to 1,024 keys. `atomic` reads them at one moment. */
   async getMany(
     names: readonly Data[],
-    options: { atomic?: boolean | undefined } = {},
+    options: ReadOptions & { atomic?: boolean | undefined } = {},
   ): Promise<(Bytes | undefined)[]> {
-    only("getMany", options, ["atomic"]);
+    only("getMany", options, ["atomic", ...READ_OPTIONS]);
     const atomic = flag("atomic", options.atomic);
     if (list("keys", names).length === 0) return [];
-    return (await call(this.#cluster, keys.getMany(names, atomic))).map((entry) => entry?.value);
+    const entries = await call(this.#cluster, keys.getMany(names, atomic, options));
+    return entries.map((entry) => entry?.value);
   }
 
   /** Stores `value`. Without an expiry, it removes the key's earlier one. */
@@ -55,30 +65,45 @@ export class BaseClient {
     return call(this.#cluster, keys.remove(key, options));
   }
 
-  /** Stores `value` if the key's value is `expected`; `undefined` expects an absent key. */
-  async compareAndSet(key: Data, expected: Data | undefined, value: Data): Promise<boolean> {
+  /**
+   * Stores `value` if the key's value is `expected`; `undefined` expects an absent key. Like `put`,
+   * it removes the key's expiry unless `options` has one.
+   */
+  async compareAndSet(
+    key: Data,
+    expected: Data | undefined,
+    value: Data,
+    options: Expiry & WriteOptions = {},
+  ): Promise<boolean> {
+    only("compareAndSet", options, ["ttlMs", "expiresAtMs", ...WRITE_OPTIONS]);
+    const { ttlMs, expiresAtMs, ...rest } = options;
     const test = expected === undefined ? { key, exists: false } : { key, value: expected };
-    return (await this.txn({ compare: [test], then: [{ op: "put", key, value }] })).succeeded;
+    const put = { op: "put", key, value, ttlMs, expiresAtMs } as const;
+    return (await this.txn({ compare: [test], then: [put] }, rest)).succeeded;
   }
 
   /** Adds to a decimal number of 64 bits, and returns the sum. An absent key counts as 0. */
-  async incr(key: Data, by: number | bigint = 1): Promise<bigint> {
-    return call(this.#cluster, keys.incr(key, by));
+  async incr(key: Data, by: number | bigint = 1, options: WriteOptions = {}): Promise<bigint> {
+    return call(this.#cluster, keys.incr(key, by, options));
   }
 
   /** Sets the expiry, and returns whether the key exists. */
-  async expire(key: Data, expiry: Expiry): Promise<boolean> {
-    return (await unless("not_found", call(this.#cluster, keys.expire(key, expiry)))) !== undefined;
+  async expire(key: Data, options: Expiry & WriteOptions): Promise<boolean> {
+    return (
+      (await unless("not_found", call(this.#cluster, keys.expire(key, options)))) !== undefined
+    );
   }
 
   /** Removes the expiry, and returns whether the key exists. */
-  async persist(key: Data): Promise<boolean> {
-    return (await unless("not_found", call(this.#cluster, keys.persist(key)))) !== undefined;
+  async persist(key: Data, options: WriteOptions = {}): Promise<boolean> {
+    return (
+      (await unless("not_found", call(this.#cluster, keys.persist(key, options)))) !== undefined
+    );
   }
 
   /** Sends up to 4,096 writes in one request. It is not atomic: check the result of each. */
-  batch(writes: readonly Write[]): Promise<WriteResult[]> {
-    return batch(this.#cluster, writes);
+  batch(writes: readonly Write[], options: WriteOptions = {}): Promise<WriteResult[]> {
+    return batch(this.#cluster, writes, options);
   }
 
   /** The entries of a range in byte order. It fetches a page at a time. */
@@ -86,8 +111,8 @@ export class BaseClient {
     return ranges.scan(this.#cluster, options);
   }
 
-  count(range: ranges.Range = {}): Promise<number> {
-    return ranges.count(this.#cluster, range);
+  count(options: ranges.Range & ReadOptions = {}): Promise<number> {
+    return ranges.count(this.#cluster, options);
   }
 
   /**
@@ -99,16 +124,16 @@ export class BaseClient {
   }
 
   /** Compares and writes any keys atomically. */
-  async txn(transaction: Txn): Promise<TxnResult> {
-    return call(this.#cluster, txn(transaction));
+  async txn(transaction: Txn, options: WriteOptions = {}): Promise<TxnResult> {
+    return call(this.#cluster, txn(transaction, options));
   }
 
   /**
    * Runs `body` as one transaction. If a key that it read changes, it runs again, so it should have
    * no other effects. If it throws, nothing is written.
    */
-  run<T>(body: (tx: Tx) => T | Promise<T>): Promise<T> {
-    return run(this.#cluster, body);
+  run<T>(body: (tx: Tx) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
+    return run(this.#cluster, body, options);
   }
 
   /** Watches the keys that begin with `prefix`. It resolves once no later change can be missed. */

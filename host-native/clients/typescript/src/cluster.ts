@@ -2,10 +2,12 @@
 
 import { DELAY_MS_MAX, flag, list, only, whole } from "./arguments.ts";
 import { type NoriKVError, TOKEN_LIKE, hasCode, invalid } from "./error.ts";
-import type { Fetch } from "./exchange.ts";
+import { type Fetch, overFetch } from "./fetch.ts";
 import { Queue } from "./queue.ts";
+import type { Send } from "./transport.ts";
+import { Uploads } from "./uploads.ts";
 
-/** `HOST:PORT`, `http://HOST:PORT` or `https://HOST:PORT`. A string may have several, with commas. */
+/** `HOST:PORT`, `http://HOST[:PORT]` or `https://HOST[:PORT]`. A string may have several, with commas. */
 export type Endpoints = string | readonly string[];
 
 export interface ClientOptions {
@@ -20,11 +22,10 @@ export interface ClientOptions {
 }
 
 /** What a runtime's entry adds to the options. */
-export interface Transport {
-  fetch: Fetch;
+export type Transport = ({ send: Send } | { fetch: Fetch }) & {
   /** The scheme of an endpoint that names none. */
   scheme: "http" | "https";
-}
+};
 
 export const CLIENT_OPTIONS = ["token", "allowPlaintextToken", "timeoutMs", "attemptTimeoutMs"];
 
@@ -36,23 +37,30 @@ export class Cluster {
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   /** Adds the token. Only this closure has it, so printing the client cannot show it. */
-  readonly fetch: Fetch;
+  readonly send: Send;
   readonly queue = new Queue();
   /** The calls that take a lock or wait for it. A burst of other calls must not use up their wait. */
   readonly lockQueue = new Queue();
   /** How many waiters for a lock have a watch. */
   lockWatches = 0;
+  /** The waiters of each lock, by its key in Latin-1. */
+  readonly lockWaiters = new Map<string, Queue>();
+  /** How many waiters for a lock have a long poll in progress. */
+  heldTurnRequests = 0;
   /** The attempts in progress of calls that were rejected as `overloaded`. */
   overloadRetries = 0;
   /** The time since a call last got a result. */
   sinceServedMs = () => Infinity;
   readonly #avoidedUntil = new Map<string, number>();
+  readonly #uploads = new Map<string, Uploads>();
   #preferred: string;
 
-  constructor(endpoints: Endpoints, options: ClientOptions, { fetch, scheme }: Transport) {
+  constructor(endpoints: Endpoints, options: ClientOptions, transport: Transport) {
     only("Client", options, CLIENT_OPTIONS);
     const named = typeof endpoints === "string" ? endpoints.split(",") : endpoints;
-    this.origins = [...new Set(list("endpoints", named).map((one) => originOf(one, scheme)))];
+    this.origins = [
+      ...new Set(list("endpoints", named).map((one) => originOf(one, transport.scheme))),
+    ];
     if (!this.origins[0]) throw invalid("the list of endpoints is empty");
     this.#preferred = this.origins[0];
     this.timeoutMs = whole("timeoutMs", options.timeoutMs, 1, DELAY_MS_MAX) ?? 30_000;
@@ -61,12 +69,22 @@ export class Cluster {
       whole("attemptTimeoutMs", options.attemptTimeoutMs, 1, 60_000) ??
       Math.min(2_000, this.timeoutMs / Math.min(this.origins.length, 2));
     const authorization = authorize(this.origins, options);
-    this.fetch = (url, init) =>
-      fetch(url, { ...init, headers: { ...init.headers, ...authorization } });
+    const send = "send" in transport ? transport.send : overFetch(transport.fetch);
+    this.send = (origin, request, receiver) => {
+      if (authorization) request.headers.authorization = authorization;
+      return send(origin, request, receiver);
+    };
+  }
+
+  uploadsTo(origin: string): Uploads {
+    const uploads = this.#uploads.get(origin) ?? new Uploads(origin, this.send);
+    this.#uploads.set(origin, uploads);
+    return uploads;
   }
 
   /** The node to ask. The client stays with a node until it fails. */
   pick(): string {
+    if (!this.#avoidedUntil.has(this.#preferred)) return this.#preferred;
     const now = performance.now();
     const candidates = [this.#preferred, ...this.after(this.#preferred)];
     const usable = candidates.find((origin) => (this.#avoidedUntil.get(origin) ?? 0) <= now);
@@ -77,6 +95,11 @@ export class Cluster {
   after(origin: string): string[] {
     const at = this.origins.indexOf(origin);
     return [...this.origins.slice(at + 1), ...this.origins.slice(0, at)];
+  }
+
+  prefer(origin: string): void {
+    this.#preferred = origin;
+    this.answered(origin);
   }
 
   answered(origin: string): void {
@@ -115,10 +138,10 @@ function originOf(endpoint: unknown, scheme: string): string {
   throw invalid(`the endpoint "${address}" is not the address of a node`, next);
 }
 
-function authorize(origins: readonly string[], options: ClientOptions): Record<string, string> {
+function authorize(origins: readonly string[], options: ClientOptions): string | undefined {
   const allowsPlaintext = flag("allowPlaintextToken", options.allowPlaintextToken);
   const token: unknown = options.token;
-  if (token === undefined) return {};
+  if (token === undefined) return undefined;
   // The error of `fetch` for a bad header would repeat the token.
   if (typeof token !== "string" || !/^[!-~]+$/.test(token.trim())) {
     throw invalid("the token is empty or malformed", "use one from `norikv token create`");
@@ -129,5 +152,5 @@ function authorize(origins: readonly string[], options: ClientOptions): Record<s
     const next = "give the cluster's `ca`, write https://, or set allowPlaintextToken";
     throw invalid(`the token would travel to ${exposed} in plain text`, next);
   }
-  return { authorization: `Bearer ${token.trim()}` };
+  return `Bearer ${token.trim()}`;
 }

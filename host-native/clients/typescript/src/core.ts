@@ -3,7 +3,6 @@
 import { BaseClient } from "./client.ts";
 import { type ClientOptions, Cluster, type Endpoints } from "./cluster.ts";
 import { invalid } from "./error.ts";
-import { globalFetch } from "./exchange.ts";
 
 export * from "./api.ts";
 export type { ClientOptions };
@@ -11,7 +10,9 @@ export type { ClientOptions };
 export class Client extends BaseClient {
   /** Without `endpoints`, the client talks to the page's own origin. */
   constructor(endpoints: Endpoints = ownOrigin(), options: ClientOptions = {}) {
-    super(new Cluster(endpoints, options, { fetch: globalFetch, scheme: "http" }));
+    super(
+      new Cluster(endpoints, options, { fetch: (url, init) => fetch(url, init), scheme: "http" }),
+    );
   }
 }
 

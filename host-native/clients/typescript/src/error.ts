@@ -65,6 +65,13 @@ export function uncertain(error: NoriKVError, note = ""): NoriKVError {
   return new NoriKVError(error.code, error.reason + note, "unknown", next);
 }
 
+/** `error` for a read. */
+export function notApplied(error: NoriKVError): NoriKVError {
+  return error.applied === "no"
+    ? error
+    : new NoriKVError(error.code, error.reason, "no", error.next);
+}
+
 export function hasCode(error: unknown, ...codes: ErrorCode[]): boolean {
   return error instanceof NoriKVError && codes.includes(error.code);
 }

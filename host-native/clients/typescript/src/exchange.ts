@@ -1,73 +1,61 @@
 /** One HTTP request to one node. A slow line is no failure while bytes arrive. */
 
+import { onAbort } from "./abort.ts";
 import type { Bytes } from "./arguments.ts";
 import { NoriKVError } from "./error.ts";
+import type { HttpRequest, Receiver, ResponseHeaders, Send, Stage, Transfer } from "./transport.ts";
 import { type ErrorBody, concat, errorOf, parseJson } from "./wire.ts";
 
-/** The part of `fetch` that the client uses. */
-export type Fetch = (url: string, init: FetchInit) => Promise<FetchResponse>;
+export type { Fetch } from "./fetch.ts";
 
-export interface FetchInit {
-  method: string;
-  headers: Record<string, string>;
-  body: Bytes | null;
-  signal: AbortSignal;
-  redirect: "manual";
-  cache: "no-store";
-}
+/** A stream pauses once this much of it is unread. */
+const UNREAD_BYTES_MAX = 64 << 10;
 
-export interface FetchResponse {
-  status: number;
-  headers: { get(name: string): string | null };
-  body: { getReader(): { read(): Promise<{ value?: Uint8Array | undefined }> } } | null;
-}
-
-export const globalFetch: Fetch = (url, init) => fetch(url, init);
-
-/** The `code` of a cause which says that no connection was made. */
-export const NOT_CONNECTED = "NOT_CONNECTED";
-
-export class Exchange {
-  readonly #abort = new AbortController();
-  #reader: { read(): Promise<{ value?: Uint8Array | undefined }> } | undefined;
+export class Exchange implements Receiver {
   /** Whether the node has exceeded a time limit. */
   wasSilent = false;
+  failedAt: Stage | undefined;
+  #state: "open" | "complete" | NoriKVError = "open";
+  #transfer: Transfer | undefined;
+  #head: { status: number; headers: ResponseHeaders } | undefined;
+  #unread: Uint8Array[] = [];
+  #unreadBytes = 0;
+  #isStream = false;
+  #isPaused = false;
+  #wake: (() => void) | undefined;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #unsubscribe: (() => void) | undefined;
 
   constructor(
     readonly origin: string,
-    /** How long the node may take for the next part of its answer. */
+    /** How long the node may take for the next part of its response. */
     private readonly silenceMs: () => number,
+    /** Closes the exchange. The caller checks that it has not aborted before. */
+    private readonly signal?: AbortSignal,
   ) {}
 
-  /** Returns the head of a successful response, and throws the error of any other. */
-  async send(fetch: Fetch, path: string, request: Pick<FetchInit, "method" | "headers" | "body">) {
-    const { signal } = this.#abort;
-    // A redirect could take the token and the value to any host.
-    const init = { ...request, signal, redirect: "manual", cache: "no-store" } as const;
-    const { status, headers, body } = await this.#inTime(() => fetch(this.origin + path, init));
-    this.#reader = body?.getReader();
-    if (status === 200) return headers;
-    const refusal = await this.readAll();
-    let error;
-    try {
-      error = errorOf(parseJson(refusal) as ErrorBody);
-    } catch {
-      // A proxy answers in its own way while the node behind it is down.
-      const isProxy = status >= 502 && status <= 504;
-      error = isProxy ? this.lost(`status ${status}`) : this.#foreign(`status ${status}`);
-    }
-    throw error;
+  /** Returns a successful response, and throws the error of any other. */
+  async request(send: Send, request: HttpRequest): Promise<[Bytes, ResponseHeaders]> {
+    this.#start(send, request);
+    while (this.#state !== "complete" || !this.#head) await this.#progress();
+    if (this.#head.status !== 200) throw this.#rejection(this.#head.status);
+    return [this.#take(), this.#head.headers];
   }
 
-  /** The next part of the body, or `undefined` at its end. */
-  async read(): Promise<Uint8Array | undefined> {
-    return (await this.#inTime(async () => this.#reader?.read()))?.value;
+  /** Like `request`, but leaves the body of a successful response to `read`. */
+  async stream(send: Send, request: HttpRequest): Promise<void> {
+    this.#isStream = true;
+    this.#start(send, request);
+    while (!this.#head) await this.#progress();
+    if (this.#head.status === 200) return;
+    while (this.#state !== "complete") await this.#progress();
+    throw this.#rejection(this.#head.status);
   }
 
-  async readAll(): Promise<Bytes> {
-    const chunks = [];
-    for (let chunk; (chunk = await this.read());) chunks.push(chunk);
-    return concat(chunks);
+  /** The next part of a stream, or `undefined` at its end. */
+  async read(): Promise<Bytes | undefined> {
+    while (this.#unreadBytes === 0 && this.#state !== "complete") await this.#progress();
+    return this.#unreadBytes > 0 ? this.#take() : undefined;
   }
 
   /** Runs `parse`, and blames the server for its failure. */
@@ -79,8 +67,18 @@ export class Exchange {
     }
   }
 
-  close(): void {
-    this.#abort.abort();
+  /** Wakes the reader. If it has to wait again, its time limit starts again. */
+  noteProgress(): void {
+    if (!this.#wake) return;
+    clearTimeout(this.#timer);
+    this.#wake();
+    this.#wake = undefined;
+  }
+
+  close(reason = "the request was aborted"): void {
+    if (this.#state !== "open") return;
+    this.onFailure(reason, "sent");
+    this.#transfer?.abort();
   }
 
   lost(why: string, wasSent = true): NoriKVError {
@@ -89,31 +87,76 @@ export class Exchange {
     return new NoriKVError("unreachable", reason, wasSent ? "unknown" : "no", next);
   }
 
+  onHead(status: number, headers: ResponseHeaders): void {
+    this.#head = { status, headers };
+    this.noteProgress();
+  }
+
+  onData(chunk: Uint8Array): boolean {
+    this.#unread.push(chunk);
+    this.#unreadBytes += chunk.length;
+    this.#isPaused = this.#isStream && this.#unreadBytes >= UNREAD_BYTES_MAX;
+    this.noteProgress();
+    return !this.#isPaused;
+  }
+
+  onEnd(): void {
+    this.#finish("complete");
+  }
+
+  onFailure(message: string, stage: Stage): void {
+    this.failedAt ??= stage;
+    this.#finish(this.lost(message, stage === "sent"));
+  }
+
+  #start(send: Send, request: HttpRequest): void {
+    if (this.signal) this.#unsubscribe = onAbort(this.signal, () => this.close());
+    this.#transfer = send(this.origin, request, this);
+  }
+
+  #finish(state: "complete" | NoriKVError): void {
+    if (this.#state !== "open") return;
+    this.#state = state;
+    this.#unsubscribe?.();
+    this.noteProgress();
+  }
+
+  /** Waits until something happens. The time limit runs only here, so a slow reader is not silence. */
+  #progress(): Promise<void> {
+    if (typeof this.#state === "object") throw this.#state;
+    return new Promise((resolve) => {
+      const ms = Math.max(Math.ceil(this.silenceMs()), 1);
+      this.#wake = resolve;
+      this.#timer = setTimeout(() => {
+        this.wasSilent = true;
+        this.close(`no answer within ${ms} ms`);
+      }, ms);
+      if (this.#isPaused) {
+        this.#isPaused = false;
+        this.#transfer?.resume();
+      }
+    });
+  }
+
+  #take(): Bytes {
+    const data = concat(this.#unread);
+    this.#unread = [];
+    this.#unreadBytes = 0;
+    return data;
+  }
+
+  #rejection(status: number): NoriKVError {
+    try {
+      return errorOf(parseJson(this.#take()) as ErrorBody);
+    } catch {
+      // A proxy responds in its own way while the node behind it is down.
+      const isProxy = status >= 502 && status <= 504;
+      return isProxy ? this.lost(`status ${status}`) : this.#foreign(`status ${status}`);
+    }
+  }
+
   #foreign(why: string): NoriKVError {
     const reason = `${this.origin} did not answer like a NoriKV node: ${why}`;
     return new NoriKVError("bad_response", reason, "unknown", "check the endpoint");
   }
-
-  async #inTime<T>(step: () => Promise<T>): Promise<T> {
-    const ms = Math.max(Math.ceil(this.silenceMs()), 1);
-    const timer = setTimeout(() => {
-      this.wasSilent = true;
-      this.close();
-    }, ms);
-    try {
-      return await step();
-    } catch (error) {
-      const { cause = error } = error as Error;
-      const { message, code } = cause as { message?: string; code?: string };
-      const why = [message, code].find(Boolean) ?? "the request failed";
-      // Browsers and Bun may repeat a request by themselves, so their errors prove nothing.
-      const isUnsent = cause !== error && UNSENT.test(`${code ?? ""} ${why}`);
-      throw this.lost(this.wasSilent ? `no answer within ${ms} ms` : why, !isUnsent);
-    } finally {
-      clearTimeout(timer);
-    }
-  }
 }
-
-/** How Node, the entry for Node, and Deno report that they made no connection. */
-const UNSENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|NOT_CONNECTED) |error \(Connect\)/;

@@ -2,8 +2,10 @@
 
 import { type Bytes, type Data, type Version } from "./arguments.ts";
 import { bytes, flag, int64, list, only, versionParts } from "./arguments.ts";
-import { IdempotencyKey, type Request } from "./call.ts";
+import type { Request } from "./call.ts";
 import { invalid } from "./error.ts";
+import { type ReadOptions, type WriteOptions, WRITE_OPTIONS } from "./options.ts";
+import { checkOptions, consistencyOf, signalOf, writeFields } from "./options.ts";
 import { type Entry, type Expiry, type ItemBody, type Query } from "./wire.ts";
 import {
   base64,
@@ -15,7 +17,7 @@ import {
   versionOf,
 } from "./wire.ts";
 
-export interface DeleteOptions {
+export interface DeleteOptions extends WriteOptions {
   /** Fails with `precondition_failed` unless the key has this version. */
   ifVersion?: Version;
 }
@@ -25,11 +27,12 @@ export interface PutOptions extends DeleteOptions, Expiry {
   ifAbsent?: boolean | undefined;
 }
 
-export function get(key: Data): Request<{ value: Bytes; ttlMs: number }> {
+export function get(key: Data, options: ReadOptions): Request<{ value: Bytes; ttlMs: number }> {
   return {
     method: "GET",
     path: "/kv/",
-    query: { key: bytes("key", key) },
+    query: { key: bytes("key", key), consistency: consistencyOf(options) },
+    signal: signalOf(options),
     parse: (value, headers) => {
       // A page that another server sends for every path must not pass as a value.
       if (!headers.get("etag")?.match(/"\d+-\d+"/)) throw new Error("the version is missing");
@@ -38,12 +41,17 @@ export function get(key: Data): Request<{ value: Bytes; ttlMs: number }> {
   };
 }
 
-export function getMany(keys: readonly Data[], atomic: boolean): Request<(Entry | undefined)[]> {
+export function getMany(
+  keys: readonly Data[],
+  atomic: boolean,
+  options: ReadOptions,
+): Request<(Entry | undefined)[]> {
   const copies = list("keys", keys).map((key) => bytes("key", key));
   return {
     method: "POST",
     path: "/get",
-    query: { atomic },
+    query: { atomic, consistency: consistencyOf(options) },
+    signal: signalOf(options),
     body: formatJson({ keys_b64: copies.map(base64) }),
     parse: (body) => {
       const { results } = parseJson(body) as { results: ItemBody[] };
@@ -54,42 +62,50 @@ export function getMany(keys: readonly Data[], atomic: boolean): Request<(Entry 
 }
 
 export function put(key: Data, value: Data, options: PutOptions): Request<Version> {
-  only("put", options, ["ttlMs", "expiresAtMs", "ifVersion", "ifAbsent"]);
-  const request = write("PUT", "/kv/", key, expiryQuery(options));
+  only("put", options, ["ttlMs", "expiresAtMs", "ifVersion", "ifAbsent", ...WRITE_OPTIONS]);
+  const request = write("PUT", "/kv/", key, expiryQuery(options), options);
   return { ...request, headers: condition(options), body: bytes("value", value) };
 }
 
 export function remove(key: Data, options: DeleteOptions): Request<boolean> {
-  only("delete", options, ["ifVersion"]);
+  only("delete", options, ["ifVersion", ...WRITE_OPTIONS]);
   return {
-    ...write("DELETE", "/kv/", key, { existed: true }),
+    ...write("DELETE", "/kv/", key, { existed: true }, options),
     headers: condition(options),
     parse: (body) => required((parseJson(body) as { existed?: boolean }).existed),
   };
 }
 
-export function incr(key: Data, by: number | bigint): Request<bigint> {
+export function incr(key: Data, by: number | bigint, options: WriteOptions): Request<bigint> {
+  only("incr", options, WRITE_OPTIONS);
   return {
-    ...write("POST", "/incr/", key, { by: int64("by", by) }),
+    ...write("POST", "/incr/", key, { by: int64("by", by) }, options),
     parse: (body) => BigInt((parseJson(body) as { value_text: string }).value_text),
   };
 }
 
-export function expire(key: Data, expiry: Expiry): Request<Version> {
-  only("expire", expiry, ["ttlMs", "expiresAtMs"]);
-  return write("PUT", "/ttl/", key, expiryQuery(expiry));
+export function expire(key: Data, options: Expiry & WriteOptions): Request<Version> {
+  only("expire", options, ["ttlMs", "expiresAtMs", ...WRITE_OPTIONS]);
+  return write("PUT", "/ttl/", key, expiryQuery(options), options);
 }
 
-export function persist(key: Data): Request<Version> {
-  return write("DELETE", "/ttl/", key, {});
+export function persist(key: Data, options: WriteOptions): Request<Version> {
+  checkOptions("persist", options, WRITE_OPTIONS);
+  return write("DELETE", "/ttl/", key, {}, options);
 }
 
-function write(method: "PUT" | "POST" | "DELETE", path: string, key: Data, query: Query) {
+function write(
+  method: "PUT" | "POST" | "DELETE",
+  path: string,
+  key: Data,
+  query: Query,
+  options: WriteOptions,
+) {
   return {
     method,
     path,
     query: { key: bytes("key", key), ...query },
-    idempotency: new IdempotencyKey(),
+    ...writeFields(options),
     parse: (body: Bytes) => versionOf(parseJson(body) as ItemBody),
   };
 }

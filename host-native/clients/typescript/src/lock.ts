@@ -6,13 +6,16 @@
  * the TTL when it receives a write. The client starts it before the write's first attempt.
  */
 
+import { onAbort } from "./abort.ts";
 import { type Bytes, DELAY_MS_MAX, type Data, type Version } from "./arguments.ts";
 import { bytes, only, optionalBytes, whole } from "./arguments.ts";
 import { IdempotencyKey, call, retry } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import { NoriKVError, hasCode, isTransient, unless } from "./error.ts";
 import * as keys from "./keys.ts";
+import { signalOf } from "./options.ts";
 import { backgroundTimer, backoffMs, sleep, stopwatch } from "./time.ts";
+import { CLEANUP_MS, Turn, type Waiter, inLocalOrder } from "./turn.ts";
 import { pages } from "./watch.ts";
 
 export interface LockOptions {
@@ -22,6 +25,8 @@ export interface LockOptions {
   waitMs?: number | undefined;
   /** The key's value while the lock is held. It tells others who the holder is. */
   owner?: Data | undefined;
+  /** Cancels the wait. It has no effect once the lock is held. */
+  signal?: AbortSignal | undefined;
 }
 
 /** A lock that renews itself. It does not keep the process alive. */
@@ -34,11 +39,8 @@ export interface Lock {
   release(): Promise<void>;
 }
 
-interface Claim {
-  cluster: Cluster;
-  key: Bytes;
+interface Claim extends Waiter {
   owner: Bytes;
-  ttlMs: number;
 }
 
 /** The longest time between a waiter's reads. Its watch may stall or be forbidden. */
@@ -50,67 +52,106 @@ const WATCHES_MAX = 32;
 const REMOVED = "the lock has expired, or another client removed it";
 
 export async function lock(cluster: Cluster, key: Data, options: LockOptions) {
-  only("lock", options, ["ttlMs", "waitMs", "owner"]);
-  const claim = {
+  only("lock", options, ["ttlMs", "waitMs", "owner", "signal"]);
+  const ttlMs = whole("ttlMs", options.ttlMs, 1, DELAY_MS_MAX) ?? 10_000;
+  const waitMs = whole("waitMs", options.waitMs, 0) ?? Infinity;
+  const elapsedMs = stopwatch();
+  const claim: Claim = {
     cluster,
     key: bytes("key", key),
     owner: optionalBytes("owner", options.owner) ?? bytes("owner", "norikv-client"),
-    ttlMs: whole("ttlMs", options.ttlMs, 1, DELAY_MS_MAX) ?? 10_000,
+    ttlMs,
+    // A request must get past a frozen node well within the TTL.
+    attemptTimeoutMs: Math.min(Math.max(ttlMs / 9, 500), cluster.attemptTimeoutMs),
+    signal: signalOf(options),
+    leftMs: () => waitMs - elapsedMs(),
   };
-  const waitMs = whole("waitMs", options.waitMs, 0) ?? Infinity;
-  const elapsedMs = stopwatch();
-  const leftMs = () => waitMs - elapsedMs();
+  const turn = new Turn(claim);
+  let held: Lock | undefined;
+  try {
+    held = await inLocalOrder(claim, () => acquire(claim, turn));
+    return held;
+  } finally {
+    // A holder keeps its turn, so the next waiter sleeps until the release.
+    if (!held) await turn.leave();
+  }
+}
+
+async function acquire(claim: Claim, turn: Turn): Promise<Lock | undefined> {
+  const { signal, leftMs } = claim;
   // A wrong endpoint must not make the caller wait forever.
-  let mayWait = waitMs < Infinity;
+  let mayWait = leftMs() < Infinity;
   let wasLate = false;
   let unanswered: IdempotencyKey | undefined;
   for (let failures = 0; ;) {
-    // A new key would wait for the lock that an unanswered attempt has taken.
-    const idempotency = (unanswered ??= new IdempotencyKey());
     try {
+      // The put follows even if the wait ends first: the lock may be free behind a dead waiter.
+      if (!unanswered) await turn.wait();
+      // A new key would wait for the lock that an unanswered attempt has taken.
+      const idempotency = (unanswered ??= new IdempotencyKey());
       const version = await take(claim, idempotency);
       [unanswered, mayWait, failures] = [undefined, true, 0];
       if (!version) {
-        if (await waitUntilFree(claim, leftMs)) continue;
+        if (await waitUntilFree(claim, turn)) continue;
+        signal?.throwIfAborted();
         return undefined;
       }
-      if (idempotency.ageMs() < claim.ttlMs) return hold(claim, version, idempotency);
-      await remove(claim, version);
+      if (idempotency.ageMs() < claim.ttlMs) return hold(claim, turn, version, idempotency);
+      await remove(claim, version, signal);
       // An outage may outlast the TTL once. If it does so twice, the TTL is too short.
       if (wasLate) throw lost("the lock expired twice while it was being taken");
       wasLate = true;
     } catch (error) {
+      if (signal?.aborted && unanswered?.maybeApplied) await undo(claim, unanswered);
+      signal?.throwIfAborted();
       const isForgotten = hasCode(error, "idempotency_expired");
-      mayWait ||= !hasCode(error, "unreachable");
+      mayWait ||= turn.hasResponse || !hasCode(error, "unreachable");
       if (!mayWait || !(isTransient(error) || isForgotten) || leftMs() <= 0) throw error;
-      if (isForgotten || !idempotency.maybeApplied) unanswered = undefined;
-      await sleep(backoffMs(failures++));
+      if (isForgotten || !unanswered?.maybeApplied) unanswered = undefined;
+      await sleep(backoffMs(failures++), signal);
     }
   }
 }
 
-/** Returns false if the time ends first. Reads decide; the watch only shortens their interval. */
-async function waitUntilFree(claim: Claim, leftMs: () => number): Promise<boolean> {
-  if (leftMs() <= 0) return false;
+/** Frees the lock that a cancelled put may have taken. Repeating the put reveals its version. */
+async function undo(claim: Claim, idempotency: IdempotencyKey): Promise<void> {
   const { cluster, key } = claim;
+  try {
+    const put = putIf(claim, { ifAbsent: true }, idempotency);
+    const ifVersion = await retry(cluster, put, CLEANUP_MS, CLEANUP_MS / 2);
+    await retry(cluster, keys.remove(key, { ifVersion }), CLEANUP_MS, CLEANUP_MS / 2);
+  } catch {
+    // Another client holds the lock, or it expires after its TTL.
+  }
+}
+
+/** Returns whether to try the put again. Reads decide; the watch only shortens their interval. */
+async function waitUntilFree(claim: Claim, turn: Turn): Promise<boolean> {
+  const { cluster, key, signal, leftMs } = claim;
+  const intervalMs = Math.min(READ_INTERVAL_MS, claim.ttlMs / 3);
   const stop = new AbortController();
   let hint = new AbortController();
   let watch: Promise<void> | undefined;
+  const unsubscribe = signal && onAbort(signal, () => hint.abort());
   try {
     while (leftMs() > 0) {
       if (cluster.lockWatches < WATCHES_MAX)
         watch ??= watchRemovals(claim, stop.signal, () => hint.abort()).catch(() => undefined);
+      // This renews the turn, or waits for it again after a leader change.
+      await turn.wait();
+      if (leftMs() <= 0) return true;
       hint = new AbortController();
-      const read = call(cluster, keys.get(key), { queue: cluster.lockQueue, leftMs });
+      const read = call(cluster, keys.get(key, { signal }), { queue: cluster.lockQueue, leftMs });
       const held = await unless("not_found", read);
       if (!held) return true;
-      await sleep(Math.min(held.ttlMs + 10, READ_INTERVAL_MS, leftMs()), hint.signal);
+      await sleep(Math.min(held.ttlMs + 10, intervalMs, leftMs()), hint.signal);
     }
     return false;
   } catch (error) {
     if (isTransient(error)) return leftMs() > 0;
     throw error;
   } finally {
+    unsubscribe?.();
     stop.abort();
   }
 }
@@ -132,7 +173,7 @@ async function watchRemovals({ cluster, key }: Claim, stop: AbortSignal, onHint:
 }
 
 /** Renews the lock that the write `taken` has stored. */
-function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
+function hold(claim: Claim, turn: Turn, token: Version, taken: IdempotencyKey): Lock {
   const loss = new AbortController();
   let [version, ageMs] = [token, taken.ageMs];
   let timers: ReturnType<typeof setTimeout>[] = [];
@@ -185,7 +226,11 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
       return (release ??= (async () => {
         // A renewal under way changes the version.
         await renewal;
-        if (!loss.signal.aborted && !(await remove(claim, version))) loss.abort(lost(REMOVED));
+        try {
+          if (!loss.signal.aborted && !(await remove(claim, version))) loss.abort(lost(REMOVED));
+        } finally {
+          await turn.leave();
+        }
         if (loss.signal.aborted) throw loss.signal.reason;
       })());
     },
@@ -194,9 +239,9 @@ function hold(claim: Claim, token: Version, taken: IdempotencyKey): Lock {
 
 /** Returns `undefined` if the lock is held. */
 function take(claim: Claim, idempotency: IdempotencyKey): Promise<Version | undefined> {
-  const { cluster } = claim;
-  const put = putIf(claim, { ifAbsent: true }, idempotency);
-  const limits = { queue: cluster.lockQueue, attemptTimeoutMs: attemptTimeoutMs(claim) };
+  const { cluster, attemptTimeoutMs, signal } = claim;
+  const put = { ...putIf(claim, { ifAbsent: true }, idempotency), signal };
+  const limits = { queue: cluster.lockQueue, attemptTimeoutMs };
   return unless("precondition_failed", call(cluster, put, limits));
 }
 
@@ -205,7 +250,7 @@ function extend(claim: Claim, ifVersion: Version, idempotency: IdempotencyKey, l
   const { cluster } = claim;
   const put = putIf(claim, { ifVersion }, idempotency);
   const timeoutMs = Math.min(cluster.timeoutMs, leftMs);
-  return unless("precondition_failed", retry(cluster, put, timeoutMs, attemptTimeoutMs(claim)));
+  return unless("precondition_failed", retry(cluster, put, timeoutMs, claim.attemptTimeoutMs));
 }
 
 function putIf(
@@ -216,13 +261,8 @@ function putIf(
   return { ...keys.put(key, owner, { ...condition, ttlMs }), idempotency };
 }
 
-/** A put must get past a frozen node well within the TTL. */
-function attemptTimeoutMs({ cluster, ttlMs }: Claim): number {
-  return Math.min(Math.max(ttlMs / 9, 500), cluster.attemptTimeoutMs);
-}
-
-function remove({ cluster, key }: Claim, ifVersion: Version): Promise<boolean | undefined> {
-  return unless("precondition_failed", retry(cluster, keys.remove(key, { ifVersion })));
+function remove({ cluster, key }: Claim, ifVersion: Version, signal?: AbortSignal) {
+  return unless("precondition_failed", retry(cluster, keys.remove(key, { ifVersion, signal })));
 }
 
 function lost(reason: string): NoriKVError {

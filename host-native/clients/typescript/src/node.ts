@@ -8,9 +8,8 @@ import {
   Cluster,
   type Endpoints,
 } from "./cluster.ts";
-import { globalFetch } from "./exchange.ts";
 import { discover } from "./node/discovery.ts";
-import { trusting } from "./node/tls.ts";
+import { sharedPool } from "./node/pool.ts";
 
 export * from "./api.ts";
 
@@ -28,9 +27,8 @@ export class Client extends BaseClient {
     only("Client", options, [...CLIENT_OPTIONS, "ca"]);
     const { ca, ...rest } = options;
     const found = discover(endpoints, rest.token, ca);
-    const transport = found.authority
-      ? ({ fetch: trusting(found.authority), scheme: "https" } as const)
-      : ({ fetch: globalFetch, scheme: "http" } as const);
+    const scheme = found.authority ? "https" : "http";
+    const transport = { send: sharedPool(found.authority), scheme } as const;
     super(new Cluster(found.endpoints, { ...rest, token: found.token }, transport));
   }
 }

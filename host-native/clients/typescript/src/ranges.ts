@@ -1,9 +1,16 @@
 /** Scans, counts and deletes ranges of keys, in as many requests as it takes. */
 
 import { type Bytes, type Data, flag, only, optionalBytes, whole } from "./arguments.ts";
-import { IdempotencyKey, call } from "./call.ts";
+import { IdempotencyKey, type Request, call } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import { NoriKVError, invalid, uncertain } from "./error.ts";
+import {
+  type CallOptions,
+  type ReadOptions,
+  READ_OPTIONS,
+  consistencyOf,
+  signalOf,
+} from "./options.ts";
 import {
   type Entry,
   type ItemBody,
@@ -21,7 +28,7 @@ export interface Range {
   end?: Data | undefined;
 }
 
-export interface ScanOptions extends Range {
+export interface ScanOptions extends Range, ReadOptions {
   reverse?: boolean | undefined;
   /** The most entries of the whole scan. */
   limit?: number | undefined;
@@ -47,7 +54,9 @@ export interface Scan extends AsyncIterable<ScanEntry> {
   readonly cursor: string;
 }
 
-export interface DeleteRangeOptions extends Range {
+export interface DeleteRangeOptions extends Range, CallOptions {
+  /** Only counts the keys that would be deleted. */
+  dryRun?: boolean | undefined;
   /** Allows a range with no part, or with one that is empty or undefined. Such a part is no bound. */
   confirm?: boolean | undefined;
 }
@@ -55,11 +64,21 @@ export interface DeleteRangeOptions extends Range {
 const PARTS = ["prefix", "start", "end"] as const;
 
 export function scan(cluster: Cluster, options: ScanOptions): Scan {
-  only("scan", options, [...PARTS, "reverse", "limit", "pageSize", "keysOnly", "delimiter"]);
+  only("scan", options, [
+    ...PARTS,
+    "reverse",
+    "limit",
+    "pageSize",
+    "keysOnly",
+    "delimiter",
+    ...READ_OPTIONS,
+  ]);
+  const signal = signalOf(options);
   const limit = whole("limit", options.limit, 0) ?? Infinity;
   const pageSize = whole("pageSize", options.pageSize) ?? 1000;
   const query = {
     ...rangeQuery(options),
+    consistency: consistencyOf(options),
     reverse: flag("reverse", options.reverse),
     keys_only: flag("keysOnly", options.keysOnly),
     delimiter: optionalBytes("delimiter", options.delimiter),
@@ -74,11 +93,8 @@ export function scan(cluster: Cluster, options: ScanOptions): Scan {
     async *[Symbol.asyncIterator]() {
       let next: Query = {};
       for (let left = limit; left > 0;) {
-        const page = await scanPage(cluster, {
-          ...query,
-          ...next,
-          limit: Math.min(pageSize, left),
-        });
+        const pageQuery = { ...query, ...next, limit: Math.min(pageSize, left) };
+        const page = await scanPage(cluster, pageQuery, signal);
         position = page.position;
         // The caller may change the bytes of a key that it was given.
         next = { cursor: page.entries.at(-1)?.key.slice(), watch_cursor: position };
@@ -89,11 +105,12 @@ export function scan(cluster: Cluster, options: ScanOptions): Scan {
   };
 }
 
-function scanPage(cluster: Cluster, query: Query) {
+function scanPage(cluster: Cluster, query: Query, signal?: AbortSignal) {
   return call(cluster, {
     method: "GET",
     path: "/kv",
     query,
+    signal,
     parse: (body, headers) => {
       const position = headers.get("norikv-watch-cursor");
       const [lines, rest] = splitLines(body);
@@ -107,12 +124,17 @@ function scanPage(cluster: Cluster, query: Query) {
   });
 }
 
-export async function count(cluster: Cluster, range: Range): Promise<number> {
-  only("count", range, PARTS);
-  const query: Query = rangeQuery(range);
+export async function count(cluster: Cluster, options: Range & ReadOptions): Promise<number> {
+  only("count", options, [...PARTS, ...READ_OPTIONS]);
+  const query = { ...rangeQuery(options), consistency: consistencyOf(options) };
+  return countInSteps(cluster, { method: "GET", path: "/count", query, signal: signalOf(options) });
+}
+
+async function countInSteps(cluster: Cluster, request: Omit<Request<unknown>, "parse">) {
+  const query = { ...request.query };
   let sum = 0;
   do {
-    const step = await call(cluster, { method: "GET", path: "/count", query, parse: progress });
+    const step = await call(cluster, { ...request, query, parse: progress });
     sum += step.keys;
     query.continuation = step.continuation;
   } while (query.continuation);
@@ -124,7 +146,8 @@ export async function count(cluster: Cluster, range: Range): Promise<number> {
  * a late duplicate of a request removes nothing newer.
  */
 export async function deleteRange(cluster: Cluster, options: DeleteRangeOptions): Promise<number> {
-  only("deleteRange", options, [...PARTS, "confirm"]);
+  only("deleteRange", options, [...PARTS, "confirm", "dryRun", "signal"]);
+  const signal = signalOf(options);
   const all = flag("confirm", options.confirm);
   const { prefix, from, to } = rangeQuery(options);
   const named = PARTS.filter((part) => part in options);
@@ -134,7 +157,10 @@ export async function deleteRange(cluster: Cluster, options: DeleteRangeOptions)
     throw invalid(reason, "give it a value, or add confirm: true");
   }
   const query = { prefix, from, to: to?.length ? to : undefined, all };
-  const request = { method: "DELETE", path: "/kv", parse: progress } as const;
+  const request = { method: "DELETE", path: "/kv", signal, parse: progress } as const;
+  if (flag("dryRun", options.dryRun)) {
+    return countInSteps(cluster, { ...request, query: { ...query, dry_run: true } });
+  }
   let { continuation } = await call(cluster, { ...request, query: { ...query, prepare: true } });
   const { text } = new IdempotencyKey();
   let sum = 0;
@@ -151,7 +177,7 @@ export async function deleteRange(cluster: Cluster, options: DeleteRangeOptions)
       continuation = step.continuation;
     }
   } catch (error) {
-    if (sum === 0 || !(error instanceof NoriKVError)) throw error;
+    if (sum === 0 || signal?.aborted || !(error instanceof NoriKVError)) throw error;
     throw uncertain(error, `; earlier requests of the deletion removed ${sum} keys`);
   }
   return sum;

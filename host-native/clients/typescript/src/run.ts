@@ -10,6 +10,7 @@ import { call } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import { NoriKVError, invalid } from "./error.ts";
 import { getMany } from "./keys.ts";
+import { type CallOptions, checkOptions, signalOf } from "./options.ts";
 import { backoffMs, sleep, stopwatch } from "./time.ts";
 import { type Comparison, txn } from "./txn.ts";
 import { type Entry, type Expiry, base64 } from "./wire.ts";
@@ -22,11 +23,18 @@ export interface Tx {
   delete(key: Data): void;
 }
 
-export async function run<T>(cluster: Cluster, body: (tx: Tx) => T | Promise<T>): Promise<T> {
+export async function run<T>(
+  cluster: Cluster,
+  body: (tx: Tx) => T | Promise<T>,
+  options: CallOptions,
+): Promise<T> {
+  checkOptions("run", options, ["signal"]);
+  const signal = signalOf(options);
   if (typeof body !== "function") throw invalid("run takes a function");
   const elapsedMs = stopwatch();
   for (let attempts = 1; ; attempts++) {
-    const tx = new Attempt(cluster);
+    signal?.throwIfAborted();
+    const tx = new Attempt(cluster, { signal });
     const result = (async () => body(tx))();
     const [{ status }] = await Promise.allSettled([result]);
     if (await tx.commit(status === "fulfilled")) return result;
@@ -39,7 +47,7 @@ export async function run<T>(cluster: Cluster, body: (tx: Tx) => T | Promise<T>)
         "try again, or use txn, which waits its turn",
       );
     }
-    await sleep(backoffMs(attempts - 1));
+    await sleep(backoffMs(attempts - 1), signal);
   }
 }
 
@@ -52,7 +60,10 @@ class Attempt implements Tx {
   >();
   #hasEnded = false;
 
-  constructor(private readonly cluster: Cluster) {}
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly options: CallOptions,
+  ) {}
 
   async get(data: Data): Promise<Bytes | undefined> {
     const [key, name] = this.#key(data);
@@ -80,11 +91,11 @@ class Attempt implements Tx {
     const [compare, then] = [this.#compare, stores ? [...this.#writes.values()] : []];
     // One linearizable get is atomic by itself.
     if (then.length === 0 && compare.length <= 1) return true;
-    return (await call(this.cluster, txn({ compare, then }))).succeeded;
+    return (await call(this.cluster, txn({ compare, then }, this.options))).succeeded;
   }
 
   async #read(key: Bytes): Promise<Entry | undefined> {
-    const [entry] = await call(this.cluster, getMany([key], false));
+    const [entry] = await call(this.cluster, getMany([key], false, this.options));
     this.#compare.push(entry ? { key, version: entry.version } : { key, exists: false });
     return entry;
   }

@@ -1,5 +1,7 @@
 /** Clocks and delays. */
 
+import { onAbort } from "./abort.ts";
+
 /** Returns a function that tells the milliseconds since this call. It never tells too few. */
 export function stopwatch(): () => number {
   const [monotonic, wall] = [performance.now(), Date.now()];
@@ -12,11 +14,11 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const wake = () => {
       clearTimeout(timer);
-      signal?.removeEventListener("abort", wake);
+      unsubscribe?.();
       resolve();
     };
     const timer = setTimeout(wake, signal?.aborted ? 0 : Math.max(ms, 0));
-    signal?.addEventListener("abort", wake);
+    const unsubscribe = signal && onAbort(signal, wake);
   });
 }
 

@@ -2,8 +2,9 @@
 
 import { type Bytes, type Data, type Version } from "./arguments.ts";
 import { flag, int64, list, only, versionParts } from "./arguments.ts";
-import { IdempotencyKey, type Request } from "./call.ts";
+import type { Request } from "./call.ts";
 import { invalid } from "./error.ts";
+import { type WriteOptions, WRITE_OPTIONS, checkOptions, writeFields } from "./options.ts";
 import { type Expiry, type ItemBody, bytesOf, expiryFields, expiryOf } from "./wire.ts";
 import { field, formatJson, parseJson, versionOf } from "./wire.ts";
 
@@ -63,7 +64,9 @@ const STEP_FIELDS = new Map([
   ["persist", []],
 ]);
 
-export function txn(transaction: Txn): Request<TxnResult> {
+export function txn(transaction: Txn, options: WriteOptions): Request<TxnResult> {
+  checkOptions("txn", options, WRITE_OPTIONS);
+  const { idempotency, signal } = writeFields(options);
   only("txn", transaction, ["compare", "then", "else"]);
   // `compare: undefined` must not become a transaction without a condition.
   const { compare, then, else: otherwise } = { compare: [], then: [], else: [], ...transaction };
@@ -78,7 +81,8 @@ export function txn(transaction: Txn): Request<TxnResult> {
     path: "/txn",
     query: { across_groups: true },
     body: formatJson(body),
-    idempotency: writes ? new IdempotencyKey() : undefined,
+    idempotency: writes ? idempotency : undefined,
+    signal,
     parse: (answer) => {
       const { succeeded, results } = parseJson(answer) as {
         succeeded: boolean;

@@ -5,15 +5,18 @@
  * after a switch to another node.
  */
 
+import { onAbort } from "./abort.ts";
 import { type Bytes, type Data, type Version, bytes, flag, only } from "./arguments.ts";
 import type { Cluster } from "./cluster.ts";
-import { NoriKVError, hasCode, invalid, isTransient } from "./error.ts";
+import { NoriKVError, hasCode, invalid, isTransient, notApplied } from "./error.ts";
 import { Exchange } from "./exchange.ts";
+import { Failures } from "./failures.ts";
+import { type CallOptions, signalOf } from "./options.ts";
 import { backoffMs, sleep, stopwatch } from "./time.ts";
 import { type Entry, type ErrorBody, type ItemBody, bytesOf, concat, entryOf } from "./wire.ts";
 import { errorOf, parseJson, queryString, required, splitLines, versionOf } from "./wire.ts";
 
-export interface WatchOptions {
+export interface WatchOptions extends CallOptions {
   /** The `cursor` of an earlier watch or of a scan. Without it the watch begins now. */
   cursor?: string | undefined;
   /** Also reports values that expire, as deletions. */
@@ -48,15 +51,38 @@ type Line = ItemBody & ErrorBody & { event: string; cursor?: string; expired?: b
 /** A node sends some line at least this often. */
 const HEARTBEAT_MS = 5_000;
 
+/** A node waits this long for a first event before it sends the head of its response. */
+const FIRST_PAGE_MS = 500;
+
 export async function watch(cluster: Cluster, prefix: Data, options: WatchOptions): Promise<Watch> {
-  only("watch", options, ["cursor", "expiries"]);
+  only("watch", options, ["cursor", "expiries", "signal"]);
+  const signal = signalOf(options);
   let { cursor = "" } = options;
   if (typeof cursor !== "string" || options.cursor === "") {
     throw invalid("cursor must be the `cursor` of a scan or a watch, or undefined");
   }
   const keys = { prefix: bytes("prefix", prefix), expiries: flag("expiries", options.expiries) };
   const stop = new AbortController();
-  let source = pages(cluster, { ...keys, cursor }, stop.signal);
+  let unsubscribe: (() => void) | undefined;
+
+  function close(): void {
+    unsubscribe?.();
+    stop.abort();
+  }
+
+  /** Subscribes to the caller's signal only while connected, since the signal may outlive the watch. */
+  async function* connect(from: string): AsyncGenerator<Page, undefined> {
+    signal?.throwIfAborted();
+    unsubscribe = signal && onAbort(signal, close);
+    try {
+      yield* pages(cluster, { ...keys, cursor: from }, stop.signal);
+      signal?.throwIfAborted();
+    } finally {
+      unsubscribe?.();
+    }
+  }
+
+  let source = connect(cursor);
   // The first page has no events. It fixes the position.
   cursor = (await source.next()).value?.cursor ?? cursor;
   // The events that no loop has taken yet, in reverse, and the cursor after them.
@@ -64,7 +90,7 @@ export async function watch(cluster: Cluster, prefix: Data, options: WatchOption
 
   async function* iterate(): AsyncGenerator<WatchEvent> {
     try {
-      while (!stop.signal.aborted) {
+      while (!stop.signal.aborted && !signal?.aborted) {
         const event = rest.events.pop();
         if (rest.events.length === 0) cursor = rest.cursor;
         if (event) yield event;
@@ -73,10 +99,11 @@ export async function watch(cluster: Cluster, prefix: Data, options: WatchOption
           rest.events.reverse();
         }
       }
+      signal?.throwIfAborted();
     } finally {
       await source.return(undefined);
       // Generators are lazy, so only another loop connects again.
-      source = pages(cluster, { ...keys, cursor: rest.cursor }, stop.signal);
+      source = connect(rest.cursor);
       events = iterate();
     }
   }
@@ -85,7 +112,7 @@ export async function watch(cluster: Cluster, prefix: Data, options: WatchOption
     get cursor() {
       return cursor;
     },
-    close: () => stop.abort(),
+    close,
     [Symbol.asyncIterator]: () => events,
   };
 }
@@ -98,43 +125,44 @@ export async function* pages(
 ): AsyncGenerator<Page, undefined> {
   const isClosed = () => signal.aborted;
   // The time limit runs from the first failure, so a quiet wait does not use it up.
-  let outage: { elapsedMs: () => number; failures: number; silences: number } | undefined;
+  let outage: { elapsedMs: () => number; attempts: number; silences: number } | undefined;
   // The first `compacted`, and the nodes that may still have the events.
   let compacted: { error: NoriKVError; others: string[] } | undefined;
+  let failures = new Failures(cluster);
   while (!isClosed()) {
-    let silenceMs = cluster.silenceMs(outage?.silences ?? 0);
-    const origin = compacted?.others.shift() ?? cluster.pick();
-    const exchange = new Exchange(origin, () => silenceMs);
-    const close = () => exchange.close();
-    signal.addEventListener("abort", close);
+    let silenceMs = FIRST_PAGE_MS + cluster.silenceMs(outage?.silences ?? 0);
+    const origin = compacted?.others.shift() ?? failures.pick();
+    const exchange = new Exchange(origin, () => silenceMs, signal);
     try {
-      const target = `/watch?${queryString({ ...position })}`;
-      await exchange.send(cluster.fetch, target, { method: "GET", headers: {}, body: null });
+      const path = `/watch?${queryString({ ...position })}`;
+      await exchange.stream(cluster.send, { method: "GET", path, headers: {}, body: null });
+      failures.accepted(origin);
       // With a cursor, the first line may take as long as a heartbeat.
       if (position.cursor) yield { events: [], cursor: position.cursor };
-      silenceMs += HEARTBEAT_MS;
+      silenceMs += HEARTBEAT_MS - FIRST_PAGE_MS;
       for await (const page of read(exchange)) {
         position = { ...position, cursor: page.cursor };
+        if (outage) failures = new Failures(cluster);
         outage = compacted = undefined;
         yield page;
       }
     } catch (error) {
       if (isClosed()) return;
       if (!(error instanceof NoriKVError)) throw error;
-      if (error.code === "bad_response") cluster.failed(origin, error);
-      const failure = new NoriKVError(error.code, error.reason, "no", error.next);
-      if (error.code === "compacted") compacted ??= { error, others: cluster.after(origin) };
-      else if (isTransient(error) || hasCode(error, "internal", "corrupt", "no_space")) {
-        cluster.failed(origin, error);
-      } else throw failure;
+      const isCompacted = error.code === "compacted";
+      const isNodeFailure = isTransient(error) || hasCode(error, "internal", "corrupt", "no_space");
+      const final = failures.finalError(origin, error, isCompacted || isNodeFailure);
+      if (isNodeFailure || error.code === "bad_response") cluster.failed(origin, error);
+      if (final) throw notApplied(final);
+      const reported = failures.mostInformative(exchange, error);
+      if (isCompacted) compacted ??= { error, others: cluster.after(origin) };
       if (compacted?.others.length === 0) throw compacted.error;
-      outage ??= { elapsedMs: stopwatch(), failures: 0, silences: 0 };
-      if (!compacted && outage.elapsedMs() >= cluster.timeoutMs) throw failure;
+      outage ??= { elapsedMs: stopwatch(), attempts: 0, silences: 0 };
+      if (!compacted && outage.elapsedMs() >= cluster.timeoutMs) throw notApplied(reported);
       outage.silences += Number(exchange.wasSilent);
-      await sleep(backoffMs(outage.failures++), signal);
+      await sleep(backoffMs(outage.attempts++), signal);
     } finally {
-      signal.removeEventListener("abort", close);
-      close();
+      exchange.close();
     }
   }
 }

@@ -149,6 +149,11 @@ export function base64(data: Uint8Array): string {
   return btoa(latin1(data));
 }
 
+/** A page on plain HTTP has no `crypto.randomUUID`. */
+export function randomHex(byteCount: number): string {
+  return Array.from(crypto.getRandomValues(new Uint8Array(byteCount)), hex).join("");
+}
+
 export function hex(byte: number): string {
   return byte.toString(16).padStart(2, "0");
 }

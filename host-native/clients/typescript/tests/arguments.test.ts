@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { runInNewContext } from "node:vm";
 
 import { Client, compareVersions, text } from "../src/core.ts";
-import { json, ndjson, node, refuse, version, written } from "./mock.ts";
+import { header, json, ndjson, node, refuse, version, written } from "./mock.ts";
 
 test("a bad argument is refused before anything is sent", async (t) => {
   const { endpoint, seen } = await node(t, written(1));
@@ -12,6 +12,12 @@ test("a bad argument is refused before anything is sent", async (t) => {
   const calls: [string, ...unknown[]][] = [
     ["get", undefined],
     ["get", "\ud800"],
+    ["get", "k", { consistency: "eventual" }],
+    ["get", "k", { signal: new AbortController() }],
+    ["get", "k", { idempotencyKey: "a" }],
+    ["incr", "k", 1, { idempotencyKey: "" }],
+    ["put", "k", "v", { idempotencyKey: "a\nb" }],
+    ["compareAndSet", "k", "a", "b", { ttl: 1 }],
     ["getMany", "abc"],
     ["put", "k", 5],
     ["put", "k", "v", 60],
@@ -57,7 +63,8 @@ test("an endpoint is a scheme, a host and a port", () => {
   for (const bad of [[], "", "db", "::1:70", "db:1/kv", "ftp://db:1", "db:70000", "a:1,,b:1"]) {
     assert.throws(() => new Client(bad), { code: "invalid" }, inspect(bad));
   }
-  assert.ok(new Client("db:1, [::1]:2,https://db/"));
+  const { endpoints } = new Client("db:1, [::1]:2,https://db/,https://db:443,http://db");
+  assert.deepEqual(endpoints, ["http://db:1", "http://[::1]:2", "https://db", "http://db"]);
 });
 
 test("a token travels in plain text only on loopback, or on request", () => {
@@ -125,4 +132,40 @@ test("a scan passes on both cursors, and asks for no more than its limit", async
   for await (const { key } of scan) keys.push(...key);
   assert.deepEqual([keys, scan.cursor, seen.length], [[254, 255], "second", 2]);
   assert.match(seen[1]?.url ?? "", /cursor=%fe&watch_cursor=first&limit=1&/);
+});
+
+test("every read sends its consistency level", async (t) => {
+  const { endpoint, seen } = await node(t, refuse("forbidden"));
+  const db = new Client(endpoint, { attemptTimeoutMs: 20_000 });
+  const options = { consistency: "stale_ok" } as const;
+  await Promise.allSettled([
+    db.get("k", options),
+    db.getEntry("k", options),
+    db.getMany(["k"], options),
+    db.count(options),
+    db.scan(options)[Symbol.asyncIterator]().next(),
+  ]);
+  assert.deepEqual(
+    seen.map(({ query }) => query.get("consistency")),
+    Array(5).fill("stale_ok"),
+  );
+});
+
+test("every write sends the caller's idempotency key, without an age", async (t) => {
+  const { endpoint, seen } = await node(t, refuse("forbidden"));
+  const db = new Client(endpoint, { attemptTimeoutMs: 20_000 });
+  const options = { idempotencyKey: "order-7" };
+  const steps = [{ op: "delete", key: "k" }] as const;
+  await Promise.allSettled([
+    db.put("k", "v", options),
+    db.delete("k", options),
+    db.incr("k", 1, options),
+    db.expire("k", { ttlMs: 1, ...options }),
+    db.persist("k", options),
+    db.compareAndSet("k", "a", "b", options),
+    db.batch(steps, options),
+    db.txn({ then: steps }, options),
+  ]);
+  assert.deepEqual(header(seen, "idempotency-key"), Array(8).fill("order-7"));
+  assert.deepEqual(header(seen, "idempotency-key-age"), Array(8).fill(undefined));
 });

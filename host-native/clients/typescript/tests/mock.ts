@@ -5,6 +5,7 @@ import { type IncomingHttpHeaders, type ServerResponse, createServer } from "nod
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
+import { setTimeout } from "node:timers/promises";
 
 export interface Seen {
   method: string;
@@ -18,13 +19,23 @@ export interface Seen {
 export type Reply = (response: ServerResponse, request: Seen) => void;
 
 /** Gives the replies in turn, and then repeats the last. */
-export async function node(test: TestContext, ...replies: Reply[]) {
+export function node(test: TestContext, ...replies: Reply[]) {
+  return serve(test, replies, true);
+}
+
+/** A node without lock queues. Requests for a turn get a 404, and are not recorded. */
+export function olderNode(test: TestContext, ...replies: Reply[]) {
+  return serve(test, replies, false);
+}
+
+async function serve(test: TestContext, replies: Reply[], hasTurns: boolean) {
   const seen: Seen[] = [];
   const server = createServer((request, response) => {
     void text(request).then((body) => {
       const { method = "", url = "", headers } = request;
       const own = { method, url, query: new URLSearchParams(url.split("?")[1]), headers, body };
-      replies[Math.min(seen.push(own), replies.length) - 1]?.(response, own);
+      if (!hasTurns && url.startsWith("/turn/")) json(failure("invalid"), 404)(response, own);
+      else replies[Math.min(seen.push(own), replies.length) - 1]?.(response, own);
     });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -42,6 +53,15 @@ export function skipTime(test: TestContext): (ms: number) => void {
   let skipped = 0;
   test.mock.method(Date, "now", () => now() + skipped);
   return (ms) => void (skipped += ms);
+}
+
+/** Waits until `condition` holds. */
+export async function until(condition: () => boolean): Promise<void> {
+  const deadline = performance.now() + 30_000;
+  while (!condition()) {
+    if (performance.now() > deadline) throw new Error(`timed out: ${String(condition)}`);
+    await setTimeout(5);
+  }
 }
 
 export const version = (index: number) => ({ term: 1, index });

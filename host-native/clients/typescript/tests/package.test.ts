@@ -5,7 +5,7 @@ import { execFile } from "node:child_process";
 import { test } from "node:test";
 import { promisify } from "node:util";
 
-import { node, written } from "./mock.ts";
+import { olderNode, written } from "./mock.ts";
 
 async function run(script: string, ...flags: string[]): Promise<string> {
   const options = { env: {}, timeout: 60_000 };
@@ -14,7 +14,7 @@ async function run(script: string, ...flags: string[]): Promise<string> {
 }
 
 test("require and import share their errors, and a held lock lets the process end", async (t) => {
-  const { endpoint } = await node(t, written(1));
+  const { endpoint } = await olderNode(t, written(1));
   const script = `
     const required = require("norikv-client");
     import("norikv-client").then(async (imported) => {
@@ -35,4 +35,12 @@ test("browsers get the core, which loads only its own files", async () => {
     };
     console.log(require("norikv-client").Client === require("norikv-client/core").Client);`;
   assert.equal(await run(script, "--conditions=browser"), "true\n");
+});
+
+test("the client leaves the dispatcher of the application's fetch alone", async (t) => {
+  const { endpoint } = await olderNode(t, written(1));
+  const script = `
+    new (require("norikv-client").Client)("${endpoint}").put("k", "v")
+      .then(() => console.log(Symbol.for("undici.globalDispatcher.1") in globalThis));`;
+  assert.equal(await run(script), "false\n");
 });

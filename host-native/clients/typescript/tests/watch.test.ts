@@ -86,3 +86,17 @@ test("the watch after a bad response asks another node", async (t) => {
   await assert.rejects(db.watch(""), { code: "bad_response" });
   (await db.watch("")).close();
 });
+
+test("a watch with a short timeout waits for the node's first page", async (t) => {
+  const head = new Response(ndjson([at("0")]));
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  let signal: AbortSignal | undefined;
+  t.mock.method(globalThis, "fetch", (_: string, init: { signal: AbortSignal }) => {
+    signal = init.signal;
+    return new Promise((resolve) => setTimeout(resolve, 500, head));
+  });
+  const watch = new Client("127.0.0.1:1", { timeoutMs: 100 }).watch("");
+  t.mock.timers.tick(500);
+  assert.equal(signal?.aborted, false);
+  (await watch).close();
+});

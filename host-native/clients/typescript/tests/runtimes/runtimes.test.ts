@@ -4,6 +4,8 @@ import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:https";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
@@ -12,7 +14,8 @@ import { promisify } from "node:util";
 
 import { chromium } from "playwright-core";
 
-import { EXPECTED, tour } from "./tour.ts";
+import { node, refuse, written } from "../mock.ts";
+import { EXPECTED, putBesideWatches, tour } from "./tour.ts";
 
 const { NORIKV_BIN, CHROMIUM, PATH } = process.env;
 assert.ok(NORIKV_BIN && CHROMIUM, "set NORIKV_BIN and CHROMIUM to the paths of these programs");
@@ -49,7 +52,7 @@ const RUNTIMES = {
 
 for (const [name, [program = "", ...flags]] of Object.entries(RUNTIMES)) {
   const run = async (expression: string, variables: Record<string, string>) => {
-    const script = `import * as pkg from "norikv-client"; console.log(await ${expression});`;
+    const script = `import * as pkg from "norikv-client"; console.log(String(await ${expression}));`;
     const env = { PATH, HOME: folder, DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1", ...variables };
     const ran = await promisify(execFile)(program, [...flags, script], { env, timeout: 120_000 });
     return ran.stdout.trim();
@@ -58,6 +61,43 @@ for (const [name, [program = "", ...flags]] of Object.entries(RUNTIMES)) {
   test(`${name} finds the folder of dev, and uses TLS`, async () => {
     const variables = { NORIKV_DATA_DIR: data, NORIKV_CA: join(data, "authority/ca.crt") };
     assert.equal(await run(`(${String(tour)})(pkg, "${name}")`, variables), EXPECTED);
+  });
+
+  test(`${name} serves a call beside 270 watches`, async () => {
+    assert.equal(await run(`(${String(putBesideWatches)})(pkg)`, { NORIKV_DATA_DIR: data }), "270");
+  });
+
+  test(`${name} takes no proxy from the environment`, async (t) => {
+    const [proxy, target] = [await node(t, refuse("forbidden")), await node(t, written(1))];
+    const url = `http://${proxy.endpoint}`;
+    const variables = { HTTP_PROXY: url, http_proxy: url, NODE_USE_ENV_PROXY: "1" };
+    assert.equal(await run(`new pkg.Client("${target.endpoint}").put("k", "v")`, variables), "1-1");
+    assert.equal(proxy.seen.length, 0);
+  });
+
+  test(`${name} accepts a certificate only for the cluster's name or the address`, async (t) => {
+    const openssl = (command: string) =>
+      promisify(execFile)("openssl", command.split(" "), { cwd: folder });
+    const create = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
+    await openssl(`${create} -subj /CN=ca -keyout ca.key -out ca.crt`);
+    for (const [subject, expected] of [
+      ["DNS:cluster.norikv", /^7$/],
+      ["IP:127.0.0.1", /^7$/],
+      ["DNS:other.invalid", /^unreachable/],
+    ] as const) {
+      const extensions = `-addext subjectAltName=${subject} -addext basicConstraints=CA:FALSE`;
+      await openssl(
+        `${create} -subj /CN=node -CA ca.crt -CAkey ca.key ${extensions} -keyout key -out cert`,
+      );
+      const [key, cert] = ["key", "cert"].map((file) => readFileSync(join(folder, file)));
+      const server = createServer({ key, cert }, (_, response) => response.end('{"count":7}'));
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      t.after(() => server.close());
+      const { port } = server.address() as AddressInfo;
+      const timeoutMs = subject.endsWith("invalid") ? 2000 : 30_000;
+      const count = `new pkg.Client("127.0.0.1:${port}", { timeoutMs: ${timeoutMs} }).count().catch((error) => error.message)`;
+      assert.match(await run(count, { NORIKV_CA: join(folder, "ca.crt") }), expected, subject);
+    }
   });
 
   test(`${name} refuses a node of another authority`, async () => {
