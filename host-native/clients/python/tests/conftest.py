@@ -107,6 +107,6 @@ def skip_time(monkeypatch: pytest.MonkeyPatch) -> SkipTime:
     """Moves the client's monotonic clock forward, so that no test waits for a deadline."""
     skipped = [0.0]
     clock = SimpleNamespace(monotonic=lambda: time.monotonic() + sum(skipped), time=time.time)
-    for module in ("_cluster", "_lock", "_request", "_run"):
+    for module in ("_cluster", "_lease", "_request", "_run"):
         monkeypatch.setattr(f"norikv.{module}.time", clock)
     return skipped.append

@@ -83,17 +83,25 @@ Script = Answer | Callable[[Seen], Answer]
 
 
 class Node(ThreadingHTTPServer):
-    """Gives its answers in turn, and repeats the last."""
+    """Gives its answers in turn, and repeats the last. `turns` responds for the lock queue."""
 
-    request_queue_size = 128
+    request_queue_size = 512
 
-    def __init__(self, *script: Script, tls: ssl.SSLContext | None = None) -> None:
+    def __init__(
+        self,
+        *script: Script,
+        tls: ssl.SSLContext | None = None,
+        turns: Callable[[Seen], Answer] = lambda _: ok(granted=True),
+    ) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.address = f"127.0.0.1:{self.server_address[1]}"
         self.script = deque(script)
+        self.turns = turns
+        # `seen` omits the requests for turns.
         self.seen: list[Seen] = []
+        self.log: list[Seen] = []
         self.changed = threading.Condition()
         self.stopped = threading.Event()
         threading.Thread(target=self.serve_forever, args=(0.005,), daemon=True).start()
@@ -125,9 +133,13 @@ class Handler(BaseHTTPRequestHandler):
         port = self.client_address[1]
         seen = Seen(self.command, url.path, query, headers, body, port, self.connection)
         with node.changed:
-            node.seen.append(seen)
+            node.log.append(seen)
+            if seen.path == "/turn/":
+                step: Script = node.turns
+            else:
+                node.seen.append(seen)
+                step = node.script.popleft() if len(node.script) > 1 else node.script[0]
             node.changed.notify_all()
-            step = node.script.popleft() if len(node.script) > 1 else node.script[0]
         answer = step(seen) if callable(step) else step
         if answer.status is not None:
             self.send_response(answer.status)

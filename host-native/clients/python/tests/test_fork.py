@@ -14,7 +14,7 @@ import pytest
 
 import norikv
 from conftest import Awaited, Connect, MakeNode, SkipTime
-from mocks import Answer, after, lines, refusal, value, written
+from mocks import Answer, after, lines, refusal, written
 from test_watch import cursor, put
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
@@ -128,35 +128,14 @@ def test_closing_in_the_child_leaves_the_parent_connected(connect: Connect, node
     assert len(store.seen) == 1
 
 
-def test_child_does_not_wait_for_the_mutex_of_the_parents_pool(
-    node: MakeNode, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    begun = lines(cursor("c0"), hangs=True)
-    with norikv.Client(node(begun, begun, value(b"v")).address, attempt_timeout=30) as db:
-        watches = [db.watch(""), db.watch("")]
-        db.get("k")
-
-        def child() -> None:
-            watches.pop().close()
-            # The interpreter's exit finalises a watch in the same way.
-            watches.clear()
-            gc.collect()
-            assert db.get("k") == b"v"
-            db.close()
-
-        forked = threading.Event()
-
-        def fork_instead(_connection: object) -> bool:
-            monkeypatch.setattr(has_expired, lambda _: False)
-            run_in_child(child)
-            forked.set()
-            return False
-
-        # The pool holds its mutex while it checks its connections.
-        has_expired = "httpcore.HTTPConnection.has_expired"
-        monkeypatch.setattr(has_expired, fork_instead)
-        assert db.get("k") == b"v"
-        assert forked.is_set()
+def test_child_that_drops_a_watch_leaves_the_parent_connected(node: MakeNode) -> None:
+    store = node(lines(cursor("c0"), hangs=True))
+    with norikv.Client(store.address, attempt_timeout=30) as db:
+        watches = [db.watch("")]
+        run_in_child(lambda: (watches.clear(), gc.collect()))
+        store.seen[0].connection.sendall(lines(put("a"), cursor("c1")).body)
+        assert next(watches[0]).key == b"a"
+    assert len(store.seen) == 1
 
 
 def test_processes_share_no_connection_or_idempotency_key(connect: Connect, node: MakeNode) -> None:
@@ -223,7 +202,7 @@ def test_inherited_task_does_not_finish_a_release(
     db = Awaited(norikv.AsyncClient(store.address, attempt_timeout=30), loop)
     lock = db.lock("l", ttl=3600)
     assert lock.acquire()
-    # After one iteration of the loop, the release is waiting for the renewal task to stop.
+    # After one iteration of the loop, the release has begun but sent nothing.
     releasing = loop.create_task(lock._inner.release())
     loop.stop()
     loop.run_forever()

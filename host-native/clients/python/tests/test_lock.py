@@ -106,7 +106,7 @@ def test_32_locks_are_taken_at_once_and_the_queue_does_not_count_against_their_t
     async def main() -> None:
         async with norikv.AsyncClient(store.address, timeout=10_000, attempt_timeout=20) as db:
             # The last of four waves ends after more than the TTL.
-            locks = [db.lock(f"l{number}", ttl=1500) for number in range(4 * 32)]
+            locks = [db.lock(f"l{number}", ttl=1500, wait=0) for number in range(4 * 32)]
             assert all(await asyncio.gather(*(lock.acquire() for lock in locks)))
             assert not locks[-1].lost
 

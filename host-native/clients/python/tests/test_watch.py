@@ -70,17 +70,18 @@ def test_bad_cursor_is_refused_when_the_watch_begins(connect: Connect, node: Mak
         assert quiet.cursor == "c0"
 
 
-def test_cancellation_loses_no_event(node: MakeNode) -> None:
-    store = node(lines(cursor("c0"), put("a"), hangs=True), lines(put("a"), cursor("c1")))
+def test_cancellation_loses_no_event_and_keeps_the_connection(node: MakeNode) -> None:
+    store = node(lines(cursor("c0"), put("a"), hangs=True), refusal("invalid"))
 
     async def main() -> None:
         async with norikv.AsyncClient(store.address, attempt_timeout=10) as db, db.watch("") as w:
             with pytest.raises(asyncio.TimeoutError):
                 await asyncio.wait_for(anext(w), 0.05)
+            store.seen[0].connection.sendall(lines(cursor("c1")).body)
             assert (await anext(w)).key == b"a"
 
     asyncio.run(main())
-    assert store.seen[1].query["cursor"] == "c0"
+    assert len(store.seen) == 1
 
 
 def test_closing_the_client_disconnects_its_watches(connect: Connect, node: MakeNode) -> None:

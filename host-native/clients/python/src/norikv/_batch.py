@@ -12,10 +12,11 @@ from ._values import Version, version_in
 _BAD_WRITE_CODES = {"invalid", "too_large", "forbidden"}
 
 
-async def batch(cluster: Cluster, writes: list[dict[str, object]]) -> list[Version | Error]:
+async def batch(
+    cluster: Cluster, writes: list[dict[str, object]], idempotency: Idempotency
+) -> list[Version | Error]:
     if not writes:
         return []
-    idempotency = Idempotency()
     # The results that no further attempt can change.
     settled: dict[int, Version | Error] = {}
 

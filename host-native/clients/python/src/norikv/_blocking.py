@@ -94,6 +94,7 @@ class Lock(_Wrapper[AsyncLock]):
 
     acquire = _blocking(AsyncLock.acquire)
     release = _blocking(AsyncLock.release)
+    wait_lost = _blocking(AsyncLock.wait_lost)
 
     @property
     def token(self) -> Version:
@@ -202,10 +203,24 @@ class Client(_Wrapper[AsyncClient]):
 
         return finish(self._inner.run(attempt))
 
-    def watch(self, prefix: Data, *, cursor: str | None = None) -> Watch:
-        """The changes of keys with `prefix`: after `cursor`, or from this call on."""
-        return Watch(finish(self._inner.watch(prefix, cursor=cursor).__aenter__()))
+    def watch(self, prefix: Data, *, cursor: str | None = None, expiries: bool = False) -> Watch:
+        """The changes of keys with `prefix`: after `cursor`, or from this call on.
 
-    def lock(self, key: Data, *, ttl: Duration = 10, wait: Duration | None = None) -> Lock:
-        """A lock for `with`, which raises `LockHeld` after `wait`. `None` waits forever."""
-        return Lock(self._inner.lock(key, ttl=ttl, wait=wait))
+        With `expiries`, it also reports values that expire, as deletions.
+        """
+        watch = self._inner.watch(prefix, cursor=cursor, expiries=expiries)
+        return Watch(finish(watch.__aenter__()))
+
+    def lock(
+        self,
+        key: Data,
+        *,
+        ttl: Duration = 10,
+        wait: Duration | None = None,
+        owner: Data | None = None,
+    ) -> Lock:
+        """A lock for `with`, which raises `LockHeld` after `wait`. `None` waits forever.
+
+        `owner` is the key's value while the lock is held: by default, the host and the process id.
+        """
+        return Lock(self._inner.lock(key, ttl=ttl, wait=wait, owner=owner))

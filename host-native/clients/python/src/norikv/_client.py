@@ -4,24 +4,27 @@ from collections.abc import Awaitable, Callable, Iterable
 from typing import TypeVar
 
 from . import _batch, _keys, _ranges, _run
+from ._asyncio import Asyncio
 from ._cluster import Cluster
 from ._errors import Error, invalid
 from ._lock import AsyncLock
 from ._ranges import AsyncScan, range_query
 from ._request import Idempotency, Query, Request
 from ._run import AsyncTransaction
-from ._runtime import Asyncio, Runtime
+from ._runtime import Runtime
 from ._settings import FilePath, discover
 from ._steps import Compare, Op, TxnResult, json_of
 from ._values import (
     OMITTED,
+    Consistency,
     Data,
     Duration,
     Entry,
     Version,
     to_bytes,
+    to_consistency,
+    to_expiry,
     to_int,
-    to_ms,
     to_seconds,
     version_in,
 )
@@ -48,7 +51,7 @@ class AsyncClient:
         settings = discover(endpoints, token, ca, allow_plaintext_token)
         self._cluster = Cluster(
             settings,
-            self._runtime(settings.tls),
+            self._runtime(),
             to_seconds("timeout", timeout),
             to_seconds("attempt_timeout", attempt_timeout),
         )
@@ -69,22 +72,34 @@ class AsyncClient:
 
     async def aclose(self) -> None:
         """Closes the connections. A lock that is still held expires."""
-        await self._cluster.close()
+        await self._cluster.runtime.shield(self._cluster.close())
 
-    async def get(self, key: Data) -> bytes | None:
-        """The value of `key`, or `None`. It reflects every write that was acknowledged before."""
-        return await _keys.get(self._cluster, to_bytes("key", key))
+    async def get(self, key: Data, *, consistency: Consistency = "linearizable") -> bytes | None:
+        """The value of `key`, or `None`. By default it reflects every acknowledged write."""
+        return await _keys.get(self._cluster, to_bytes("key", key), consistency)
 
-    async def get_entry(self, key: Data) -> Entry | None:
+    async def get_entry(
+        self, key: Data, *, consistency: Consistency = "linearizable"
+    ) -> Entry | None:
         """Like `get`, with the value's version and expiry."""
-        return (await _keys.get_entries(self._cluster, [to_bytes("key", key)], atomic=False))[0]
+        keys = [to_bytes("key", key)]
+        [entry] = await _keys.get_entries(
+            self._cluster, keys, atomic=False, consistency=consistency
+        )
+        return entry
 
-    async def get_many(self, keys: Iterable[Data], *, atomic: bool = False) -> list[bytes | None]:
+    async def get_many(
+        self,
+        keys: Iterable[Data],
+        *,
+        atomic: bool = False,
+        consistency: Consistency = "linearizable",
+    ) -> list[bytes | None]:
         """The values of up to 1,024 keys. With `atomic`, they are those of one moment."""
         if isinstance(keys, Data) or not isinstance(keys, Iterable):
             raise invalid("keys must be a list of keys")
         listed = [to_bytes("key", key) for key in keys]
-        entries = await _keys.get_entries(self._cluster, listed, atomic)
+        entries = await _keys.get_entries(self._cluster, listed, atomic, consistency)
         return [None if entry is None else entry.value for entry in entries]
 
     async def put(
@@ -93,43 +108,62 @@ class AsyncClient:
         value: Data,
         *,
         ttl: Duration | None = None,
+        expires_at: float | None = None,
         if_version: Version = OMITTED,
         if_absent: bool = False,
+        idempotency_key: str | None = None,
     ) -> Version:
         """Stores `value`. Raises `PreconditionFailed` if a condition does not hold."""
-        expiry = None if ttl is None else f"{to_ms('ttl', ttl)}ms"
-        request = _write("PUT", "/kv/", key, {"ttl": expiry})
+        expiry = _expiry_query(to_expiry(ttl, expires_at))
+        request = _write("PUT", "/kv/", key, expiry, idempotency_key)
         request.body = to_bytes("value", value)
         request.headers = _keys.precondition(if_version, if_absent)
         return await self._cluster.call(request, lambda reply: version_in(reply.json()))
 
-    async def delete(self, key: Data, *, if_version: Version = OMITTED) -> bool:
+    async def delete(
+        self, key: Data, *, if_version: Version = OMITTED, idempotency_key: str | None = None
+    ) -> bool:
         """Removes `key`, and returns whether it existed. May raise `PreconditionFailed`."""
-        request = _write("DELETE", "/kv/", key, {"existed": True})
+        request = _write("DELETE", "/kv/", key, {"existed": True}, idempotency_key)
         request.headers = _keys.precondition(if_version)
         return await self._cluster.call(request, lambda reply: bool(reply.json()["existed"]))
 
     async def compare_and_set(self, key: Data, expected: Data | None, new: Data) -> bool:
-        """Stores `new` if `key` has the value `expected`, or is absent for `None`."""
+        """Stores `new` without a TTL if `key` holds `expected`, or is absent for `None`."""
         compare = Compare.absent(key) if expected is None else Compare.value(key, expected)
         return (await self.txn([compare], [Op.put(key, new)])).succeeded
 
-    async def incr(self, key: Data, by: int = 1) -> int:
+    async def incr(self, key: Data, by: int = 1, *, idempotency_key: str | None = None) -> int:
         """Adds to a signed 64-bit decimal number, and returns the sum. An absent key is 0."""
-        request = _write("POST", "/incr/", key, {"by": to_int("by", by)})
+        request = _write("POST", "/incr/", key, {"by": to_int("by", by)}, idempotency_key)
         return await self._cluster.call(request, lambda reply: int(reply.json()["value"]))
 
-    async def expire(self, key: Data, ttl: Duration) -> bool:
-        """Sets the TTL of `key`, and returns whether the key exists."""
-        return await self._set_ttl(_write("PUT", "/ttl/", key, {"ttl": f"{to_ms('ttl', ttl)}ms"}))
+    async def expire(
+        self,
+        key: Data,
+        ttl: Duration | None = None,
+        *,
+        expires_at: float | None = None,
+        if_version: Version = OMITTED,
+        idempotency_key: str | None = None,
+    ) -> bool:
+        """Sets the TTL or the expiry time of `key`, and returns whether the key exists."""
+        expiry = _expiry_query(to_expiry(ttl, expires_at, required=True))
+        return await self._set_ttl(_write("PUT", "/ttl/", key, expiry, idempotency_key), if_version)
 
-    async def persist(self, key: Data) -> bool:
+    async def persist(
+        self, key: Data, *, if_version: Version = OMITTED, idempotency_key: str | None = None
+    ) -> bool:
         """Removes the TTL of `key`, and returns whether the key exists."""
-        return await self._set_ttl(_write("DELETE", "/ttl/", key, {}))
+        return await self._set_ttl(_write("DELETE", "/ttl/", key, {}, idempotency_key), if_version)
 
-    async def batch(self, writes: Iterable[Op]) -> list[Version | Error]:
+    async def batch(
+        self, writes: Iterable[Op], *, idempotency_key: str | None = None
+    ) -> list[Version | Error]:
         """Sends up to 4,096 puts and deletes, not atomically. Each gets its version or an error."""
-        return await _batch.batch(self._cluster, json_of("writes", writes, Op))
+        return await _batch.batch(
+            self._cluster, json_of("writes", writes, Op), Idempotency.of(idempotency_key)
+        )
 
     def scan(
         self,
@@ -140,22 +174,38 @@ class AsyncClient:
         reverse: bool = False,
         limit: int | None = None,
         keys_only: bool = False,
+        delimiter: Data | None = None,
         page_size: int = 1000,
+        consistency: Consistency = "linearizable",
     ) -> AsyncScan:
         """Lists the keys with `prefix`, from `start` up to but excluding `end`, in byte order.
 
-        It ends after `limit` entries. With `keys_only`, their values are empty.
+        It ends after `limit` entries. With `keys_only`, their values are empty. With `delimiter`,
+        it lists one level of a tree, without values.
         """
         bounds = range_query(prefix=prefix, start=start, end=end)
-        query: Query = {**bounds, "reverse": bool(reverse), "keys_only": bool(keys_only)}
+        query: Query = {
+            **bounds,
+            "reverse": bool(reverse),
+            "keys_only": bool(keys_only),
+            "delimiter": None if delimiter is None else to_bytes("delimiter", delimiter),
+            "consistency": to_consistency(consistency),
+        }
         limit = None if limit is None else to_int("limit", limit, 0)
         return AsyncScan(self._cluster, query, limit, to_int("page_size", page_size, 1))
 
     async def count(
-        self, *, prefix: Data | None = None, start: Data | None = None, end: Data | None = None
+        self,
+        *,
+        prefix: Data | None = None,
+        start: Data | None = None,
+        end: Data | None = None,
+        consistency: Consistency = "linearizable",
     ) -> int:
         """The number of keys that `scan` would list."""
-        return await _ranges.count(self._cluster, range_query(prefix=prefix, start=start, end=end))
+        bounds = range_query(prefix=prefix, start=start, end=end)
+        query: Query = {**bounds, "consistency": to_consistency(consistency)}
+        return await _ranges.count(self._cluster, query)
 
     async def delete_range(
         self,
@@ -174,10 +224,15 @@ class AsyncClient:
         return await _ranges.delete(self._cluster, bounds, confirm)
 
     async def txn(
-        self, compare: Iterable[Compare] = (), then: Iterable[Op] = (), otherwise: Iterable[Op] = ()
+        self,
+        compare: Iterable[Compare] = (),
+        then: Iterable[Op] = (),
+        otherwise: Iterable[Op] = (),
+        *,
+        idempotency_key: str | None = None,
     ) -> TxnResult:
         """Atomically runs `then` if every comparison holds, and `otherwise` if not."""
-        return await _keys.txn(self._cluster, compare, then, otherwise)
+        return await _keys.txn(self._cluster, compare, then, otherwise, idempotency_key)
 
     async def run(self, function: Callable[[AsyncTransaction], Awaitable[T]]) -> T:
         """Runs `function` as one transaction, and returns its result.
@@ -187,15 +242,31 @@ class AsyncClient:
         """
         return await _run.run(self._cluster, function)
 
-    def watch(self, prefix: Data, *, cursor: str | None = None) -> AsyncWatch:
-        """The changes of keys with `prefix`: after `cursor`, or from `async with` on."""
-        return AsyncWatch(self._cluster, to_bytes("prefix", prefix), cursor)
+    def watch(
+        self, prefix: Data, *, cursor: str | None = None, expiries: bool = False
+    ) -> AsyncWatch:
+        """The changes of keys with `prefix`: after `cursor`, or from `async with` on.
 
-    def lock(self, key: Data, *, ttl: Duration = 10, wait: Duration | None = None) -> AsyncLock:
-        """A lock for `async with`, which raises `LockHeld` after `wait`. `None` waits forever."""
-        return AsyncLock(self._cluster, to_bytes("key", key), ttl, wait)
+        With `expiries`, it also reports values that expire, as deletions.
+        """
+        return AsyncWatch(self._cluster, to_bytes("prefix", prefix), cursor, bool(expiries))
 
-    async def _set_ttl(self, request: Request) -> bool:
+    def lock(
+        self,
+        key: Data,
+        *,
+        ttl: Duration = 10,
+        wait: Duration | None = None,
+        owner: Data | None = None,
+    ) -> AsyncLock:
+        """A lock for `async with`, which raises `LockHeld` after `wait`. `None` waits forever.
+
+        `owner` is the key's value while the lock is held: by default, the host and the process id.
+        """
+        return AsyncLock(self._cluster, to_bytes("key", key), ttl, wait, owner)
+
+    async def _set_ttl(self, request: Request, if_version: Version) -> bool:
+        request.headers = _keys.precondition(if_version)
         try:
             await self._cluster.call(request, lambda reply: version_in(reply.json()))
         except Error as error:
@@ -205,5 +276,10 @@ class AsyncClient:
         return True
 
 
-def _write(method: str, path: str, key: Data, query: Query) -> Request:
-    return Request(method, path, {"key": to_bytes("key", key), **query}, idempotency=Idempotency())
+def _write(method: str, path: str, key: Data, query: Query, idempotency_key: str | None) -> Request:
+    query = {"key": to_bytes("key", key), **query}
+    return Request(method, path, query, idempotency=Idempotency.of(idempotency_key))
+
+
+def _expiry_query(expiry: dict[str, int]) -> Query:
+    return {"ttl": f"{expiry['ttl_ms']}ms"} if "ttl_ms" in expiry else expiry

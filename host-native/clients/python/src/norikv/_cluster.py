@@ -5,20 +5,23 @@ Invariant: an error says `applied == "no"` only if no attempt can have been appl
 """
 
 import contextlib
+import enum
 import json
 import math
 import random
+import ssl
 import time
 from collections.abc import Callable, Collection, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
-import httpx
-
+from ._connection import Connection
 from ._errors import Applied, Error, Unavailable, from_body, invalid, uncertain
+from ._pool import Pool
 from ._request import Request, Stopwatch
-from ._runtime import Queue, Runtime, Stream
-from ._settings import Settings
+from ._runtime import Queue, Runtime
+from ._settings import Endpoint, Settings
+from ._sockets import Silence
 
 T = TypeVar("T")
 
@@ -26,35 +29,50 @@ T = TypeVar("T")
 _CLUSTER_NAME = "cluster.norikv"
 # The group's result for an idempotency key. Every attempt of the write gets the same one.
 _FINAL_CODES = {"precondition_failed", "idempotency_mismatch", "not_a_number", "overflow"}
+_CHECK_CA = "set `ca` or NORIKV_CA to this cluster's `authority/ca.crt`"
 _AVOID_SECONDS = 10.0
 _DOUBLINGS_MAX = 4
-_TIMEOUT_MS_MAX = 60_000
 _OVERLOAD_DELAY = 0.25
 _OVERLOAD_RETRIES_MAX = 8
 
 
 @dataclass(eq=False)
 class Node:
-    url: httpx.URL
+    url: Endpoint
     # The name that its certificate must have.
     tls_name: str
+    # Every request has these. They include the token.
+    headers: dict[str, str] = field(repr=False)
+    pool: Pool = field(default_factory=Pool)
     failed_at: float = -math.inf
 
 
 @dataclass(frozen=True)
 class Reply:
-    headers: httpx.Headers
+    headers: dict[bytes, bytes]
     body: bytes
 
     def json(self) -> Any:
         return json.loads(self.body)
 
 
+class Detail(enum.IntEnum):
+    """How much a failed attempt says about the cause. A call reports its highest."""
+
+    SILENCE = enum.auto()
+    CONNECTION = enum.auto()
+    TLS = enum.auto()
+    RESPONSE = enum.auto()
+    TIMEOUT_WITH_CAUSE = enum.auto()
+
+
 class NoAnswer(Unavailable):
     """An attempt got no answer from a node. It never reaches the caller."""
 
-    timed_out = False
+    detail = Detail.CONNECTION
+    # Its certificate is valid for neither name, or only the first name was tried.
     is_untrusted = False
+    has_next_name = False
 
 
 class Cluster:
@@ -64,13 +82,18 @@ class Cluster:
         self, settings: Settings, runtime: Runtime, timeout: float, attempt_timeout: float
     ) -> None:
         self.runtime = runtime
-        self.nodes = [Node(url, url.host) for url in settings.urls]
+        token = {} if settings.token is None else {"Authorization": f"Bearer {settings.token}"}
+        self.nodes = [
+            Node(url, url.host, {"Host": url.authority, **token}) for url in settings.urls
+        ]
         self.timeout = timeout
         # A node that hangs must leave time for another one.
         self.attempt_timeout = min(attempt_timeout, timeout / min(len(self.nodes), 2))
         # The calls that were rejected as `overloaded`, and have another attempt in progress.
         self.overload_retries: set[Attempts] = set()
-        self._token = settings.token
+        # The waiters for locks whose request a node is holding.
+        self.long_polls: set[object] = set()
+        self._tls = settings.tls
         self._preferred = 0
         self._served_at = -math.inf
         self._is_closed = False
@@ -84,7 +107,7 @@ class Cluster:
     ) -> T:
         """Sends `request` until `parse` accepts a reply. `Unavailable` from it causes a retry."""
         called_at = time.monotonic()
-        async with self.runtime.turn(queue):
+        async with self.runtime.slot(queue):
             attempts = Attempts(self, self.timeout, attempt_timeout or self.attempt_timeout)
             # The queue uses up a call's time only while no node serves.
             attempts.deadline = max(called_at, self._served_at) + self.timeout
@@ -99,23 +122,29 @@ class Cluster:
         try:
             while True:
                 timeout = await attempts.next()
-                node = self.choose()
+                node = self.choose(without=attempts.excluded)
                 try:
                     if attempts.overloads > 0:
                         self.overload_retries.add(attempts)
                     reply = await self._exchange(node, request, timeout, attempts.deadline)
                     with expecting_norikv(node):
                         result = parse(reply)
+                    if write is not None:
+                        write.maybe_applied = True
                     self._served_at = time.monotonic()
                     return result
                 except Error as error:
                     if write is not None and error.applied != "no":
                         write.maybe_applied = True
-                    if not isinstance(error, Unavailable):
+                    if not isinstance(error, Unavailable) and error.code != "unauthenticated":
                         # A refusal such as `not_found` also shows that the queue moves.
                         self._served_at = time.monotonic()
                         raise
                     attempts.failed(node, error)
+                except BaseException:
+                    if write is not None:
+                        write.maybe_applied = True
+                    raise
                 finally:
                     self.overload_retries.discard(attempts)
         except Error as error:
@@ -133,8 +162,7 @@ class Cluster:
         # The avoidance ends well within a call, since the other nodes may be the ones cut off.
         lately = time.monotonic() - min(_AVOID_SECONDS, self.timeout / 3)
         node = min(nodes, key=lambda node: max(node.failed_at, lately))
-        if not without:
-            self._preferred = self.nodes.index(node)
+        self._preferred = self.nodes.index(node)
         return node
 
     def leave(self, node: Node) -> None:
@@ -143,88 +171,85 @@ class Cluster:
             self._preferred = (self.nodes.index(node) + 1) % len(self.nodes)
 
     async def open(
-        self, node: Node, request: Request, timeout: float, *, idle_timeout: float | None = None
-    ) -> Stream:
-        """Makes one attempt, up to the head of a successful response.
-
-        An endless response has an `idle_timeout` for its body, and no limit at the node.
-        """
+        self, node: Node, request: Request, timeout: float, deadline: float
+    ) -> Connection:
+        """Makes one attempt, up to the head of a successful response."""
         if self._is_closed:
             raise invalid("the client is closed", "make a new client")
-        headers = dict(request.headers)
-        if self._token is not None:
-            headers["Authorization"] = f"Bearer {self._token}"
-        if request.idempotency is not None:
-            headers |= request.idempotency.headers(timeout)
-        # A node that waits for a frozen leader answers first, and is not taken for frozen itself.
-        node_ms = None if idle_timeout else min(max(int(timeout * 750), 1), _TIMEOUT_MS_MAX)
+        message = request.encode(node.headers, timeout, deadline)
+        connection = node.pool.take() or await self._connect(node, timeout)
         try:
-            url = node.url.copy_with(raw_path=request.target(node_ms))
-        except httpx.InvalidURL as why:
-            raise invalid(f"the request does not fit into a URL: {why}") from None
-        timeouts = dict.fromkeys(("connect", "write", "read", "pool"), timeout)
-        extensions = {"timeout": timeouts, "sni_hostname": node.tls_name}
-        sent = httpx.Request(
-            request.method, url, headers=headers, content=request.body, extensions=extensions
-        )
-        with self.receiving(node, tls_name=node.tls_name):
-            stream = await self.runtime.send(sent, is_endless=idle_timeout is not None)
-        status = stream.head.status_code
-        if status == 200:
-            # httpx looks the timeout up again when it begins the body.
-            timeouts["read"] = idle_timeout or timeout
-            node.failed_at = -math.inf
-            return stream
-        body = await self._read_body(node, stream, time.monotonic() + timeout)
-        try:
-            error = from_body(json.loads(body))
-        except (ValueError, KeyError, TypeError):
-            # A proxy answers so while the node behind it is down.
-            is_down = status in (502, 503, 504)
-            what = f"status {status}"
-            error = _no_answer(what, "unknown") if is_down else _bad_response(node, what)
-        raise error
-
-    @contextlib.contextmanager
-    def receiving(self, node: Node, tls_name: str | None = None) -> Iterator[None]:
-        """Turns a failure of the connection into `NoAnswer`."""
-        try:
-            yield
-        except (httpx.TransportError, OSError) as why:
-            is_unsent = isinstance(why, httpx.ConnectError | httpx.ConnectTimeout)
-            error = _no_answer(str(why) or type(why).__name__, "no" if is_unsent else "unknown")
-            error.timed_out = isinstance(why, httpx.TimeoutException)
-            if "CERTIFICATE_VERIFY_FAILED" in str(why):
-                # Like `norikv`, accept a certificate for the dialled host or for the cluster.
-                error.applied, error.is_untrusted = "no", tls_name == _CLUSTER_NAME
-                node.tls_name = node.url.host if error.is_untrusted else _CLUSTER_NAME
-            raise error from None
-        except BaseException:
-            # A caller who cancels sooner than an attempt times out must still get to another node.
-            self.leave(node)
+            size = len(request.body)
+            status = await connection.request(message, size, timeout + request.wait, deadline)
+        except BaseException as cause:
+            self._abort(node, connection, cause, "unknown")
             raise
+        if status == 200:
+            node.failed_at = -math.inf
+            return connection
+        reply = await self._read_reply(node, connection, timeout, time.monotonic() + timeout)
+        raise _error_in(node, status, reply)
 
     async def close(self) -> None:
-        self._is_closed = True
-        await self.runtime.close()
+        try:
+            # A cancelled task may still be releasing its lock.
+            await self.runtime.wait_for_cleanups()
+        finally:
+            self._is_closed = True
+            for node in self.nodes:
+                node.pool.close()
+        await self.runtime.stop()
+
+    async def _connect(self, node: Node, timeout: float) -> Connection:
+        connection, tls_name = Connection(self.runtime), node.tls_name
+        try:
+            await connection.connect(node.url, timeout)
+            if node.url.scheme == "https":
+                await connection.start_tls(self._tls, tls_name, timeout)
+        except ssl.SSLCertVerificationError as cause:
+            connection.close()
+            # Like `norikv`, accept a certificate for the dialled host or for the cluster.
+            error = _no_answer(str(cause), "no")
+            if tls_name == _CLUSTER_NAME:
+                error.is_untrusted, error.detail, node.tls_name = True, Detail.TLS, node.url.host
+            else:
+                error.has_next_name, node.tls_name = True, _CLUSTER_NAME
+            raise error from None
+        except BaseException as cause:
+            self._abort(node, connection, cause, "no")
+            raise
+        return connection
 
     async def _exchange(
         self, node: Node, request: Request, timeout: float, deadline: float
     ) -> Reply:
-        stream = await self.open(node, request, timeout)
-        return Reply(stream.head.headers, await self._read_body(node, stream, deadline))
+        connection = await self.open(node, request, timeout, deadline)
+        return await self._read_reply(node, connection, timeout, deadline + request.wait)
 
-    async def _read_body(self, node: Node, stream: Stream, deadline: float) -> bytes:
+    async def _read_reply(
+        self, node: Node, connection: Connection, timeout: float, deadline: float
+    ) -> Reply:
         chunks: list[bytes] = []
-        with self.receiving(node):
-            try:
-                while chunk := await stream.read():
-                    if chunks and time.monotonic() > deadline:
-                        raise httpx.ReadTimeout("the answer was still arriving")
-                    chunks.append(chunk)
-            finally:
-                await stream.close()
-        return b"".join(chunks)
+        try:
+            while chunk := await connection.read(timeout):
+                if chunks and time.monotonic() > deadline:
+                    raise Silence("the response was still arriving")
+                chunks.append(chunk)
+        except BaseException as cause:
+            self._abort(node, connection, cause, "unknown")
+            raise
+        reply = Reply(connection.headers, b"".join(chunks))
+        node.pool.put(connection)
+        return reply
+
+    def _abort(
+        self, node: Node, connection: Connection, cause: BaseException, applied: Applied
+    ) -> None:
+        """Ends an attempt that failed or was cancelled. Raises `NoAnswer` if it failed."""
+        connection.close()
+        # A caller who cancels sooner than an attempt times out must still get to another node.
+        self.leave(node)
+        raise_if_transport_failure(cause, applied)
 
 
 class Attempts:
@@ -234,13 +259,16 @@ class Attempts:
         self.deadline = time.monotonic() + timeout
         # How many attempts in a row were rejected as `overloaded`.
         self.overloads = 0
+        # The nodes that were tried since one rejected the token.
+        self.excluded: set[Node] = set()
         self._cluster = cluster
         self._timeout = timeout
         self._attempt_timeout = attempt_timeout
         self._failures = 0
         self._timeouts = 0
-        self._code = "unreachable"
-        self._causes: dict[Node, str] = {}
+        # The most informative failure at each node, oldest first.
+        self._causes: dict[Node, Error] = {}
+        self._rejection: Error | None = None
         self._untrusted: set[Node] = set()
 
     async def next(self) -> float:
@@ -249,38 +277,66 @@ class Attempts:
         if self.overloads > 0:
             await self._wait_after_overload()
         elif self._failures >= nodes:
-            await self._cluster.runtime.sleep(backoff(self._failures - nodes))
+            remaining = max(self.deadline - time.monotonic(), 0)
+            await self._cluster.runtime.sleep(min(backoff(self._failures - nodes), remaining))
         remaining = self.deadline - time.monotonic()
-        causes = "; ".join(f"{node.url}: {cause}" for node, cause in self._causes.items())
         if len(self._untrusted) == nodes:
-            next = "set `ca` or NORIKV_CA to this cluster's `authority/ca.crt`"
-            raise invalid(f"no node has a trusted certificate: {causes}", next)
+            raise invalid(f"no node has a trusted certificate: {self._summary()}", _CHECK_CA)
         if remaining <= 0:
-            causes = causes or "it was queued behind calls that got no result"
-            message = f"no node served the call in {self._timeout:g} s: {causes}"
-            next = "try again; `norikv cluster status` shows which nodes are alive"
-            raise Unavailable(self._code, message, "no", next)
+            raise self._rejection or self._unavailable()
         # If every node seems slow, the timeout is too short for this cluster or this request.
         doublings = min(self._timeouts // nodes, _DOUBLINGS_MAX)
         return min(remaining, self._attempt_timeout * (1 << doublings))
 
     def failed(self, node: Node, error: Error) -> None:
+        """Records a failed attempt. Raises the rejection of the token once that is final."""
         self._cluster.leave(node)
         self._failures += 1
         self.overloads = self.overloads + 1 if error.code == "overloaded" else 0
         if isinstance(error, NoAnswer):
             node.failed_at = time.monotonic()
-            self._timeouts += error.timed_out
+            self._timeouts += error.detail is Detail.SILENCE
             if error.is_untrusted:
                 self._untrusted.add(node)
-            # A timeout, above all one that the deadline cut short, must not hide an earlier cause.
-            if error.timed_out and node in self._causes:
-                return
         else:
             # A longer timeout also lets the request wait longer for admission.
             self._timeouts += error.code in ("timed_out", "overloaded")
-            self._code = error.code
-        self._causes[node] = error.message
+        if _detail(error) >= _detail(self._causes.get(node, error)):
+            self._causes.pop(node, None)
+            self._causes[node] = error
+        self._check_token(node, error)
+
+    def _check_token(self, node: Node, error: Error) -> None:
+        """A stale node may not know a new token, so a rejection needs a second node's opinion."""
+        if error.code == "unauthenticated":
+            if self._rejection is not None:
+                raise error
+            self._rejection = error
+        # A certificate that does not name the host still has to be checked for the cluster's name.
+        if self._rejection is not None and not (
+            isinstance(error, NoAnswer) and error.has_next_name
+        ):
+            self.excluded.add(node)
+            if len(self.excluded) == len(self._cluster.nodes):
+                raise self._rejection
+
+    def _ranked_causes(self) -> list[tuple[Node, Error]]:
+        """The most informative first, and among equals the latest."""
+        return sorted(self._causes.items(), key=lambda cause: _detail(cause[1]))[::-1]
+
+    def _summary(self) -> str:
+        return "; ".join(f"{node.url}: {error.message}" for node, error in self._ranked_causes())
+
+    def _unavailable(self) -> Unavailable:
+        causes = self._summary() or "it was queued behind calls that got no result"
+        message = f"no node served the call in {self._timeout:g} s: {causes}"
+        code, next = "unreachable", "try again; `norikv cluster status` shows which nodes are alive"
+        if self._causes:
+            _, best = self._ranked_causes()[0]
+            code = best.code
+            if _detail(best) is Detail.TLS:
+                next = _CHECK_CA
+        return Unavailable(code, message, "no", next)
 
     async def _wait_after_overload(self) -> None:
         """Backs off, and then waits until few other rejected calls are retrying.
@@ -315,6 +371,36 @@ def expecting_norikv(node: Node) -> Iterator[None]:
         raise
     except (ValueError, LookupError, TypeError, AttributeError):
         raise _bad_response(node, "a malformed body") from None
+
+
+def raise_if_transport_failure(cause: BaseException, applied: Applied) -> None:
+    """Turns a failure of the connection into `NoAnswer`."""
+    # A `TimeoutError` without an errno comes from the caller's signal handler, and ends the call.
+    if not isinstance(cause, OSError) or (isinstance(cause, TimeoutError) and cause.errno is None):
+        return
+    error = _no_answer(str(cause) or type(cause).__name__, applied)
+    if isinstance(cause, Silence):
+        error.detail = Detail.SILENCE
+    elif isinstance(cause, ssl.SSLError) and cause.errno == ssl.SSL_ERROR_SSL:
+        error.detail = Detail.TLS
+    raise error from None
+
+
+def _detail(error: Error) -> Detail:
+    if isinstance(error, NoAnswer):
+        return error.detail
+    has_cause = error.code == "timed_out" and ": " in error.message
+    return Detail.TIMEOUT_WITH_CAUSE if has_cause else Detail.RESPONSE
+
+
+def _error_in(node: Node, status: int, reply: Reply) -> Error:
+    try:
+        return from_body(reply.json())
+    except (ValueError, KeyError, TypeError):
+        # A proxy responds so while the node behind it is down.
+        is_down = status in (502, 503, 504)
+        what = f"status {status}"
+        return _no_answer(what, "unknown") if is_down else _bad_response(node, what)
 
 
 def _no_answer(cause: str, applied: Applied) -> NoAnswer:

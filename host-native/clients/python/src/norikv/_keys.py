@@ -5,9 +5,18 @@ from collections.abc import Iterable
 
 from ._cluster import Cluster, Reply
 from ._errors import Error, invalid
-from ._request import Idempotency, Request, to_json
-from ._steps import Compare, Op, TxnResult, json_of, result_of
-from ._values import OMITTED, Entry, Version, entry_in, to_base64, to_version
+from ._request import Idempotency, Query, Request, to_json
+from ._steps import Compare, Op, TxnResult, entry_of, json_of, result_of
+from ._values import (
+    OMITTED,
+    Consistency,
+    Entry,
+    Version,
+    entry_in,
+    to_base64,
+    to_consistency,
+    to_version,
+)
 
 
 def precondition(if_version: Version = OMITTED, if_absent: bool = False) -> dict[str, str]:
@@ -19,33 +28,43 @@ def precondition(if_version: Version = OMITTED, if_absent: bool = False) -> dict
     return {"If-Match": f'"{to_version("if_version", if_version)}"'}
 
 
-async def get(cluster: Cluster, key: bytes) -> bytes | None:
+async def get(
+    cluster: Cluster, key: bytes, consistency: Consistency = "linearizable"
+) -> bytes | None:
     def parse(reply: Reply) -> bytes:
         # Any web server's page would otherwise pass for a value.
-        if not re.search(r'"[0-9]+-[0-9]+"', reply.headers["etag"]):
+        if not re.search(rb'"[0-9]+-[0-9]+"', reply.headers[b"etag"]):
             raise ValueError("the entity tag is no version")
         return reply.body
 
+    request = Request("GET", "/kv/", {"key": key, "consistency": to_consistency(consistency)})
     try:
-        return await cluster.call(Request("GET", "/kv/", {"key": key}), parse)
+        return await cluster.call(request, parse)
     except Error as error:
         if error.code == "not_found":
             return None
         raise
 
 
-async def get_entries(cluster: Cluster, keys: list[bytes], atomic: bool) -> list[Entry | None]:
+async def get_entries(
+    cluster: Cluster, keys: list[bytes], atomic: bool, consistency: Consistency = "linearizable"
+) -> list[Entry | None]:
     def parse(reply: Reply) -> list[Entry | None]:
         results = zip(keys, reply.json()["results"], strict=True)
         return [entry_in(body, key) if body["exists"] else None for key, body in results]
 
     body = to_json({"keys_b64": [to_base64("key", key) for key in keys]})
-    request = Request("POST", "/get", {"atomic": bool(atomic)}, body)
+    query: Query = {"atomic": bool(atomic), "consistency": to_consistency(consistency)}
+    request = Request("POST", "/get", query, body)
     return await cluster.call(request, parse) if keys else []
 
 
 async def txn(
-    cluster: Cluster, compare: Iterable[Compare], then: Iterable[Op], otherwise: Iterable[Op]
+    cluster: Cluster,
+    compare: Iterable[Compare],
+    then: Iterable[Op],
+    otherwise: Iterable[Op],
+    idempotency_key: str | None = None,
 ) -> TxnResult:
     parts = {
         "compare": json_of("compare", compare, Compare),
@@ -55,8 +74,11 @@ async def txn(
 
     def parse(reply: Reply) -> TxnResult:
         body = reply.json()
-        steps = zip(parts["then" if body["succeeded"] else "else"], body["results"], strict=True)
-        return TxnResult(body["succeeded"], [result_of(*step) for step in steps])
+        branch = parts["then" if body["succeeded"] else "else"]
+        steps = list(zip(branch, body["results"], strict=True))
+        values = [result_of(*step) for step in steps]
+        return TxnResult(body["succeeded"], values, [entry_of(*step) for step in steps])
 
-    request = Request("POST", "/txn", {"across_groups": True}, to_json(parts), {}, Idempotency())
+    write = Idempotency.of(idempotency_key)
+    request = Request("POST", "/txn", {"across_groups": True}, to_json(parts), {}, write)
     return await cluster.call(request, parse)

@@ -52,8 +52,8 @@ class AsyncScan:
     def _add(self, reply: Reply) -> None:
         bodies = map(json.loads, reply.body.splitlines())
         entries = [entry_in(body, key_in(body)) for body in bodies]
-        self._cursor = reply.headers["norikv-watch-cursor"]
-        self._has_more = "norikv-cursor" in reply.headers
+        self._cursor = reply.headers[b"norikv-watch-cursor"].decode()
+        self._has_more = b"norikv-cursor" in reply.headers
         if self._has_more:
             self._after = entries[-1].key
         if self._remaining is not None:

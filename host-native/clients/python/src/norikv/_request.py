@@ -1,18 +1,22 @@
 """A request that can be repeated at any node, and the idempotency key that makes this safe."""
 
 import json
+import re
 import secrets
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from urllib.parse import quote
 
-from ._errors import Invalid
+from ._errors import Invalid, invalid
+from ._progress import UPLOAD_SIZE_MIN
 
 Query = Mapping[str, bytes | str | int | None]
 
 # A node's own limit for a key is lower. A far longer URL would get an answer without a code.
 _URL_KEY_BYTES_MAX = 4096
+_URL_BYTES_MAX = 65_000
+_TIMEOUT_MS_MAX = 60_000
 
 
 class Stopwatch:
@@ -33,9 +37,22 @@ class Idempotency:
     key: str = field(default_factory=lambda: secrets.token_hex(16))
     age: Stopwatch = field(default_factory=Stopwatch)
     maybe_applied: bool = False
+    # A caller's key may have been used before this call, so its age is unknown.
+    has_age: bool = True
+
+    @classmethod
+    def of(cls, key: str | None) -> "Idempotency":
+        """The identity with the caller's `key`, or a new one."""
+        if key is None:
+            return cls()
+        if not isinstance(key, str) or not re.fullmatch(r"[!-~]{1,256}", key):
+            raise invalid("idempotency_key must be 1 to 256 visible ASCII characters")
+        return cls(key, has_age=False)
 
     def headers(self, timeout: float) -> dict[str, str]:
         """The headers of an attempt that may take `timeout` seconds to arrive."""
+        if not self.has_age:
+            return {"Idempotency-Key": self.key}
         age_ms = int((self.age.elapsed() + timeout) * 1000) + 1 if self.maybe_applied else 0
         return {"Idempotency-Key": self.key, "Idempotency-Key-Age": str(age_ms)}
 
@@ -51,6 +68,28 @@ class Request:
     body: bytes = b""
     headers: Mapping[str, str] = field(default_factory=dict)
     idempotency: Idempotency | None = None
+    # How long the node may hold the request on purpose. That time is not silence.
+    wait: float = 0
+    # The response never ends, so the request has no time limit at the node.
+    is_endless: bool = False
+
+    def encode(self, node_headers: Mapping[str, str], timeout: float, deadline: float) -> bytes:
+        """The HTTP message of one attempt."""
+        # A node that waits for a frozen leader responds first, and does not seem frozen itself.
+        node_ms = min(max(int(timeout * 750 + self.wait * 1000), 1), _TIMEOUT_MS_MAX)
+        target = self.target(None if self.is_endless else node_ms)
+        if len(target) > _URL_BYTES_MAX:
+            raise invalid("the request does not fit into a URL")
+        headers = {**node_headers, **self.headers}
+        if self.method in ("PUT", "POST"):
+            headers["Content-Length"] = str(len(self.body))
+        if self.idempotency is not None:
+            # An upload may still be arriving at the call's deadline.
+            is_upload = len(self.body) >= UPLOAD_SIZE_MIN
+            arrival = deadline - time.monotonic() if is_upload else timeout
+            headers |= self.idempotency.headers(max(arrival, timeout))
+        fields = "".join([f"{name}: {value}\r\n" for name, value in headers.items()]).encode()
+        return b"%b %b HTTP/1.1\r\n%b\r\n%b" % (self.method.encode(), target, fields, self.body)
 
     def target(self, timeout_ms: int | None) -> bytes:
         pairs = []

@@ -39,9 +39,17 @@ class AsyncTransaction:
         entry = self._reads[key]
         return None if entry is None else entry.value
 
-    def put(self, key: Data, value: Data, *, ttl: Duration | None = None) -> None:
+    def put(
+        self,
+        key: Data,
+        value: Data,
+        *,
+        ttl: Duration | None = None,
+        expires_at: float | None = None,
+    ) -> None:
         """Stores `value` at the commit."""
-        self._writes[self._key(key)] = (to_bytes("value", value), Op.put(key, value, ttl=ttl))
+        put = Op.put(key, value, ttl=ttl, expires_at=expires_at)
+        self._writes[self._key(key)] = (to_bytes("value", value), put)
 
     def delete(self, key: Data) -> None:
         """Removes `key` at the commit."""

@@ -12,8 +12,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import httpx
-
 from ._errors import TOKEN_LIKE, invalid
 
 if sys.version_info >= (3, 11):
@@ -24,13 +22,30 @@ else:
 FilePath = str | os.PathLike[str]
 
 _ENDPOINT = re.compile(
-    r"(?:(https?)://)?(\[[0-9a-f:.]+\]|[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*\.?):([0-9]{1,5})/?"
+    r"(?:(https?)://)?(\[[0-9a-f:.]+\]|[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*\.?)"
+    r"(?::([0-9]{1,5}))?/?"
 )
+_DEFAULT_PORTS = {"http": 80, "https": 443}
+
+
+@dataclass(frozen=True)
+class Endpoint:
+    scheme: str
+    host: str
+    port: int
+
+    @property
+    def authority(self) -> str:
+        host = f"[{self.host}]" if ":" in self.host else self.host
+        return host if self.port == _DEFAULT_PORTS[self.scheme] else f"{host}:{self.port}"
+
+    def __str__(self) -> str:
+        return f"{self.scheme}://{self.authority}"
 
 
 @dataclass(frozen=True)
 class Settings:
-    urls: list[httpx.URL]
+    urls: list[Endpoint]
     tls: ssl.SSLContext
     token: str | None = field(repr=False)
 
@@ -76,21 +91,28 @@ def discover(
     return Settings(urls, _trusting(ca), token)
 
 
-def _url(endpoint: str, has_ca: bool) -> httpx.URL:
+def _url(endpoint: str, has_ca: bool) -> Endpoint:
     text = str(endpoint).strip().lower()
     # An endpoint with a user name may hold a secret.
     shown = "an endpoint" if "@" in text else f"the endpoint {endpoint!r}"
-    malformed = invalid(f"{shown} is malformed", "write HOST:PORT, or [IPV6]:PORT")
+    malformed = invalid(f"{shown} is malformed", "write HOST:PORT, [IPV6]:PORT or https://HOST")
     match = _ENDPOINT.fullmatch(text)
-    if match is None or TOKEN_LIKE.search(text) or not 0 < int(match[3]) < 65536:
+    if match is None or TOKEN_LIKE.search(text) or not (match[1] or match[3]):
         raise malformed
     scheme = match[1] or ("https" if has_ca else "http")
     if scheme == "https" and not has_ca:
         raise invalid(f"{shown} needs the cluster's `authority/ca.crt`", "set `ca` or NORIKV_CA")
+    host, port = match[2].strip("[]"), int(match[3] or _DEFAULT_PORTS[scheme])
     try:
-        return httpx.URL(f"{scheme}://{match[2]}:{match[3]}")
-    except httpx.InvalidURL:
+        if match[2].startswith("["):
+            ipaddress.IPv6Address(host)
+        elif re.fullmatch(r"[0-9]+(\.[0-9]+){3}", host):
+            ipaddress.IPv4Address(host)
+    except ValueError:
         raise malformed from None
+    if not 0 < port < 65536:
+        raise malformed
+    return Endpoint(scheme, host, port)
 
 
 def _is_loopback(host: str) -> bool:

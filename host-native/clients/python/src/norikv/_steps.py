@@ -1,11 +1,23 @@
 """The comparisons and steps of transactions and batches."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
 
 from ._errors import invalid
-from ._values import Data, Duration, Version, bytes_in, to_base64, to_int, to_ms, to_version
+from ._values import (
+    Data,
+    Duration,
+    Entry,
+    Version,
+    bytes_in,
+    entry_in,
+    key_in,
+    to_base64,
+    to_expiry,
+    to_int,
+    to_version,
+)
 
 Result = bytes | int | bool | None
 
@@ -53,8 +65,10 @@ class Op:
         return Op(_keyed(key, op="get"))
 
     @staticmethod
-    def put(key: Data, value: Data, *, ttl: Duration | None = None) -> "Op":
-        expiry = {} if ttl is None else {"ttl_ms": to_ms("ttl", ttl)}
+    def put(
+        key: Data, value: Data, *, ttl: Duration | None = None, expires_at: float | None = None
+    ) -> "Op":
+        expiry = to_expiry(ttl, expires_at)
         return Op(_keyed(key, op="put", value_b64=to_base64("value", value), **expiry))
 
     @staticmethod
@@ -67,9 +81,19 @@ class Op:
         return Op(_keyed(key, op="increment", by=to_int("by", by)))
 
     @staticmethod
-    def expire(key: Data, ttl: Duration) -> "Op":
+    def append(key: Data, value: Data) -> "Op":
+        """Its result is the new length. An absent key counts as empty."""
+        return Op(_keyed(key, op="append", value_b64=to_base64("value", value)))
+
+    @staticmethod
+    def rename(key: Data, to: Data) -> "Op":
+        """Moves the value and its TTL, replacing `to`. Its result is whether `key` existed."""
+        return Op(_keyed(key, op="rename", to_b64=to_base64("to", to)))
+
+    @staticmethod
+    def expire(key: Data, ttl: Duration | None = None, *, expires_at: float | None = None) -> "Op":
         """Its result is whether the key exists."""
-        return Op(_keyed(key, op="expire", ttl_ms=to_ms("ttl", ttl)))
+        return Op(_keyed(key, op="expire", **to_expiry(ttl, expires_at, required=True)))
 
     @staticmethod
     def persist(key: Data) -> "Op":
@@ -83,6 +107,8 @@ class TxnResult:
 
     succeeded: bool
     values: list[Result]
+    # For each step: the entry that a `get` found, with its version and expiry, or else `None`.
+    entries: list[Entry | None] = field(default_factory=list, compare=False, repr=False)
 
 
 _Part = TypeVar("_Part", Compare, Op)
@@ -101,7 +127,13 @@ def result_of(step: dict[str, object], body: Any) -> Result:
         return bytes_in(body, "value")
     if step["op"] == "increment":
         return int(body["value"])
-    return bool(body["exists"]) if step["op"] in ("expire", "persist") else None
+    if step["op"] == "append":
+        return int(body["length"])
+    return bool(body["exists"]) if step["op"] in ("expire", "persist", "rename") else None
+
+
+def entry_of(step: dict[str, object], body: Any) -> Entry | None:
+    return entry_in(body, key_in(step)) if step["op"] == "get" and "version" in body else None
 
 
 def _keyed(key: Data, **fields: object) -> dict[str, object]:

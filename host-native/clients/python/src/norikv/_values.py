@@ -5,12 +5,13 @@ import math
 import re
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any
+from typing import Any, Literal, get_args
 
 from ._errors import invalid
 
 Data = bytes | bytearray | memoryview | str
 Duration = float | timedelta
+Consistency = Literal["linearizable", "lease", "follower", "stale_ok"]
 
 # The default of an argument for which `None` is a mistake, or means something else.
 OMITTED: Any = ...
@@ -43,6 +44,8 @@ class Entry:
     value: bytes
     version: Version
     expires_at: float | None
+    # In a scan with a delimiter: the entry stands for all keys that begin with its key.
+    folder: bool = False
 
 
 def to_bytes(name: str, data: Data) -> bytes:
@@ -81,6 +84,32 @@ def to_ms(name: str, duration: Duration) -> int:
     return max(1, math.ceil(round(to_seconds(name, duration) * 1000, 3)))
 
 
+def to_expiry(
+    ttl: Duration | None, expires_at: float | None, *, required: bool = False
+) -> dict[str, int]:
+    """The JSON fields of an expiry."""
+    if ttl is not None and expires_at is not None:
+        raise invalid("ttl and expires_at exclude each other")
+    if ttl is not None:
+        return {"ttl_ms": to_ms("ttl", ttl)}
+    if expires_at is not None:
+        if not isinstance(expires_at, int | float):
+            raise invalid(f"expires_at must be seconds since 1970, not {type(expires_at).__name__}")
+        return {"expires_at_ms": round(to_seconds("expires_at", expires_at) * 1000)}
+    if required:
+        raise invalid("either ttl or expires_at is required")
+    return {}
+
+
+def to_consistency(level: Consistency) -> str | None:
+    """The query parameter, which is left out for the default."""
+    if level == "linearizable":
+        return None
+    if level not in get_args(Consistency):
+        raise invalid(f"consistency must be one of {', '.join(get_args(Consistency))}")
+    return level
+
+
 def to_version(name: str, version: Version) -> Version:
     if not isinstance(version, Version):
         raise invalid(f"{name} must be a Version, not {type(version).__name__}")
@@ -106,7 +135,11 @@ def version_in(body: Any) -> Version:
     return Version(body["version"]["term"], body["version"]["index"])
 
 
-def entry_in(body: Any, key: bytes) -> Entry:
+def expiry_in(body: Any) -> float | None:
     expires_at_ms = body.get("expires_at_ms")
-    expires_at = None if expires_at_ms is None else expires_at_ms / 1000
-    return Entry(key, bytes_in(body, "value") or b"", version_in(body), expires_at)
+    return None if expires_at_ms is None else expires_at_ms / 1000
+
+
+def entry_in(body: Any, key: bytes) -> Entry:
+    value = bytes_in(body, "value") or b""
+    return Entry(key, value, version_in(body), expiry_in(body), bool(body.get("folder")))
