@@ -12,9 +12,11 @@ import pytest
 
 import norikv
 from mocks import Node
+from norikv._connection import Connection
 
 MakeNode = Callable[..., Node]
 Connect = Callable[..., Any]
+OpenSockets = Callable[[], int]
 SkipTime = Callable[[float], None]
 
 
@@ -110,3 +112,17 @@ def skip_time(monkeypatch: pytest.MonkeyPatch) -> SkipTime:
     for module in ("_cluster", "_lease", "_request", "_run"):
         monkeypatch.setattr(f"norikv.{module}.time", clock)
     return skipped.append
+
+
+@pytest.fixture
+def open_sockets(monkeypatch: pytest.MonkeyPatch) -> OpenSockets:
+    """Counts the clients' open sockets. It keeps each alive, so that no finalizer hides a leak."""
+    connections: list[Connection] = []
+
+    def record(*arguments: Any) -> Connection:
+        connection = Connection(*arguments)
+        connections.append(connection)
+        return connection
+
+    monkeypatch.setattr("norikv._cluster.Connection", record)
+    return lambda: sum(each._socket.fileno() >= 0 for each in connections)

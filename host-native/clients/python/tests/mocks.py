@@ -5,6 +5,7 @@ import json
 import socket
 import ssl
 import threading
+import time
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -92,8 +93,12 @@ class Node(ThreadingHTTPServer):
         *script: Script,
         tls: ssl.SSLContext | None = None,
         turns: Callable[[Seen], Answer] = lambda _: ok(granted=True),
+        bytes_per_second: int | None = None,
     ) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
+        self.bytes_per_second = bytes_per_second
+        if bytes_per_second is not None:
+            self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.address = f"127.0.0.1:{self.server_address[1]}"
@@ -125,11 +130,21 @@ class Handler(BaseHTTPRequestHandler):
         with contextlib.suppress(OSError):
             super().handle()
 
+    def read_body(self, size: int) -> bytes:
+        rate = self.server.bytes_per_second
+        if rate is None:
+            return self.rfile.read(size)
+        body = b""
+        while part := self.rfile.read(min(size - len(body), 1000)):
+            body += part
+            time.sleep(len(part) / rate)
+        return body
+
     def answer(self) -> None:
         node, url = self.server, urlsplit(self.path)
         query = dict(parse_qsl(url.query, keep_blank_values=True, encoding="latin-1"))
         headers = {name.lower(): text for name, text in self.headers.items()}
-        body = self.rfile.read(int(headers.get("content-length", 0)))
+        body = self.read_body(int(headers.get("content-length", 0)))
         port = self.client_address[1]
         seen = Seen(self.command, url.path, query, headers, body, port, self.connection)
         with node.changed:
@@ -168,3 +183,44 @@ def after(action: Callable[[], object], answer: Answer) -> Script:
         return answer
 
     return script
+
+
+class LockServer:
+    """The key and the queue of one lock. Neither expires."""
+
+    def __init__(self) -> None:
+        self.version: int | None = None
+        self.waiters: list[str] = []
+        self._departed: set[str] = set()
+        self._results: dict[str, Answer] = {}
+        self._changed = threading.Condition()
+
+    def key(self, seen: Seen) -> Answer:
+        with self._changed:
+            if seen.method == "GET":
+                return refusal("not_found") if self.version is None else value(b"holder")
+            if seen.key not in self._results:
+                self._results[seen.key] = self._write(seen)
+            return self._results[seen.key]
+
+    def turn(self, seen: Seen) -> Answer:
+        waiter = seen.query["waiter"]
+        with self._changed:
+            if seen.method == "DELETE":
+                self._departed.add(waiter)
+                self.waiters = [other for other in self.waiters if other != waiter]
+                self._changed.notify_all()
+                return ok(granted=False)
+            # A cancelled POST may arrive after its DELETE. On a real node, that place expires.
+            if waiter not in self.waiters and waiter not in self._departed:
+                self.waiters.append(waiter)
+            wait = int(seen.query["wait_ms"]) / 1000
+            return ok(granted=self._changed.wait_for(lambda: self.waiters[:1] == [waiter], wait))
+
+    def _write(self, seen: Seen) -> Answer:
+        expected = None if self.version is None else f'"1-{self.version}"'
+        if seen.headers.get("if-match") != expected:
+            return refusal("precondition_failed")
+        index = len(self._results) + 1
+        self.version = index if seen.method == "PUT" else None
+        return written(index)

@@ -24,6 +24,11 @@ BAD_CALLS: list[Callable[[Any], object]] = [
     lambda db: db.put("k", "v", if_version=None),
     lambda db: db.delete("k", if_version=None),
     lambda db: db.expire("k", None),
+    lambda db: db.put("k", "v", ttl=1, expires_at=2),
+    lambda db: db.put("k", "v", expires_at=timedelta(1)),
+    lambda db: db.put("k", "v", idempotency_key="a\r\nX: y"),
+    lambda db: db.put("k", "v", if_version=Version("1\r\nX: y", 1)),
+    lambda db: db.get("k", consistency="eventual"),
     lambda db: db.incr("k", 2**63),
     lambda db: db.incr("k", 1.5),
     lambda db: db.get_many("key"),
@@ -160,3 +165,16 @@ def test_error_names_the_arguments_of_the_client(
     with pytest.raises(norikv.Error, match=expected) as raised:
         connect(refusing).count()
     assert "--" not in str(raised.value)
+
+
+def test_options_reach_the_node(connect: Connect, node: MakeNode) -> None:
+    store = node(written(), written(), found("v", 1))
+    db = connect(store)
+    db.put("k", "v", expires_at=1798860997.262, idempotency_key="order-7")
+    db.expire("k", expires_at=2, if_version=Version(1, 1))
+    db.get_entry("k", consistency="stale_ok")
+    put, expire, get = store.seen
+    assert (put.query["expires_at_ms"], put.key) == ("1798860997262", "order-7")
+    assert "idempotency-key-age" not in put.headers
+    assert (expire.query["expires_at_ms"], expire.headers["if-match"]) == ("2000", '"1-1"')
+    assert get.query["consistency"] == "stale_ok"

@@ -100,18 +100,18 @@ def test_unanswered_put_is_repeated_and_a_late_lock_is_taken_anew(
 def test_32_locks_are_taken_at_once_and_the_queue_does_not_count_against_their_ttl(
     node: MakeNode, skip_time: SkipTime
 ) -> None:
-    wave = threading.Barrier(32, lambda: skip_time(400), timeout=30)
+    wave = threading.Barrier(32, lambda: skip_time(200), timeout=30)
     store = node(after(wave.wait, written()))
 
     async def main() -> None:
         async with norikv.AsyncClient(store.address, timeout=10_000, attempt_timeout=20) as db:
-            # The last of four waves ends after more than the TTL.
-            locks = [db.lock(f"l{number}", ttl=1500, wait=0) for number in range(4 * 32)]
+            # The last of eight waves ends after more than the TTL. Two waves cause no renewal.
+            locks = [db.lock(f"l{number}", ttl=1500, wait=0) for number in range(8 * 32)]
             assert all(await asyncio.gather(*(lock.acquire() for lock in locks)))
             assert not locks[-1].lost
 
     asyncio.run(main())
-    assert conditions(store) == [("PUT", "*")] * 4 * 32
+    assert conditions(store) == [("PUT", "*")] * 8 * 32
     assert len({seen.port for seen in store.seen}) == 32
 
 

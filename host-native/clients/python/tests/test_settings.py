@@ -122,3 +122,9 @@ def test_token_goes_to_no_proxy_redirect_or_message(
         db.get("k")
     assert other.seen == []
     assert TOKEN not in repr(raised.value) + repr(db._inner)
+
+
+def test_scheme_without_a_port_means_its_default_port() -> None:
+    authority(Path("ca.crt"))
+    db = norikv.Client("https://a,a:443,http://[::1]/,http://[::1]:80", ca="ca.crt")
+    assert db.endpoints == ["https://a", "http://[::1]"]

@@ -93,3 +93,18 @@ def test_closing_the_client_disconnects_its_watches(connect: Connect, node: Make
         assert store.seen[0].connection.recv(1) == b""
         with pytest.raises(norikv.Invalid, match="the client is closed"):
             next(watch)
+
+
+def test_expiries_are_reported_also_after_a_reconnection(connect: Connect, node: MakeNode) -> None:
+    expiring = {**put("a"), "expires_at_ms": 1500}
+    expired = {"event": "delete", "key": "a", "expired": True, **version(2)}
+    store = node(lines(expiring, cursor("c1")), lines(expired, cursor("c2")))
+    with connect(store).watch("", cursor="c0", expiries=True) as watch:
+        first, second = next(watch), next(watch)
+    assert (first.expired, first.expires_at, second.expired, second.value) == (
+        False,
+        1.5,
+        True,
+        None,
+    )
+    assert [seen.query["expiries"] for seen in store.seen] == ["true"] * 2

@@ -81,6 +81,8 @@ class Request:
         if len(target) > _URL_BYTES_MAX:
             raise invalid("the request does not fit into a URL")
         headers = {**node_headers, **self.headers}
+        if not all(value.isprintable() for value in self.headers.values()):
+            raise invalid("a condition contains a control character")
         if self.method in ("PUT", "POST"):
             headers["Content-Length"] = str(len(self.body))
         if self.idempotency is not None:
