@@ -1,7 +1,53 @@
 /** Builds `dist` from `src`: ES modules and CommonJS, each with its own types. */
 
 import { execSync } from "node:child_process";
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+
+import { type Plugin, build } from "esbuild";
+
+/** Only undici's cache uses `node:sqlite`, which Node 20 and some bundlers do not know. */
+const omitSqlite: Plugin = {
+  name: "omit-sqlite",
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:sqlite$/ }, ({ path }) => ({ path, namespace: "omitted" }));
+    bundler.onLoad({ filter: /./, namespace: "omitted" }, () => ({ contents: "" }));
+  },
+};
+
+/** Turns each `require` of a built-in module into an `import`, by way of two small modules. */
+const importBuiltins: Plugin = {
+  name: "import-builtins",
+  setup(bundler) {
+    bundler.onResolve({ filter: /^node:/ }, ({ path, kind, namespace }) => {
+      if (kind !== "require-call") return { path, external: true };
+      return { path, namespace: namespace === "required" ? "imported" : "required" };
+    });
+    bundler.onLoad({ filter: /./, namespace: "required" }, ({ path }) => ({
+      contents: `module.exports = require("${path}").default;`,
+    }));
+    bundler.onLoad({ filter: /./, namespace: "imported" }, ({ path }) => ({
+      contents: `export { default } from "${path}";`,
+    }));
+  },
+};
+
+/**
+ * Includes the part of undici that the client uses. As a dependency it would break applications
+ * that esbuild bundles into an ES module, which cannot `require` built-in modules.
+ */
+async function includeUndici(format: "esm" | "cjs"): Promise<void> {
+  const license = readFileSync("node_modules/undici/LICENSE", "utf8");
+  await build({
+    entryPoints: ["src/node/connection.ts"],
+    outfile: `dist/${format}/node/connection.js`,
+    bundle: true,
+    platform: "node",
+    target: "node20",
+    format,
+    banner: { js: `/*! Includes undici.\n\n${license}*/` },
+    plugins: format === "esm" ? [omitSqlite, importBuiltins] : [omitSqlite],
+  });
+}
 
 function compile(flags: string): void {
   // `npm run lint` checks the types.
@@ -12,3 +58,5 @@ rmSync("dist", { recursive: true, force: true });
 compile("--outDir dist/esm");
 compile("--outDir dist/cjs --module commonjs --verbatimModuleSyntax false");
 writeFileSync("dist/cjs/package.json", '{ "type": "commonjs", "sideEffects": false }\n');
+await includeUndici("esm");
+await includeUndici("cjs");

@@ -2,8 +2,13 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+
+import { build } from "esbuild";
 
 import { olderNode, written } from "./mock.ts";
 
@@ -43,4 +48,20 @@ test("the client leaves the dispatcher of the application's fetch alone", async 
     new (require("norikv-client").Client)("${endpoint}").put("k", "v")
       .then(() => console.log(Symbol.for("undici.globalDispatcher.1") in globalThis));`;
   assert.equal(await run(script), "false\n");
+});
+
+test("an application works after esbuild bundles it into an ES module", async (t) => {
+  const { endpoint } = await olderNode(t, written(1));
+  const directory = mkdtempSync(join(tmpdir(), "norikv-bundle-"));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const outfile = join(directory, "app.mjs");
+  const contents = `
+    import { Client } from "./dist/esm/node.js";
+    console.log(await new Client("${endpoint}").put("k", "v"));`;
+  const stdin = { contents, resolveDir: "." };
+  await build({ stdin, outfile, bundle: true, platform: "node", format: "esm" });
+  assert.equal(
+    (await promisify(execFile)(process.execPath, [outfile], { env: {} })).stdout,
+    "1-1\n",
+  );
 });

@@ -7,8 +7,8 @@ import { type Socket, connect as connectTcp, isIP } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 
 import type { buildConnector } from "undici";
-// Importing "undici" itself would install its dispatcher for the application's `fetch`, and Bun
-// would substitute a stub for it.
+// Importing "undici" itself would install its dispatcher for the application's `fetch`.
+// The build includes this module in the package, so the lock file fixes its path.
 import HttpClient from "undici/lib/dispatcher/client.js";
 
 import type { HttpRequest, Receiver, Stage, Transfer } from "../transport.ts";
@@ -41,7 +41,8 @@ export class Connection {
   send({ method, path, headers, body }: HttpRequest, receiver: Receiver): Transfer {
     this.#stage = "connect";
     const transfer: Transfer = { resume: () => undefined, abort: () => this.#destroy() };
-    // undici's newer callbacks decode every header of every response. These leave them as bytes.
+    /* eslint-disable @typescript-eslint/no-deprecated --
+       undici's newer callbacks decode every header of every response. These leave them as bytes. */
     this.#http.dispatch(
       { method, path, headers, body, idempotent: false },
       {
@@ -67,6 +68,7 @@ export class Connection {
         },
       },
     );
+    /* eslint-enable @typescript-eslint/no-deprecated */
     return transfer;
   }
 
