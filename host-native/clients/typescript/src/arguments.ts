@@ -43,6 +43,12 @@ export function versionParts(version: unknown): { term: bigint; index: bigint } 
 /** A copy of `data`, so that a retry sends the same bytes whatever the caller does meanwhile. */
 export function bytes(name: string, data: unknown): Bytes {
   if (typeof data === "string") {
+    // V8 keeps an array of up to 64 bytes on its heap. The encoder always allocates outside it.
+    if (/^[ -~]{0,64}$/.test(data)) {
+      const ascii = new Uint8Array(data.length);
+      for (let at = 0; at < data.length; at++) ascii[at] = data.charCodeAt(at);
+      return ascii;
+    }
     // The encoder would replace it, and two different keys would become one.
     if (/\p{Surrogate}/u.test(data)) throw invalid(`${name} has half of a surrogate pair`);
     return encoder.encode(data);

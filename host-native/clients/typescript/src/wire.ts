@@ -40,18 +40,24 @@ export interface ErrorBody {
 /** Parameters that are `undefined` or `false` are left out. */
 export type Query = Record<string, Uint8Array | string | number | bigint | boolean | undefined>;
 
+/** The form of each byte in a query. */
+const ESCAPED = Array.from({ length: 256 }, (_, byte) =>
+  String.fromCharCode(byte).replace(/[^\w.~-]/, `%${hex(byte)}`),
+);
+
 export function queryString(query: Query): string {
-  const pairs = [];
-  for (const [name, value] of Object.entries(query)) {
+  let pairs = "";
+  for (const name of Object.keys(query)) {
+    const value = query[name];
     if (value === undefined || value === false) continue;
-    const escaped =
-      typeof value === "object"
-        ? latin1(value).replace(/[^\w.~-]/g, (char) => `%${hex(char.charCodeAt(0))}`)
-        : encodeURIComponent(String(value));
+    let escaped = "";
+    if (typeof value === "object") for (const byte of value) escaped += ESCAPED[byte] ?? "";
+    else escaped = encodeURIComponent(String(value));
     // A scan's cursor is a key. Unescaped, a node could read it as a token.
-    pairs.push(`${name}=${name === "cursor" ? escaped.replace(/^nkc1\./, "%6Ekc1.") : escaped}`);
+    if (name === "cursor") escaped = escaped.replace(/^nkc1\./, "%6Ekc1.");
+    pairs += `${pairs && "&"}${name}=${escaped}`;
   }
-  return pairs.join("&");
+  return pairs;
 }
 
 // JSON's numbers keep only 53 bits in JavaScript, so these two functions carry larger ones as
