@@ -88,14 +88,14 @@ export class BaseClient {
   }
 
   /** Sets the expiry, and returns whether the key exists. */
-  async expire(key: Data, options: Expiry & WriteOptions): Promise<boolean> {
+  async expire(key: Data, options: Expiry & keys.DeleteOptions): Promise<boolean> {
     return (
       (await unless("not_found", call(this.#cluster, keys.expire(key, options)))) !== undefined
     );
   }
 
   /** Removes the expiry, and returns whether the key exists. */
-  async persist(key: Data, options: WriteOptions = {}): Promise<boolean> {
+  async persist(key: Data, options: keys.DeleteOptions = {}): Promise<boolean> {
     return (
       (await unless("not_found", call(this.#cluster, keys.persist(key, options)))) !== undefined
     );

@@ -84,14 +84,17 @@ export function incr(key: Data, by: number | bigint, options: WriteOptions): Req
   };
 }
 
-export function expire(key: Data, options: Expiry & WriteOptions): Request<Version> {
-  only("expire", options, ["ttlMs", "expiresAtMs", ...WRITE_OPTIONS]);
-  return write("PUT", "/ttl/", key, expiryQuery(options), options);
+export function expire(key: Data, options: Expiry & DeleteOptions): Request<Version> {
+  only("expire", options, ["ttlMs", "expiresAtMs", "ifVersion", ...WRITE_OPTIONS]);
+  return {
+    ...write("PUT", "/ttl/", key, expiryQuery(options), options),
+    headers: condition(options),
+  };
 }
 
-export function persist(key: Data, options: WriteOptions): Request<Version> {
-  checkOptions("persist", options, WRITE_OPTIONS);
-  return write("DELETE", "/ttl/", key, {}, options);
+export function persist(key: Data, options: DeleteOptions): Request<Version> {
+  checkOptions("persist", options, ["ifVersion", ...WRITE_OPTIONS]);
+  return { ...write("DELETE", "/ttl/", key, {}, options), headers: condition(options) };
 }
 
 function write(
@@ -118,7 +121,7 @@ function expiryQuery(expiry: Expiry): Query {
 function condition(options: PutOptions): Record<string, string> {
   const ifAbsent = flag("ifAbsent", options.ifAbsent);
   // `ifVersion: entry?.version` must not become a write without a condition.
-  if (!("ifVersion" in options)) return ifAbsent ? { "if-none-match": "*" } : {};
+  if (!("ifVersion" in Object(options))) return ifAbsent ? { "if-none-match": "*" } : {};
   if (ifAbsent) throw invalid("ifVersion and ifAbsent exclude each other", "give only one");
   const { term, index } = versionParts(options.ifVersion);
   return { "if-match": `"${term}-${index}"` };

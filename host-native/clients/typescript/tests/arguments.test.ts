@@ -169,3 +169,11 @@ test("every write sends the caller's idempotency key, without an age", async (t)
   assert.deepEqual(header(seen, "idempotency-key"), Array(8).fill("order-7"));
   assert.deepEqual(header(seen, "idempotency-key-age"), Array(8).fill(undefined));
 });
+
+test("expire and persist send their condition", async (t) => {
+  const { endpoint, seen } = await node(t, written(3));
+  const db = new Client(endpoint, { attemptTimeoutMs: 20_000 });
+  await db.expire("k", { ttlMs: 1, ifVersion: "1-1" });
+  await db.persist("k", { ifVersion: "1-2" });
+  assert.deepEqual(header(seen, "if-match"), ['"1-1"', '"1-2"']);
+});
