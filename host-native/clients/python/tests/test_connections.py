@@ -132,6 +132,14 @@ def test_only_a_complete_response_is_a_value(
     assert connect(node(raw(response), value(b"retried"))).get("k") == expected
 
 
+def test_connection_is_not_reused_after_an_interim_response(
+    connect: Connect, node: MakeNode
+) -> None:
+    store = node(Answer(status=103), value(b"v"))
+    assert connect(store).get("k") == b"v"
+    assert store.seen[0].port != store.seen[1].port
+
+
 def test_large_value_crosses_tls_unchanged(connect: Connect, node: MakeNode) -> None:
     large = bytes(range(251)) * 30_000
     store = node(written(), value(large), tls=authority(Path("ca.crt")))

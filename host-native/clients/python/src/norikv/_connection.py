@@ -145,7 +145,11 @@ class Connection:
                 raise ConnectionError("the response's headers are too large")
             await self._wait_during(progress, "read")
             head_size += self._receive()
-        return self._parser.get_status_code()
+        status = self._parser.get_status_code()
+        if status < 200:
+            # No node sends one. The final response would be mistaken for that of the next request.
+            raise ConnectionError(f"an unexpected interim response with status {status}")
+        return status
 
     async def read(self, timeout: float) -> bytes:
         """The next part of the body, or no bytes at its end.
