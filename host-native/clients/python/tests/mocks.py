@@ -100,7 +100,10 @@ class Node(ThreadingHTTPServer):
         if bytes_per_second is not None:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         if tls is not None:
-            self.socket = tls.wrap_socket(self.socket, server_side=True)
+            # A handshake in `accept` would let one leaked connection block `stop`.
+            self.socket = tls.wrap_socket(
+                self.socket, server_side=True, do_handshake_on_connect=False
+            )
         self.address = f"127.0.0.1:{self.server_address[1]}"
         self.script = deque(script)
         self.turns = turns
