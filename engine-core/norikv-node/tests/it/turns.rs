@@ -109,3 +109,11 @@ fn waiter_beyond_the_limit_goes_ahead_without_a_place() {
     assert!(gets_turn(&mut cluster, 10, 5_000));
     assert!(!is_granted(&mut cluster, requests[9]));
 }
+
+#[test]
+fn request_that_arrives_after_its_waiter_left_takes_no_place() {
+    let mut cluster = cluster();
+    leave(&mut cluster, 1);
+    join(&mut cluster, 1, 5_000);
+    assert!(gets_turn(&mut cluster, 2, 5_000));
+}

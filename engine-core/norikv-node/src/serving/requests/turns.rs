@@ -5,7 +5,7 @@
 //!
 //! **Invariant: a queue is never empty, and has one deadline: the expiry of its first place.**
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -24,6 +24,9 @@ pub(super) struct TurnQueues {
     queues: BTreeMap<QueueId, Vec<Place>>,
     deadlines: BTreeSet<(Mono, QueueId)>,
     place_count: usize,
+    /// The last waiters that left, and when. A cancelled request may arrive after that, on another
+    /// connection, and would take a place that nobody gives up.
+    departed: VecDeque<(u64, Mono)>,
 }
 
 type QueueId = (GroupId, Bytes);
@@ -40,6 +43,19 @@ struct Place {
 impl TurnQueues {
     pub(super) fn poll_timeout(&self) -> Option<Mono> {
         self.deadlines.first().map(|(at, _)| *at)
+    }
+
+    fn note_departure(&mut self, now: Mono, waiter: u64) {
+        self.departed.truncate(DEPARTED_MAX - 1);
+        self.departed.push_front((waiter, now));
+    }
+
+    fn has_just_left(&self, now: Mono, waiter: u64) -> bool {
+        let mut recent = self
+            .departed
+            .iter()
+            .take_while(|(_, at)| now.since(*at) < DEPARTED_FOR);
+        recent.any(|(departed, _)| *departed == waiter)
     }
 
     fn take(&mut self, queue: &QueueId) -> Vec<Place> {
@@ -82,8 +98,9 @@ impl Requests {
         let is_full =
             places.len() >= QUEUE_LENGTH_MAX || self.turns.place_count + places.len() >= places_max;
         let action = if turn.is_leaving() {
+            self.turns.note_departure(cx.now, turn.waiter);
             respond(false)
-        } else if is_full {
+        } else if is_full || self.turns.has_just_left(cx.now, turn.waiter) {
             // The waiter competes for the key without a place, which is safe.
             respond(true)
         } else {
@@ -174,3 +191,5 @@ const fn respond(granted: bool) -> Action {
 
 /// Each request takes time in proportion to the length of its queue.
 const QUEUE_LENGTH_MAX: usize = 1_024;
+const DEPARTED_MAX: usize = 256;
+const DEPARTED_FOR: Duration = Duration::from_secs(1);
