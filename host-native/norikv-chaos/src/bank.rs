@@ -3,6 +3,8 @@
 //! **Invariant: at every moment the balances add up to the same total, and none is negative.** A
 //! reader that sees half of a transfer finds another total.
 
+use std::net::SocketAddr;
+
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use futures::future::try_join_all;
@@ -10,6 +12,7 @@ use norikv_client::{Client, Error, Expect, Item, Relation, Test, Txn, TxnStep};
 use norikv_placement::{Placement, shard_of};
 use norikv_types::{Applied, Prng};
 
+use crate::redis::{Connection, Failure};
 use crate::violation::Violation;
 
 /// The prefix of the accounts, and of no other key.
@@ -36,13 +39,21 @@ pub(crate) struct Teller {
 
 /// How a transfer ended.
 #[derive(Debug)]
-pub(crate) enum Transfer {
+pub(crate) enum Transfer<E = Error> {
     Committed {
         across_groups: bool,
     },
     /// The balance was too low.
     Declined,
-    Failed(Error),
+    Failed(E),
+}
+
+/// What a transfer should move.
+struct Order {
+    from: String,
+    to: String,
+    amount: i64,
+    across_groups: bool,
 }
 
 /// Gives each account its first balance. Plain puts work at every cluster version.
@@ -69,6 +80,14 @@ pub(crate) async fn read(client: &Client) -> Result<Balances, Error> {
     let gets = Txn::new(accounts().map(TxnStep::get).collect());
     let results = client.execute(&gets).await?.results.into_iter();
     Ok(Balances(results.filter_map(|got| got.value).collect()))
+}
+
+/// Reads all accounts in one script, at the Redis port `node`.
+pub(crate) async fn read_by_script(node: SocketAddr) -> Result<Balances, Failure> {
+    let keys = accounts().collect();
+    let mut connection = Connection::open(node).await?;
+    let values = connection.eval(READ_SCRIPT, keys, Vec::new()).await?;
+    Ok(Balances(values.into_iter().map(Bytes::from).collect()))
 }
 
 /// Reads all accounts by a snapshot scan.
@@ -126,13 +145,12 @@ impl Teller {
 
     /// Moves a random amount between two random accounts, if the first has that much.
     pub(crate) async fn transfer(&mut self) -> Result<Transfer, Violation> {
-        let count = u64::from(ACCOUNTS);
-        let from = self.prng.below(count);
-        let to = (from + 1 + self.prng.below(count - 1)) % count;
-        let (from, to) = (account(from), account(to));
-        let amount = 1 + self.prng.below(AMOUNT_MAX).cast_signed();
-        let group = |key: &str| self.placement.group_of(shard_of(key.as_bytes()));
-        let across_groups = group(&from) != group(&to);
+        let Order {
+            from,
+            to,
+            amount,
+            across_groups,
+        } = self.draw();
         let steps = vec![
             TxnStep::increment(from.clone(), -amount),
             TxnStep::increment(to, amount),
@@ -150,6 +168,54 @@ impl Teller {
                 self.unknown += i64::from(error.applied() != Applied::No);
                 Ok(Transfer::Failed(error))
             }
+        }
+    }
+
+    /// Like [`Self::transfer`], but by a script at the Redis port `node`.
+    pub(crate) async fn transfer_by_script(
+        &mut self,
+        node: SocketAddr,
+    ) -> Result<Transfer<Failure>, Violation> {
+        let Order {
+            from,
+            to,
+            amount,
+            across_groups,
+        } = self.draw();
+        let mut connection = match Connection::open(node).await {
+            Ok(connection) => connection,
+            Err(failure) => return Ok(Transfer::Failed(failure)),
+        };
+        let keys = vec![from, to, self.counter.clone()];
+        let arguments = vec![amount.to_string()];
+        match connection.eval(TRANSFER_SCRIPT, keys, arguments).await {
+            Ok(reply) => {
+                let Some(counted) = reply.first() else {
+                    return Ok(Transfer::Declined);
+                };
+                self.count(counted.parse().ok())?;
+                Ok(Transfer::Committed { across_groups })
+            }
+            Err(failure) => {
+                self.unknown += i64::from(!matches!(failure, Failure::Rejected(_)));
+                Ok(Transfer::Failed(failure))
+            }
+        }
+    }
+
+    fn draw(&mut self) -> Order {
+        let count = u64::from(ACCOUNTS);
+        let from = self.prng.below(count);
+        let to = (from + 1 + self.prng.below(count - 1)) % count;
+        let (from, to) = (account(from), account(to));
+        let amount = 1 + self.prng.below(AMOUNT_MAX).cast_signed();
+        let group = |key: &str| self.placement.group_of(shard_of(key.as_bytes()));
+        let across_groups = group(&from) != group(&to);
+        Order {
+            from,
+            to,
+            amount,
+            across_groups,
         }
     }
 
@@ -184,6 +250,17 @@ const ACCOUNTS: u8 = 20;
 const FIRST_BALANCE: i64 = 100;
 /// High enough that accounts run empty, so that the comparison matters.
 const AMOUNT_MAX: u64 = 30;
+/// Returns the teller's counter, or nothing if the balance is too low.
+const TRANSFER_SCRIPT: &str = "
+local balance, amount = tonumber(redis.call('GET', KEYS[1])), tonumber(ARGV[1])
+if balance < amount then return {} end
+redis.call('SET', KEYS[1], balance - amount)
+redis.call('SET', KEYS[2], tonumber(redis.call('GET', KEYS[2])) + amount)
+return {redis.call('INCR', KEYS[3])}";
+const READ_SCRIPT: &str = "
+local balances = {}
+for i, key in ipairs(KEYS) do balances[i] = redis.call('GET', key) end
+return balances";
 
 #[cfg(test)]
 mod tests;

@@ -78,6 +78,8 @@ pub(crate) enum Wiring {
 pub(crate) const GROUPS: u32 = 8;
 /// The cluster version that has transactions across groups.
 pub(crate) const TRANSACTIONS_VERSION: u16 = 4;
+/// The cluster version from which `MGET` is atomic.
+pub(crate) const ATOMIC_MGET_VERSION: u16 = 5;
 
 impl Cluster {
     /// Creates the folders, relays and file systems of a cluster, and starts its nodes.

@@ -24,6 +24,7 @@ mod partial;
 mod plan;
 mod probe;
 mod record;
+mod redis;
 mod report;
 mod run;
 mod transactions;

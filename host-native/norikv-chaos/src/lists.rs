@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow};
 use norikv_placement::{Placement, shard_of};
 use norikv_types::Prng;
 use parking_lot::Mutex;
@@ -22,7 +22,8 @@ use tokio::time::sleep;
 
 pub(crate) use self::history::History;
 use self::history::{Event, Step};
-use self::redis::{Connection, Exec, key};
+use self::redis::{Form, key};
+use crate::redis::{Connection, Failure};
 use crate::violation::{Findings, Violation};
 
 /// The lists, and the history of all clients.
@@ -41,7 +42,17 @@ struct State {
     active: [(u64, u64); ACTIVE_LISTS],
     next_list: u64,
     next_process: u64,
-    committed_across_groups: u64,
+    committed: Committed,
+}
+
+/// Counts of committed transactions.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Committed {
+    /// Those with keys in several groups.
+    pub(crate) across_groups: u64,
+    /// Scripts that appended.
+    pub(crate) scripts: u64,
+    pub(crate) mgets: u64,
 }
 
 impl Lists {
@@ -51,7 +62,7 @@ impl Lists {
             active: std::array::from_fn(|list| (list as u64, 0)),
             next_list: ACTIVE_LISTS as u64,
             next_process: 0,
-            committed_across_groups: 0,
+            committed: Committed::default(),
         });
         Self {
             nodes,
@@ -68,7 +79,7 @@ impl Lists {
         stop: watch::Receiver<bool>,
     ) {
         while !*stop.borrow() {
-            let node = self.nodes[index_below(&mut prng, self.nodes.len())];
+            let node = self.random_node(&mut prng);
             let Ok(mut connection) = Connection::open(node).await else {
                 sleep(THINK_MAX).await;
                 continue;
@@ -77,9 +88,11 @@ impl Lists {
             let process = self.next_process();
             for _ in 0..TRANSACTIONS_PER_CONNECTION {
                 let steps = self.state.lock().draw(&mut prng);
-                match self.transact(&mut connection, process, steps).await {
-                    Exec::Committed(_) | Exec::Refused(_) if !*stop.borrow() => {}
-                    Exec::Unexpected(message) => {
+                let form = Form::draw(&mut prng, &steps);
+                match self.transact(&mut connection, process, form, &steps).await {
+                    Ok(()) | Err(Failure::Rejected(_)) if !*stop.borrow() => {}
+                    Err(Failure::Unexpected(reply)) => {
+                        let message = format!("{form:?} {steps:?} got {reply:?}");
                         return findings.add(Violation::Failure { message });
                     }
                     _ => break,
@@ -91,24 +104,25 @@ impl Lists {
 
     /// Reads every list once more, so that the history shows an append that was lost.
     pub(crate) async fn read_all(&self) -> Result<()> {
-        let mut connection = Connection::open(self.nodes[0]).await?;
+        let failed = |failure: Failure| anyhow!("reading the lists at rest: {failure}");
+        let mut connection = Connection::open(self.nodes[0]).await.map_err(failed)?;
         let process = self.next_process();
         let lists = Vec::from_iter(0..self.state.lock().next_list);
         for lists in lists.chunks(LISTS_PER_LAST_READ) {
-            let steps = lists.iter().map(|list| Step::Read(*list, None)).collect();
-            match self.transact(&mut connection, process, steps).await {
-                Exec::Committed(_) => {}
-                Exec::Refused(why) | Exec::Unknown(why) | Exec::Unexpected(why) => {
-                    bail!("reading the lists at rest: {why}")
-                }
-            }
+            let steps = Vec::from_iter(lists.iter().map(|list| Step::Read(*list, None)));
+            let read = self.transact(&mut connection, process, Form::Multi, &steps);
+            read.await.map_err(failed)?;
         }
         Ok(())
     }
 
-    /// The number of committed transactions with keys in several groups.
-    pub(crate) fn committed_across_groups(&self) -> u64 {
-        self.state.lock().committed_across_groups
+    pub(crate) fn committed(&self) -> Committed {
+        self.state.lock().committed
+    }
+
+    /// The Redis port of a random node.
+    pub(crate) fn random_node(&self, prng: &mut Prng) -> SocketAddr {
+        self.nodes[index_below(prng, self.nodes.len())]
     }
 
     /// Removes the history.
@@ -116,30 +130,55 @@ impl Lists {
         std::mem::take(&mut self.state.lock().history)
     }
 
-    async fn transact(&self, connection: &mut Connection, process: u64, steps: Vec<Step>) -> Exec {
+    async fn transact(
+        &self,
+        connection: &mut Connection,
+        process: u64,
+        form: Form,
+        steps: &[Step],
+    ) -> Result<(), Failure> {
         let group = |step: &Step| {
             let shard = shard_of(key(step.list()).as_bytes());
             self.placement.group_of(shard)
         };
         let across_groups = steps.iter().any(|step| group(step) != group(&steps[0]));
         let record = |event, steps| self.state.lock().history.push(event, process, steps);
-        record(Event::Invoke, steps.clone());
-        let exec = connection.exec(&steps).await;
-        match &exec {
-            Exec::Committed(results) => {
+        record(Event::Invoke, steps.to_vec());
+        let outcome = form.run(connection, steps).await;
+        match &outcome {
+            Ok(results) => {
                 record(Event::Ok, results.clone());
-                self.state.lock().committed_across_groups += u64::from(across_groups);
+                let appends = steps.iter().any(|step| matches!(step, Step::Append(..)));
+                let committed = &mut self.state.lock().committed;
+                committed.across_groups += u64::from(across_groups);
+                committed.scripts += u64::from(form == Form::Script && appends);
+                committed.mgets += u64::from(form == Form::Mget);
             }
-            Exec::Refused(_) => record(Event::Fail, steps),
-            Exec::Unknown(_) | Exec::Unexpected(_) => record(Event::Info, steps),
+            Err(Failure::Rejected(_)) => record(Event::Fail, steps.to_vec()),
+            Err(Failure::Unknown(_) | Failure::Unexpected(_)) => {
+                record(Event::Info, steps.to_vec())
+            }
         }
-        exec
+        outcome.map(drop)
     }
 
     fn next_process(&self) -> u64 {
         let mut state = self.state.lock();
         state.next_process += 1;
         state.next_process
+    }
+}
+
+impl Committed {
+    /// A form of transaction that has not committed yet.
+    pub(crate) const fn missing(self) -> Option<&'static str> {
+        if self.scripts == 0 {
+            Some("list-append script")
+        } else if self.mgets == 0 {
+            Some("MGET of lists")
+        } else {
+            None
+        }
     }
 }
 

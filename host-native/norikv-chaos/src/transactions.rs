@@ -19,7 +19,7 @@ use self::clients::Clients;
 pub use self::report::{BankCounts, ListCounts, TransactionsReport};
 use crate::backups::Spare;
 use crate::bank;
-use crate::cluster::{Cluster, Settings, TRANSACTIONS_VERSION, Wiring};
+use crate::cluster::{ATOMIC_MGET_VERSION, Cluster, Settings, Wiring};
 use crate::judgement::millis;
 use crate::lists::Lists;
 use crate::load::{Load, LoadOptions, Progress};
@@ -45,7 +45,7 @@ pub async fn transactions(
     let cluster = Arc::new(Cluster::start(&options.settings, Wiring::Relayed).await?);
     let lists = Lists::new(serve_redis(&cluster).await?, cluster.placement()?);
     let lists = Arc::new(lists);
-    cluster.reaches_version(TRANSACTIONS_VERSION).await?;
+    cluster.reaches_version(ATOMIC_MGET_VERSION).await?;
     let client = Client::new(Config::new(cluster.endpoints(1)));
     bank::open(&client).await?;
 
@@ -70,11 +70,15 @@ pub async fn transactions(
         () = findings.first() => {}
         () = load.report_progress(progress, || faults.begun()) => {}
     }
-    let (in_time, lists_in_time) = (clients.counts(), lists.committed_across_groups());
+    let (in_time, lists_in_time) = (clients.counts(), lists.committed().across_groups);
     faults.end().await?;
+    let missing = |bank: BankCounts| {
+        let in_bank = bank.missing(delay.is_none());
+        in_bank.or_else(|| lists.committed().missing())
+    };
     // A cut waits 99 times as long as the last one paused, which may outlast a short run.
     let has_each_kind = async {
-        while clients.counts().missing(delay.is_none()).is_some() {
+        while missing(clients.counts()).is_some() {
             sleep(POLL_INTERVAL).await;
         }
     };
@@ -91,13 +95,14 @@ pub async fn transactions(
 
     let mut bank = clients.counts();
     bank.backups_in_time = in_time.backups();
-    let shortfall = bank
-        .missing(delay.is_none())
-        .map(|what| format!("no {what} succeeded"));
+    let shortfall = missing(bank).map(|what| format!("no {what} succeeded"));
     let shortfall =
         shortfall.or_else(|| in_time.shortfall(lists_in_time, options.duration, delay.is_some()));
+    let committed = lists.committed();
     let mut list_counts = ListCounts {
-        across_groups: lists.committed_across_groups(),
+        across_groups: committed.across_groups,
+        scripts: committed.scripts,
+        mgets: committed.mgets,
         ..ListCounts::default()
     };
     let mut unlocked_ms = None;
@@ -134,12 +139,13 @@ pub async fn transactions(
     })
 }
 
-/// Restarts each node with a Redis port, and returns those addresses.
+/// Restarts each node with a Redis port and scripts, and returns those addresses.
 async fn serve_redis(cluster: &Cluster) -> Result<Vec<SocketAddr>> {
     let mut addresses = Vec::new();
     cluster.ready().await?;
     for node in cluster.nodes() {
         addresses.push(node.enable_redis()?);
+        node.add_setting("redis_scripts = true")?;
         node.kill().await;
         node.start().await?;
         cluster.ready().await?;

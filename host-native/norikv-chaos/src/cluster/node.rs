@@ -75,10 +75,18 @@ impl Node {
     /// When no port is free, or its configuration cannot be changed.
     pub(crate) fn enable_redis(&self) -> Result<SocketAddr> {
         let address = Ports::draw(1)?.http(1);
+        self.add_setting(&format!("redis = \"{address}\""))?;
+        Ok(address)
+    }
+
+    /// Adds a top-level `line` to its configuration file.
+    ///
+    /// # Errors
+    /// When the file cannot be changed.
+    pub(crate) fn add_setting(&self, line: &str) -> Result<()> {
         let path = self.folder.join(FILE_NAME);
         let rest = fs::read_to_string(&path)?;
-        fs::write(&path, format!("redis = \"{address}\"\n{rest}"))?;
-        Ok(address)
+        Ok(fs::write(&path, format!("{line}\n{rest}"))?)
     }
 
     /// Starts its process.

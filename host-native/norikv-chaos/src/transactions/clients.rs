@@ -1,6 +1,8 @@
 //! The tasks that use the cluster during a run: tellers, readers, list clients and backups.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -9,13 +11,14 @@ use norikv_types::{ErrorKind, Prng};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::report::BankCounts;
 use crate::backups::{Backup, Store};
 use crate::bank::{self, Teller, Transfer};
 use crate::cluster::Cluster;
 use crate::lists::Lists;
+use crate::redis::Failure;
 use crate::run::Options;
 use crate::violation::{Findings, Violation};
 use crate::worker::retrying;
@@ -32,7 +35,9 @@ pub(super) struct Clients {
 struct Shared {
     cluster: Arc<Cluster>,
     findings: Arc<Findings>,
+    lists: Arc<Lists>,
     store: Store,
+    are_tellers_paused: AtomicBool,
     stop: watch::Receiver<bool>,
     counts: Mutex<BankCounts>,
     backups: Mutex<Vec<Backup>>,
@@ -61,6 +66,8 @@ impl Clients {
             cluster: Arc::clone(cluster),
             findings: Arc::clone(findings),
             store: Store::new(&settings.binary, settings.folder.join("backups")),
+            lists: Arc::clone(lists),
+            are_tellers_paused: AtomicBool::new(false),
             stop: stopping.clone(),
             counts: Mutex::default(),
             backups: Mutex::default(),
@@ -92,6 +99,7 @@ impl Clients {
         if !is_delayed {
             tasks.spawn(Arc::clone(&shared).read(Reader::Transaction, client(1)));
             tasks.spawn(Arc::clone(&shared).read(Reader::Snapshot, client(2)));
+            tasks.spawn(Arc::clone(&shared).read_by_script(prng.fork()));
         }
         let backups = Arc::clone(&shared);
         tasks.spawn(async move {
@@ -140,20 +148,80 @@ impl Clients {
 impl Shared {
     async fn transfer(self: Arc<Self>, mut teller: Teller, mut prng: Prng) {
         while !*self.stop.borrow() {
-            match teller.transfer().await {
-                Ok(Transfer::Committed { across_groups }) => {
-                    let mut counts = self.counts.lock();
-                    counts.transfers += 1;
-                    counts.transfers_across_groups += u64::from(across_groups);
-                }
-                Ok(Transfer::Declined) => self.counts.lock().transfers_declined += 1,
-                Ok(Transfer::Failed(error)) => {
-                    self.counts.lock().transfers_failed += 1;
-                    self.failed("a transfer", &error);
-                }
-                Err(violation) => return self.findings.add(violation),
+            if !self.are_tellers_paused.load(Ordering::Relaxed)
+                && let Err(violation) = self.transfer_once(&mut teller, &mut prng).await
+            {
+                return self.findings.add(violation);
             }
             sleep(prng.duration(Duration::ZERO, THINK_MAX)).await;
+        }
+    }
+
+    async fn transfer_once(&self, teller: &mut Teller, prng: &mut Prng) -> Result<(), Violation> {
+        if prng.below(3) == 0 {
+            let node = self.lists.random_node(prng);
+            let transfer = teller.transfer_by_script(node).await?;
+            self.count(&transfer);
+            match transfer {
+                Transfer::Committed { .. } => self.counts.lock().script_transfers += 1,
+                Transfer::Declined => {}
+                Transfer::Failed(failure) => self.script_failed("a transfer by script", &failure),
+            }
+        } else {
+            let transfer = teller.transfer().await?;
+            self.count(&transfer);
+            if let Transfer::Failed(error) = transfer {
+                self.failed("a transfer", &error);
+            }
+        }
+        Ok(())
+    }
+
+    fn count<E>(&self, transfer: &Transfer<E>) {
+        let mut counts = self.counts.lock();
+        match transfer {
+            Transfer::Committed { across_groups } => {
+                counts.transfers += 1;
+                counts.transfers_across_groups += u64::from(*across_groups);
+            }
+            Transfer::Declined => counts.transfers_declined += 1,
+            Transfer::Failed(_) => counts.transfers_failed += 1,
+        }
+    }
+
+    async fn read_by_script(self: Arc<Self>, mut prng: Prng) {
+        let name = "a read by script";
+        while !*self.stop.borrow() {
+            let read = bank::read_by_script(self.lists.random_node(&mut prng));
+            match self.race_then_pause_tellers(read).await {
+                Ok(balances) => {
+                    self.counts.lock().script_reads += 1;
+                    if let Err(violation) = balances.check(name) {
+                        return self.findings.add(violation);
+                    }
+                }
+                Err(failure) => {
+                    self.counts.lock().script_reads_failed += 1;
+                    self.script_failed(name, &failure);
+                }
+            }
+            sleep(SCRIPT_READ_INTERVAL).await;
+        }
+    }
+
+    /// A script that reads all accounts conflicts with every transfer, and might never succeed. So
+    /// only its first runs compete with the tellers.
+    async fn race_then_pause_tellers<T>(&self, read: impl Future<Output = T>) -> T {
+        let mut read = pin!(read);
+        if let Ok(result) = timeout(SCRIPT_RACE, &mut read).await {
+            return result;
+        }
+        self.are_tellers_paused.store(true, Ordering::Relaxed);
+        let during_pause = timeout(TELLER_PAUSE_MAX, &mut read).await;
+        self.are_tellers_paused.store(false, Ordering::Relaxed);
+        match during_pause {
+            Ok(result) => result,
+            Err(_elapsed) => read.await,
         }
     }
 
@@ -207,6 +275,16 @@ impl Shared {
         }
     }
 
+    /// Notes a failed script. It is a violation if no fault explains it.
+    fn script_failed(&self, call: &str, failure: &Failure) {
+        let message = format!("{call}: {failure}");
+        if matches!(failure, Failure::Unexpected(_)) {
+            self.findings.add(Violation::Failure { message });
+        } else {
+            *self.last_failure.lock() = Some(message);
+        }
+    }
+
     /// Notes a failed call. It is a violation if no fault explains it.
     fn failed(&self, call: &str, error: &Error) {
         let message = format!("{call}: {error}");
@@ -234,6 +312,9 @@ impl Shared {
 
 const THINK_MAX: Duration = Duration::from_millis(40);
 const READ_INTERVAL: Duration = Duration::from_millis(100);
+const SCRIPT_READ_INTERVAL: Duration = Duration::from_secs(1);
+const SCRIPT_RACE: Duration = Duration::from_millis(500);
+const TELLER_PAUSE_MAX: Duration = Duration::from_secs(1);
 const BACKUP_INTERVAL: Duration = Duration::from_secs(1);
 /// A full backup, and the incremental ones that follow it.
 const CHAIN_LENGTH: u64 = 4;

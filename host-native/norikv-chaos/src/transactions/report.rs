@@ -33,6 +33,8 @@ pub struct BankCounts {
     pub transfers: u64,
     /// Those of them whose accounts are in two groups.
     pub transfers_across_groups: u64,
+    /// Committed transfers that were scripts.
+    pub script_transfers: u64,
     /// Transfers from an account whose balance was too low.
     pub transfers_declined: u64,
     /// Transfers that were refused or got no answer.
@@ -41,6 +43,10 @@ pub struct BankCounts {
     pub reads: u64,
     /// Such transactions that failed.
     pub reads_failed: u64,
+    /// Scripts that read all accounts.
+    pub script_reads: u64,
+    /// Such scripts that failed.
+    pub script_reads_failed: u64,
     /// Snapshots of all accounts.
     pub snapshots: u64,
     /// Snapshots that failed.
@@ -69,6 +75,10 @@ pub struct ListCounts {
     pub committed: u64,
     /// Those of them with keys in several groups, without the reads at rest.
     pub across_groups: u64,
+    /// Committed scripts that appended.
+    pub scripts: u64,
+    /// Committed transactions that were a plain `MGET`.
+    pub mgets: u64,
     /// Transactions that had no effect.
     pub refused: u64,
     /// Transactions whose outcome is unknown.
@@ -88,6 +98,8 @@ impl BankCounts {
         let kinds = [
             ("transfer across groups", self.transfers_across_groups == 0),
             ("transactional read", has_readers && self.reads == 0),
+            ("transfer by script", self.script_transfers == 0),
+            ("read by script", has_readers && self.script_reads == 0),
             ("snapshot", has_readers && self.snapshots == 0),
             ("full backup", self.full_backups == 0),
             ("incremental backup", self.incremental_backups == 0),
@@ -135,6 +147,11 @@ impl BankCounts {
         for (name, succeeded, failed) in [
             ("transfer", self.transfers, self.transfers_failed),
             ("transactional read", self.reads, self.reads_failed),
+            (
+                "read by script",
+                self.script_reads,
+                self.script_reads_failed,
+            ),
             ("snapshot", self.snapshots, self.snapshots_failed),
             ("backup", self.backups(), self.backups_failed),
         ] {
@@ -142,10 +159,11 @@ impl BankCounts {
         }
         writeln!(
             page,
-            "\nTransfers: {} across groups, and {} more were declined for a low balance.\n\
+            "\nTransfers: {} across groups, {} by script, and {} more were declined for a low balance.\n\
              Backups: {} full, {} incremental. {} hold one moment, and {} ended before the plan did.\n\
              Restored with the right total: {}, with {} different sets of balances.\n",
             self.transfers_across_groups,
+            self.script_transfers,
             self.transfers_declined,
             self.full_backups,
             self.incremental_backups,
@@ -167,12 +185,15 @@ impl ListCounts {
             page,
             "{} transactions committed, {} of them across groups. {} had no effect, and the outcome \
              of {} is unknown.\n\
+             Of those that committed, {} were scripts that appended, and {} a plain `MGET`.\n\
              The checker `adya` rejected a copy of the history with one torn transaction ({}). It \
              then found the real history strictly serializable.\n",
             self.committed,
             self.across_groups,
             self.refused,
             self.unknown,
+            self.scripts,
+            self.mgets,
             self.planted_anomalies.join(", ")
         )
     }

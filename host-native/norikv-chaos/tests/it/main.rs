@@ -180,7 +180,11 @@ fn under_faults_the_total_holds_and_the_lists_are_strictly_serializable() {
     for count in [
         &report["bank"]["reads"],
         &report["bank"]["snapshots"],
+        &report["bank"]["script_transfers"],
+        &report["bank"]["script_reads"],
         &report["lists"]["across_groups"],
+        &report["lists"]["scripts"],
+        &report["lists"]["mgets"],
         &report["packets"]["dropped"],
     ] {
         assert!(count.as_u64() > Some(0), "{report:#}");

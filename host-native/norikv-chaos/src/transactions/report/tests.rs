@@ -4,6 +4,8 @@ fn enough() -> BankCounts {
     BankCounts {
         transfers_across_groups: 150,
         reads: 1,
+        script_transfers: 1,
+        script_reads: 1,
         snapshots: 1,
         full_backups: 1,
         incremental_backups: 2,
@@ -19,6 +21,10 @@ fn each_kind_of_call_must_succeed() {
     assert_eq!(no_snapshot.missing(true), Some("snapshot"));
     assert_eq!(no_snapshot.missing(false), None);
     assert_eq!(only_full.missing(false), Some("incremental backup"));
+    let (mut no_transfer, mut no_read) = (enough(), enough());
+    (no_transfer.script_transfers, no_read.script_reads) = (0, 0);
+    assert_eq!(no_transfer.missing(false), Some("transfer by script"));
+    assert_eq!(no_read.missing(true), Some("read by script"));
 }
 
 #[test]
