@@ -1,18 +1,21 @@
 //! Redis clients. `cargo xtask test` runs the client programs that `docs/develop/redis.md` shows.
 
+mod scripts;
+mod tokens;
 mod transactions;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 use crate::access::SecuredCluster;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Started, signal};
 use crate::sockets::cells;
-use crate::{http, wait_for};
+use crate::{http, norikv, wait_for};
 
 /// A connection that sends each request as a line.
 pub(crate) struct Client<S: Read + Write>(BufReader<S>);
@@ -66,14 +69,48 @@ fn connect(address: &str) -> TcpStream {
 
 /// A new cluster, and the address at which its first node serves Redis clients.
 fn cluster() -> (Cluster, String) {
-    let free = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = free.local_addr().unwrap().port().to_string();
-    drop(free);
+    let port = free_port();
     let cluster = Cluster::start_with(
         tempfile::tempdir().unwrap(),
         &["--redis", &port, "--redis-flush"],
     );
     (cluster, format!("127.0.0.1:{port}"))
+}
+
+fn free_port() -> String {
+    let free = TcpListener::bind("127.0.0.1:0").unwrap();
+    free.local_addr().unwrap().port().to_string()
+}
+
+/// Waits for the cluster version that has turns and large transactions.
+fn wait_for_version_5(cluster: &Cluster) {
+    for node in &cluster.nodes {
+        wait_for("cluster version 5", || {
+            let status = http::get(&node.http, "/meta/cluster")?.json();
+            (status["map"]["version"].as_u64()? >= 5).then_some(())
+        });
+    }
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn dev_prints_the_redis_address_and_enables_scripts() {
+    let (folder, port) = (tempfile::tempdir().unwrap(), free_port());
+    let mut command = norikv();
+    command.args(["dev", "--nodes=1", "--groups=1", "--redis", &port]);
+    command.arg("--data-dir").arg(folder.path());
+    let mut dev = Started(command.stdout(Stdio::piped()).spawn().unwrap());
+    let mut output = BufReader::new(dev.0.stdout.take().unwrap());
+    let mut lines = output.by_ref().lines();
+    assert!(lines.any(|line| line.unwrap().starts_with("ready;")));
+    let address = format!("127.0.0.1:{port}");
+    wait_for("a script", || {
+        (Client::connect(&address).ask("EVAL 'return 7' 0") == ":7").then_some(())
+    });
+    signal(dev.0.id(), "TERM");
+    let mut rest = String::new();
+    output.read_to_string(&mut rest).unwrap();
+    assert!(rest.contains(&format!("redis://{address}\n")), "{rest}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::thread;
 
 use norikv_placement::{SHARD_COUNT, shard_of};
 
-use super::{Client, cluster};
+use super::{Client, cluster, wait_for_version_5};
 use crate::wait_for;
 
 #[test]
@@ -21,6 +21,31 @@ fn redis_commands_are_atomic_across_groups() {
     watch_notices_changes_in_another_group(&mut client);
     requests_above_the_bounds_still_work(&mut client);
     no_reader_sees_half_of_a_write(&address);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn exec_takes_20_000_operations_and_no_more() {
+    let (cluster, address) = cluster();
+    wait_for_version_5(&cluster);
+    let mut client = Client::connect(&address);
+    let mut exec = |count: usize| {
+        // Few keys, so that an unoptimised build finishes well within a command's timeout.
+        let commands = String::from_iter((0..count).map(|n| format!("INCR k{}\r\n", n % 100)));
+        client.send(format!("MULTI\r\n{commands}EXEC\r\n").as_bytes());
+        for _ in 0..=count {
+            client.next();
+        }
+        client.next()
+    };
+    let rejected = exec(20_001);
+    assert!(rejected.starts_with("-E"), "{rejected:.200}");
+    let counts = Vec::from_iter((0..20_000).map(|n| format!(":{}", n / 100 + 1)));
+    let reply = wait_for("an EXEC that is not rejected", || {
+        Some(exec(20_000)).filter(|reply| !reply.starts_with("-TRYAGAIN"))
+    });
+    assert!(reply == format!("[{}]", counts.join(" ")), "{reply:.200}");
+    assert_eq!(client.ask("MGET k0 k99"), "[200 200]");
 }
 
 fn commands_reply_as_on_one_server(client: &mut Client<TcpStream>) {
@@ -100,7 +125,7 @@ fn no_reader_sees_half_of_a_write(address: &str) {
 
 /// Sends the `requests` between semicolons, and returns the last answer. The words `A`, `B` and `C`
 /// stand for keys in three groups that begin with `prefix`.
-fn ask(client: &mut Client<TcpStream>, prefix: &str, requests: &str) -> String {
+pub(super) fn ask(client: &mut Client<TcpStream>, prefix: &str, requests: &str) -> String {
     let key_in = |group| {
         let mut keys = (0..u16::MAX).map(|n| format!("{prefix}:{n}"));
         keys.find(|key| shard_of(key.as_bytes()).0 / (SHARD_COUNT / GROUPS) == group)
