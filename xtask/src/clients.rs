@@ -4,28 +4,19 @@
 //! [`crate::manual`].
 
 use anyhow::Result;
-use xshell::{Shell, cmd};
+use xshell::Shell;
 
 use crate::manual::notes::Note::{Given, Needs, Saved, Stays, Then, With};
 use crate::manual::notes::{ONE_NODE, Page};
-use crate::{manual, tools};
+use crate::{manual, redis, tools};
 
 /// Follows both pages.
 pub(crate) fn run(shell: &Shell) -> Result<()> {
     // Each page has its own environment, since the pages are followed at the same time.
     tools::ensure_venv(shell, "grpc")?;
-    let pip = tools::ensure_venv(shell, "redis")?.join("bin/pip");
-    cmd!(
-        shell,
-        "{pip} install --quiet -r {LIBRARIES}/requirements.txt"
-    )
-    .run()?;
-    tools::ensure_npm(shell, LIBRARIES)?;
+    redis::install(shell)?;
     manual::follow(shell, PAGES)
 }
-
-/// Programs that use the Redis libraries of the page's table, and the versions of these libraries.
-pub(crate) const LIBRARIES: &str = "xtask/redis-libraries";
 
 pub(crate) const PAGES: &[Page] = &[GRPC, REDIS];
 
@@ -122,12 +113,7 @@ const REDIS: Page = Page {
         ),
         (
             "kv.set(",
-            &[
-                Saved("client.py"),
-                Then("test $(python client.py) = world"),
-                Then("python $ROOT/xtask/redis-libraries/check.py"),
-                Then("npm --prefix $ROOT/xtask/redis-libraries test"),
-            ],
+            &[Saved("client.py"), Then("test $(python client.py) = world")],
         ),
         (
             "httpchk",

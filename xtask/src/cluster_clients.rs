@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
-use crate::{artifacts, clients, tools};
+use crate::{artifacts, redis, tools};
 
 pub(crate) const FOLDER: &str = "host-native/clients";
 const PYTHON: &str = "host-native/clients/python";
@@ -39,7 +39,7 @@ pub(crate) fn check_typescript(shell: &Shell) -> Result<()> {
 pub(crate) fn lint_scenarios(shell: &Shell) -> Result<()> {
     tools::ensure_npm(shell, TYPESCRIPT)?;
     // The benchmark imports ioredis.
-    tools::ensure_npm(shell, clients::LIBRARIES)?;
+    tools::ensure_npm(shell, redis::LIBRARIES)?;
     Ok(cmd!(shell, "sh {SCENARIOS}/lint.sh").run()?)
 }
 

@@ -28,6 +28,7 @@ mod page;
 #[cfg(test)]
 mod pages;
 mod prove;
+mod redis;
 mod reference;
 mod setup;
 mod site;

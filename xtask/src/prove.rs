@@ -19,7 +19,7 @@ use crate::steps::{Background, Skipped, Steps};
 use crate::suite::{self, Scope, Suite};
 use crate::{
     clients, cluster_clients, compat, component, javascript, lint, manual, mutants, outside, page,
-    reference, site, tools,
+    redis, reference, site, tools,
 };
 
 /// Which checks run.
@@ -153,6 +153,7 @@ impl Run<'_> {
             .uses(&[GRPCURL, setup::HAPROXY])
             .for_releases();
         self.add_client_steps(&mut steps);
+        self.add_redis_steps(&mut steps);
         steps.add("released", || released(shell)).needs(&[PYTHON]);
         steps
             .add(NPM_TESTS, || self.npm_package("test"))
@@ -189,6 +190,39 @@ impl Run<'_> {
                 cluster_clients::scenarios(shell, &[])
             })
             .needs(&[NODE, PYTHON]);
+    }
+
+    /// The steps that test the Redis port with other projects' software.
+    fn add_redis_steps<'s>(&'s self, steps: &mut Steps<'s>) {
+        let shell = self.shell;
+        steps
+            .add("Redis libraries: sample", || {
+                redis::lint(shell)?;
+                redis::run(shell, "libraries.py", &["sample"])
+            })
+            .needs(&[NODE, PYTHON]);
+        steps
+            .add("Redis libraries: rest", || {
+                redis::run(shell, "libraries.py", &["rest"])
+            })
+            .needs(&[NODE, PYTHON, setup::PHP])
+            .for_releases();
+        let seeds = if self.options.all {
+            "--seeds=5000"
+        } else {
+            "--seeds=300"
+        };
+        steps
+            .add("Redis scripts against Valkey", move || {
+                redis::run(shell, "differential.py", &[seeds])
+            })
+            .needs(&[NODE, PYTHON, setup::VALKEY]);
+        steps
+            .add("Redis benchmark", || {
+                redis::run(shell, "benchmark.py", &["--smoke"])
+            })
+            .needs(&[NODE, PYTHON])
+            .for_releases();
     }
 
     /// The steps of `--all`. They take long, and most build the workspace in a way of their own.

@@ -51,6 +51,12 @@ pub(crate) const REDIS: Tool = tool(
     "redis-cli --version",
     Source::Apt("redis-tools"),
 );
+pub(crate) const VALKEY: Tool = tool(
+    "valkey-server",
+    "valkey-server --version | grep -E ' v=(9|[1-9][0-9])[.]'",
+    Source::Conda("valkey-server=9"),
+);
+pub(crate) const PHP: Tool = tool("php", "php --ri redis", Source::Apt("php-cli php-redis"));
 pub(crate) const PYTHON: Tool = tool(
     "python3",
     "python3 -c 'import ensurepip, venv'",
@@ -125,7 +131,7 @@ pub(crate) fn install(shell: &Shell, tools: impl IntoIterator<Item = Tool>) -> M
 
 /// The `PATH` for all commands: the tools in the cache, then the user's.
 pub(crate) fn path() -> OsString {
-    let cached = [NODE, GRPCURL, MDBOOK, PROMTOOL].map(|tool| match tool.source {
+    let cached = [NODE, GRPCURL, MDBOOK, PROMTOOL, VALKEY].map(|tool| match tool.source {
         Source::Unpacked(_) => tool.folder().join("usr/bin"),
         Source::Apt(_) | Source::Conda(_) => tool.folder().join("bin"),
     });
