@@ -1,14 +1,16 @@
 """Projects outside the checkout, which install the clients from their built packages."""
 
+import argparse
 import os
 import re
 import shutil
 import subprocess
 import sys
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
-CLIENTS = Path(__file__).resolve().parent.parent
+SCENARIOS = Path(__file__).resolve().parent
+CLIENTS = SCENARIOS.parent
 ROOT = CLIENTS.parent.parent
 README = Path(f"{ROOT}/README.md")
 PYTHON_PAGE = Path(f"{ROOT}/docs/develop/python.md")
@@ -18,49 +20,77 @@ TYPESCRIPT_PAGE = Path(f"{ROOT}/docs/develop/typescript.md")
 @dataclass
 class Project:
     folder: Path
-    #: The command that runs each program, by its source: a page of the manual or a saved program.
-    programs: dict[Path, list[str]]
+    #: The command that runs each program, by its source: a page of the manual or a file.
+    programs: dict[Path, list[str]] = field(default_factory=dict)
     #: By name, the commands that start its drivers.
-    drivers: dict[str, list[str]]
+    drivers: dict[str, list[str]] = field(default_factory=dict)
 
     def run(self, *command: str, variables: dict[str, str] | None = None) -> None:
         environment = os.environ | (variables or {})
         subprocess.run(command, cwd=self.folder, env=environment, check=True, timeout=600)
 
+    def pip_install(self, *arguments: str) -> str:
+        """Installs packages in a new virtual environment, and returns its interpreter."""
+        self.folder.mkdir(exist_ok=True)
+        interpreter = str(self.folder / "venv/bin/python")
+        # Installing pip into each environment would take longer than the scenarios.
+        self.run(sys.executable, "-m", "venv", "--without-pip", "venv")
+        self.run(sys.executable, "-m", "pip", "--python", interpreter, "install", "-q", *arguments)
+        return interpreter
+
+    def npm_install(self, *packages: str) -> None:
+        self.folder.mkdir(exist_ok=True)
+        manifest = self.folder / "package.json"
+        if not manifest.exists():
+            manifest.write_text('{"private":true,"type":"module"}')
+        self.run("npm", "install", "--silent", "--prefer-offline", "--no-audit", *packages)
+
+    def compile_typescript(self) -> None:
+        """Writes JavaScript, so that Node itself resolves the package."""
+        tools = CLIENTS / "typescript/node_modules"
+        language = ["--strict", "--skipLibCheck", "--target", "es2022", "--module", "nodenext"]
+        types = ["--lib", "esnext,dom", "--types", "node", "--typeRoots", str(tools / "@types")]
+        sources = [path.name for path in self.folder.glob("*.ts")]
+        self.run(str(tools / ".bin/tsc"), *language, *types, *sources)
+
+
+def argument_parser(description: str | None, *paths: str) -> argparse.ArgumentParser:
+    """A parser that requires the server, the two packages and any further `paths`."""
+    parser = argparse.ArgumentParser(description=description)
+    for name in ("norikv", "wheel", "tarball", *paths):
+        parser.add_argument(f"--{name}", type=lambda path: Path(path).resolve(), required=True)
+    return parser
+
+
+def rust(folder: Path, examples: Path) -> Project:
+    recipes = ROOT / "host-native/norikv-client/examples/recipes.rs"
+    programs = {recipes: [str(examples / "recipes")]}
+    return Project(folder, programs, {"rust": [str(examples / "scenario_driver")]})
+
 
 def python(folder: Path, wheel: Path) -> Project:
-    folder.mkdir()
-    interpreter = str(folder / "venv/bin/python")
-    driver = [interpreter, "driver.py"]
-    drivers = {"python": driver, "asyncio": [*driver, "--asyncio"]}
-    pages = {page: [interpreter, "-c", program(page, "python")] for page in (README, PYTHON_PAGE)}
-    released = {path: [interpreter, str(path)] for path in released_programs("python")}
-    project = Project(folder, pages | released, drivers)
-    # Installing pip into each environment would take longer than the scenarios.
-    project.run(sys.executable, "-m", "venv", "--without-pip", "venv")
-    project.run(sys.executable, "-m", "pip", "--python", interpreter, "install", "-q", str(wheel))
+    project = Project(folder)
+    interpreter = project.pip_install(str(wheel))
     shutil.copy(CLIENTS / "python/tests/driver.py", folder)
+    driver = [interpreter, "driver.py"]
+    project.drivers = {"python": driver, "asyncio": [*driver, "--asyncio"]}
+    for page in (README, PYTHON_PAGE):
+        project.programs[page] = [interpreter, "-c", program(page, "python")]
+    for path in [*released_programs("python"), SCENARIOS / "recipes/recipes.py"]:
+        project.programs[path] = [interpreter, str(path)]
     return project
 
 
 def typescript(folder: Path, tarball: Path) -> Project:
-    folder.mkdir()
     drivers = {"typescript": ["node", "driver.js"]}
     project = Project(folder, {TYPESCRIPT_PAGE: ["node", "page.js"]}, drivers)
-    (folder / "package.json").write_text('{"private":true,"type":"module"}')
-    project.run("npm", "install", "--silent", "--prefer-offline", "--no-audit", str(tarball))
+    project.npm_install(str(tarball))
     shutil.copy(CLIENTS / "typescript/tests/driver.ts", folder)
     (folder / "page.ts").write_text(program(TYPESCRIPT_PAGE, "ts"))
-    sources = ["page.ts", "driver.ts"]
-    for path in released_programs("typescript"):
+    for path in [*released_programs("typescript"), SCENARIOS / "recipes/recipes.ts"]:
         shutil.copy(path, folder)
-        sources.append(path.name)
         project.programs[path] = ["node", f"{path.stem}.js"]
-    # The compiler writes JavaScript, so that Node itself resolves the package.
-    tools = CLIENTS / "typescript/node_modules"
-    language = ["--strict", "--skipLibCheck", "--target", "es2022", "--module", "nodenext"]
-    types = ["--lib", "esnext,dom", "--types", "node", "--typeRoots", str(tools / "@types")]
-    project.run(str(tools / ".bin/tsc"), *language, *types, *sources)
+    project.compile_typescript()
     return project
 
 

@@ -1,60 +1,121 @@
-"""Runs the manual's pages, the saved programs and the scenarios on a cluster made by `init`."""
+"""Runs the manual's pages, the saved programs and the scenarios on clusters made by `init`."""
 
-import argparse
 import json
 import tempfile
 import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 
+import fairness
+import interruptions
+import network
 import projects
 import steps
 from cluster import Cluster
 from driver import Driver
 
+#: It may return a summary for the log.
+Scenario = Callable[[Cluster, list[Driver]], str | None]
+
+PYTHON = ("python", "asyncio")
+ALL = ("rust", *PYTHON, "typescript")
+
+
+class Runner(ExitStack):
+    """Runs programs and scenarios on one cluster. Its drivers stop when it exits."""
+
+    def __init__(self, cluster: Cluster, installed: list[projects.Project]) -> None:
+        super().__init__()
+        self._cluster = cluster
+        self._variables = cluster.start()
+        self._projects = installed
+        self._drivers: dict[tuple[str, int], Driver] = {}
+
+    def programs(self) -> None:
+        for project in self._projects:
+            for source, command in project.programs.items():
+                began = time.monotonic()
+                project.run(*command, variables=self._variables)
+                self._cluster.clear()
+                self._report(str(source.relative_to(projects.ROOT)), began)
+
+    def scenario(
+        self, name: str, scenario: Scenario, clients: tuple[str, ...] = ALL, copies: int = 1
+    ) -> None:
+        """Runs `scenario` with new clients, and checks that it leaves nothing behind."""
+        began = time.monotonic()
+        drivers = [self._driver(client, copy) for client in clients for copy in range(copies)]
+        for driver in drivers:
+            driver.ok("connect")
+        summary = scenario(self._cluster, drivers)
+        self._cluster.heal()
+        for driver in drivers:
+            driver.close_and_check_leaks()
+        self._report(f"{name}: {summary}" if summary else name, began)
+
+    def _driver(self, client: str, copy: int) -> Driver:
+        if (client, copy) not in self._drivers:
+            (project,) = (project for project in self._projects if client in project.drivers)
+            driver = Driver(client, project.drivers[client], project.folder, self._variables)
+            self._drivers[client, copy] = self.enter_context(driver)
+        return self._drivers[client, copy]
+
+    def _report(self, name: str, began: float) -> None:
+        print(f"ok  {name} ({time.monotonic() - began:.1f} s)", flush=True)
+
+
+def each(scenario: Callable[[Cluster, Driver], str | None]) -> Scenario:
+    """Runs a scenario for one client with all clients at once."""
+
+    def run(cluster: Cluster, drivers: list[Driver]) -> str:
+        with ThreadPoolExecutor(len(drivers)) as threads:
+            summaries = zip(drivers, threads.map(partial(scenario, cluster), drivers), strict=True)
+        return ", ".join(f"{driver.name} {summary}" for driver, summary in summaries if summary)
+
+    return run
+
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    for name in ("norikv", "rust-driver", "wheel", "tarball"):
-        parser.add_argument(f"--{name}", type=lambda path: Path(path).resolve(), required=True)
+    parser = projects.argument_parser(__doc__, "rust-examples")
     parser.add_argument("--increments", type=int, default=100, help="at least, for each client")
     parser.add_argument("--faults", type=int, default=2, help="at least, during the increments")
     options = parser.parse_args()
 
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        outside = [
-            projects.Project(folder, {}, {"rust": [str(options.rust_driver)]}),
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = Path(temporary)
+        installed = [
+            projects.rust(folder, options.rust_examples),
             projects.python(folder / "python", options.wheel),
             projects.typescript(folder / "typescript", options.tarball),
         ]
-        cluster = stack.enter_context(Cluster(options.norikv, folder / "cluster"))
-        variables = cluster.start()
-        for project in outside:
-            for source, command in project.programs.items():
-                project.run(*command, variables=variables)
-                print(f"ok  {source.relative_to(projects.ROOT)}", flush=True)
-                cluster.clear()
+        with (
+            Cluster(options.norikv, folder / "cluster") as cluster,
+            Runner(cluster, installed) as run,
+        ):
+            run.programs()
+            scenarios = json.loads((projects.SCENARIOS / "scenarios.json").read_text())
+            for name, scenario in scenarios.items():
+                run.scenario(name, partial(steps.play, scenario))
+            run.scenario("fork", each(interruptions.fork), PYTHON)
+            run.scenario("signals", each(interruptions.signals))
+            run.scenario("cancellation", each(interruptions.cancellation))
+            run.scenario("short timeouts", each(interruptions.short_timeouts))
+            run.scenario("slow uploads", each(network.slow_uploads))
+            run.scenario("a node that responds 401", each(network.rejecting_node))
+            count = partial(steps.count_through_faults, options.increments, options.faults)
+            run.scenario("increments", count)
 
-        def start_drivers(scope: ExitStack) -> list[Driver]:
-            return [
-                scope.enter_context(Driver(name, command, project.folder, variables))
-                for project in outside
-                for name, command in project.drivers.items()
-            ]
-
-        drivers = start_drivers(stack)
-        scenarios = json.loads(Path(__file__).with_name("scenarios.json").read_text())
-        for name, scenario in scenarios.items():
-            began = time.monotonic()
-            with ExitStack() as scope:
-                # A client that already avoids the node would not meet its fault.
-                has_faults = any("call" not in step for step in scenario)
-                steps.play(scenario, cluster, start_drivers(scope) if has_faults else drivers)
-            cluster.heal()
-            print(f"ok  {name} ({time.monotonic() - began:.1f} s)", flush=True)
-        counted = steps.count_through_faults(options.increments, options.faults, cluster, drivers)
-        print(f"ok  {counted}")
+        # One of four nodes can be removed, and with one group the lock's leader is known.
+        with (
+            Cluster(options.norikv, folder / "one-group", (1, 2, 3, 4), groups=1) as cluster,
+            Runner(cluster, installed) as run,
+        ):
+            run.scenario("a removed node", network.removed_node)
+            run.scenario("fair lock", fairness.take_turns, copies=2)
+            run.scenario("overload", network.overload)
 
 
 if __name__ == "__main__":

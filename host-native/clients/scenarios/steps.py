@@ -96,7 +96,7 @@ def count_through_faults(
         finally:
             faults_are_over.set()
     totals = [f"{it.name} {count.result()}" for it, count in zip(clients, counts, strict=True)]
-    return f"increments through {faults} faults: {', '.join(totals)}"
+    return f"{', '.join(totals)} through {faults} faults"
 
 
 def matches(expected: object, found: object) -> bool:

@@ -3,11 +3,18 @@
 import asyncio
 import inspect
 import json
+import multiprocessing
+import signal
 import sys
+from collections.abc import Coroutine, Generator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import norikv
 from norikv import Compare, Op, Version
+
+# The functions of sockets and of `select` in which a signal is likely to find the blocking client.
+IO_FUNCTIONS = {"do_handshake", "poll", "read", "write"}
 
 
 def raw(text: str) -> bytes:
@@ -46,14 +53,142 @@ async def done(result: Any) -> Any:
     return await result if inspect.isawaitable(result) else result
 
 
+def run_blocking(work: Coroutine[Any, Any, object]) -> object:
+    """Runs an `op` of the blocking client, which needs no event loop."""
+    try:
+        work.send(None)
+    except StopIteration as stop:
+        return stop.value
+    raise AssertionError("a blocking call was suspended")
+
+
+class Cancellation:
+    """Cancels `work` at the `at`-th point where that is possible, counting from 1."""
+
+    def __init__(self, work: Coroutine[Any, Any, None], at: int, repeat: bool) -> None:
+        self._work = work
+        self._points_left = at
+        self._repeat = repeat
+
+    async def run(self, is_async: bool) -> bool:
+        """Returns whether `work` was cancelled before it finished."""
+        try:
+            if is_async:
+                await asyncio.ensure_future(self)
+            else:
+                sys.setprofile(self._interrupt)
+                await self._work
+        except (asyncio.CancelledError, KeyboardInterrupt):
+            return True
+        finally:
+            sys.setprofile(None)
+        assert self._points_left > 0, "the client swallowed a cancellation"
+        return False
+
+    def __await__(self) -> Generator[Any, None, None]:
+        """Each `await` has two points: before its result is ready, and just after."""
+        task = asyncio.current_task()
+        assert task is not None
+        error: BaseException | None = None
+        while True:
+            try:
+                future = self._work.send(None) if error is None else self._work.throw(error)
+            except StopIteration:
+                return
+            if self._is_due():
+                task.cancel()
+            elif future is not None and self._is_due():
+                future.add_done_callback(lambda _: task.cancel())
+            try:
+                error = yield future
+            except BaseException as thrown:
+                error = thrown
+
+    def _interrupt(self, _frame: object, event: str, function: Any) -> None:
+        """Acts like Ctrl-C during a socket operation."""
+        if event == "c_call" and function.__name__ in IO_FUNCTIONS and self._is_due():
+            raise KeyboardInterrupt
+
+    def _is_due(self) -> bool:
+        self._points_left -= 1
+        return self._points_left == 0 or (self._repeat and self._points_left < 0)
+
+
 class Driver:
     """Has a method for each `op`."""
 
-    def __init__(self, is_async: bool) -> None:
+    def __init__(self, is_async: bool, db: Any = None) -> None:
         self.is_async = is_async
-        self.db: Any = norikv.AsyncClient() if is_async else norikv.Client()
+        self.db = db
         self.watched: Any = None
         self.held: Any = None
+        self.signal_tasks: list[asyncio.Task[int]] = []
+
+    async def respond(self, call: Any) -> object:
+        try:
+            return {"ok": await getattr(self, call["op"])(call)}
+        except norikv.Error as error:
+            return {"error": {"code": error.code, "applied": error.applied}}
+
+    async def connect(self, call: Any) -> None:
+        await self.close(call)
+        names = [name for name in ("timeout", "attempt_timeout") if f"{name}_ms" in call]
+        timeouts = {name: seconds(call[f"{name}_ms"]) for name in names}
+        client: Any = norikv.AsyncClient if self.is_async else norikv.Client
+        self.db = client(call.get("endpoints"), token=call.get("token"), **timeouts)
+
+    async def close(self, call: Any) -> None:
+        await asyncio.gather(*self.signal_tasks)
+        await self._close(self.watched)
+        await self._close(self.db)
+
+    async def tasks(self, call: Any) -> object:
+        return len(asyncio.all_tasks())
+
+    async def parallel(self, call: Any) -> object:
+        work = [self.respond(each) for each in call["calls"]]
+        if self.is_async:
+            return await asyncio.gather(*work)
+        with ThreadPoolExecutor(len(work)) as threads:
+            return list(threads.map(run_blocking, work))
+
+    async def cancel(self, call: Any) -> object:
+        driver = Driver(self.is_async, self.db)
+
+        async def work() -> None:
+            try:
+                for each in call["calls"]:
+                    await getattr(driver, each["op"])(each)
+            finally:
+                await driver.unlock(call)
+                await driver._close(driver.watched)
+
+        return await Cancellation(work(), call["at"], call["repeat"]).run(self.is_async)
+
+    async def fork(self, call: Any) -> object:
+        receiver, sender = multiprocessing.Pipe(duplex=False)
+
+        async def in_child() -> None:
+            sender.send([await self.respond(each) for each in call["child"]])
+
+        child = multiprocessing.get_context("fork").Process(target=lambda: asyncio.run(in_child()))
+        with sender:
+            child.start()
+        parent = [await self.respond(each) for each in call["parent"]]
+        with receiver:
+            responses = {"parent": parent, "child": receiver.recv()}
+        child.join()
+        return responses
+
+    async def on_signal(self, call: Any) -> None:
+        key = raw(call["key"])
+        if self.is_async:
+            asyncio.get_running_loop().add_signal_handler(
+                signal.SIGUSR2,
+                lambda: self.signal_tasks.append(asyncio.create_task(self.db.incr(key))),
+            )
+        else:
+            signal.signal(signal.SIGUSR2, lambda *_: self.db.incr(key))
 
     async def get(self, call: Any) -> object:
         entry = await done(self.db.get_entry(raw(call["key"])))
@@ -135,8 +270,13 @@ class Driver:
         return self.db.run(lambda tx: move(tx, tx.get(source), tx.get(target)))
 
     async def watch(self, call: Any) -> None:
-        await self.close(self.watched)
-        self.watched = self.db.watch(raw(call["prefix"]))
+        await self._close(self.watched)
+        prefix, cursor = raw(call["prefix"]), None
+        if call.get("after_scan"):
+            scan = self.db.scan(prefix=prefix)
+            await done(anext(scan, None) if self.is_async else next(scan, None))
+            cursor = scan.cursor
+        self.watched = self.db.watch(prefix, cursor=cursor)
         if self.is_async:
             await self.watched.__aenter__()
 
@@ -154,10 +294,11 @@ class Driver:
         return str(lock.token)
 
     async def unlock(self, call: Any) -> None:
-        if self.held is not None:
-            await done(self.held.release())
+        held, self.held = self.held, None
+        if held is not None:
+            await done(held.release())
 
-    async def close(self, resource: Any) -> None:
+    async def _close(self, resource: Any) -> None:
         if resource is not None:
             await done(resource.aclose() if self.is_async else resource.close())
 
@@ -165,15 +306,9 @@ class Driver:
 async def main() -> None:
     driver = Driver("--asyncio" in sys.argv[1:])
     # A thread waits for input, so that the event loop renews a lock meanwhile.
-    while line := await asyncio.to_thread(sys.stdin.buffer.readline):
-        call = json.loads(line)
-        try:
-            answer = {"ok": await getattr(driver, call["op"])(call)}
-        except norikv.Error as error:
-            answer = {"error": {"code": error.code, "applied": error.applied}}
-        print(json.dumps(answer), flush=True)
-    await driver.close(driver.watched)
-    await driver.close(driver.db)
+    loop, reader = asyncio.get_running_loop(), ThreadPoolExecutor(1)
+    while line := await loop.run_in_executor(reader, sys.stdin.buffer.readline):
+        print(json.dumps(await driver.respond(json.loads(line))), flush=True)
 
 
 if __name__ == "__main__":

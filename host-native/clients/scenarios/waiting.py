@@ -1,0 +1,19 @@
+"""Waits for a condition instead of a fixed time, so that a loaded machine is only slower."""
+
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+T = TypeVar("T")
+
+
+def eventually(check: Callable[[], T], timeout: float = 20) -> T:
+    """Repeats `check` until its assertions hold. After `timeout` seconds, it raises the failure."""
+    deadline = time.monotonic() + timeout
+    while True:
+        try:
+            return check()
+        except AssertionError:
+            if time.monotonic() > deadline:
+                raise
+        time.sleep(0.02)
