@@ -1,0 +1,3 @@
+import { Client } from "norikv-client";
+
+export const db = new Client();

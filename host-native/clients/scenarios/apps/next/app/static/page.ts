@@ -1,0 +1,2 @@
+// Without `dynamic`, the page reads its key during `next build`.
+export { default } from "../page";
