@@ -1,12 +1,11 @@
 """Scenarios with a slow link, an overloaded node, or a node that has a stale list of tokens."""
 
-import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from cluster import Cluster
 from driver import Driver
+from mock_node import MockNode
 from relay import Relay, Uplink, serving
 from waiting import eventually
 
@@ -18,18 +17,21 @@ BURST_CALLS = 80
 
 def slow_uploads(cluster: Cluster, driver: Driver) -> str:
     """Uploads that take three times the attempt timeout succeed, and are not sent over and over."""
+    # On a loaded machine, a real node may commit so slowly that a retry is legitimate.
+    node = MockNode(cluster, 200, {"version": {"term": 1, "index": 1}})
     value = "x" * 400_000
-    keys = [f"uploads/{driver.name}/{number}" for number in range(16)]
-    uplink = Uplink(bytes_per_second=1_000_000)
+    keys = [f"uploads/{driver.name}/{number}" for number in range(4)]
+    uplink = Uplink(bytes_per_second=250_000)
     with ExitStack() as stack:
-        relays = [Relay(endpoint, uplink) for endpoint in cluster.endpoints.values()]
+        address = stack.enter_context(serving(node))
+        relays = [Relay(address, uplink) for _ in cluster.endpoints]
         endpoints = ",".join(stack.enter_context(serving(relay)) for relay in relays)
         timeouts = {"timeout_ms": TIMEOUT_MS, "attempt_timeout_ms": 2000}
         driver.ok("connect", endpoints=endpoints, routing=False, **timeouts)
         puts = [{"op": "put", "key": key, "value": value} for key in keys]
         responses = driver.ok("parallel", calls=puts)
         assert all("ok" in response for response in responses), f"{driver.name}: {responses}"
-        assert driver.value(keys[-1]) == value, driver.name
+    assert node.requests.count(value.encode()) >= len(keys), f"{driver.name} lost a value"
     ratio = uplink.bytes_sent / (len(keys) * len(value))
     assert 1 <= ratio < 1.5, f"{driver.name} sent each byte {ratio:.2f} times"
     return f"{uplink.bytes_sent / 1e6:.1f} MB"
@@ -71,36 +73,20 @@ def removed_node(cluster: Cluster, drivers: list[Driver]) -> None:
 
 def rejecting_node(cluster: Cluster, driver: Driver) -> None:
     """The first endpoint responds 401 to a valid token, like a stale node of an older release."""
-    requests = []
-
-    class Reject(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            requests.append(self.path)
-            self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            error = {"code": "unauthenticated", "message": "unknown", "applied": "no", "next": ""}
-            body = json.dumps(error).encode()
-            self.send_response_only(401)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-
-        do_POST = do_PUT = do_DELETE = do_GET
-
-    server = ThreadingHTTPServer((cluster.host, 0), Reject)
-    server.socket = cluster.server_tls().wrap_socket(server.socket, server_side=True)
+    error = {"code": "unauthenticated", "message": "unknown token", "applied": "no", "next": ""}
+    node = MockNode(cluster, 401, error)
     # No attempt may time out, since that would change the number of requests.
     settings = {"routing": False, "timeout_ms": TIMEOUT_MS, "attempt_timeout_ms": 20_000}
-    with serving(server) as stale:
+    with serving(node) as stale:
         driver.ok("connect", endpoints=stale, **settings)
         response = driver.call({"op": "get", "key": "k"})
         assert response == {"error": {"code": "unauthenticated", "applied": "no"}}, response
-        assert len(requests) == 1, f"{driver.name} retried at its only node: {requests}"
+        assert len(node.requests) == 1, f"{driver.name} retried at its only node"
 
-        requests.clear()
+        node.requests.clear()
         endpoints = ",".join([stale, *cluster.endpoints.values()])
         _check_first_calls(driver, endpoints=endpoints, **settings)
-        assert requests, f"{driver.name} never tried its first endpoint"
+        assert node.requests, f"{driver.name} never tried its first endpoint"
 
 
 def _check_first_calls(driver: Driver, **settings: object) -> None:
