@@ -97,6 +97,9 @@ impl Invariants {
     pub(crate) fn lost(&mut self, node: NodeId) {
         self.installing.retain(|(own, _), _| *own != node);
         self.stale_leaders.retain(|(own, _)| *own != node);
+        for group in self.groups.values_mut() {
+            group.votes.end_candidacies(node);
+        }
         let own = self
             .replicas
             .iter_mut()

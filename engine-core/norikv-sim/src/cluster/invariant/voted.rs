@@ -34,6 +34,13 @@ impl Votes {
         self.former.extend(votes);
     }
 
+    /// The node has lost its disk. Only that node counted its votes for itself, so they can elect nobody
+    /// any more. The check of election safety covers the terms that it has won.
+    pub(super) fn end_candidacies(&mut self, node: NodeId) {
+        self.current
+            .retain(|(voter, _), candidate| *voter != node || *candidate != node);
+    }
+
     pub(super) fn check(
         &mut self,
         node: NodeId,
@@ -59,4 +66,15 @@ impl Votes {
             second: candidate,
         })
     }
+}
+
+#[test]
+fn lost_disk_excuses_only_the_votes_of_a_node_for_itself() {
+    let (node, other) = (NodeId(1), NodeId(2));
+    let mut votes = Votes::default();
+    votes
+        .current
+        .extend([((node, Term(1)), node), ((node, Term(2)), other)]);
+    votes.end_candidacies(node);
+    assert_eq!(votes.current, BTreeMap::from([((node, Term(2)), other)]));
 }
