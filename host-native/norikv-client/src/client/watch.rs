@@ -302,7 +302,12 @@ impl Watch {
             .body(Full::<Bytes>::default())
             .map_err(|why| lost(why.to_string()))?;
         let answer = inner.connections.request(request);
-        let answer: Response<Incoming> = timeout(inner.config.attempt_timeout, answer)
+        // Without events, a node responds only after half a second.
+        let limit = inner
+            .config
+            .attempt_timeout
+            .min(inner.config.timeout.max(Duration::from_secs(1)));
+        let answer: Response<Incoming> = timeout(limit, answer)
             .await
             .map_err(|_elapsed| lost("no answer in time".to_owned()))?
             .map_err(|error| lost(cause(&error)))?;

@@ -82,6 +82,13 @@ class Lease:
         except Error:
             await self._leave_queue()
             raise
+        except (KeyboardInterrupt, SystemExit):
+            # Nothing shields a blocking release from a signal handler, so it gets one short retry.
+            with contextlib.suppress(Error):
+                if may_hold_key:
+                    await self._remove(min(_ABANDON_TIMEOUT, timeout))
+            await self._leave_queue()
+            raise
         await self._leave_queue()
         return was_held
 
