@@ -567,7 +567,7 @@ fn admin_flush_flushes_only_the_addressed_node() {
 fn read_of_a_group_shows_that_an_absent_key_came_and_went() {
     use norikv_protocol::{Delete, Expiry, GetGroup, Put};
 
-    let mut cluster = Cluster::with_map(3, 1, |_| {});
+    let mut cluster = crate::transactions::cluster(3, 1, |config| config.version_max = 5);
     let node = NodeId(1);
     let read = |cluster: &mut Cluster| {
         let get = GetGroup::new(vec!["{t}present".into(), "{t}absent".into()], false);

@@ -143,7 +143,7 @@ fn nodes_stay_ready_while_a_drain_fills_their_learners() {
 
 #[test]
 fn only_a_partitioned_node_considers_its_map_stale() {
-    let mut cluster = Cluster::with_map(7, 1, |_| {});
+    let mut cluster = crate::transactions::cluster(7, 1, |_| {});
     let nodes = (1..=7).map(NodeId);
     for partitioned in nodes.clone() {
         cluster.partition(&[partitioned]);

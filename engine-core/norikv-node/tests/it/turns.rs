@@ -11,7 +11,8 @@ use crate::cluster::Cluster;
 const MS: Duration = Duration::from_millis(1);
 
 fn cluster() -> Cluster {
-    Cluster::with_map(3, 1, |config| {
+    crate::transactions::cluster(3, 1, |config| {
+        config.version_max = 5;
         config.groups = 1;
         config.limits.calls_max = 40;
     })

@@ -158,8 +158,8 @@ async fn write_of_keys_in_several_groups_is_one_call() {
 }
 
 #[tokio::test]
-async fn mget_reads_key_by_key() {
-    let store = Arc::new(Store::open());
+async fn mget_reads_key_by_key_in_an_older_cluster() {
+    let store = Store::of_version(4);
     ask(&mut client(&store), &["MGET a b c"]).await;
     assert_eq!(store.state().calls, ["get"; 3]);
 }

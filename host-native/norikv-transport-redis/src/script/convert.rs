@@ -49,8 +49,8 @@ pub(super) fn words_from_lua(arguments: &MultiValue) -> Result<Option<Vec<Bytes>
         let word = match argument {
             Value::String(text) => Bytes::copy_from_slice(&text.as_bytes()),
             Value::Integer(number) => number.to_string().into(),
-            // Rust prints a whole float without a fraction, as Lua 5.1 does.
-            Value::Number(number) => number.to_string().to_lowercase().into(),
+            // Rust prints a whole float without a fraction, as Lua 5.1 does. Adding 0 turns -0 into 0.
+            Value::Number(number) => (number + 0.0).to_string().to_lowercase().into(),
             _ => return Ok(None),
         };
         bytes += word.len();

@@ -106,7 +106,7 @@ async fn transaction_queue_is_bounded() {
     let answers = ask(&mut client, &["MULTI", &long, &long, &long, "EXEC"]).await;
     assert!(answers.starts_with("+OK +QUEUED +QUEUED -ERR a transaction has at most"));
     assert!(answers.contains(" -EXECABORT "), "{answers}");
-    let many = ["GET k"; 1_025];
+    let many = vec!["GET k"; 20_001];
     let answers = ask(&mut client, &[&["MULTI"], &many[..], &["EXEC"]].concat()).await;
     assert!(
         answers.contains("+QUEUED -ERR a transaction has at most"),
