@@ -41,6 +41,7 @@ async function includeUndici(format: "esm" | "cjs"): Promise<void> {
     entryPoints: ["src/node/connection.ts"],
     outfile: `dist/${format}/node/connection.js`,
     bundle: true,
+    inject: ["src/node/immediates.ts"],
     platform: "node",
     target: "node20",
     format,

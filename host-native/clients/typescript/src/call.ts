@@ -128,6 +128,8 @@ export async function retry<T>(
     } catch (error) {
       if (!(error instanceof NoriKVError)) throw error;
       if (idempotency && error.applied !== "no") idempotency.maybeApplied = true;
+      // A caller who aborts sooner than an attempt times out must still get to another node.
+      if (signal?.aborted && holdMs === 0) cluster.leave(origin);
       signal?.throwIfAborted();
       wasOverloaded = error.code === "overloaded";
       if (exchange.wasSilent && upload?.isNodeAlive) isLineSlow = true;

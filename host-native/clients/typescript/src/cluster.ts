@@ -111,6 +111,11 @@ export class Cluster {
     if (hasCode(error, "unreachable", "bad_response")) {
       this.#avoidedUntil.set(origin, performance.now() + AVOID_MS);
     }
+    this.leave(origin);
+  }
+
+  /** Sends the next attempt of any call elsewhere. */
+  leave(origin: string): void {
     if (this.#preferred === origin) this.#preferred = this.after(origin)[0] ?? origin;
   }
 

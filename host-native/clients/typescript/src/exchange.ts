@@ -77,8 +77,8 @@ export class Exchange implements Receiver {
 
   close(reason = "the request was aborted"): void {
     if (this.#state !== "open") return;
-    this.onFailure(reason, "sent");
-    this.#transfer?.abort();
+    this.onFailure(reason, this.#transfer?.isUnsent?.() ? "connect" : "sent");
+    this.#transfer?.abort(this.wasSilent);
   }
 
   lost(why: string, wasSent = true): NoriKVError {

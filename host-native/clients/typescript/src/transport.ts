@@ -34,5 +34,7 @@ export type Stage = "connect" | "tls" | "sent";
 export interface Transfer {
   resume(): void;
   /** Closes the connection, even during its handshake. */
-  abort(): void;
+  abort(wasSilent: boolean): void;
+  /** Whether the node has certainly not received the request. `fetch` cannot tell. */
+  isUnsent?(): boolean;
 }

@@ -65,3 +65,12 @@ test("an application works after esbuild bundles it into an ES module", async (t
     "1-1\n",
   );
 });
+
+test("calls work under the fake timers of an application's tests", async (t) => {
+  const { endpoint } = await olderNode(t, written(1));
+  const script = `
+    const db = new (require("norikv-client").Client)("${endpoint}");
+    require("node:test").mock.timers.enable();
+    db.put("k", "v").then(() => db.put("k", "v")).then(console.log);`;
+  assert.equal(await run(script), "1-1\n");
+});

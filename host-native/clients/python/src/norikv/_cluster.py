@@ -247,6 +247,8 @@ class Cluster:
     ) -> None:
         """Ends an attempt that failed or was cancelled. Raises `NoAnswer` if it failed."""
         connection.close()
+        if isinstance(cause, Silence):
+            node.pool.discard_older(connection)
         # A caller who cancels sooner than an attempt times out must still get to another node.
         self.leave(node)
         raise_if_transport_failure(cause, applied)

@@ -42,7 +42,7 @@ class _Response:
 
     def on_message_begin(self) -> None:
         if self.has_head:
-            raise ValueError("a second response to one request")
+            raise ConnectionError("a second response to one request")
 
     def on_header(self, name: bytes, value: bytes) -> None:
         self.headers[name.lower()] = value
@@ -213,6 +213,9 @@ class Connection:
             self._parser.feed_data(data)
         except _WOULD_BLOCK:
             return 0
+        except httptools.HttpParserCallbackError as error:
+            # A signal handler may run within a callback. Its exception belongs to the caller.
+            raise error.__context__ or error from None
         except (httptools.HttpParserError, httptools.HttpParserUpgrade):
             raise ConnectionError("the response is not valid HTTP") from None
         if not data:

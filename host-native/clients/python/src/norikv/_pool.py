@@ -47,6 +47,12 @@ class Pool:
         if self._is_closed:
             self.close()
 
+    def discard_older(self, silent: Connection) -> None:
+        """A firewall that has dropped `silent` has also dropped those that were idle for longer."""
+        with contextlib.suppress(IndexError):
+            while self._idle[0].received_at <= silent.received_at:
+                self._idle.popleft().close()
+
     def add_watch(self, connection: Connection) -> None:
         """Makes `close` interrupt the endless response of `connection`."""
         self._watches.add(connection)

@@ -20,6 +20,7 @@ export class Connection {
   readonly #http: HttpClient;
   #socket: Socket | undefined;
   #stage: Stage = "connect";
+  #idleSince = 0;
 
   constructor(
     origin: string,
@@ -40,7 +41,14 @@ export class Connection {
 
   send({ method, path, headers, body }: HttpRequest, receiver: Receiver): Transfer {
     this.#stage = "connect";
-    const transfer: Transfer = { resume: () => undefined, abort: () => this.#destroy() };
+    const transfer: Transfer = {
+      resume: () => undefined,
+      abort: (wasSilent) => {
+        this.#destroy();
+        if (wasSilent) this.#discardOlder();
+      },
+      isUnsent: () => this.#stage !== "sent",
+    };
     /* eslint-disable @typescript-eslint/no-deprecated --
        undici's newer callbacks decode every header of every response. These leave them as bytes. */
     this.#http.dispatch(
@@ -56,6 +64,7 @@ export class Connection {
         },
         onData: (chunk) => receiver.onData(chunk),
         onComplete: () => {
+          this.#idleSince = performance.now();
           this.idle.push(this);
           receiver.onEnd();
         },
@@ -89,6 +98,12 @@ export class Connection {
     socket.on("error", (error: Error) => {
       if (!isEstablished) callback(error, null);
     });
+  }
+
+  /** A firewall that has dropped this connection has also dropped those that were idle for longer. */
+  #discardOlder(): void {
+    const count = this.idle.filter((other) => other.#idleSince <= this.#idleSince).length;
+    for (const older of this.idle.splice(0, count)) older.#destroy();
   }
 
   #destroy(): void {
