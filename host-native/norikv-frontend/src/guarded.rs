@@ -318,8 +318,9 @@ impl<S: Service> Service for Guarded<S> {
 
     fn statistics(&self) -> Statistics {
         let mut statistics = self.service.statistics();
-        let all_keys = Call::Watch(Watch::new(bytes::Bytes::new(), Vec::new(), 0));
-        if !self.is_allowed(&all_keys) {
+        let access = self.access();
+        let token = self.caller.identify(&access, self.cluster_time());
+        if !token.is_ok_and(|token| token.is_none_or(|token| token.prefixes.is_empty())) {
             (statistics.keys, statistics.expiring_keys) = (None, 0);
         }
         statistics

@@ -76,8 +76,8 @@ impl Invocation {
 }
 
 impl Scripts {
-    /// Finds the script of `eval`. An error that Redis would raise too becomes a constant reply, which does
-    /// not stop the other commands of a transaction.
+    /// Finds the script of `eval`. As in Redis, `NOSCRIPT` is a reply that does not stop the other commands
+    /// of a transaction. A syntax error does, since Lua 5.1 might have accepted the script.
     pub(crate) async fn resolve<S: Service>(
         &self,
         node: &Guarded<S>,
@@ -85,7 +85,7 @@ impl Scripts {
     ) -> Result<Queued, Reply> {
         let account = self.account_of(node)?;
         let script = match &eval.source {
-            Source::Text(text) => self.load(&account, text).await?,
+            Source::Text(text) => Ok(self.load(&account, text).await?),
             Source::Digest(digest) => account.get(digest).ok_or_else(|| {
                 Reply::Error(
                     ErrorKind::NotFound,
@@ -125,7 +125,7 @@ impl Scripts {
     ) -> Result<Reply, Reply> {
         let account = self.account_of(node)?;
         Ok(match command {
-            ScriptCommand::Load(text) => Reply::text(&self.load(&account, &text).await??.digest),
+            ScriptCommand::Load(text) => Reply::text(&self.load(&account, &text).await?.digest),
             ScriptCommand::Exists(digests) => {
                 let exists = |digest: &Bytes| Reply::Integer(account.get(digest).is_some().into());
                 Reply::Array(digests.iter().map(exists).collect())
@@ -143,26 +143,22 @@ impl Scripts {
         Ok(self.accounts.of(node.tenant()))
     }
 
-    /// Caches a script. The inner error is the compiler's.
-    async fn load(
-        &self,
-        account: &Account,
-        text: &[u8],
-    ) -> Result<Result<Arc<Script>, Reply>, Reply> {
+    /// Caches a script, if it compiles.
+    async fn load(&self, account: &Account, text: &[u8]) -> Result<Arc<Script>, Reply> {
         let script = Arc::new(Script::new(text)?);
         if let Some(cached) = account
             .get(script.digest.as_bytes())
             .filter(|cached| cached.text == text)
         {
-            return Ok(Ok(cached));
+            return Ok(cached);
         }
         let deadline = Instant::now() + COMMAND_TIMEOUT;
         let compiled = self.threads.run(account, deadline, |sandbox| {
             sandbox.check_syntax(&script).map(|()| script)
         });
-        Ok(compiled
+        compiled
             .await?
-            .inspect(|script| account.insert(Arc::clone(script))))
+            .inspect(|script| account.insert(Arc::clone(script)))
     }
 }
 

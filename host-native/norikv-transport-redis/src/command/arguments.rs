@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use norikv_protocol::{Expiry, Test};
-use norikv_types::WallMs;
+use norikv_types::{ErrorKind, WallMs};
 
 use super::Page;
 use crate::reply::{NOT_AN_INTEGER, Reply};
@@ -84,8 +84,12 @@ pub(super) fn parse_expiry(command: &str, unit: &[u8], time: &[u8]) -> Result<Ex
     };
     let ms = integer(time)?
         .checked_mul(factor)
-        .filter(|ms| absolute || *ms <= EXPIRY_MS_MAX);
-    let ms = ms.ok_or_else(|| invalid_expiry(command))?;
+        .ok_or_else(|| invalid_expiry(command))?;
+    if !absolute && ms > EXPIRY_MS_MAX {
+        // The kind tells a script that this is a limit of NoriKV.
+        let message = format!("ERR invalid expire time in '{command}' command");
+        return Err(Reply::Error(ErrorKind::TooLarge, message));
+    }
     let ms = u64::try_from(ms).unwrap_or(0);
     Ok(if absolute || ms == 0 {
         Expiry::At(WallMs(ms))

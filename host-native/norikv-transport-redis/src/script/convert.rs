@@ -100,7 +100,12 @@ fn reply_of_table(table: &Table, depth: u32, bytes: &mut usize) -> Result<Reply,
         return Ok(Reply::Status(text.to_string_lossy()));
     }
     for resp3_type in ["double", "big_number", "verbatim_string", "map", "set"] {
-        if !table.raw_get::<Value>(resp3_type)?.is_nil() {
+        let is_resp3 = match table.raw_get(resp3_type)? {
+            Value::Integer(_) | Value::Number(_) => resp3_type == "double",
+            Value::String(_) => resp3_type == "big_number",
+            value => value.is_table(),
+        };
+        if is_resp3 {
             return Err(Stop::abort(format_args!(
                 "a script cannot return the RESP3 type '{resp3_type}'"
             )));

@@ -129,7 +129,18 @@ function redis.replicate_commands()
 end
 
 -- Lua 5.1 has no such errors.
-local FATAL_ERRORS = { "has no integer representation", "attempt to perform 'n%", "to 'fmod' (zero)", "position out of bounds" }
+local FATAL_ERRORS = {
+  "has no integer representation",
+  "attempt to perform 'n%",
+  "to 'fmod' (zero)",
+  "(position out of bounds)",
+  "(string expected, got number)",
+  "(string contains zeros)",
+  "invalid conversion specification",
+  "'for' step is zero",
+  "resulting string too large",
+  "nonexistent global variable 'arg'",
+}
 
 -- Takes the results of `pcall`, and raises the errors that no script may catch.
 local function unless_fatal(succeeded, ...)
@@ -150,7 +161,8 @@ local function handle_error(handler, succeeded, ...)
   if succeeded then
     return true, ...
   end
-  return false, (handler((...)))
+  local _, handled = unless_fatal(pcall(handler, (...)))
+  return false, handled
 end
 
 local function message_of(problem)

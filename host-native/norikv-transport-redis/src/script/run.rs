@@ -8,12 +8,12 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use norikv_protocol::{EditStatus, Failure, Txn};
-use norikv_types::WallMs;
+use norikv_types::{ErrorKind, WallMs};
 
 use super::sandbox::{self, Sandbox};
 use crate::about;
 use crate::calls::{self, REPLY_BYTES_MAX};
-use crate::command::{COMMANDS, Command, Constant};
+use crate::command::{COMMANDS, Command};
 use crate::data::Data;
 use crate::execution::check_sizes;
 use crate::reply::Reply;
@@ -119,13 +119,16 @@ impl Run<'_> {
             ));
         }
         match Command::parse(words) {
+            Err(error @ Reply::Error(ErrorKind::TooLarge, _)) => Err(Stop::Abort(error)),
             Err(error) => Ok(error),
             Ok(Command::Data(data)) => self.apply(&data),
             Ok(Command::Time) => Ok(about::time(self.input.now)),
-            Ok(Command::Constant(Constant::Select(index))) if index != "0" => {
-                Err(Stop::abort("there is only database 0"))
-            }
-            Ok(Command::Constant(command)) if spec.name != "config" => Ok(about::answer(command)),
+            Ok(Command::Constant(command)) if spec.name != "config" => match about::answer(command)
+            {
+                // Redis has more databases and subcommands.
+                error @ Reply::Error(..) => Err(Stop::Abort(error)),
+                reply => Ok(reply),
+            },
             Ok(Command::Scan(_) | Command::Keys(_) | Command::CountKeys | Command::Flush) => {
                 Err(unsupported())
             }

@@ -65,6 +65,9 @@ impl Sandbox {
     pub(super) fn check_syntax(&self, script: &Script) -> Result<(), Reply> {
         let message = match self.compile(script) {
             Ok(_) => return Ok(()),
+            Err(_) if script.text.starts_with(b"#!") => {
+                "a `#!` line is not supported; remove it".to_owned()
+            }
             Err(mlua::Error::SyntaxError { message, .. }) => message,
             Err(error) => error.to_string(),
         };
@@ -169,5 +172,5 @@ static PRELUDE: LazyLock<Vec<u8>> = LazyLock::new(|| {
 
 const MEMORY_BYTES_MAX: usize = 16 << 20;
 const INSTRUCTIONS_MAX: u32 = 10_000_000;
-/// Few, since one instruction can copy megabytes.
-const INSTRUCTIONS_PER_CHECK: u32 = 100;
+/// Few, since one instruction can copy or compare megabytes.
+const INSTRUCTIONS_PER_CHECK: u32 = 20;

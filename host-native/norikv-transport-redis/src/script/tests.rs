@@ -45,6 +45,7 @@ async fn values_convert_as_in_redis() {
             "return {redis.call('get', 'k'), tostring(10 / 2)}",
             "*2 $1 5 $1 5",
         ),
+        ("return {1, set = true}", "*1 :1"),
         ("return math.max(unpack(ARGV))", ":10"),
         ("return redis.error_reply('MINE wrong')", "-MINE wrong"),
         (
@@ -109,6 +110,14 @@ async fn cluster_failures_and_limits_cannot_be_caught_and_write_nothing() {
             "instructions",
         ),
         ("string.rep('x', 1e8)", "memory"),
+        ("string.rep('x', 3e9)", "wrote nothing"),
+        ("tonumber(10, 10)", "string expected"),
+        ("string.format('%05s', 1)", "invalid conversion"),
+        (
+            "redis.pcall('expire', 'a', '9007199254740991')",
+            "invalid expire time",
+        ),
+        ("redis.pcall('select', 1)", "out of range"),
         ("redis.pcall('setrange', 'b', 2e6, 'x')", "1 MiB"),
         (
             "for i = 1, 1024 do redis.pcall('set', i, i) end",
@@ -261,4 +270,16 @@ fn cache_is_bounded_for_each_token_name() {
         [&quiet, &busy].map(|account| account.get(script(number).digest.as_bytes()).is_some())
     };
     assert_eq!([holders(0), holders(299)], [[true, false], [false, true]]);
+}
+
+#[tokio::test]
+async fn script_that_only_redis_compiles_discards_its_transaction() {
+    let (store, mut session) = start();
+    let replies = ask(
+        &mut session,
+        &["MULTI", "INCR a", "EVAL 'local goto = 1' 0", "EXEC"],
+    )
+    .await;
+    assert!(replies.contains("-EXECABORT"), "{replies}");
+    assert_eq!(store.value("a"), None);
 }

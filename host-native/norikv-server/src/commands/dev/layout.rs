@@ -25,7 +25,8 @@ pub(super) struct NodeLayout {
 }
 
 impl Layout {
-    /// Makes the first node serve Redis clients on `port`, now and at later starts.
+    /// Makes the first node serve Redis clients on `port`, now and at later starts. Scripts are on for
+    /// this start only.
     ///
     /// # Errors
     /// When its file cannot be written.
@@ -35,7 +36,10 @@ impl Layout {
         };
         file.redis = Some((Ipv4Addr::LOCALHOST, port).into());
         file.redis_flush = offers_flush.then_some(true);
-        file.save(&folder.join(FILE_NAME))
+        file.save(&folder.join(FILE_NAME))?;
+        // Not saved, since the previous release must still be able to read the file.
+        file.redis_scripts.get_or_insert(true);
+        Ok(())
     }
 
     /// Loads the cluster in `data_dir`, or creates one with `count` nodes and `groups` if there is

@@ -140,9 +140,8 @@ impl Nodes {
             .append(true)
             .open(&log)
             .with_context(|| format!("opening {}", log.display()))?;
-        // Not in the node's file, which the previous release must still be able to read.
-        let scripts = (node.file.redis.is_some() && node.file.redis_scripts.is_none())
-            .then_some(("NORIKV_REDIS_SCRIPTS", "true"));
+        let scripts =
+            (node.file.redis_scripts == Some(true)).then_some(("NORIKV_REDIS_SCRIPTS", "true"));
         let mut child = Command::new(&self.binary)
             .arg("start")
             .arg("--config")
