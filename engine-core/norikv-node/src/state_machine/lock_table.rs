@@ -121,7 +121,7 @@ impl LockTable {
             _ if self.by_key.is_empty() => {}
             Covered::Key(key) => found.extend(self.by_key.get(key).into_iter().flatten()),
             Covered::Keys(keys) => {
-                found.extend(keys.iter().filter_map(|key| self.by_key.get(key)).flatten())
+                found.extend(keys.iter().filter_map(|key| self.by_key.get(key)).flatten());
             }
             Covered::Range(prefix, bounds) => {
                 let whole = Bounds::default();

@@ -149,8 +149,9 @@ impl<V: StateView> StateMachine<'_, V> {
         Ok(())
     }
 
-    /// Adds an event. If one entry has several events for a key, only the last is kept.
-    fn add_event(&mut self, key: Bytes, change: Change) {
+    /// Drops this entry's event for `key`, since watches get only the last. This scans the entry's events, so
+    /// it suits only the few steps of a [`Transaction`]. Every other operation writes each key once.
+    fn drop_event(&mut self, key: &Bytes) {
         let version = self.record.applied;
         let own = self
             .events
@@ -160,10 +161,13 @@ impl<V: StateView> StateMachine<'_, V> {
         if let Some(at) = self.events[own..].iter().position(|event| event.key == key) {
             self.events.remove(own + at);
         }
+    }
+
+    fn add_event(&mut self, key: Bytes, change: Change) {
         self.events.push(WatchEvent {
             group: self.group,
             key,
-            version,
+            version: self.record.applied,
             change,
         });
     }
@@ -212,10 +216,12 @@ impl<V: StateView> StateMachine<'_, V> {
         for step in steps {
             answers.push(match step {
                 Step::Put { key, value, ttl_ms } => {
+                    self.drop_event(&key);
                     self.put(key, value, self.expiry(ttl_ms))?;
                     StepAnswer::Done
                 }
                 Step::Delete { key } => {
+                    self.drop_event(&key);
                     self.delete(key)?;
                     StepAnswer::Done
                 }

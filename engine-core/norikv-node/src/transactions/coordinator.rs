@@ -106,6 +106,13 @@ impl Coordinator {
         {
             return Action::reject(ErrorKind::Overloaded, "the attempt still runs");
         }
+        // Each participant that asks would get the whole record, although its part is on the way.
+        if self
+            .deliveries
+            .any(|delivery| delivery.has_large_record_of(id))
+        {
+            return Action::reject(ErrorKind::Overloaded, "the commit is being delivered");
+        }
         // A read would not do. It could miss a prepare that is in the log but not committed yet, and
         // report an abort for an attempt that commits later. An entry is ordered after that prepare.
         let abort = repeatable_write(Operation::Abort(id));

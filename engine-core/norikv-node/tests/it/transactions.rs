@@ -484,3 +484,38 @@ fn expiry_keeps_its_time_of_day_between_groups_whose_times_differ() {
         );
     }
 }
+
+#[test]
+fn overwritten_values_do_not_count_as_read() {
+    let mut cluster = cluster(3, 1, |_| {});
+    let mut steps = Vec::new();
+    for key in (0..5).map(|group| key(group, 0)) {
+        cluster.put(FIRST, &key, &"v".repeat(1_000_000));
+        steps.push(TxnStep::put(key.clone(), "1", Expiry::Never));
+        steps.push(TxnStep::new(
+            key,
+            Action::SetExpiry(Expiry::AfterMs(60_000)),
+        ));
+    }
+    executed(run(&mut cluster, Txn::new(steps)));
+    assert_eq!(number(&mut cluster, FIRST, 4), 1);
+}
+
+#[test]
+fn slow_participants_do_not_fetch_a_large_commit_record() {
+    let [prompt, slow] = [false, true].map(|is_slow| {
+        let mut cluster = cluster(3, 1, |_| {});
+        let (home, other) = apart(&cluster);
+        let steps = (0..8).map(|group| TxnStep::put(key(group, 0), vec![0; 50_000], Expiry::Never));
+        let coordinator = cluster.leader(GroupId(home)).unwrap();
+        executed(cluster.call(
+            coordinator,
+            Call::Execute(Execute::new(Txn::new(steps.collect()))),
+        ));
+        cluster.stalled = cluster.leader(GroupId(other)).filter(|_| is_slow);
+        cluster.run_for(SECOND);
+        assert_eq!(holds_lock(&cluster, other), is_slow);
+        cluster.sent_bytes
+    });
+    assert!(slow < prompt + 300_000, "{slow} bytes instead of {prompt}");
+}

@@ -81,7 +81,13 @@ impl Delivery {
         }
     }
 
+    pub(super) fn has_large_record_of(&self, attempt: AttemptId) -> bool {
+        self.attempt == attempt && self.held_bytes >= LARGE_RECORD_BYTES
+    }
+
     pub(super) const fn held_bytes(&self) -> u64 {
         self.held_bytes
     }
 }
+
+const LARGE_RECORD_BYTES: u64 = 32 << 10;

@@ -196,6 +196,8 @@ struct KeyUse {
     writes: bool,
     needs_value: bool,
     needs_history: bool,
+    /// An earlier step has certainly replaced the value.
+    is_overwritten: bool,
     stored_bytes: usize,
 }
 
@@ -214,7 +216,9 @@ fn key_uses(txn: &Txn) -> BTreeMap<&Bytes, KeyUse> {
         );
         let key_use = uses.entry(&step.key).or_default();
         key_use.writes |= step.action != Action::Keep;
-        key_use.needs_value |= step.reads || !ignores_value;
+        key_use.needs_value |= !key_use.is_overwritten && (step.reads || !ignores_value);
+        let always_runs = txn.otherwise.is_empty() && step.guards.is_empty() && !step.chained;
+        key_use.is_overwritten |= always_runs && matches!(step.action, Action::Put { .. });
         key_use.stored_bytes += match &step.action {
             Action::Keep | Action::Delete | Action::Rename(_) => 0,
             action => step.key.len() + action.value().map_or(0, Bytes::len),
