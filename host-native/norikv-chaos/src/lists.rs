@@ -156,7 +156,7 @@ impl Lists {
             }
             Err(Failure::Rejected(_)) => record(Event::Fail, steps.to_vec()),
             Err(Failure::Unknown(_) | Failure::Unexpected(_)) => {
-                record(Event::Info, steps.to_vec())
+                record(Event::Info, steps.to_vec());
             }
         }
         outcome.map(drop)

@@ -61,10 +61,16 @@ pub(crate) async fn execute_bulk<S: Service>(
 
 async fn send<S: Service>(node: &S, call: Execute) -> Result<Option<Vec<StepResult>>, Failure> {
     let step_count = call.txn.then.len();
+    let writes = call.txn.writes();
     let call = call.into_call();
     let executed = match node.call(call, COMMAND_TIMEOUT).await {
         // An edit reports a failed comparison as a failure.
         Err(failure) if failure.kind == ErrorKind::PreconditionFailed => return Ok(None),
+        // Without a write, there is no outcome that could be unknown.
+        Err(mut failure) if !writes => {
+            failure.applied = Applied::No;
+            return Err(failure);
+        }
         answer => Executed::from_answer(answer?).ok_or_else(unexpected_answer)?,
     };
     if executed.succeeded && executed.results.len() != step_count {

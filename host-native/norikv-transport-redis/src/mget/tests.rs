@@ -26,3 +26,17 @@ async fn mget_sees_a_key_once_while_it_is_renamed_and_writes_only_after_a_confli
         );
     }
 }
+
+#[tokio::test]
+async fn mget_never_reports_an_unknown_outcome() {
+    let store = Arc::new(Store::open());
+    let mut client = client(&store);
+    ask(&mut client, &["SET a 1"]).await;
+    store.state().concurrent_renames = [None, Some(("a", "b"))].into();
+    store.state().failure = Some(crate::store::unknown());
+    assert!(
+        ask(&mut client, &["MGET a a"])
+            .await
+            .starts_with("-TRYAGAIN")
+    );
+}

@@ -62,7 +62,7 @@ pub(super) async fn execute<S: Service>(
             // An error is validated too, since an inconsistent read may have caused it.
             Err(Stop::Abort(error)) => Err(error),
             Err(Stop::Needs(keys)) => {
-                reads.add(&keys, deadline).await?;
+                reads.add(&keys).await?;
                 continue;
             }
         };
@@ -80,11 +80,13 @@ pub(super) async fn execute<S: Service>(
         let keys = Vec::from_iter(view.read.into_keys());
         reads = Reads::new(node);
         if !(only_reads && reads.take_snapshot(&keys).await?) {
-            reads.add(&keys, Instant::now() + COMMAND_TIMEOUT).await?;
+            reads.add(&keys).await?;
         }
         now = node.cluster_time();
     }
-    let message = format!("other clients kept changing the script's keys for {COMMAND_TIMEOUT:?}");
+    let message = format!(
+        "the script did not commit within {COMMAND_TIMEOUT:?}: other clients kept changing its keys, or it reads many keys that are not in KEYS"
+    );
     Err(Failure::refused(ErrorKind::TimedOut, message).into())
 }
 
@@ -107,12 +109,7 @@ async fn commit<S: Service>(
             .iter()
             .map(|(key, test)| Comparison::new(key.clone(), test.clone())),
     );
-    match calls::execute(node, &txn).await {
-        Ok(results) => Ok(results.is_some()),
-        Err(failure) if txn.writes() => Err(failure),
-        // Without a write, there is no outcome that could be unknown.
-        Err(failure) => Err(Failure::refused(failure.kind, failure.message)),
-    }
+    Ok(calls::execute(node, &txn).await?.is_some())
 }
 
 /// Reads `keys` once the turn has come. Without contention, the two requests share a round trip.
@@ -167,11 +164,12 @@ impl<'a, S: Service> Reads<'a, S> {
 
     async fn of(node: &'a Guarded<S>, keys: &[Bytes]) -> Result<Self, Failure> {
         let mut reads = Self::new(node);
-        reads.add(keys, Instant::now() + COMMAND_TIMEOUT).await?;
+        reads.add(keys).await?;
         Ok(reads)
     }
 
-    async fn add(&mut self, keys: &[Bytes], deadline: Instant) -> Result<(), Failure> {
+    async fn add(&mut self, keys: &[Bytes]) -> Result<(), Failure> {
+        let deadline = Instant::now() + COMMAND_TIMEOUT;
         if self.items.len() + keys.len() > KEYS_MAX {
             return Err(too_large());
         }

@@ -6,7 +6,7 @@
 use core::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::LazyLock;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use mlua::chunk::ChunkMode;
@@ -15,6 +15,7 @@ use mlua::{
 };
 use norikv_protocol::Failure;
 use norikv_types::ErrorKind;
+use rustix::time::{ClockId, clock_gettime};
 
 use super::cache::{Script, sha1_hex};
 use super::run::Stop;
@@ -120,14 +121,18 @@ impl Sandbox {
     fn limit_execution(&self, deadline: Instant) -> mlua::Result<()> {
         let stop = self.stop.clone();
         let instructions = Cell::new(0_u32);
+        let (started, cpu_time_before) = (Instant::now(), thread_cpu_time());
         let triggers = HookTriggers::new().every_nth_instruction(INSTRUCTIONS_PER_CHECK);
         self.lua.set_hook(triggers, move |_, _| {
             instructions.set(instructions.get().saturating_add(INSTRUCTIONS_PER_CHECK));
-            if instructions.get() > INSTRUCTIONS_MAX {
+let now = Instant::now();
+// The CPU clock costs a system call, and cannot be ahead of the other.
+let is_out_of_cpu_time = now - started > CPU_TIME_MAX && thread_cpu_time().saturating_sub(cpu_time_before) > CPU_TIME_MAX;
+if instructions.get() > INSTRUCTIONS_MAX || is_out_of_cpu_time {
                 Err(stop.raise(Stop::abort(format_args!(
-                    "a script may run {INSTRUCTIONS_MAX} instructions"
+                    "a script may run {INSTRUCTIONS_MAX} instructions, for {CPU_TIME_MAX:?} of CPU time"
                 ))))
-            } else if Instant::now() >= deadline {
+            } else if now >= deadline {
                 Err(stop.raise(out_of_time().into()))
             } else {
                 Ok(VmState::Continue)
@@ -154,6 +159,12 @@ impl From<mlua::Error> for Stop {
     }
 }
 
+fn thread_cpu_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime)
+        .try_into()
+        .unwrap_or_default()
+}
+
 pub(super) fn out_of_time() -> Failure {
     let message =
         format!("the script did not finish within {COMMAND_TIMEOUT:?}, and wrote nothing");
@@ -171,6 +182,8 @@ static PRELUDE: LazyLock<Vec<u8>> = LazyLock::new(|| {
 });
 
 const MEMORY_BYTES_MAX: usize = 16 << 20;
+/// Well below the deadline, so that the scripts which wait for this thread still meet theirs.
+const CPU_TIME_MAX: Duration = Duration::from_secs(1);
 const INSTRUCTIONS_MAX: u32 = 10_000_000;
 /// Few, since one instruction can copy or compare megabytes.
 const INSTRUCTIONS_PER_CHECK: u32 = 20;

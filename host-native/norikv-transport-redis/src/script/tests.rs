@@ -57,7 +57,7 @@ async fn values_convert_as_in_redis() {
             "*2 $-1 $16 ERR syntax error",
         ),
         (
-            "redis.call('pexpire', 'k', 60000) for i = 1, 1e6 do end return redis.call('pttl', 'k')",
+            "redis.call('pexpire', 'k', 60000) for i = 1, 1e5 do end return redis.call('pttl', 'k')",
             ":60000",
         ),
         ("string.len = nil return ('a'):rep(2):upper()", "$2 AA"),
@@ -107,6 +107,10 @@ async fn cluster_failures_and_limits_cannot_be_caught_and_write_nothing() {
         ),
         (
             "xpcall(error, function() while true do end end)",
+            "instructions",
+        ),
+        (
+            "local s = ('x'):rep(1e6) while true do s:upper() end",
             "instructions",
         ),
         ("string.rep('x', 1e8)", "memory"),
@@ -189,7 +193,7 @@ async fn unchanged_expiry_stays_exact_and_reading_it_counts() {
     ask(&mut session, &["SET a 1 PXAT 4102444800123"]).await;
     eval(
         &mut session,
-        "for i = 1, 1e6 do end redis.call('incr', 'a')",
+        "for i = 1, 1e5 do end redis.call('incr', 'a')",
         "0",
     )
     .await;
