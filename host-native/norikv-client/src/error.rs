@@ -13,7 +13,8 @@ pub enum Error {
     Refused(Box<ErrorBody>),
     /// No node could be reached before the timeout. Nothing was applied.
     #[error(
-        "no node answered at {endpoints} within {}; last: {last}; check that the nodes run, that their certificate is trusted, and that a majority is up (`norikv cluster status`)",
+        "no node {} at {endpoints} within {}; last: {last}; check that the nodes run, that their certificate is trusted, and that a majority is up (`norikv cluster status`)",
+        if last.starts_with(REJECTED) { "could serve the request" } else { "answered" },
         format_seconds(*seconds)
     )]
     Unreachable {
@@ -97,6 +98,9 @@ impl From<ErrorBody> for Error {
         Self::Refused(Box::new(body))
     }
 }
+
+/// Begins the cause of an [`Error::Unreachable`] if a node did respond.
+pub(crate) const REJECTED: &str = "rejected with ";
 
 /// Formats a time that was rounded down to seconds, so that half a second does not read as 0.
 fn format_seconds(seconds: u64) -> String {

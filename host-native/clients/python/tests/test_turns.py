@@ -116,3 +116,12 @@ def test_waiters_starve_neither_calls_nor_other_locks(
             assert all(await waiters)
 
     asyncio.run(main())
+
+
+def test_endless_wait_outlasts_an_outage_that_a_node_reports(
+    connect: Connect, node: MakeNode, skip_time: SkipTime
+) -> None:
+    outage = [after(lambda: skip_time(100), refusal("no_leader"))]
+    store = node(written(), turns=lambda seen: outage.pop()(seen) if outage else ok(granted=True))
+    with connect(store).lock("l", ttl=600):
+        assert requests(store) == [JOIN, JOIN, PUT]

@@ -10,7 +10,7 @@ import { type Request, call, retry } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import { isTransient } from "./error.ts";
 import { Queue } from "./queue.ts";
-import { sleep } from "./time.ts";
+import { sleep, stopwatch } from "./time.ts";
 import { parseJson, randomHex, latin1, required } from "./wire.ts";
 
 /** The time limit of each request that cleans up. If it fails, a TTL does its work. */
@@ -21,7 +21,8 @@ const HOLD_MS_MAX = 1_000;
 
 /** Each held request takes a connection. Further waiters keep their places with short requests. */
 const HELD_REQUESTS_MAX = 64;
-const POLL_INTERVAL_MS = 500;
+const POLL_INTERVAL_MS_MIN = 10;
+const POLL_INTERVAL_MS_MAX = 500;
 
 export interface Waiter {
   cluster: Cluster;
@@ -45,6 +46,7 @@ export class Turn {
   /** Returns once the waiter is first, its wait has ended, or the cluster has no queue. */
   async wait(): Promise<void> {
     const { cluster, ttlMs, signal, leftMs } = this.waiter;
+    const waitedMs = stopwatch();
     while (!this.#isUnsupported && leftMs() > 0) {
       const mayHold = cluster.heldTurnRequests < HELD_REQUESTS_MAX;
       this.#hasJoined = true;
@@ -52,7 +54,9 @@ export class Turn {
         const isGranted = await (mayHold ? this.#longPoll() : this.#poll());
         this.hasResponse = true;
         if (isGranted) return;
-        if (!mayHold) await sleep(Math.min(POLL_INTERVAL_MS, ttlMs / 3, leftMs()), signal);
+        // The lock stays free until its next waiter polls, so a short wait has short intervals.
+        const intervalMs = Math.min(POLL_INTERVAL_MS_MIN + waitedMs() / 8, POLL_INTERVAL_MS_MAX);
+        if (!mayHold) await sleep(Math.min(intervalMs, ttlMs / 3, leftMs()), signal);
       } catch (error) {
         signal?.throwIfAborted();
         // An older node or a proxy lacks the route. The put reports any failure that matters.

@@ -139,3 +139,24 @@ test("many waiters hold a bounded number of requests, and starve no other lock",
   controller.abort();
   await waiters;
 });
+
+test("a waiter without a held request polls often at first", async (t) => {
+  let polls = 0;
+  const { db, requests } = await lockNode(t, {
+    [JOIN]: [
+      (response, request) => {
+        if (request.query.get("key") === "hot") (++polls > 8 ? granted : queued)(response, request);
+      },
+    ],
+  });
+  const controller = new AbortController();
+  t.after(() => controller.abort());
+  const options = { ttlMs, signal: controller.signal };
+  const idle = Promise.allSettled(Array.from({ length: 64 }, (_, n) => db.lock(`k${n}`, options)));
+  await until(() => requests(JOIN).length >= 64);
+  const started = performance.now();
+  await db.lock("hot", { ttlMs });
+  assert.ok(performance.now() - started < 3_900, "eight full intervals take 4 s");
+  controller.abort();
+  await idle;
+});

@@ -102,7 +102,7 @@ impl Client {
                 },
                 total: remaining,
                 node_ms: node_timeout_ms(silence)
-                    .filter(|_| (silences > 0 && !is_short) || overload_waits > 0),
+                    .filter(|_| (attempts > 0 && !is_short) || overload_waits > 0),
             };
             let (at, preferred) = self.preferred();
             let is_new = |route: &Route| {

@@ -24,7 +24,7 @@ impl Client {
         let Probes(probes) = &self.inner.probes;
         let mut alive_at = Instant::now();
         loop {
-            sleep_until(alive_at + limit / 2).await;
+            sleep_until(alive_at + limit / 4).await;
             let later_success = || {
                 probes
                     .lock()

@@ -23,6 +23,7 @@ use super::query::flag;
 use super::scan::ScannedRanges;
 use super::{Client, foreign, upgrade};
 use crate::Error;
+use crate::error::REJECTED;
 use crate::exchange::cause;
 
 /// A watch of the keys that begin with a prefix. If its node fails, it resumes on another node.
@@ -214,7 +215,9 @@ impl Watch {
                 if now >= *deadline.get_or_insert(now + config.timeout) {
                     return Err(match client.error_of(failures, false) {
                         // Callers rely on `Unreachable` for every failure after which the watch can go on.
-                        Error::Refused(body) => client.timeout_error(false, body.to_string()),
+                        Error::Refused(body) => {
+                            client.timeout_error(false, format!("{REJECTED}{body}"))
+                        }
                         error => error,
                     });
                 }

@@ -128,6 +128,7 @@ class Lease:
                 elif not isinstance(error, Unavailable):
                     raise
                 # Wrong endpoints must not make a caller wait forever.
+                has_response |= error.code != "unreachable"
                 if time.monotonic() >= deadline or (deadline == math.inf and not has_response):
                     raise
                 await self._cluster.runtime.sleep(backoff(retries))

@@ -70,3 +70,13 @@ async fn watch_tries_a_rejected_token_at_another_node() {
     .await;
     assert_eq!(client.watch(b"", "").next().await.unwrap().cursor, "A");
 }
+
+#[tokio::test]
+async fn watch_reports_the_response_of_a_node_that_cannot_serve_it() {
+    let client = client_of(vec![vec![rejection(ErrorKind::NoLeader)], vec![]]).await;
+    let message = client.watch(b"", "").next().await.unwrap_err().to_string();
+    assert!(
+        message.starts_with("no node could serve") && message.contains("no_leader"),
+        "{message}"
+    );
+}
