@@ -8,7 +8,7 @@ use norikv_node::io::Input;
 use norikv_node::ports::Storage;
 use norikv_protocol::{
     Admin, Answer, Call, Change, Check, Compare, Consistency, Delete, Expect, Expiry, Failure, Get,
-    Increment, Put, Step, StepAnswer, Transact, Transaction, Watch, WatchEvent,
+    GetGroup, Increment, Put, Step, StepAnswer, Transact, Transaction, Watch, WatchEvent,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, Prng, WallMs};
 
@@ -565,9 +565,9 @@ fn admin_flush_flushes_only_the_addressed_node() {
 
 #[test]
 fn read_of_a_group_shows_that_an_absent_key_came_and_went() {
-    use norikv_protocol::{Delete, Expiry, GetGroup, Put};
-
     let mut cluster = crate::transactions::cluster(3, 1, |config| config.version_max = 5);
+    set_wall_clocks(&mut cluster, 1_000_000, [0; 3]);
+    cluster.run_for(Duration::from_secs(2));
     let node = NodeId(1);
     let read = |cluster: &mut Cluster| {
         let get = GetGroup::new(vec!["{t}present".into(), "{t}absent".into()], false);

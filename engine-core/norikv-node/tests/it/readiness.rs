@@ -143,7 +143,10 @@ fn nodes_stay_ready_while_a_drain_fills_their_learners() {
 
 #[test]
 fn only_a_partitioned_node_considers_its_map_stale() {
-    let mut cluster = crate::transactions::cluster(7, 1, |_| {});
+    let mut cluster = crate::transactions::cluster(7, 1, |config| {
+        // As in a server. This partition closes no connection, so only the heartbeats reveal it.
+        config.raft.quiesce_after = Some(Duration::from_secs(1));
+    });
     let nodes = (1..=7).map(NodeId);
     for partitioned in nodes.clone() {
         cluster.partition(&[partitioned]);

@@ -51,6 +51,7 @@ fn waiters_at_any_node_get_their_turns_in_order() {
     let requests = waiters.map(|waiter| join(&mut cluster, waiter, 5_000));
     for (waiter, request) in waiters.into_iter().zip(requests) {
         assert!(is_granted(&mut cluster, request));
+        cluster.replies.remove(&request);
         cluster.run_for(50 * MS);
         assert!(
             !requests

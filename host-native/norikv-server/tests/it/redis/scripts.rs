@@ -26,7 +26,9 @@ fn cluster_with_redis_at(addresses: &[String; 3]) -> Cluster {
     for (node, address) in nodes.iter().zip(addresses) {
         let path = node.folder.join("norikv.toml");
         let rest = fs::read_to_string(&path).unwrap();
-        let text = format!("redis = \"{address}\"\nredis_scripts = true\n{rest}");
+        // On a busy machine, a spurious election would leave the outcome of a script unknown.
+        let tuning = "[tuning]\nelection_timeout_ms = [1500, 3000]";
+        let text = format!("redis = \"{address}\"\nredis_scripts = true\n{rest}\n{tuning}");
         fs::write(path, text).unwrap();
     }
     let cluster = Cluster::start_with(folder, &[]);
