@@ -109,6 +109,8 @@ fn names_in_sources(shell: &Shell) -> Result<BTreeSet<String>> {
             names.extend(strings.filter(is_name).map(|rest| format!("norikv_{rest}")));
         }
     }
+    // A field of Redis' `INFO`.
+    names.remove("norikv_version");
     ensure!(!names.is_empty(), "the sources name no metric");
     Ok(names)
 }
