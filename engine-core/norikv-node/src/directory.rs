@@ -49,7 +49,8 @@ pub enum InitialCluster {
     /// Not specified: the node asks the others.
     #[default]
     Unknown,
-    /// The cluster does not exist yet: the node founds it as soon as it hears from a majority.
+    /// The cluster does not exist yet: the node founds it once it hears from a majority of the nodes, and of
+    /// each group.
     New,
     /// The cluster exists: the node joins it.
     Existing,

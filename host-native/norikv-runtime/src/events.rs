@@ -72,7 +72,7 @@ pub(crate) fn log(own: NodeId, event: &Event) {
 /// Logged when a node starts on an empty directory while other nodes are missing.
 const AWAITS_PEERS: &str = "this node has no data yet and is waiting for these nodes to report \
     whether the cluster exists: start them. If the cluster is new and they will start later, start \
-    a majority of all nodes, including this one, with --found. If other machines have replaced \
+    the others with --found; each group needs a majority among them. If other machines have replaced \
     them, those machines connect to this node at its previous address; if its address has changed, \
     remove this node and invite it again";
 /// Logged when this node was removed from its cluster.

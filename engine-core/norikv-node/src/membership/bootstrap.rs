@@ -14,7 +14,7 @@
 //!
 //! A node may crash at any step: a directory keeps its id, and an undecided one has promised
 //! nothing. With [`InitialCluster::New`] the operator vouches that there is no cluster yet, and a
-//! majority of answers is enough.
+//! majority of answers is enough, if it includes a majority of each group.
 //!
 //! **The group of the cluster's map is founded in the same way**, once all initial nodes support
 //! maps. A node votes in that group as a founder only after each initial node has reported, since
@@ -53,6 +53,8 @@ pub(crate) struct Bootstrap {
     peers: BTreeMap<NodeId, Peer>,
     /// When this node started.
     since: Mono,
+    /// When a peer last introduced itself for the first time.
+    last_met: Mono,
     /// When to ask the peers again; `None` after the decision.
     query_at: Option<Mono>,
     /// The decision is being made durable.
@@ -80,6 +82,7 @@ impl Bootstrap {
         Self {
             peers: BTreeMap::new(),
             since: now,
+            last_met: now,
             query_at: undecided.then(|| now + QUERY_INTERVAL),
             settling: None,
             awaited: Vec::new(),
@@ -168,6 +171,9 @@ impl Bootstrap {
             },
         };
         let before = self.peers.insert(from, peer.clone());
+        if before.is_none() {
+            self.last_met = cx.now;
+        }
         match peer {
             Peer::Refused(mismatch) => {
                 if before != Some(Peer::Refused(mismatch.clone())) {
@@ -292,7 +298,12 @@ impl Bootstrap {
         }
         let nodes = cx.config.nodes.len();
         let enough = match cx.config.initial_cluster {
-            InitialCluster::New => answered.len() > nodes / 2,
+            InitialCluster::New => {
+                answered.len() > nodes / 2
+                    && (answered.len() == nodes
+                        || !reported.is_empty()
+                        || self.can_found_every_group(cx, &answered))
+            }
             InitialCluster::Unknown | InitialCluster::Existing => answered.len() == nodes,
         };
         #[cfg(feature = "mutants")]
@@ -308,6 +319,23 @@ impl Bootstrap {
             reported
         };
         enough.then_some((FoundingRole::Founder, founders))
+    }
+
+    /// Whether the majority of nodes that has `answered` may go ahead without the others. A node that
+    /// comes later gets its replicas from leaders, so each group must be able to elect one without it.
+    fn can_found_every_group(
+        &self,
+        cx: &Context,
+        answered: &BTreeMap<NodeId, DirectoryId>,
+    ) -> bool {
+        // Nodes that start together should agree on the list, since one that any list omits only joins.
+        let is_list_stable = cx.now.since(self.last_met) >= STABLE_AFTER;
+        cx.all_groups().all(|group| {
+            let voters = cx.router.replicas(group);
+            let present = voters.iter().filter(|node| answered.contains_key(node));
+            voters.len() == cx.config.nodes.len()
+                || (is_list_stable && present.count() > voters.len() / 2)
+        })
     }
 
     /// The founding directories of the map's group, once they are known for certain.
@@ -552,5 +580,6 @@ fn too_old(theirs: u16, cluster: u16) -> Option<Setting> {
 
 /// How often an undecided node asks again.
 const QUERY_INTERVAL: Duration = Duration::from_millis(500);
+const STABLE_AFTER: Duration = Duration::from_secs(2);
 /// After this time without a decision the operator is told which answers are missing.
 const REPORT_AFTER: Duration = Duration::from_secs(2);

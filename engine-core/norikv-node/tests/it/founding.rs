@@ -364,3 +364,20 @@ fn a_wrong_clock_is_outvoted_from_the_first_election_on() {
         assert!(wall < WallMs(60_000), "{wall:?}");
     }
 }
+
+#[test]
+fn seven_new_nodes_wait_for_a_majority_of_each_group() {
+    let mut cluster = Cluster::with_map(7, 1, |_| {});
+    let nodes = Vec::from_iter((1..=7).map(NodeId));
+    nodes.iter().for_each(|id| cluster.kill(*id));
+    for &id in &nodes[..6] {
+        cluster.lose_disk(id);
+        cluster.servers.get_mut(&id).unwrap().config.initial_cluster = InitialCluster::New;
+        cluster.start(id);
+        cluster.run_for(Duration::from_secs(4));
+    }
+    cluster.until_ready();
+    for number in 0..64 {
+        cluster.put(NodeId(1), &format!("key-{number}"), "value");
+    }
+}
