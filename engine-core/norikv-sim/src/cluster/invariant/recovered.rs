@@ -137,7 +137,13 @@ impl Replica {
     }
 
     pub(super) fn installed(&mut self, at: Version) {
-        self.installed = self.installed.max(at.index);
+        // A replica whose storage is unreadable may take an older snapshot, if its log has the entries since.
+        let can_replay = self.durable.base().index <= at.index
+            && self.installed <= self.durable.last().index
+            && self.durable.first_lost_after(at.index).is_none();
+        if can_replay || at.index > self.installed {
+            self.installed = at.index;
+        }
         self.clear_repaired_loss();
     }
 
@@ -342,5 +348,21 @@ impl Write {
         for entry in &self.rewrites {
             log.rewrite(*entry);
         }
+    }
+}
+
+#[test]
+fn older_snapshot_loses_nothing_only_if_the_log_has_the_entries_since() {
+    let at = |index| Version {
+        term: Term(1),
+        index: LogIndex(index),
+    };
+    for (released, must_be_stored) in [(2, 2), (3, 4)] {
+        let mut replica = Replica::default();
+        replica.durable.append((1..=5).map(at));
+        replica.installed(at(4));
+        replica.durable.release(LogIndex(released));
+        replica.installed(at(2));
+        assert_eq!(replica.installed, LogIndex(must_be_stored));
     }
 }
