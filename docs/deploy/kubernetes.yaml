@@ -60,7 +60,7 @@ spec:
       initContainers:
         # Takes a founder's folder out of the secret. norikv.toml comes last, and marks it as complete.
         - name: folder
-          image: &image registry.example/norikv:0.1.1
+          image: &image registry.example/norikv:0.1.2
           command: ["sh", "-ec"]
           args:
             - |
