@@ -138,6 +138,25 @@ impl<S: Service> Guarded<S> {
         self.audited(self.caller.admit(&access, self.cluster_time()).map(drop))
     }
 
+    /// Like [`check`](Self::check), but also throttles a client whose authentication fails, and
+    /// lifts the limits for unauthenticated clients from one whose authentication succeeds.
+    ///
+    /// # Errors
+    /// As [`Caller::identify`].
+    pub async fn check_throttled(&self) -> Result<(), Failure> {
+        let verdict = (self.caller.admit(&self.access(), self.cluster_time())).map(drop);
+        // The throttle must see the original error: a stale node reports it as `no_leader`.
+        let reported = self.audited(verdict.clone());
+        match (&self.visitor, verdict) {
+            (Some(visitor), Ok(())) => visitor.welcome(),
+            (Some(visitor), Err(failure)) if failure.kind == ErrorKind::Unauthenticated => {
+                visitor.refused().await;
+            }
+            _ => {}
+        }
+        reported
+    }
+
     /// Starts the audit log's line for a request that deletes keys of `range`.
     pub(crate) fn audit_deletion(&self, range: &KeyRange) -> audit::Change {
         audit::Change::deletion(range, &self.caller, &self.access(), self.visitor.as_deref())

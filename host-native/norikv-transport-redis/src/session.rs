@@ -225,29 +225,14 @@ impl<S: Service> Session<S> {
             // The access rules may arrive at any moment. If a node without them refused `MULTI`,
             // the commands pipelined after it could run outside a transaction.
             Command::Multi | Command::Exec | Command::Discard => {
-                match self.check(&self.node).await {
+                match self.node.check_throttled().await {
                     Err(failure) if failure.kind == ErrorKind::NoLeader => {}
                     checked => checked?,
                 }
             }
-            _ => self.check(&self.node).await?,
+            _ => self.node.check_throttled().await?,
         }
         Ok(command)
-    }
-
-    /// Checks that the client of `node` is authenticated, if the cluster requires authentication.
-    async fn check(&self, node: &Guarded<S>) -> Result<(), Failure> {
-        let known = node.check();
-        if let Some(visitor) = &self.visitor {
-            match &known {
-                Ok(()) => visitor.welcome(),
-                Err(failure) if failure.kind == ErrorKind::Unauthenticated => {
-                    visitor.refused().await;
-                }
-                Err(_) => {}
-            }
-        }
-        known
     }
 
     /// Marks the open transaction, if any, as failed and returns `refusal`.
@@ -420,7 +405,7 @@ impl<S: Service> Session<S> {
         let caller = token.map_or(Caller::Unreadable, Caller::Bearer);
         let node = Guarded::new(Arc::clone(&self.service), caller).retrying_overload();
         let node = node.visited_by(self.visitor.as_ref());
-        match self.check(&node).await.map_err(Reply::from) {
+        match node.check_throttled().await.map_err(Reply::from) {
             Ok(()) => {
                 self.node = node;
                 Ok(())
@@ -465,7 +450,7 @@ impl<S: Service> Session<S> {
         if options.is_some_and(|rest| !rest.is_empty()) {
             return Err(Reply::error("syntax error in HELLO"));
         }
-        self.check(&self.node).await?;
+        self.node.check_throttled().await?;
         if let Some(name) = own_name {
             self.name = name.clone();
         }

@@ -1,12 +1,17 @@
 use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::FutureExt;
+use norikv_api::BearerToken;
+use norikv_placement::{Access, AccessMode, TokenId};
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
+use norikv_types::ErrorKind;
 use tokio::task::unconstrained;
 use tokio::time::Instant;
 
 use super::{FAILURE_PENALTY, SLOTS_PER_ADDRESS, UnauthenticatedSlots, Visitor, network};
-use crate::Budget;
+use crate::{Budget, Caller, Guarded, Service};
 
 fn address(text: &str) -> IpAddr {
     text.parse().unwrap()
@@ -77,4 +82,45 @@ fn ipv6_network_counts_as_one_address() {
     assert_eq!(of("2001:db8:1:2::1"), of("2001:db8:1:2:ffff::9"));
     assert_ne!(of("2001:db8:1:2::1"), of("2001:db8:1:3::1"));
     assert_eq!(of("::ffff:192.0.2.1"), address("192.0.2.1"));
+}
+
+/// A node that requires tokens, knows none, and is cut off from the cluster.
+struct StaleNode;
+
+impl Service for StaleNode {
+    async fn call(&self, _: Call, _: Duration) -> Result<Answer, Failure> {
+        unreachable!("no client is authenticated")
+    }
+
+    async fn status(&self) -> Option<NodeStatus> {
+        None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        Arc::new(KnownAccess::Map(Access {
+            mode: AccessMode::Required,
+            tokens: Vec::new(),
+        }))
+    }
+
+    fn metrics(&self) -> String {
+        String::new()
+    }
+
+    fn is_map_stale(&self) -> bool {
+        true
+    }
+}
+
+#[tokio::test]
+async fn unknown_tokens_are_throttled_at_a_stale_node() {
+    let slots = UnauthenticatedSlots::default();
+    let visitor = slots.visitor(address("192.0.2.1"), Budget::default(), Arc::default());
+    let caller = Caller::Bearer(BearerToken::new(TokenId(1), [7; 32]));
+    let node = Guarded::new(Arc::new(StaleNode), caller).visited_by(Some(&visitor));
+    let attempt = || unconstrained(node.check_throttled()).now_or_never();
+    for _ in 0..SLOTS_PER_ADDRESS {
+        assert_eq!(attempt().unwrap().unwrap_err().kind, ErrorKind::NoLeader);
+    }
+    assert!(attempt().is_none());
 }
