@@ -252,10 +252,11 @@ impl<S: Service> Session<S> {
                 Ok(script) => self.push(script),
                 Err(rejection) => self.refuse(rejection),
             },
-            Command::Constant(_) | Command::Script(_) => {
-                let reply = self.dispatch(command).await.unwrap_or_else(|error| error);
-                self.push(Queued::Constant(reply))
-            }
+            Command::Constant(_) | Command::Script(_) => match self.dispatch(command).await {
+                Ok(reply) => self.push(Queued::Constant(reply)),
+                // Otherwise the other commands would commit without a script that was not loaded.
+                Err(rejection) => self.refuse(rejection),
+            },
             // It would run after `EXEC` has checked the watched keys, so it has no effect.
             Command::Unwatch => self.push(Queued::Constant(Reply::OK)),
             Command::Exec => {

@@ -287,3 +287,12 @@ async fn script_that_only_redis_compiles_discards_its_transaction() {
     assert!(replies.contains("-EXECABORT"), "{replies}");
     assert_eq!(store.value("a"), None);
 }
+
+#[tokio::test]
+async fn rejected_script_load_discards_its_transaction() {
+    let (store, mut session) = start();
+    let commands = ["MULTI", "INCR a", "SCRIPT LOAD 'local goto = 1'", "EXEC"];
+    let replies = ask(&mut session, &commands).await;
+    assert!(replies.contains("-EXECABORT"), "{replies}");
+    assert_eq!(store.value("a"), None);
+}
