@@ -105,8 +105,7 @@ pub(crate) fn unexpected_answer() -> Failure {
 }
 
 pub(crate) fn too_long() -> Failure {
-    let why =
-        format!("the answer is over the limit of {REPLY_BYTES_MAX} bytes; ask for less at once");
+    let why = format!("the reply exceeds the limit of {REPLY_BYTES_MAX} bytes; request fewer keys");
     Failure::refused(ErrorKind::TooLarge, why)
 }
 

@@ -126,7 +126,7 @@ impl Format {
             (EditStatus::Overflow, Self::Float) => "increment would produce NaN or Infinity",
             (EditStatus::Overflow, _) => OVERFLOW,
             (EditStatus::TooLarge, _) => "string exceeds maximum allowed size (1 MiB)",
-            _ => "the node refused the command",
+            _ => "the node rejected the command",
         }
     }
 }

@@ -133,7 +133,7 @@ pub(crate) async fn keys<S: Service>(
         charge.iter().for_each(|charge| charge.set(size));
         if size > REPLY_BYTES_MAX {
             return Err(Reply::error(
-                "there are too many keys for one answer; use SCAN",
+                "there are too many keys for one reply; use SCAN",
             ));
         }
     }
@@ -175,7 +175,7 @@ fn check(pattern: &Bytes) -> Result<(), Reply> {
 }
 
 const TOO_MANY: &str =
-    "too many keys share one tag in braces to fit into one answer; `norikv scan` lists them";
+    "the keys of one hash tag do not fit in one reply; list them with `norikv scan`";
 /// The minimum page size requested from the node, in items.
 const PAGE_MIN: u32 = 250;
 const PAGE_MAX: u32 = 10_000;

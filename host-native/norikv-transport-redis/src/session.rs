@@ -215,7 +215,7 @@ impl<S: Service> Session<S> {
     async fn admit(&self, command: Command) -> Result<Command, Reply> {
         if self.lacks_tls() {
             let why = "DENIED this cluster accepts requests only over TLS; connect with rediss:// or \
-                       `redis-cli --tls --cacert FILE`, and trust the cluster's authority";
+                       `redis-cli --tls --cacert FILE`, and trust the cluster's CA";
             self.node
                 .log_refusal(&Failure::refused(ErrorKind::Forbidden, why));
             return Err(Reply::Error(ErrorKind::Forbidden, why.to_owned()));
@@ -413,7 +413,7 @@ impl<S: Service> Session<S> {
             }
             Err(Reply::Error(ErrorKind::Unauthenticated, _)) => {
                 let why = "WRONGPASS the cluster does not know this token: it is misspelt, has expired or was revoked; \
-                           `norikv token create` makes one";
+                           create one with `norikv token create`";
                 Err(Reply::Error(ErrorKind::Unauthenticated, why.to_owned()))
             }
             Err(why) => Err(why),

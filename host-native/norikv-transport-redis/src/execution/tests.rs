@@ -80,14 +80,14 @@ async fn oversized_reply_is_refused() {
         let asked = format!("MGET{}", " k".repeat(40));
         let answer = ask(&mut client(&store), &[&asked]).await;
         assert!(
-            answer.starts_with("-ERR the answer is over the limit"),
+            answer.starts_with("-ERR the reply exceeds the limit"),
             "{answer:.99}"
         );
         let queued = vec!["GET k"; 40];
         let lines = [vec!["MULTI"], queued, vec!["EXEC"]].concat();
         let answer = ask(&mut client(&store), &lines).await;
         assert!(
-            answer.contains("-ERR the answer is over the limit"),
+            answer.contains("-ERR the reply exceeds the limit"),
             "{answer:.999}"
         );
     }
