@@ -15,6 +15,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 
+use crate::output;
 pub(crate) use dump::Dump;
 use parsed::Fields;
 pub(crate) use parsed::{LeftOut, Parsed};
@@ -123,6 +124,17 @@ impl Format {
         matches!(self, Self::Ndjson)
     }
 }
+
+/// Adds a record's key to the reason for its rejection. The line number is not enough to find the
+/// record, since a whole dump may be one line.
+pub(crate) fn with_key(reason: &str, key: &[u8]) -> String {
+    let shown = &key[..key.len().min(SHOWN_KEY_BYTES_MAX)];
+    let ellipsis = if shown.len() < key.len() { "…" } else { "" };
+    format!("{reason} (key `{}{ellipsis}`)", output::text(shown))
+}
+
+/// Keys often differ only at the end of a long path.
+const SHOWN_KEY_BYTES_MAX: usize = 256;
 
 #[cfg(test)]
 mod tests;

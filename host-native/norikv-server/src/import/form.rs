@@ -130,6 +130,13 @@ impl Form {
             form.notes
                 .extend(dump::guess(sample.text).map(dump::advice));
         }
+        if *shape == Shape::Dump(Dump::Etcd) && form.has_only_empty_values(sample) {
+            form.notes.push(
+                "warning: the dump begins with keys that have no values, which are imported as \
+                 empty values; if it was made with --keys-only, dump it again without that flag"
+                    .to_owned(),
+            );
+        }
         if *shape == Shape::Tsv && guess::is_all_quoted(sample, line_end) {
             form.notes.push(
                 "every field is in quotes, which tsv takes as part of the data; \
@@ -143,6 +150,16 @@ impl Form {
     /// Splits a text into records, starting at the position `at`.
     pub(super) fn frames<R: std::io::BufRead>(&self, input: R, at: Position) -> Frames<R> {
         Frames::new(input, self.framing.clone(), self.line_end, at)
+    }
+
+    /// Whether the sample has records, and all their values are empty. etcd omits an empty value,
+    /// so a single record cannot show that a dump has only keys.
+    fn has_only_empty_values(&self, sample: Sample<'_>) -> bool {
+        let mut frames = self.frames(Cursor::new(sample.text), Position::START);
+        let mut records = std::iter::from_fn(|| frames.next().ok()?)
+            .filter_map(|frame| self.reading.read(&frame.bytes.ok()?).ok()?)
+            .peekable();
+        records.peek().is_some() && records.all(|parsed| parsed.record.value.is_empty())
     }
 
     /// Refuses the text when none of the records in the sample can be read.

@@ -35,8 +35,15 @@ pub(super) struct Frame {
     pub(super) last_line: u64,
     /// The position after the record and its terminator.
     pub(super) end: Position,
-    /// Its bytes without the terminator; `None` if it is too long.
-    pub(super) bytes: Option<Vec<u8>>,
+    /// Its bytes without the terminator.
+    pub(super) bytes: Result<Vec<u8>, TooLong>,
+}
+
+/// A record of more than [`RECORD_BYTES_MAX`] bytes.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct TooLong {
+    /// The bytes up to the limit.
+    pub(super) head: Vec<u8>,
 }
 
 /// How a text is split.
@@ -153,7 +160,11 @@ impl<R: BufRead> Frames<R> {
                     line,
                     last_line: line,
                     end: self.at,
-                    bytes: fits.then_some(bytes),
+                    bytes: if fits {
+                        Ok(bytes)
+                    } else {
+                        Err(TooLong { head: bytes })
+                    },
                 }));
             }
         }
@@ -161,7 +172,8 @@ impl<R: BufRead> Frames<R> {
 
     /// Reads up to the end of a record. `step` classifies each byte.
     fn scan(&mut self, mut step: impl FnMut(u8) -> Step) -> io::Result<Option<Frame>> {
-        let mut bytes = Some(Vec::new());
+        let mut bytes = Vec::new();
+        let mut fits = true;
         let mut begins = None;
         let mut last_line = self.at.line;
         loop {
@@ -177,8 +189,8 @@ impl<R: BufRead> Frames<R> {
                 if matches!(what, Step::Keep | Step::KeepAndEnd) {
                     begins.get_or_insert(self.at.line);
                     last_line = self.at.line;
-                    bytes = bytes.filter(|bytes| bytes.len() < RECORD_BYTES_MAX);
-                    if let Some(bytes) = &mut bytes {
+                    fits = bytes.len() < RECORD_BYTES_MAX;
+                    if fits {
                         bytes.push(byte);
                     }
                 }
@@ -197,7 +209,11 @@ impl<R: BufRead> Frames<R> {
                     line,
                     last_line,
                     end: self.at,
-                    bytes,
+                    bytes: if fits {
+                        Ok(bytes)
+                    } else {
+                        Err(TooLong { head: bytes })
+                    },
                 }));
             }
         }

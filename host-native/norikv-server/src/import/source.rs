@@ -5,6 +5,7 @@
 
 mod compression;
 mod encoding;
+mod snapshot;
 
 use std::fs::{File, TryLockError};
 use std::io::{self, BufReader, Read, Seek};
@@ -73,6 +74,7 @@ impl Source {
         });
         let mut found = Vec::new();
         let (text, encoding) = compression::decompress(input, &mut found)
+            .and_then(snapshot::reject)
             .and_then(|plain| encoding::to_utf8(plain, charset))
             .with_context(|| format!("reading {}", name(path)))?;
         found.extend(encoding.map(str::to_owned));

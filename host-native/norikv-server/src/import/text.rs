@@ -9,9 +9,9 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::form::{Form, Sample, Shape};
-use super::frame::{Frame, Position, RECORD_BYTES_MAX, StrayQuote};
+use super::frame::{Frame, Position, RECORD_BYTES_MAX, StrayQuote, TooLong};
 use super::source::{self, Charset, Source};
-use crate::records::{Parsed, Reading};
+use crate::records::{Parsed, Reading, with_key};
 
 /// An input whose format is known.
 #[derive(Debug)]
@@ -160,7 +160,7 @@ fn item(form: &Form, charset: Charset, frame: &Frame) -> Option<Item<Parsed>> {
         ..
     } = *frame;
     let stray = match (&form.reading, &frame.bytes) {
-        (Reading::Csv(table), Some(row)) => StrayQuote::find(row, table.separator),
+        (Reading::Csv(table), Ok(row)) => StrayQuote::find(row, table.separator),
         _ => None,
     };
     let record = match (read(form, charset, frame).transpose()?, stray) {
@@ -188,12 +188,7 @@ fn skip(input: &mut impl BufRead, bytes: u64) -> io::Result<()> {
 }
 
 fn read(form: &Form, charset: Charset, frame: &Frame) -> Result<Option<Parsed>, String> {
-    let Some(bytes) = frame.bytes.as_deref() else {
-        return Err(format!(
-            "a record is longer than {} MiB (is a quote or a brace not closed?)",
-            RECORD_BYTES_MAX >> 20
-        ));
-    };
+    let bytes = (frame.bytes.as_deref()).map_err(|record| too_long(&form.reading, record))?;
     if charset == Charset::Bytes {
         return form.reading.read(bytes);
     }
@@ -206,6 +201,16 @@ fn read(form: &Form, charset: Charset, frame: &Frame) -> Result<Option<Parsed>, 
         ));
     }
     form.reading.read(bytes)
+}
+
+fn too_long(reading: &Reading, record: &TooLong) -> String {
+    let reason = format!("a record is longer than {} MiB", RECORD_BYTES_MAX >> 20);
+    if let Reading::Dump(dump) = reading
+        && let Some(key) = dump.key_in_head(&record.head)
+    {
+        return with_key(&reason, &key);
+    }
+    format!("{reason} (is a quote or a brace not closed?)")
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 use super::Counts;
 use super::chunk::PositionedRecord;
 use crate::pacing::Window;
+use crate::records::with_key;
 
 /// The outcome of a part that was passed to [`Workers::write`].
 #[derive(Debug)]
@@ -136,7 +137,7 @@ impl Run {
         let answers = self.client.batch_with(writes, options);
         let answers = self.window.run(answers).await?;
         let mut answers = batch.iter().zip(answers);
-        answers.try_for_each(|(positioned, answer)| summary.count(positioned.line, answer))
+        answers.try_for_each(|(positioned, answer)| summary.count(positioned, answer))
     }
 
     async fn write_expiring(
@@ -154,10 +155,7 @@ impl Run {
             ("value", value.len(), VALUE_BYTES_MAX),
         ] {
             if size > limit {
-                summary.refuse(
-                    positioned.line,
-                    format!("a {what} of {size} bytes is too long"),
-                );
+                summary.refuse(positioned, &format!("a {what} of {size} bytes is too long"));
                 return Ok(());
             }
         }
@@ -170,26 +168,31 @@ impl Run {
                 .with_expiry(expiry)
                 .with_idempotency_key(name),
         );
-        summary.count(positioned.line, self.window.run(put).await)
+        summary.count(positioned, self.window.run(put).await)
     }
 }
 
 impl PartSummary {
-    /// Counts the answer to the record in `line`, or returns an error that ends the import.
-    fn count(&mut self, line: u64, answer: Result<Version, Error>) -> Result<(), Error> {
+    /// Counts the response to a write of `record`, or returns an error that ends the import.
+    fn count(
+        &mut self,
+        record: &PositionedRecord,
+        answer: Result<Version, Error>,
+    ) -> Result<(), Error> {
         match answer {
             Ok(_version) => self.counts.written += 1,
             Err(Error::Refused(why)) if why.code.remedy() == Remedy::Fix => {
-                self.refuse(line, why.message);
+                self.refuse(record, &why.message);
             }
             Err(error) => return Err(error),
         }
         Ok(())
     }
 
-    fn refuse(&mut self, line: u64, why: String) {
+    fn refuse(&mut self, record: &PositionedRecord, reason: &str) {
         self.counts.refused += 1;
-        self.refusals.push((line, why));
+        let reason = with_key(reason, &record.buffered.parsed.record.key);
+        self.refusals.push((record.line, reason));
     }
 }
 

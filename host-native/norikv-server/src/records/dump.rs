@@ -46,15 +46,28 @@ impl Dump {
         }
     }
 
+    /// The key of a record that begins with `head`, if the key is its first field.
+    pub(crate) fn key_in_head(self, head: &[u8]) -> Option<Bytes> {
+        let mut rest = head;
+        for token in ["{", "\"key\"", ":"] {
+            rest = rest.trim_ascii_start().strip_prefix(token.as_bytes())?;
+        }
+        let key = String::deserialize(&mut serde_json::Deserializer::from_slice(rest));
+        self.decode_key(key.ok()?).ok()
+    }
+
+    fn decode_key(self, key: String) -> Result<Bytes, String> {
+        match self {
+            Self::Consul => Ok(key.into()),
+            Self::Etcd => decode("key", &key),
+        }
+    }
+
     pub(super) fn read(self, text: &[u8]) -> Result<Parsed, String> {
         let pair: Pair = serde_json::from_slice(text)
             .map_err(|why| format!("not a record of {}: {why}", self.format()))?;
-        let key = match self {
-            Self::Consul => pair.key.into(),
-            Self::Etcd => decode("key", &pair.key)?,
-        };
         let record = Record {
-            key,
+            key: self.decode_key(pair.key)?,
             value: decode("value", &pair.value.unwrap_or_default())?,
             expires_at_ms: None,
         };

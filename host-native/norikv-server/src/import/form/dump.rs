@@ -9,7 +9,7 @@ use crate::records::Dump;
 pub(super) fn guess(text: &[u8]) -> Option<Dump> {
     let framing = framing(text).unwrap_or_else(|| Framing::Json(Json::default()));
     let first = Frames::new(Cursor::new(text), framing, b'\n', Position::START).next();
-    Dump::of_record(&first.ok()??.bytes?)
+    Dump::of_record(&first.ok()??.bytes.ok()?)
 }
 
 /// The framing of etcd's answer, if `text` begins with one of its fields. Tools such as `jq` change

@@ -10,7 +10,7 @@ fn frames(framing: &Framing, text: &[u8]) -> Vec<(u64, String, u64)> {
     let mut frames = Frames::new(Cursor::new(text), framing.clone(), b'\n', Position::START);
     let mut all = Vec::new();
     while let Some(frame) = frames.next().unwrap() {
-        let bytes = frame.bytes.unwrap_or_else(|| b"too long".to_vec());
+        let bytes = frame.bytes.unwrap_or_else(|_| b"too long".to_vec());
         let text = String::from_utf8_lossy(&bytes).into_owned();
         all.push((frame.line, text, frame.end.offset));
     }

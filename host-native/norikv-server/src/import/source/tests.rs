@@ -105,3 +105,16 @@ fn a_file_that_is_being_imported_is_locked() {
     let third = Source::open(&path, Charset::Marked).unwrap().file.unwrap();
     assert!(third.lock.is_some());
 }
+
+#[test]
+fn snapshots_of_other_stores_are_recognised_even_if_compressed() {
+    let etcd = b"\0\0\0\0\0\0\0\0\x04\0\0\0\0\0\0\0\xed\xda\x0c\xed\x02\0\0\0";
+    let redis = b"REDIS0011\xfa\x09redis-ver";
+    for (snapshot, expected) in [(&etcd[..], "etcd snapshot"), (&redis[..], "RDB file")] {
+        for file in [snapshot.to_vec(), gzip(snapshot)] {
+            let error = format!("{:#}", text(&file, Charset::default()).unwrap_err());
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+    assert!(text(b"REDIS0011\tvalue\n", Charset::default()).is_ok());
+}

@@ -99,3 +99,32 @@ fn dump_in_another_format_is_recognised() {
         assert_eq!(cluster.export(&[]), "");
     }
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn oversized_value_in_a_dump_is_reported_with_its_key() {
+    let cluster = one_node();
+    // Beyond the limit of a value, of a request, and of a record.
+    for base64_bytes in [3 << 19, 4 << 20, 9 << 20] {
+        let dump = etcd(r#""count":2}"#).replace("c2hvcA==", &"A".repeat(base64_bytes));
+        let (code, output) = import(&cluster, &dump, "etcd");
+        assert!(code == 3 && output.contains("(key `app/name`)"), "{output}");
+        assert_eq!(cluster.export(&[]), "app/\t\n");
+    }
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn only_a_dump_without_any_value_gets_the_keys_only_warning() {
+    let cluster = one_node();
+    let complete = etcd(r#""count":2}"#);
+    let keys_only = complete.replace(r#""value":"c2hvcA==","#, "");
+    for (dump, warns) in [(complete, false), (keys_only, true)] {
+        let (code, output) = import(&cluster, &dump, "etcd");
+        assert_eq!(
+            (code, output.contains("--keys-only")),
+            (0, warns),
+            "{output}"
+        );
+    }
+}
