@@ -77,6 +77,8 @@ fn a_quick_run_gives_every_figure_and_leaves_nothing_behind() {
     assert!(report["cluster"]["gets"][0]["cpu_us"].as_f64() > Some(0.0));
     let tables = fs::read_to_string(scratch.join("out/cluster.md")).expect("tables");
     assert!(tables.contains("norikv grpc ÷ limit |"), "{tables}");
+    let plot = fs::read_to_string(scratch.join("out/cluster.svg")).expect("a plot");
+    assert!(plot.contains("put: requests per second") && plot.contains("norikv grpc"));
 }
 
 #[test]

@@ -14,6 +14,7 @@ mod links;
 mod load;
 pub(crate) mod lockstep;
 pub(crate) mod overload;
+mod plot;
 mod processes;
 mod ratios;
 mod report;
@@ -62,7 +63,9 @@ pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
     write!(out, "{}", if args.json { &json } else { &text })?;
     if let Some(folder) = &args.out {
         let page = format!("# Figures of the cluster\n\n{text}");
-        for (name, content) in [("cluster.json", json), ("cluster.md", page)] {
+        let mut files = vec![("cluster.json", json), ("cluster.md", page)];
+        files.extend(plot::svg(&report)?.map(|svg| ("cluster.svg", svg)));
+        for (name, content) in files {
             let path = folder.join(name);
             fs::write(&path, content).with_context(|| format!("writing {}", path.display()))?;
         }

@@ -61,7 +61,7 @@ pub(crate) struct ClusterArgs {
     /// Print one line of JSON instead of tables.
     #[arg(long)]
     pub(super) json: bool,
-    /// Also write cluster.md and cluster.json to this folder.
+    /// Also write cluster.md, cluster.json and cluster.svg to this directory.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
     /// Parent of the data folder, which is created for the run and removed at the end [default: the
