@@ -9,7 +9,7 @@ use crate::Kind;
 #[non_exhaustive]
 pub enum Error {
     /// A metric name is `[a-zA-Z_:][a-zA-Z0-9_:]*`.
-    #[error("`{0}` is not a metric name")]
+    #[error("`{0}` is not a valid metric name")]
     InvalidName(Box<str>),
     /// Encoders add the suffix `_total` to counters themselves.
     #[error("the counter `{0}` must not end in `_total`, which encoders add")]
@@ -18,7 +18,7 @@ pub enum Error {
     #[error("the timer `{0}` must end in `_seconds`")]
     SecondsSuffix(Box<str>),
     /// A label name is `[a-zA-Z_][a-zA-Z0-9_]*`, does not begin with `__`, and is not `le`.
-    #[error("`{0}` is not a label name")]
+    #[error("`{0}` is not a valid label name")]
     InvalidLabel(Box<str>),
     /// One metric names a label twice.
     #[error("the label `{0}` is given twice")]
@@ -35,7 +35,7 @@ pub enum Error {
         registered: Kind,
     },
     /// The name is registered with another help text or unit.
-    #[error("`{0}` is registered with another help text or unit")]
+    #[error("`{0}` is already registered with a different help text or unit")]
     DescriptionMismatch(Box<str>),
     /// A sample that an encoder would write for this metric belongs to another one.
     #[error("`{0}` would write a sample that another metric already writes")]

@@ -18,19 +18,21 @@ pub enum Error {
     #[error("incarnation {0} exceeds the maximum")]
     Incarnation(Incarnation),
     /// Metadata longer than 128 bytes.
-    #[error("metadata of {got} bytes, at most 128 are allowed")]
+    #[error("metadata of {got} bytes exceeds the limit of 128")]
     MetadataSize {
         /// Bytes given.
         got: u64,
     },
     /// An interval outside of 1 ms to 1 h.
-    #[error("an interval of {got:?} is outside 1 ms to 1 h")]
+    #[error("the interval must be between 1 ms and 1 h, not {got:?}")]
     Interval {
         /// The interval given.
         got: Duration,
     },
     /// A probe would not time out before its period ends.
-    #[error("a probe timeout of {timeout:?} is not below the period of {interval:?}")]
+    #[error(
+        "the probe timeout ({timeout:?}) must be shorter than the probe interval ({interval:?})"
+    )]
     ProbeTimeout {
         /// The timeout given.
         timeout: Duration,
@@ -46,7 +48,7 @@ pub enum Error {
         max: u32,
     },
     /// A packet size outside of 400 to 65,507 bytes.
-    #[error("a packet size of {got} bytes is outside 400 to 65507")]
+    #[error("the packet size must be between 400 and 65507 bytes, not {got}")]
     PacketSize {
         /// Bytes given.
         got: u32,
@@ -55,7 +57,7 @@ pub enum Error {
     #[error("this member has left the cluster")]
     Left,
     /// A broadcast that does not fit into its half of a packet.
-    #[error("a broadcast of {got} bytes, at most {max} are allowed")]
+    #[error("a broadcast of {got} bytes exceeds the limit of {max}")]
     BroadcastSize {
         /// Bytes given.
         got: u64,

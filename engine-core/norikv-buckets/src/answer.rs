@@ -27,7 +27,7 @@ impl Answer {
     pub fn push(&mut self, value: Option<Bytes>) -> Result<(), Error> {
         self.bytes += value.as_ref().map_or(0, Bytes::len);
         if self.bytes > MIB_MAX << 20 {
-            let why = format!("the values have more than {MIB_MAX} MiB; ask for fewer keys");
+            let why = format!("the values total more than {MIB_MAX} MiB; request fewer keys");
             return Err(Error::Other(why));
         }
         self.values.push(value);

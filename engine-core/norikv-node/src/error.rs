@@ -21,7 +21,7 @@ pub enum Error {
     #[error("failure detection cannot start: {0}")]
     Swim(#[from] nori_swim::Error),
     /// The restored groups are not those that are placed on this node.
-    #[error("the restored groups are not those placed on this node")]
+    #[error("the restored groups do not match the groups placed on this node")]
     Groups,
     /// The meter refuses the node's metrics.
     #[error("the node's metrics cannot be registered: {0}")]

@@ -108,8 +108,8 @@ impl fmt::Display for Mismatch {
             Setting::Founding => {
                 return write!(
                     f,
-                    "{peer} and {node} hold data of two separately founded clusters; empty the \
-                     data directory of the one whose data you do not need"
+                    "{peer} and {node} hold data from two separately bootstrapped clusters; \
+                     empty the data directory of the one whose data you do not need"
                 );
             }
             Setting::Unreadable => {

@@ -126,7 +126,9 @@ pub enum Refusal {
     #[error("a token name must have 1 to {0} bytes and no control characters")]
     TokenName(usize),
     /// More prefixes than a token can have.
-    #[error("a token has at most {count} prefixes with {bytes} bytes in all; make several tokens")]
+    #[error(
+        "a token can have at most {count} prefixes, totalling {bytes} bytes; create several tokens"
+    )]
     TokenPrefixes {
         /// The maximum number of prefixes.
         count: usize,
@@ -134,7 +136,7 @@ pub enum Refusal {
         bytes: usize,
     },
     /// Administrative changes affect every key, so an admin token cannot be limited to prefixes.
-    #[error("an admin token cannot be limited to prefixes; leave them out, or make a write token")]
+    #[error("an admin token cannot be limited to prefixes; omit them, or create a write token")]
     AdminPrefixes,
     /// Tokens would be required without a non-expiring admin token, so operators could be locked
     /// out.
@@ -144,15 +146,13 @@ pub enum Refusal {
     )]
     NoAdminToken,
     /// An empty prefix is most likely a variable that a script did not set.
-    #[error("an empty prefix allows every key; name a prefix, or leave all prefixes out")]
+    #[error("an empty prefix allows every key; specify a non-empty prefix, or omit all prefixes")]
     EmptyPrefix,
     /// A member would not enforce the token's scope.
     #[error("a member runs a release without the scope {}; upgrade all nodes first", .0.word())]
     ScopeTooNew(NarrowScope),
     /// The token belongs to an invitation that is not open.
-    #[error(
-        "this token belongs to an invitation of {0}, which has none; use `norikv cluster invite`"
-    )]
+    #[error("this token is for inviting {0}, which has no invitation; use `norikv cluster invite`")]
     NotInvited(NodeId),
     /// No active member is in the zone that should lead.
     #[error("no active node is in zone {zone:?}; {}", remedy_for_zone(zones))]

@@ -10,7 +10,7 @@ pub enum Error {
     #[error("a plan needs at least one node")]
     NoNodes,
     /// A node is named twice.
-    #[error("{0} is named twice")]
+    #[error("{0} is listed twice")]
     DuplicateNode(NodeId),
     /// Groups are equal blocks of shards, so their number must divide 1,024.
     #[error("{0} groups do not divide the 1024 shards evenly")]
@@ -20,7 +20,7 @@ pub enum Error {
     NoReplication,
     /// A later release wrote the map in a format that this release cannot read.
     #[error(
-        "the cluster's map has format {found} and this release reads {known}; upgrade this node"
+        "the cluster map has format {found}, but this release reads {known}; upgrade this node"
     )]
     MapFormat {
         /// The format that the map has.
@@ -29,6 +29,6 @@ pub enum Error {
         known: u8,
     },
     /// The bytes are not a map, or the map contradicts itself.
-    #[error("the cluster's map is damaged; read it from another replica")]
+    #[error("the cluster map is corrupt; read it from another replica")]
     DamagedMap,
 }

@@ -64,10 +64,10 @@ pub enum RecordingError {
     #[error("not a trace: it begins with {0:02x?}")]
     NotATrace([u8; 4]),
     /// The trace has a later format.
-    #[error("trace format {0} is not known; this build reads format {FORMAT}")]
+    #[error("trace format {0} is not supported; this build reads format {FORMAT}")]
     Format(u16),
     /// The trace is truncated.
-    #[error("cut off: {missing} bytes are missing at {at}")]
+    #[error("truncated: {missing} bytes are missing at {at}")]
     CutOff {
         /// Where the missing bytes should be.
         at: u64,
@@ -75,7 +75,7 @@ pub enum RecordingError {
         missing: u64,
     },
     /// The trace is corrupt.
-    #[error("damaged at {at}: {what}")]
+    #[error("corrupt at {at}: {what}")]
     Damaged {
         /// Where the damaged part begins.
         at: u64,
@@ -83,7 +83,7 @@ pub enum RecordingError {
         what: &'static str,
     },
     /// This build cannot run the trace's scenario.
-    #[error("its scenario: {0}")]
+    #[error("invalid scenario in the trace: {0}")]
     Scenario(#[from] ScenarioError),
 }
 

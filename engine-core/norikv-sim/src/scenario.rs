@@ -76,10 +76,10 @@ pub enum ScenarioError {
     #[error("{0}")]
     Malformed(String),
     /// The scenario has a later format.
-    #[error("scenario format {0} is not known; this build reads format {FORMAT}")]
+    #[error("scenario format {0} is not supported; this build reads format {FORMAT}")]
     Format(u32),
     /// The text does not have exactly one of the tables `cluster`, `storage` and `gossip`.
-    #[error("a scenario has one of the tables {WORLDS:?}; this one has {0}")]
+    #[error("a scenario must have exactly one of the tables {WORLDS:?}; this one has {0}")]
     Worlds(usize),
     /// The scenario is for a different kind of simulation than the caller expected.
     #[error("it is for a different world")]
@@ -268,7 +268,7 @@ fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
     }
     for (what, value, [min, max]) in bounds(config) {
         if value < min || value > max {
-            return impossible(format!("{what} is {value}; it can be {min} to {max}"));
+            return impossible(format!("{what} is {value}; it must be from {min} to {max}"));
         }
     }
     let ids: Vec<NodeId> = (1..=u64::from(nodes)).map(NodeId).collect();
@@ -276,7 +276,7 @@ fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
         return impossible(error.to_string());
     }
     if config.drift_ppm_max > DRIFT_PPM_MAX {
-        return impossible(format!("clocks drift at most {DRIFT_PPM_MAX} ppm"));
+        return impossible(format!("clock drift is limited to {DRIFT_PPM_MAX} ppm"));
     }
     let storms = config.plan.iter().filter_map(|entry| match &entry.action {
         Action::Storm { links, .. } => Some(links),
@@ -291,18 +291,20 @@ fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
     let count = config.clients.count;
     for entry in &config.plan {
         if let Some(client) = entry.action.client().filter(|client| *client >= count) {
-            return impossible(format!("client {client} of {count}; they count from 0"));
+            return impossible(format!(
+                "client {client} of {count}; clients are numbered from 0"
+            ));
         }
         if let Some(key) = entry.action.key().filter(|key| *key >= config.clients.keys) {
             let keys = config.clients.keys;
-            return impossible(format!("key {key} of {keys}; they count from 0"));
+            return impossible(format!("key {key} of {keys}; keys are numbered from 0"));
         }
         if let Some(node) = entry
             .action
             .nodes()
             .find(|node| *node == 0 || *node > nodes)
         {
-            return impossible(format!("node {node} of {nodes}; they count from 1"));
+            return impossible(format!("node {node} of {nodes}; nodes are numbered from 1"));
         }
         let late = entry.action.fault().is_some() && entry.at_ms >= config.until_ms;
         if late && config.until_ms > 0 {
@@ -311,11 +313,11 @@ fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
         }
         let last = entry.at_ms.max(entry.action.for_ms());
         if last > TIME_MS_MAX {
-            return impossible(format!("{last} ms; a run lasts {TIME_MS_MAX} at most"));
+            return impossible(format!("{last} ms; a run is limited to {TIME_MS_MAX} ms"));
         }
     }
     if config.until_ms > TIME_MS_MAX {
-        return impossible(format!("a run lasts {TIME_MS_MAX} ms at most"));
+        return impossible(format!("a run is limited to {TIME_MS_MAX} ms"));
     }
     Ok(())
 }

@@ -40,11 +40,11 @@ pub fn draw<K: Debug, I: Debug, O: Debug, S: Debug>(
         violation.unexplained.0,
         violation.key
     )]);
-    heading.extend(states("before all this", &violation.states_before));
-    heading.extend(states("when it was asked", &violation.states));
+    heading.extend(states("before these operations", &violation.states_before));
+    heading.extend(states("when it was invoked", &violation.states));
     let hidden = violation.window.len() + violation.bystanders.len() - shown.len();
     if hidden > 0 {
-        heading.push(alloc::format!("{hidden} more bystanders are not drawn"));
+        heading.push(alloc::format!("{hidden} more operations are not shown"));
     }
     let heading: Vec<String> = heading.iter().map(|line| clipped(line, LINE_MAX)).collect();
     let layout = Layout::new(&bars, &heading);

@@ -32,7 +32,7 @@ use crate::model::{CasInput, CasOutput, TextInput, TextOutput};
 #[non_exhaustive]
 pub enum FormatError {
     /// The line has a syntax error at this byte.
-    #[error("line {line}: not understood from byte {byte}")]
+    #[error("line {line}: syntax error at byte {byte}")]
     Syntax {
         /// Which line.
         line: u64,
@@ -46,7 +46,7 @@ pub enum FormatError {
         line: u64,
     },
     /// The operation lacks a field, or a field has a value of the wrong kind.
-    #[error("line {line}: a field is missing or of the wrong kind")]
+    #[error("line {line}: a field is missing or has the wrong type")]
     Field {
         /// Which line.
         line: u64,
@@ -58,7 +58,7 @@ pub enum FormatError {
         line: u64,
     },
     /// A process invokes an operation while its last one is open.
-    #[error("line {line}: process {process} already waits for an answer")]
+    #[error("line {line}: process {process} is already waiting for a response")]
     Busy {
         /// Which line.
         line: u64,
@@ -67,7 +67,7 @@ pub enum FormatError {
     },
     /// A process gets a response although it has no pending operation, or the response is for a
     /// different operation.
-    #[error("line {line}: process {process} did not ask this")]
+    #[error("line {line}: process {process} did not invoke this operation")]
     NotAsked {
         /// Which line.
         line: u64,

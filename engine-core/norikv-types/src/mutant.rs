@@ -152,7 +152,7 @@ mutants! {
     AckBeforeDurable: "nori-raft", Cluster, "acknowledges entries before they are durable";
     /// A leader must keep sending until it knows that every follower has all entries.
     SleepsWhileBehind: "nori-raft", Cluster,
-        "puts a group to sleep while a follower lacks entries";
+        "quiesces a group while a follower is missing entries";
     /// Against dissertation §6.4.1: a leader that sleeps does not renew its lease.
     LeaseWhileAsleep: "nori-raft", Cluster, "treats its lease as valid when it wakes as leader";
     /// Against Raft §5.4.1.
@@ -177,14 +177,14 @@ mutants! {
         "treats entries as durable although a later write replaces them";
     /// Dissertation §6.4: a new leader does not know yet what is committed.
     ReadBeforeFirstCommit: "nori-raft", Cluster,
-        "answers reads before an entry of its term is committed";
+        "serves reads before an entry from its term is committed";
     /// A heartbeat round that was sent before the read arrived proves nothing about later moments.
     /// A single round counter for all reads has this bug.
     ReadJoinsRoundUnderWay: "nori-raft", Unit,
         "confirms a read with a heartbeat round that was sent before the read arrived";
     /// Raft §8.
     ReadWithoutARound: "nori-raft", Cluster,
-        "answers reads without confirming that it is still the leader";
+        "serves reads without confirming that it is still the leader";
     /// Dissertation §6.4: a follower asks the leader, since its own commit index may be behind.
     FollowerDoesNotAsk: "nori-raft", Cluster,
         "serves follower reads at its own commit index, without asking the leader";
@@ -252,18 +252,18 @@ mutants! {
     AppliesWhatItLost: "nori-raft", Unit,
         "applies up to the commit index although entries below it are lost";
     /// Entries that wait for a slow state machine would fill the memory.
-    ApplierFlooded: "nori-raft", Unit, "ignores the limit on entries that wait to be applied";
+    ApplierFlooded: "nori-raft", Unit, "ignores the limit on unapplied entries";
     /// Raft §5.3: "decrements nextIndex and retries".
     NeverStepsBack: "nori-raft", Cluster, "probes again at the index that the follower rejected";
 
     /// An empty directory may replace that of a node that has voted. The node's second vote can
     /// then elect a leader that lacks acknowledged writes.
     FoundsUnasked: "norikv-node", Cluster,
-        "founds a new cluster on an empty directory without asking the other nodes";
+        "bootstraps a new cluster from an empty data directory without contacting the other nodes";
     /// One power cut can leave two of three replicas unsure of their state, and they may hold the
     /// only copies.
     ErasesVoterInDoubt: "norikv-node", Cluster,
-        "erases a replica whose vote is in doubt before a confirmed leader makes it a learner";
+        "erases a replica that may have lost its vote before a confirmed leader makes it a learner";
     /// Nodes with different settings place keys and count majorities differently.
     HearsOtherClusters: "norikv-node", Cluster,
         "accepts peers that have different cluster settings";
@@ -273,14 +273,14 @@ mutants! {
     /// was the leader. No simulated run catches this: the lost connection also wakes the groups,
     /// and the new replica campaigns.
     NewStartUnnoticed: "norikv-node", Unit,
-        "leaves groups asleep after their leader's node has restarted";
+        "leaves groups quiesced after their leader's node has restarted";
     /// The votes were granted to an earlier replica that had a longer log than the replica that
     /// counts them. Simulated runs catch this mutant, and the next two, only once in hundreds.
     LateVoteCounts: "norikv-node", Unit,
         "counts votes that were granted to an earlier replica on the same node";
     /// A node that lags may still rely on the earlier replica of the same node.
     EmptyReplicaVotes: "norikv-node", Unit,
-        "lets a replica that started empty vote before it has the log that its leader had then";
+        "lets a replica that started empty vote before it has caught up with its leader";
     /// The leader that added the node again relies on the replica's data.
     OldRemovalCounts: "norikv-node", Unit,
         "removes a replica although a later configuration in its log adds it again";
@@ -289,7 +289,7 @@ mutants! {
         "executes a retried write again despite its idempotency key";
     /// The repetition wrote nothing, so no value has its version.
     RepeatAnsweredAnew: "norikv-node", Cluster,
-        "answers a retried write with the version of the retry";
+        "responds to a retried write with the retry's version";
     /// Upstream did not store which request an idempotency key was used for.
     NameBoundToNoRequest: "norikv-node", Unit,
         "treats a different request with the same idempotency key as a retry";
@@ -301,15 +301,15 @@ mutants! {
     ExpiryByLocalClock: "norikv-node", Cluster,
         "expires values by its local clock, not by the replicated time";
     /// The page's cursor then covers an event that the page lacks.
-    WatchSkipsAVersion: "norikv-node", Cluster, "omits the last event of a watch's page";
+    WatchSkipsAVersion: "norikv-node", Cluster, "omits the last event from a page of watch events";
     /// The group's time is the highest stamp so far. If the newest stamp counted, a leader whose
     /// clock is behind would bring expired values back. Leaders stamp no earlier than their log,
     /// but those of older versions could.
     StampGoesBack: "norikv-node", Unit,
-        "sets the replicated time to each command's stamp, even to an older one";
+        "sets the replicated time to each command's timestamp, even an older one";
     /// With a leader's clock set back, the group's time would stand still and nothing would expire.
     StampsByWallClock: "norikv-node", Cluster,
-        "stamps commands with its wall clock, even if the replicated time is ahead";
+        "timestamps commands with its wall clock, even if the replicated time is ahead";
     /// A watch that was woken for a group has not seen the group's events until it reads them.
     WatchSkipsUnread: "norikv-node", Cluster,
         "moves a watch's cursor past events that the watch has not read";
@@ -330,7 +330,7 @@ mutants! {
     ReadsBeforeApplied: "norikv-node", Cluster, "serves a read before its read index is applied";
     /// Upstream: concurrent proposals shared an index and all were acknowledged.
     OutcomeByIndexAlone: "norikv-node", Cluster,
-        "answers a proposal with the outcome of another term's entry at the same index";
+        "responds to a proposal with the outcome of another term's entry at the same index";
     /// A write without an idempotency key must not be proposed twice.
     LostWriteProposedAgain: "norikv-node", Cluster,
         "proposes a write again although the first proposal may still be applied";
@@ -377,9 +377,9 @@ mutants! {
         "drops tombstones although deeper levels hold older versions";
     /// Found in other engines: during a flush an acknowledged key is not found.
     WaitingMemtablesNotSearched: "nori-lsm", Storage,
-        "does not search memtables that wait for their flush";
+        "does not search memtables that are waiting to be flushed";
     /// Found in other engines: the last level is not searched.
-    LowerLevelsNotSearched: "nori-lsm", Storage, "searches no level below the first";
+    LowerLevelsNotSearched: "nori-lsm", Storage, "does not search levels below the first";
     /// A snapshot sees every write up to its sequence number, and none after it.
     SnapshotSeesLater: "nori-lsm", Storage, "lets a snapshot see later writes";
     /// Found in other engines.
@@ -428,30 +428,30 @@ mutants! {
     OldAliveRevives: "nori-swim", Gossip, "revives a faulty member on a stale alive message";
 
     /// One clock that is ahead then expires values early, and for good.
-    TrustsOwnClock: "norikv-node", Cluster, "takes the time of day from its own clock alone";
+    TrustsOwnClock: "norikv-node", Cluster, "relies only on its own clock for the time of day";
     /// A request that waited in a socket then overwrites a newer write.
     PauseNotCounted: "norikv-node", Cluster, "does not add its own pauses to the age of a write";
     /// Its client cannot tell a quiet cluster from a node that is cut off.
-    WatchIgnoresSilence: "norikv-node", Cluster, "continues a watch although it hears no leader";
+    WatchIgnoresSilence: "norikv-node", Cluster, "continues a watch although it has lost contact with the leader";
     /// A cursor from before the recovery then skips new writes.
     RecoveryReusesIndexes: "norikv-node", Cluster,
-        "continues a recovered group at the indexes of its lost entries";
+        "reuses the indexes of lost entries in a recovered group";
     /// Lost nodes that have changed their map often enough then serve beside the survivors.
-    RecoveryOutranked: "norikv-node", Cluster, "counts a recovery as one change of the map";
+    RecoveryOutranked: "norikv-node", Cluster, "counts a recovery as a single cluster map change";
     /// The group then has no majority, although the recovery is done.
     RecoveryCountsEmpty: "norikv-node", Cluster, "counts a voter on an empty disk as a survivor";
     /// The change takes effect at once, and can never commit.
     RemovesLiveVoter: "norikv-node", Cluster,
         "removes a voter although the others have no live majority";
     /// The move can never end.
-    PlansSoleReplicaAway: "norikv-node", Cluster, "plans a sole replica on a node that is away";
+    PlansSoleReplicaAway: "norikv-node", Cluster, "places a group's only replica on an unavailable node";
     /// A leader never sends entries that a follower has acknowledged.
     OldCopyUnnoticed: "norikv-node", Cluster, "keeps a replica whose disk is an old copy";
     /// Without a map no node can be invited or removed.
     MapAwaitsAllFounders: "norikv-node", Cluster,
-        "founds no map while an initial node has never started";
+        "does not create the cluster map until every initial member has started";
     /// A node may answer with an empty disk, or while it is cut off from its peers.
-    HealthCountsAnswers: "norikv-node", Cluster, "counts every voter that answers as healthy";
+    HealthCountsAnswers: "norikv-node", Cluster, "counts every voter that responds as healthy";
     /// The other voters may be down or empty.
     MayStopByPlan: "norikv-node", Cluster, "lets a node stop if its groups list enough other voters";
     /// A watch then hears that a value has expired which was deleted.
@@ -459,56 +459,56 @@ mutants! {
     /// The replica then misses the events of expiries.
     SnapshotWithoutTimers: "norikv-node", Cluster, "leaves the timers out of snapshots";
     /// Its groups commit, but it applies and answers nothing.
-    StalledLeaderStays: "norikv-node", Cluster, "keeps its leaderships while its disk hangs";
+    StalledLeaderStays: "norikv-node", Cluster, "remains leader while its disk is stalled";
     /// A node with a hung disk still answers.
-    HealthIgnoresStalls: "norikv-node", Cluster, "counts a voter whose disk hangs as sound";
+    HealthIgnoresStalls: "norikv-node", Cluster, "counts a voter with a stalled disk as healthy";
     /// The other replicas have the keys.
-    DamagedReadFails: "norikv-node", Cluster, "fails a read that meets a damaged table";
+    DamagedReadFails: "norikv-node", Cluster, "fails a read that hits a corrupt table";
     /// The next start meets the same table.
-    DamageHaltsNode: "norikv-node", Cluster, "halts when a table is damaged";
+    DamageHaltsNode: "norikv-node", Cluster, "halts when a table is corrupt";
     /// The keys in those blocks are then lost.
     DamagedTableDroppedEarly: "nori-lsm", Cluster,
         "rewrites a corrupt table before its unreadable blocks are replaced";
     /// The node then fills up, and its groups refuse writes.
-    ReplicaIgnoresRoom: "norikv-node", Cluster, "takes a new replica without room for it";
+    ReplicaIgnoresRoom: "norikv-node", Cluster, "accepts a new replica without enough free space";
     /// The group is as it was, so the node can go on.
-    InstallWithoutRoomHalts: "norikv-node", Cluster, "halts when a snapshot finds no room";
+    InstallWithoutRoomHalts: "norikv-node", Cluster, "halts when there is no space for a snapshot";
     /// Two voters that do not reach each other are no majority.
-    MayStopIgnoresLinks: "norikv-node", Cluster, "lets the node between a cut link's ends stop";
+    MayStopIgnoresLinks: "norikv-node", Cluster, "allows a node to stop although it is the only relay around a broken link";
     /// A balancer then takes both ends of a cut link out.
-    RelayedNodeUnready: "norikv-node", Cluster, "is not ready while it serves through a relay";
+    RelayedNodeUnready: "norikv-node", Cluster, "reports not ready while it serves requests through a relay";
     /// The caller waits out its timeout.
-    CongestedAnswerDropped: "norikv-node", Cluster, "drops the answers for a peer whose lane is full";
+    CongestedAnswerDropped: "norikv-node", Cluster, "drops responses to a peer whose send queue is full";
     /// A get between the commit and the group's part then returns the old value.
-    GetIgnoresLock: "norikv-node", Cluster, "answers a get of a locked key";
+    GetIgnoresLock: "norikv-node", Cluster, "serves a get of a locked key";
     /// A range deletion then takes a position below the transaction's write, and the key survives.
-    ScanIgnoresLocks: "norikv-node", Cluster, "answers a scan or a count over a locked key";
+    ScanIgnoresLocks: "norikv-node", Cluster, "serves a scan or a count that covers a locked key";
     /// The transaction's write then undoes the put.
     WriteIgnoresLock: "norikv-node", Cluster, "applies a put of a locked key";
     /// Write skew: two transactions read each other's keys, and both see the old values.
     ReadKeyNotLocked: "norikv-node", Cluster, "does not lock a key that a transaction only reads";
     /// The home may commit all the same, and only its own keys are written.
-    LockReleasedByTimeout: "norikv-node", Cluster, "releases an old lock without asking its home";
+    LockReleasedByTimeout: "norikv-node", Cluster, "releases an old lock without checking with its coordinator group";
     /// The other groups have released their locks.
     CommitWithoutLock: "norikv-node", Cluster, "commits an attempt that was aborted";
     /// A group that was cut off then finds no decision, and releases its lock.
-    DecisionForgottenEarly: "norikv-node", Cluster, "forgets a decision that a group has not stored";
+    DecisionForgottenEarly: "norikv-node", Cluster, "deletes a commit record before every participant has stored its writes";
     /// The commit may have been applied, and the transaction then runs twice.
-    LostCommitTakenForAbort: "norikv-node", Unit, "starts again after a commit without an answer";
+    LostCommitTakenForAbort: "norikv-node", Unit, "restarts a transaction after its commit gets no response";
     /// One of its locks may have been aborted before it took the next.
-    ReaderSkipsCommit: "norikv-node", Cluster, "answers a transaction that only reads without a commit";
+    ReaderSkipsCommit: "norikv-node", Cluster, "responds to a read-only transaction without committing it";
     /// A transaction then writes under a lease that a client has seen expire.
     LockedValueExpires: "norikv-node", Cluster, "lets a locked value expire";
     /// A later get then finds a key that the transaction did not.
-    ExpiresByOtherGroup: "norikv-node", Cluster, "judges a key by the time of another group";
+    ExpiresByOtherGroup: "norikv-node", Cluster, "checks a key's expiry against another group's time";
     /// A watch then moves its cursor past the write, and an incremental backup loses it.
-    FinishWakesNoWatch: "norikv-node", Cluster, "wakes no watch for a group's part of a transaction";
+    FinishWakesNoWatch: "norikv-node", Cluster, "does not notify watches of a transaction's writes in a participant group";
     /// The expiry event then never comes.
-    FinishStartsNoSweep: "norikv-node", Unit, "starts no sweep for the timers of a transaction";
+    FinishStartsNoSweep: "norikv-node", Unit, "does not start an expiry sweep for keys that a transaction wrote";
     /// A transaction may run between the reads of two groups.
-    CutReadsOnce: "norikv-node", Cluster, "takes one round of positions for a cut";
+    CutReadsOnce: "norikv-node", Cluster, "takes a consistent cut from a single round of log positions";
     /// Both rounds may fall between a commit and another group's part.
-    CutIgnoresLocks: "norikv-node", Cluster, "takes a cut while keys are locked";
+    CutIgnoresLocks: "norikv-node", Cluster, "takes a consistent cut while keys are locked";
     /// A node that is cut off, or only behind, then lists old values.
     ScanWithoutRound: "norikv-node", Cluster, "scans the local replicas without confirming their leaders";
     /// The log is then replayed over the state that it has already changed.
@@ -516,17 +516,17 @@ mutants! {
     /// The receiver then applies entries again that the snapshot already has.
     ExportsOlderRecord: "norikv-node", Cluster, "exports a group with the record of its last flush";
     /// One bad sector then destroys the records and their proof, which looks like a torn tail.
-    SealSharesSector: "nori-wal", Cluster, "writes a seal into the sector of the records that it proves";
+    SealSharesSector: "nori-wal", Cluster, "writes a seal in the same sector as the records that it marks as durable";
     /// The node then votes for a candidate that lacks the entries that it had acknowledged.
     MissingLogIsEmpty: "nori-raft-wal", Cluster, "treats a log whose files were deleted as empty";
     /// The queues then grow until every request times out.
-    AdmitsEverything: "norikv-node", Overload, "starts every request at once";
+    AdmitsEverything: "norikv-node", Overload, "admits every request immediately";
     /// The copies then fill the link to a follower that is merely slow.
     ResendsQueuedEntries: "nori-raft", Overload, "resends entries after one election timeout";
     /// The backlog of all groups then waits in the transport's queue.
     IgnoresSendWindow: "norikv-node", Overload, "limits the entries in flight only per group";
     /// A full link then looks like a dead leader.
-    HeartbeatsQueueBehindEntries: "norikv-node", Overload, "sends heartbeats in the stream of entries";
+    HeartbeatsQueueBehindEntries: "norikv-node", Overload, "sends heartbeats on the same stream as entries";
     /// Requests for a lost group then use up the capacity of the healthy ones.
     BlockedRequestKeepsSlot: "norikv-node", Overload, "counts a request without a leader as load";
     /// A batch lacks the events of prefixes that were added to the filter later.
@@ -543,13 +543,13 @@ mutants! {
         "overwrites a whole range with a peer's copy";
     /// They are then absent, and nobody has discarded them.
     RepairDropsLostKeys: "norikv-node", Cluster,
-        "closes a hole although the index has unreadable keys in it";
+        "marks a range as repaired although the index lists unreadable keys in it";
     /// The entries in between then see their own results.
     RepairAheadOfLog: "norikv-node", Cluster,
         "repairs a range from a copy that is ahead of the replica";
     /// The replicas then differ.
     DiscardWithoutFreeze: "norikv-node", Cluster,
-        "discards keys on one replica while the others go on";
+        "discards keys on one replica while the others keep running";
     /// A new replica replays it, and has the discarded keys.
     DiscardKeepsLog: "norikv-node", Unit,
         "keeps the log from before a discard";

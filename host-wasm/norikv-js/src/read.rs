@@ -80,7 +80,7 @@ impl Engine {
     }
 
     fn snapshot(&self, client: u64, id: u64) -> Result<&Snapshot, Failure> {
-        let why = "the snapshot ended with the tab that owned the store; read again";
+        let why = "the snapshot was lost when the tab that owned the store closed; read again";
         (self.snapshots.get(&(client, id))).ok_or_else(|| Failure::new("SNAPSHOT_LOST", why))
     }
 

@@ -34,7 +34,7 @@ test("Node takes the engine as a path, a URL, bytes or a module", () => {
 
 test("Node names the option if it gives no engine", async () => {
   const emptyModule = new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0]);
-  const refusal = { code: "UNSUPPORTED", message: /the option wasm must give/ };
+  const refusal = { code: "UNSUPPORTED", message: /the option wasm must point to/ };
   for (const wasm of [join(folder(), "missing"), NODE_ENTRY, emptyModule])
     await assert.rejects(open("it", { memory: true, wasm }), refusal);
 });

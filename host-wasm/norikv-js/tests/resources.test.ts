@@ -78,7 +78,7 @@ test("a full store in memory says so, keeps its keys, and takes puts after delet
   const db = await openWith(() => Promise.resolve(new Store(inMemory(4 * MIB)).direct()), "it");
   for (let round = 0; round < 2; round++) {
     const error = (await fill(db, 16).catch((error: unknown) => error)) as NoriError;
-    assert.match(`${error.code}: ${error.message}`, /^QUOTA: the store in memory is full/);
+    assert.match(`${error.code}: ${error.message}`, /^QUOTA: the in-memory store is full/);
     assert.ok((await db.scan({ bytes: true }).toArray()).length >= 16 * 4);
     await db.clear();
   }

@@ -78,7 +78,7 @@ pub fn cluster_run(
             events,
         } = session.as_mut().ok_or(NOT_OPEN)?;
         if !playback.set_acts(acts)? {
-            return Err("the acts change the past; rewind first".into());
+            return Err("the actions would change the past; rewind first".into());
         }
         let mut goal = Moment::at_ms(at_ms.into());
         goal.steps = steps.into();

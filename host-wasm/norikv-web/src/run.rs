@@ -86,11 +86,11 @@ impl Run {
         let scenario = Scenario::parse(&scenario).map_err(|error| error.to_string())?;
         let note = scenario.note.clone();
         let config = (scenario.into_cluster())
-            .ok_or("it runs in another world; this page shows clusters")?;
+            .ok_or("it is not a cluster simulation; this view shows only clusters")?;
         let nodes = config.nodes;
         if !(1..=NODES_MAX).contains(&nodes) {
             return Err(format!(
-                "a cluster of {nodes}; this page shows 1 to {NODES_MAX} nodes"
+                "the cluster has {nodes} nodes; the demo shows 1 to {NODES_MAX} nodes"
             ));
         }
         let mut run = Self::with_final_checks(config, RunKind::Scenario);

@@ -115,7 +115,7 @@ pub enum Error {
     /// A keyspace handle or a snapshot belongs to another store, or to an earlier opening of this
     /// one. Nothing was read or written.
     #[error(
-        "the keyspace handle or snapshot belongs to another store or an earlier opening; get one from this store"
+        "the keyspace handle or snapshot belongs to another store, or predates a reopen; get a new one from this store"
     )]
     WrongStore,
     /// A keyspace cannot have this name, or the default keyspace cannot be dropped.

@@ -84,6 +84,6 @@ fn an_answer_of_more_than_128_mib_is_refused() {
     bucket.set("k", &vec![7; 1 << 20]).unwrap();
     assert_eq!(bucket.get_many(&["k"; 128]).unwrap().len(), 128);
     let refused = bucket.get_many(&["k"; 129]).map(|values| values.len());
-    let why = "the values have more than 128 MiB; ask for fewer keys";
+    let why = "the values total more than 128 MiB; request fewer keys";
     assert_eq!(refused, Err(Error::Other(why.into())));
 }

@@ -114,7 +114,8 @@ pub fn downgrade_result(
     result: Result<norikv_protocol::Answer, norikv_protocol::Failure>,
 ) -> Result<Answer, Failure> {
     Frozen::downgrade(result).unwrap_or_else(|| {
-        let why = "the answer has no released form; use the types of norikv-protocol";
+        let why =
+            "the deprecated types cannot represent this response; use the types in norikv-protocol";
         Err(Failure::new(ErrorKind::Internal, Applied::Unknown, why))
     })
 }

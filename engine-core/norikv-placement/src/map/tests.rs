@@ -118,7 +118,7 @@ fn unknown_format_is_refused_with_its_version() {
     assert_eq!(refused, Error::MapFormat { found: 2, known: 1 });
     assert_eq!(
         refused.to_string(),
-        "the cluster's map has format 2 and this release reads 1; upgrade this node"
+        "the cluster map has format 2, but this release reads 1; upgrade this node"
     );
     assert_eq!(ClusterMap::decode(&bytes), None);
 }

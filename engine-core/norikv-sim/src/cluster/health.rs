@@ -43,7 +43,7 @@ impl Simulation {
         let mut groups = self.health().into_iter();
         let health = groups.find(|own| own.condition() != Condition::Serves)?;
         Some(format!(
-            "the health model says {:?}: {health:?}",
+            "the health model reports {:?}: {health:?}",
             health.condition()
         ))
     }

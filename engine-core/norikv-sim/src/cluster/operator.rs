@@ -259,7 +259,7 @@ impl Simulation {
         }
         if let Some(node) = own.voters().iter().find(|node| self.is_gone(**node)) {
             return Some(format!(
-                "{node} is gone, and its replica of {group} is not elsewhere"
+                "{node} is gone, but its replica of {group} has not been replaced"
             ));
         }
         let lacks = |node: &&NodeId| {

@@ -38,7 +38,7 @@ pub enum Stall {
     ElectionWithoutFault { count: u64 },
     #[error("{slow} of {sent} small requests for healthy keys failed or took over a second")]
     HealthyKeysStarved { slow: u64, sent: u64 },
-    #[error("{count} entries were sent twice on a link that loses nothing")]
+    #[error("{count} entries were sent twice on a lossless link")]
     EntriesResent { count: u64 },
     #[error("{bytes} bytes of entries were queued for one peer")]
     SendQueueUnbounded { bytes: u64 },

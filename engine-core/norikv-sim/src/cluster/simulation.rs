@@ -171,7 +171,7 @@ impl Simulation {
         let ids: Vec<NodeId> = (1..=u64::from(config.nodes)).map(NodeId).collect();
         let router = match PlacementRouter::new(&ids, config.groups, config.replication) {
             Ok(router) => router,
-            Err(error) => panic!("no such cluster: {error}"),
+            Err(error) => panic!("invalid cluster: {error}"),
         };
         let hosts = ids
             .iter()

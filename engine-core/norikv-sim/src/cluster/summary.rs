@@ -100,9 +100,9 @@ impl Summary {
     pub fn counts(&self) -> Vec<(&'static str, u64)> {
         let mut counts = alloc::vec![
             ("operations started", self.clients.invoked),
-            ("operations answered", self.clients.answered),
-            ("operations refused", self.clients.refused),
-            ("operations of unknown outcome", self.clients.unknown),
+            ("operations completed", self.clients.answered),
+            ("operations rejected", self.clients.refused),
+            ("operations with an unknown outcome", self.clients.unknown),
             ("operations skipped by busy clients", self.clients.let_be),
             ("reads of an expired or absent TTL key", self.clients.ended),
             ("counter increments", self.clients.added),
@@ -114,11 +114,11 @@ impl Summary {
             ("changes delivered to watchers", self.clients.watched),
             ("scan pages checked", self.clients.scanned),
             ("watches with a compacted cursor", self.clients.compacted),
-            ("replicas that fell asleep", self.slept),
-            ("replicas that woke", self.woke),
+            ("replicas that quiesced", self.slept),
+            ("replicas that woke up", self.woke),
             ("snapshots installed", self.snapshots_installed),
             ("snapshot transfers resumed", self.snapshots_resumed),
-            ("leaders transferred", self.operator.transferred),
+            ("leadership transfers", self.operator.transferred),
             ("replica sets changed", self.operator.changed),
             ("replicas removed", self.operator.removed),
             ("replicas created empty", self.operator.begun),
@@ -132,9 +132,9 @@ impl Summary {
                 self.operator.succeeded,
             ),
             ("faults skipped to keep enough replicas", self.held_back),
-            ("nodes that detected permanent damage", self.detected),
-            ("starts with a damaged log", self.salvaged.starts),
-            ("damaged entries found", self.salvaged.found),
+            ("nodes that detected permanent corruption", self.detected),
+            ("starts with a corrupt log", self.salvaged.starts),
+            ("corrupt entries found", self.salvaged.found),
             ("replicas that were repaired", self.salvaged.repaired),
             (
                 "replicas that may have lost their vote",
@@ -186,7 +186,7 @@ impl fmt::Display for Summary {
         }
         writeln!(
             f,
-            "\nTime from the end of the faults until each group had a leader that commits:\n"
+            "\nTime from the end of the faults until every group had a leader that could commit:\n"
         )?;
         writeln!(f, "| share of runs | within ms |\n|--:|--:|")?;
         for percent in [50, 90, 99, 100] {
@@ -195,7 +195,7 @@ impl fmt::Display for Summary {
         }
         let missing = self.coverage.missing();
         if missing.is_empty() {
-            return writeln!(f, "\nEvery pair of fault and state occurred.");
+            return writeln!(f, "\nEvery combination of fault and state occurred.");
         }
         write!(f, "\nNever hit:")?;
         for (kind, phase) in missing {

@@ -76,7 +76,9 @@ impl Simulation {
         if failed > 0 {
             self.record_violation(Violation::NotConverged {
                 after_ms: 0,
-                what: format!("{failed} reads were refused though everything needed is healed"),
+                what: format!(
+                    "{failed} reads were rejected although the relevant faults were healed"
+                ),
             });
         }
     }
@@ -105,7 +107,7 @@ impl Simulation {
     fn not_converged_reason(&self) -> Option<String> {
         let mut suspects = Vec::new();
         if !self.clients.is_idle() {
-            return Some(String::from("a client still waits"));
+            return Some(String::from("a client is still waiting"));
         }
         if let Some(left) = self.invariants.serial.unresolved() {
             return Some(left);
@@ -158,7 +160,7 @@ impl Simulation {
         let looked_after = self.operator.enabled || retired.is_none();
         if looked_after && self.nemesis.left_broken.is_empty() {
             if let Some(host) = retired {
-                return Some(format!("{} waits for new disks", host.id));
+                return Some(format!("{} is waiting for new disks", host.id));
             }
             let why = |group| {
                 self.under_replicated(group)
@@ -185,7 +187,7 @@ impl Simulation {
         let Some((by, node, state)) = suspects.first() else {
             return self.health_problem();
         };
-        Some(format!("{by} takes {node} for {state:?}"))
+        Some(format!("{by} considers {node} {state:?}"))
     }
 
     /// Describes a misplaced replica, or a node whose address or zone is outdated in the cluster
@@ -201,7 +203,10 @@ impl Simulation {
         };
         let mut hosts = self.hosts.iter().filter(|host| !host.retired);
         if let Some(host) = hosts.find(|host| !knows(host)) {
-            return Some(format!("the map does not know where {} is", host.id));
+            return Some(format!(
+                "the cluster map lacks the current address or zone of {}",
+                host.id
+            ));
         }
         map.group_ids().find_map(|group| {
             let own = self.invariants.configuration(group)?;
@@ -236,7 +241,7 @@ impl Simulation {
                     Ok(other) => {
                         differ = Some(Violation::UnexpectedFailure {
                             kind: ErrorKind::Internal,
-                            message: format!("a scan was answered with {other:?}"),
+                            message: format!("a scan returned {other:?}"),
                         });
                         continue;
                     }

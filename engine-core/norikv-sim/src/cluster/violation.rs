@@ -32,7 +32,7 @@ pub enum Violation {
         second: NodeId,
     },
     /// Terms only grow, and a node votes once in a term (Raft §5.2).
-    #[error("{node} stored another vote or an older term for {group}: {}, then {}", vote(*.before), vote(*.after))]
+    #[error("{node} stored a different vote or an older term for {group}: {}, then {}", vote(*.before), vote(*.after))]
     HardStateWentBack {
         /// The node.
         node: NodeId,
@@ -44,7 +44,7 @@ pub enum Violation {
         after: (Term, Option<NodeId>),
     },
     /// Log matching (Raft §5.3).
-    #[error("two entries {version} of {group} differ; {node} has the second")]
+    #[error("{group} has two different entries at {version}; {node} has the second")]
     LogMismatch {
         /// The node.
         node: NodeId,
@@ -54,7 +54,7 @@ pub enum Violation {
         version: Version,
     },
     /// State-machine safety (Raft §5.4.3).
-    #[error("{node} applied another entry at index {index} of {group} than the others")]
+    #[error("{node} applied a different entry at index {index} of {group} than the other replicas")]
     AppliedAnother {
         /// The node.
         node: NodeId,
@@ -64,7 +64,9 @@ pub enum Violation {
         index: LogIndex,
     },
     /// Replicas are deterministic: the same entry has the same outcome everywhere.
-    #[error("{node} decided entry {index} of {group} otherwise than the others")]
+    #[error(
+        "{node} computed a different outcome for entry {index} of {group} than the other replicas"
+    )]
     OutcomesDiffer {
         /// The node.
         node: NodeId,
@@ -86,7 +88,7 @@ pub enum Violation {
         missing: Version,
     },
     /// Data that was reported as durable survives every crash.
-    #[error("{node} came back without what was durable in {group}: had {had}, has {has}")]
+    #[error("{node} lost durable state of {group} in a restart: had {had}, has {has}")]
     DurableLost {
         /// The node.
         node: NodeId,
@@ -98,7 +100,7 @@ pub enum Violation {
         has: Version,
     },
     /// A node persists state before it sends a message that depends on it (Raft figure 2).
-    #[error("{node} said {what} of {group} before it was durable")]
+    #[error("{node} sent {what} in {group} before it was durable")]
     SaidTooEarly {
         /// The node.
         node: NodeId,
@@ -109,7 +111,9 @@ pub enum Violation {
     },
     /// A replica that has lost part of its log does not vote, campaign or acknowledge (Alagappan et
     /// al., *Protocol-Aware Recovery*, FAST '18).
-    #[error("{node} votes, campaigns or acknowledges in {group} though it lacks what it promised")]
+    #[error(
+        "{node} votes, campaigns or acknowledges in {group} although it has lost part of its log"
+    )]
     LacksWhatItPromised {
         /// The node.
         node: NodeId,
@@ -117,7 +121,7 @@ pub enum Violation {
         group: GroupId,
     },
     /// A node reports that a peer or the host violated the protocol.
-    #[error("{node} on {group}: misuse by {from}: {detail}")]
+    #[error("{node} in {group}: protocol violation by {from}: {detail}")]
     Misuse {
         /// The node that reports it.
         node: NodeId,
@@ -129,7 +133,7 @@ pub enum Violation {
         detail: String,
     },
     /// A write is acknowledged only when a majority holds it durably.
-    #[error("{version} of {group} was acknowledged though no majority holds it durably")]
+    #[error("{version} of {group} was acknowledged before it was durable on a majority")]
     AcknowledgedTooEarly {
         /// The group.
         group: GroupId,
@@ -137,7 +141,7 @@ pub enum Violation {
         version: Version,
     },
     /// A write with an idempotency key takes effect once.
-    #[error("one request took effect as {first} and as {second} of {group}")]
+    #[error("one request was applied twice in {group}, as {first} and as {second}")]
     AppliedTwice {
         /// The group.
         group: GroupId,
@@ -159,7 +163,9 @@ pub enum Violation {
         acknowledged: Version,
     },
     /// A leader commits by counting replicas only for entries of its own term (Raft §5.4.2).
-    #[error("{node} leads {group} in term {term} and committed entry {committed} by counting")]
+    #[error(
+        "{node} leads {group} in term {term} and committed entry {committed} from an earlier term by counting replicas"
+    )]
     CommittedOldTerm {
         /// The leader.
         node: NodeId,
@@ -193,7 +199,7 @@ pub enum Violation {
         older: Term,
     },
     /// A node votes at most once per term, even across restarts (Raft §5.2).
-    #[error("{node} said its vote for {group} in term {term} to {first} and to {second}")]
+    #[error("{node} voted for both {first} and {second} in term {term} of {group}")]
     VotedTwice {
         /// The node.
         node: NodeId,
@@ -208,7 +214,7 @@ pub enum Violation {
     },
     /// Majorities of successive configurations overlap, and only one change is in progress at a
     /// time.
-    #[error("{node} stored an unsafe change of {group} at {index}: {why}")]
+    #[error("{node} stored an unsafe configuration change for {group} at {index}: {why}")]
     UnsafeChange {
         /// The node.
         node: NodeId,
@@ -221,7 +227,7 @@ pub enum Violation {
     },
     /// A replica is destroyed only after a configuration that excludes it is committed.
     #[error(
-        "{node} gave up its replica of {group}, though no committed configuration is without it"
+        "{node} deleted its replica of {group}, although no committed configuration removes it"
     )]
     RemovedMember {
         /// The node.
@@ -231,7 +237,7 @@ pub enum Violation {
     },
     /// An empty replica is created only if the node has no replica of the group and has erased the
     /// data of any earlier one.
-    #[error("{node} began a replica of {group} over what an earlier one left")]
+    #[error("{node} created a replica of {group} on top of an earlier replica's data")]
     BegunOverPast {
         /// The node.
         node: NodeId,
@@ -239,7 +245,9 @@ pub enum Violation {
         group: GroupId,
     },
     /// A node that was created with different cluster settings does not participate in the cluster.
-    #[error("{node} stored something of {group}, though it was made for other nodes")]
+    #[error(
+        "{node} stored data for {group}, although it was created with different cluster settings"
+    )]
     StoredByStranger {
         /// The node.
         node: NodeId,
@@ -248,7 +256,7 @@ pub enum Violation {
     },
     /// Nodes of different clusters exchange no entries. Two separate bootstraps of a cluster count
     /// as different clusters.
-    #[error("{node} got entries from {from}, which belongs to another cluster")]
+    #[error("{node} received entries from {from}, which belongs to another cluster")]
     PassedToStranger {
         /// The node that got them.
         node: NodeId,
@@ -267,7 +275,7 @@ pub enum Violation {
     },
     /// A leader commits an entry only if it is durable on a majority of its configuration (Raft
     /// §5.3, §6).
-    #[error("{node} committed entry {committed} of {group}, which no majority holds durably")]
+    #[error("{node} committed entry {committed} of {group} before it was durable on a majority")]
     CommittedByFew {
         /// The leader.
         node: NodeId,
@@ -277,7 +285,7 @@ pub enum Violation {
         committed: Version,
     },
     /// Each group has a leader soon after the faults are healed.
-    #[error("{group} has no leader that commits {after_ms} ms after everything was healed")]
+    #[error("{group} has no leader that can commit {after_ms} ms after all faults were healed")]
     NoLeader {
         /// The group.
         group: GroupId,
@@ -293,7 +301,7 @@ pub enum Violation {
         waiting: usize,
     },
     /// The number of messages in flight is bounded.
-    #[error("{node} sent a message while {in_flight} were on their way")]
+    #[error("{node} sent a message while {in_flight} were already in flight")]
     TooManyMessages {
         /// The sender.
         node: NodeId,
@@ -301,13 +309,13 @@ pub enum Violation {
         in_flight: usize,
     },
     /// A read returned bytes that no client wrote under that key.
-    #[error("key {key}: a read returned a value that nobody wrote there")]
+    #[error("key {key}: a read returned a value that was never written to it")]
     UnknownValue {
         /// The key's number.
         key: u32,
     },
     /// A node rejected a valid request with a permanent error.
-    #[error("a good request failed with {kind}: {message}")]
+    #[error("a valid request failed with {kind}: {message}")]
     UnexpectedFailure {
         /// The kind.
         kind: ErrorKind,
@@ -315,7 +323,7 @@ pub enum Violation {
         message: String,
     },
     /// A node failed to start from the contents of its own disk.
-    #[error("{node} does not open: {error}")]
+    #[error("{node} failed to start: {error}")]
     CannotOpen {
         /// The node.
         node: NodeId,
@@ -331,7 +339,7 @@ pub enum Violation {
         error: String,
     },
     /// The cluster did not converge after all faults were healed.
-    #[error("not converged {after_ms} ms after everything was healed: {what}")]
+    #[error("not converged {after_ms} ms after all faults were healed: {what}")]
     NotConverged {
         /// How long the check waited.
         after_ms: u64,
@@ -349,9 +357,7 @@ pub enum Violation {
         second: NodeId,
     },
     /// A watch reports every change once, in order.
-    #[error(
-        "a watch of {group} from {from} to {to} told something else than what happened at {index}"
-    )]
+    #[error("a watch on {group} from {from} to {to} does not match the log at index {index}")]
     WatchedWrong {
         /// The group.
         group: GroupId,
@@ -364,7 +370,7 @@ pub enum Violation {
     },
     /// A scan returns the content of each group as of the log position that it reports.
     #[error(
-        "a scan that read {group} at {at} showed something else than what stood there: {index}"
+        "a scan of {group} at {at} does not match the state at that position; the wrong item was written at {index}"
     )]
     ScannedWrong {
         /// The group.
@@ -376,7 +382,7 @@ pub enum Violation {
     },
     /// Replicated time never goes backwards, and advances at the rate of real time.
     #[error(
-        "the time of {group} went from {} to {} at {index}, {passed_ms} ms after the last write",
+        "the replicated time of {group} went from {} to {} at {index}, {passed_ms} ms after the last write",
         before.0,
         after.0
     )]
@@ -393,7 +399,7 @@ pub enum Violation {
         passed_ms: i64,
     },
     /// A value with a TTL disappears some time after it expires.
-    #[error("key {key} for values that end still had one long after its end")]
+    #[error("expiring key {key} still had a value long after its expiry")]
     Outlived {
         /// The key's number.
         key: u32,
@@ -407,13 +413,15 @@ pub enum Violation {
         text: String,
     },
     /// The health model never says better than the truth.
-    #[error("the health model says that {group} serves, but it has no connected majority")]
+    #[error("the health model reports {group} as available, but it has no connected majority")]
     HealthTooGood {
         /// The group.
         group: GroupId,
     },
     /// A stop that the health model allows costs no group its majority.
-    #[error("the health model lets {node} stop, but {group} has no majority without it")]
+    #[error(
+        "the health model reports that {node} is safe to stop, but {group} has no majority without it"
+    )]
     UnsafeStop {
         /// The node.
         node: NodeId,
@@ -421,7 +429,7 @@ pub enum Violation {
         group: GroupId,
     },
     /// A watch is complete, or ends with an error.
-    #[error("a watch at {node} misses a write to {group}, and reports no error")]
+    #[error("a watch on {node} missed a write to {group} without reporting an error")]
     WatchIncomplete {
         /// The node.
         node: NodeId,
@@ -464,7 +472,9 @@ pub enum Violation {
     },
     /// While each group has a majority of voters with sound disks that reach each other, every key
     /// serves again within 10 s.
-    #[error("{group} has a sound majority, but does not serve at {node} 10 s after the fault")]
+    #[error(
+        "{group} has a healthy majority, but is unavailable through {node} 10 s after the fault"
+    )]
     Outage {
         /// The node that was asked.
         node: NodeId,
@@ -473,7 +483,9 @@ pub enum Violation {
     },
     /// If the health model says that all is well, and no fault began in the last 10 s, every key
     /// takes a write and a read.
-    #[error("the health model says that all is well, but {group} does not serve at {node}")]
+    #[error(
+        "the health model reports a healthy cluster, but {group} is unavailable through {node}"
+    )]
     OutageUnreported {
         /// The node that was asked.
         node: NodeId,
@@ -482,13 +494,13 @@ pub enum Violation {
     },
     /// Every forwarded request gets its answer or a refusal, unless the network lost it or a node
     /// stopped.
-    #[error("a call at {node} got no answer, although no frame was lost")]
+    #[error("a request to {node} got no response, although no frame was lost")]
     ForwardedLost {
         /// The node that was asked.
         node: NodeId,
     },
     /// A transaction across groups takes effect whole, at one point, and as its client asked.
-    #[error("entry {index} of {group} breaks a transaction across groups: {what}")]
+    #[error("entry {index} of {group} breaks a cross-group transaction: {what}")]
     NotSerial {
         /// The group.
         group: GroupId,

@@ -11,7 +11,7 @@ use nori_swim::{Incarnation, MemberState};
 pub enum GossipViolation {
     /// Every running member sees exactly the running members as alive.
     #[error(
-        "{wrong} of {pairs} views are wrong {after_ms} ms after the last fault: {observer} holds {subject} for {seen:?}"
+        "{wrong} of {pairs} views are wrong {after_ms} ms after the last fault: {observer} sees {subject} as {seen:?}"
     )]
     NotConverged {
         /// Views that are wrong.
@@ -28,7 +28,7 @@ pub enum GossipViolation {
         seen: Option<MemberState>,
     },
     /// A dead member is declared faulty by all others within the bound.
-    #[error("{subject} died, and {left} others do not know it {after_ms} ms later")]
+    #[error("{subject} died, and {left} other members have not detected it after {after_ms} ms")]
     NotNoticed {
         /// The dead member.
         subject: NodeId,
@@ -38,7 +38,7 @@ pub enum GossipViolation {
         after_ms: u64,
     },
     /// The (incarnation, state) pair that a member reports for another member never decreases.
-    #[error("{observer} went back about {subject}: {before:?}, then {after:?}")]
+    #[error("{observer} reverted to an older state for {subject}: {before:?}, then {after:?}")]
     WentBack {
         /// The member that reports.
         observer: NodeId,
@@ -60,7 +60,7 @@ pub enum GossipViolation {
         after: Incarnation,
     },
     /// A member never sees itself as suspect or faulty.
-    #[error("{node} holds itself for {state}")]
+    #[error("{node} considers itself {state}")]
     DoubtsItself {
         /// The member.
         node: NodeId,
@@ -68,7 +68,7 @@ pub enum GossipViolation {
         state: MemberState,
     },
     /// Every packet fits in a datagram.
-    #[error("{node} sent a packet of {bytes} bytes, at most {max}")]
+    #[error("{node} sent a packet of {bytes} bytes; the limit is {max}")]
     PacketTooLarge {
         /// The member.
         node: NodeId,
@@ -78,7 +78,7 @@ pub enum GossipViolation {
         max: u64,
     },
     /// A table holds only members that exist, each once.
-    #[error("{node} knows {members} members of {max}")]
+    #[error("{node} lists {members} members; the limit is {max}")]
     TableTooLarge {
         /// The member.
         node: NodeId,
@@ -88,7 +88,7 @@ pub enum GossipViolation {
         max: u64,
     },
     /// One input produces a bounded number of packets.
-    #[error("one input made {node} send {packets} packets, at most {max}")]
+    #[error("one input made {node} send {packets} packets; the limit is {max}")]
     TooManyPackets {
         /// The member.
         node: NodeId,
@@ -98,7 +98,7 @@ pub enum GossipViolation {
         max: u64,
     },
     /// A setting of the members is out of range.
-    #[error("the settings are refused: {error}")]
+    #[error("invalid settings: {error}")]
     Settings {
         /// The validation error.
         error: nori_swim::Error,

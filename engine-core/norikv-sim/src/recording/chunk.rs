@@ -34,11 +34,11 @@ pub(super) fn read(raw_len: u32, cursor: &mut Cursor<'_>) -> Result<Vec<u8>, Rec
     let compressed = cursor.take(u64::from(compressed_len))?;
     let lengths = [raw_len.to_le_bytes(), compressed_len.to_le_bytes()];
     if checksum(&[lengths.as_flattened(), compressed]) != expected {
-        return Err(damaged("the checksum of a chunk"));
+        return Err(damaged("checksum mismatch in a chunk"));
     }
     // Reject lengths that LZ4 cannot produce, so that the file size bounds the allocation.
     if u64::from(raw_len) > u64::from(compressed_len) * EXPANSION_MAX {
-        return Err(damaged("a chunk claims more than it can hold"));
+        return Err(damaged("a chunk's stated length is too large"));
     }
     let mut records = vec![0; raw_len as usize];
     match decompress_into(compressed, &mut records) {

@@ -44,8 +44,8 @@ pub(super) fn parse(bytes: Vec<u8>) -> Result<Recording, RecordingError> {
         let mut rest = Bytes::from(chunk::read(raw_len, &mut cursor)?);
         let mut last = Mono::ZERO;
         while !rest.is_empty() {
-            let record =
-                Record::read(last, &mut rest).ok_or_else(|| damaged("a record of a chunk"))?;
+            let record = Record::read(last, &mut rest)
+                .ok_or_else(|| damaged("malformed record in a chunk"))?;
             last = record.at;
             fingerprint.add(&record);
             records += 1;
@@ -56,10 +56,10 @@ pub(super) fn parse(bytes: Vec<u8>) -> Result<Recording, RecordingError> {
         what,
     };
     if !cursor.rest.is_empty() {
-        return Err(damaged("data follows the end"));
+        return Err(damaged("unexpected data after the end section"));
     }
     if end.records != records {
-        return Err(damaged("the record count does not match the end"));
+        return Err(damaged("the record count does not match the end section"));
     }
     if end.hash != fingerprint.value() {
         return Err(damaged("the trace hash does not match the records"));
@@ -91,10 +91,10 @@ fn scenario<'a>(cursor: &mut Cursor<'a>) -> Result<&'a str, RecordingError> {
     let text = cursor.take(u64::from(len))?;
     let damaged = |what| RecordingError::Damaged { at, what };
     if chunk::checksum(&[head, &len.to_le_bytes(), text]) != expected {
-        return Err(damaged("the checksum of the head and the scenario"));
+        return Err(damaged("checksum mismatch in the header or scenario"));
     }
     if head[6..] != [0; 2] {
-        return Err(damaged("the head has unknown flags"));
+        return Err(damaged("the header has unknown flags"));
     }
     core::str::from_utf8(text).map_err(|_utf8| damaged("the scenario is not UTF-8"))
 }
@@ -112,7 +112,7 @@ fn end(cursor: &mut Cursor<'_>) -> Result<End, RecordingError> {
     };
     let body = bytes.get(..END_BYTES).unwrap_or_default();
     if chunk::checksum(&[&[0; 4], body]) != cursor.u32()? || to_the_end > 1 {
-        let what = "the checksum of the end";
+        let what = "checksum mismatch in the end section";
         return Err(RecordingError::Damaged { at, what });
     }
     Ok(end)

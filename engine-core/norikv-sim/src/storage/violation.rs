@@ -19,7 +19,7 @@ pub enum StorageViolation {
         expected: String,
     },
     /// An acknowledged batch is missing after recovery.
-    #[error("recovered up to batch {recovered}, batch {acknowledged} was acknowledged")]
+    #[error("recovered up to batch {recovered}, but batch {acknowledged} was acknowledged")]
     AcknowledgedLost {
         /// The last recovered batch.
         recovered: u64,
@@ -27,7 +27,9 @@ pub enum StorageViolation {
         acknowledged: u64,
     },
     /// More is lost than the damage explains.
-    #[error("{lost} acknowledged batches are lost, {explained} can be explained")]
+    #[error(
+        "{lost} acknowledged batches are lost, but the injected faults explain only {explained}"
+    )]
     MoreLostThanDamaged {
         /// Batches that are gone.
         lost: u32,
@@ -43,19 +45,19 @@ pub enum StorageViolation {
         expected: u64,
     },
     /// A batch that was acknowledged cannot be seen.
-    #[error("batch {attempt} was acknowledged and is not visible")]
+    #[error("batch {attempt} was acknowledged but is not visible")]
     NotVisible {
         /// Its number.
         attempt: u64,
     },
     /// The store fails to open, although no durable data is damaged.
-    #[error("the store does not open: {error}")]
+    #[error("the store failed to open: {error}")]
     Refused {
         /// The error message.
         error: String,
     },
     /// An operation failed, although nothing is wrong with the disk.
-    #[error("{what} failed for nothing: {error}")]
+    #[error("{what} failed without an injected fault: {error}")]
     FailedForNothing {
         /// The operation.
         what: &'static str,
@@ -63,7 +65,7 @@ pub enum StorageViolation {
         error: String,
     },
     /// An error reports damage but does not identify its location.
-    #[error("{what} failed and does not say what is damaged: {error}")]
+    #[error("{what} failed without identifying the corrupt data: {error}")]
     Untyped {
         /// The operation.
         what: &'static str,
@@ -81,7 +83,7 @@ pub enum StorageViolation {
         expected: u64,
     },
     /// Memory is not bounded.
-    #[error("{what}: {got}, at most {max}")]
+    #[error("{what}: {got}, but the limit is {max}")]
     Memory {
         /// The quantity that exceeded its bound.
         what: &'static str,
@@ -91,22 +93,22 @@ pub enum StorageViolation {
         max: u64,
     },
     /// The data that an operation read has changed, but no conflict was reported.
-    #[error("{what} did not notice that what it read has changed")]
+    #[error("{what} did not detect that the data it read had changed")]
     NoConflict {
         /// The operation.
         what: &'static str,
     },
     /// A conflict was reported, although no write touched the data that the operation read.
-    #[error("{what} has a conflict with nobody")]
+    #[error("{what} reported a spurious conflict")]
     ConflictForNothing {
         /// The operation.
         what: &'static str,
     },
     /// Background work never ends.
-    #[error("background work does not end")]
+    #[error("background work does not finish")]
     NeverSettles,
     /// An idle store keeps too much dead data.
-    #[error("the idle store takes {got} bytes, at most {max}")]
+    #[error("the idle store uses {got} bytes; the limit is {max}")]
     Space {
         /// Bytes of the tables and of the values that they point to.
         got: u64,

@@ -188,7 +188,7 @@ impl<'a> World<'a> {
         }
         let lsm = self.lsm();
         self.rest(&lsm)?;
-        self.read_all("after a rest")?;
+        self.read_all("after an idle period")?;
         let live = self.model.visible(self.clock.wall());
         let live = live.iter().map(|(key, value)| key.len() + value.len());
         space::check(&lsm.stats(), live)?;
@@ -348,7 +348,7 @@ impl<'a> World<'a> {
         let calm = !self.life().had_io_error;
         files::check(&objects, &stats, calm)?;
         self.counters.settled += 1;
-        self.read_all("at rest")
+        self.read_all("while idle")
     }
 
     /// Compares the whole content with the model.

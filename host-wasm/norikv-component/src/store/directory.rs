@@ -9,7 +9,9 @@ use crate::filesystem::{self, Host};
 
 pub(super) fn open() -> Result<Lsm, Error> {
     let Some(store) = filesystem::open() else {
-        return Err(Error::Other("the host opened no directory".into()));
+        return Err(Error::Other(
+            "the host provided no preopened directory".into(),
+        ));
     };
     let options = Options {
         // Keep the memtable small, because the next start replays all unflushed writes from the

@@ -43,7 +43,7 @@ export function toText(bytes: Uint8Array, what: string): string {
 /** UTF-8 would turn every lone surrogate into the same character, so two keys would become one. */
 function wellFormed(text: string, what: string): string {
   if (text.isWellFormed()) return text;
-  throw new NoriError("INVALID", `${what} has a lone surrogate, which UTF-8 cannot hold`);
+  throw new NoriError("INVALID", `${what} has a lone surrogate, which UTF-8 cannot encode`);
 }
 
 export class Writer {

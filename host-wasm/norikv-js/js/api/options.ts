@@ -146,7 +146,7 @@ export function checkName(name: unknown, what: string, bytesMax: number): string
 export function checkDestroy(name: unknown, argumentCount: number): string {
   if (argumentCount > 1)
     throw invalid(
-      "destroy takes only a name, and removes a durable store; one in memory ends with its close",
+      "destroy takes only a name, and removes a durable store; an in-memory store is discarded when it is closed",
     );
   return checkName(name, "a store", 4096);
 }

@@ -19,7 +19,7 @@ export class Snapshot {
   static idOf(snapshot: Snapshot | undefined, queue: Queue): number | undefined {
     if (snapshot === undefined) return undefined;
     if (!(snapshot instanceof Snapshot) || snapshot.#queue !== queue)
-      throw new NoriError("INVALID", "the snapshot is not from this handle of the store");
+      throw new NoriError("INVALID", "the snapshot belongs to a different store handle");
     if (snapshot.#isClosed) throw new NoriError("CLOSED", "the snapshot is closed");
     return snapshot.#id;
   }

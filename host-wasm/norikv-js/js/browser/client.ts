@@ -97,11 +97,11 @@ export class Client implements Transport {
   async #probe(url: string) {
     const answered = new AbortController();
     void staysSilent(url, answered.signal).then((isSilent) => {
-      if (isSilent) this.#stop("IO: it does not answer");
+      if (isSilent) this.#stop("IO: it does not respond");
     });
     try {
       const reply = await this.#call("close");
-      if (this.#worker && reply !== true) throw new Error("it gives a wrong answer");
+      if (this.#worker && reply !== true) throw new Error("it sent an unexpected response");
     } catch (cause) {
       throw new NoriError("UNSUPPORTED", `${NO_WORKER}; the option gives ${url}`, { cause });
     } finally {
@@ -154,7 +154,7 @@ function checkSupport() {
   throw onlyInMemory(why);
 }
 
-const INTERRUPTED = "the page was frozen during this write, which may or may not be written";
+const INTERRUPTED = "the page was frozen during this write, which may or may not have been applied";
 const NO_WORKER =
   "the store's worker did not load; serve the file norikv/worker.js from the page's origin, pass its URL to open as the option worker, and allow it in worker-src";
 

@@ -47,7 +47,7 @@ function absolute(url: string, option: string): string {
   try {
     return new URL(url, document?.baseURI ?? location?.href).href;
   } catch {
-    throw invalid(`the option ${option} is no URL: ${url}`);
+    throw invalid(`the option ${option} is not a valid URL: ${url}`);
   }
 }
 

@@ -8,7 +8,7 @@ export async function openDirectory(
   create: boolean,
 ): Promise<FileSystemDirectoryHandle> {
   const root = await navigator.storage.getDirectory().catch((thrown: unknown) => {
-    throw onlyInMemory(`this window may not store files (${toError(thrown).message})`);
+    throw onlyInMemory(`this window is not allowed to store files (${toError(thrown).message})`);
   });
   if (!("createSyncAccessHandle" in FileSystemFileHandle.prototype))
     throw onlyInMemory(
@@ -28,7 +28,7 @@ export async function whenFree<T>(use: () => Promise<T>): Promise<T> {
       if (!(thrown instanceof DOMException) || thrown.name !== "NoModificationAllowedError")
         throw thrown;
       if (waitedMs >= TIMEOUT_MS)
-        throw new NoriError("LOCKED", "another script has a file of the store open");
+        throw new NoriError("LOCKED", "another script has one of the store's files open");
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }
   }

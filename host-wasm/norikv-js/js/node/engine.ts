@@ -22,9 +22,9 @@ export function engineModule(wasm?: Wasm): WebAssembly.Module {
     const module = compile(wasm);
     if (WebAssembly.Module.exports(module).some(({ name }) => name === "__wbg_engine_free"))
       return module;
-    throw new Error("it is another module");
+    throw new Error("it is a different module");
   } catch (cause) {
-    const why = `the option wasm must give the file norikv/engine.wasm: ${toError(cause).message}`;
+    const why = `the option wasm must point to the file norikv/engine.wasm: ${toError(cause).message}`;
     throw new NoriError("UNSUPPORTED", why, { cause });
   }
 }

@@ -94,7 +94,7 @@ function reallocate(content: Content, length: number) {
     bytes.set(content.bytes.subarray(0, content.size));
     content.bytes = bytes;
   } catch {
-    throw failure("ENOSPC", "the runtime has no more memory");
+    throw failure("ENOSPC", "the runtime is out of memory");
   }
 }
 
@@ -112,4 +112,4 @@ const nothing = () => undefined;
 
 const BYTES_MAX = 2 ** 31;
 export const MEMORY_FULL =
-  "the store in memory is full, and nothing was written; delete some keys, or use a durable store";
+  "the in-memory store is full, and nothing was written; delete some keys, or use a durable store";

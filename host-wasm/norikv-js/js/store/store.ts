@@ -63,7 +63,7 @@ export class Store {
           : await this.#apply(client, request, needsReceipt);
         if (written === Written.NeedsSync)
           await this.#sync().catch((thrown: unknown) => {
-            const why = `the write is not on the disk yet: ${toError(thrown).message}`;
+            const why = `the write is not on disk yet: ${toError(thrown).message}`;
             throw new NoriError("IO", why);
           });
         return written !== Written.No;
@@ -340,7 +340,7 @@ type Timer = ReturnType<typeof setTimeout>;
 const closed = () => new NoriError("CLOSED", "the store is closed");
 const pause = () => new Promise((resolve) => setTimeout(resolve, RETRY_MS / RETRY_PAUSES));
 
-const FULL = "the store has no room, and nothing was written; delete some keys, or free space";
+const FULL = "the store is out of space, and nothing was written; delete some keys, or free space";
 /** The first requests after opening come before background work. */
 const IDLE_MS = 100;
 /** Writes without `sync` reach the disk after this time. */

@@ -54,7 +54,7 @@ fn compare(recording: &Recording) -> String {
     let records = recording.record_count();
     let first = recording.first_difference().unwrap_or(records);
     format!(
-        "The replay does not match: the trace ends with hash {recorded:016x}, and this build with \
-         {here:016x}. They differ from record {first} of {records} on."
+        "The replay does not match: the trace ends with hash {recorded:016x}, but this build \
+         produces {here:016x}. They diverge at record {first} of {records}."
     )
 }

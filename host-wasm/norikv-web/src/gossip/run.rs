@@ -74,7 +74,7 @@ impl GossipAct {
         }
         let (what, min, max) = match self.kind {
             GossipActKind::Kill | GossipActKind::Restart => ("A member", 1, members),
-            GossipActKind::Loss => ("The loss in percent", 0, LOSS_PERCENT_MAX),
+            GossipActKind::Loss => ("The packet loss percentage", 0, LOSS_PERCENT_MAX),
             GossipActKind::Stall => ("The number of stalled members", 0, stalled_max(members)),
         };
         within(what, self.value, min, max)

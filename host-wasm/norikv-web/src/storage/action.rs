@@ -48,7 +48,7 @@ impl Act {
         let at = number(parts.next().unwrap_or_default())?;
         let action = match (parts.next().unwrap_or_default(), parts.next()) {
             ("get", Some(key)) if is_key(key) => Action::Get(key.into()),
-            ("get", _) => return Err("A key has 1 to 20 letters, digits or hyphens.".into()),
+            ("get", _) => return Err("A key must have 1 to 20 letters, digits or hyphens.".into()),
             ("plug", None) => Action::Plug,
             ("tear", record) => Action::Tear(record.map(number).transpose()?),
             ("lie", None) => Action::Lie,
@@ -62,7 +62,7 @@ impl Act {
 }
 
 pub(super) fn too_many() -> String {
-    format!("A run holds at most {ACTS_MAX} actions.")
+    format!("A run can have at most {ACTS_MAX} actions.")
 }
 
 fn is_key(key: &str) -> bool {

@@ -99,7 +99,7 @@ impl Machine {
         let tables = store.layout().tables;
         let table = (tables.iter())
             .find(|own| own.number == u64::from(number) && !self.is_flipped(own.number))
-            .ok_or_else(|| format!("There is no undamaged table {number}."))?;
+            .ok_or_else(|| format!("There is no intact table {number}."))?;
         let ranks = self.keys.rank(&table.smallest.key)..=self.keys.rank(&table.largest.key);
         let needed = self.keys.0[ranks].iter().find_map(|key| {
             let last = store.explain(key.as_bytes()).pop()?;
@@ -128,7 +128,7 @@ impl Machine {
             .filter(|record| record.is_needed() && record.harm.is_none())
             .and_then(|_| log::find(&log::places(&self.disk), number))
             .ok_or_else(|| {
-                format!("Record {number} is damaged, or not in the live part of the log.")
+                format!("Record {number} is corrupt, or not in the live part of the log.")
             })
     }
 }

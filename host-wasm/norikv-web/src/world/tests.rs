@@ -175,8 +175,8 @@ fn invalid_file_is_refused_with_the_reason() {
     let too_many_nodes = SCENARIO.replace("[cluster]", "[cluster]\nnodes = 12");
     let typo = SCENARIO.replace("for_ms", "for_s");
     let cases: [(&[u8], &str); 5] = [
-        (&flipped, "damaged"),
-        (&intact[..intact.len() - 9], "cut off"),
+        (&flipped, "corrupt"),
+        (&intact[..intact.len() - 9], "truncated"),
         (&[0xff, 0xfe, 0], "neither a trace nor a scenario"),
         (too_many_nodes.as_bytes(), "1 to 9 nodes"),
         (typo.as_bytes(), "for_s"),

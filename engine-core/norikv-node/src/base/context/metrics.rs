@@ -75,26 +75,26 @@ impl NodeMetrics {
             let word = kind.word();
             for outcome in OUTCOMES {
                 let labels = [("kind", word), ("outcome", outcome)];
-                let help = "Client calls to this node, by outcome.";
+                let help = "Client requests to this node, by outcome.";
                 requests.insert(
                     (kind, outcome),
                     meter.counter("norikv_requests", help, &labels)?,
                 );
             }
-            let help = "Time from a call to its answer.";
+            let help = "Client request latency.";
             let labels = [("kind", word)];
             durations.insert(kind, meter.timer("norikv_request_seconds", help, &labels)?);
         }
         let mut frames_refused = BTreeMap::new();
         for reason in REFUSALS {
-            let help = "Frames of peers that were dropped.";
+            let help = "Frames from peers that were dropped.";
             let labels = [("reason", reason)];
             let counter = meter.counter("norikv_frames_refused", help, &labels)?;
             frames_refused.insert(reason, counter);
         }
         let mut members = BTreeMap::new();
         for state in MemberState::ALL {
-            let help = "Nodes of the cluster, by their state as SWIM sees it.";
+            let help = "Cluster nodes, by SWIM state.";
             let labels = [("state", state.word())];
             members.insert(state, meter.gauge("norikv_members", help, &labels)?);
         }
@@ -105,15 +105,12 @@ impl NodeMetrics {
             durations,
             calls: gauge(
                 "norikv_calls",
-                "Calls in progress, including forwarded ones.",
+                "Requests in progress, including forwarded ones.",
             )?,
-            admission_queued: gauge(
-                "norikv_admission_queued",
-                "Requests that wait for admission.",
-            )?,
+            admission_queued: gauge("norikv_admission_queued", "Requests waiting for admission.")?,
             admission_wait: meter.timer(
                 "norikv_admission_wait_seconds",
-                "Queueing delay of the requests that were not admitted at once.",
+                "Queueing delay of requests that were not admitted immediately.",
                 &[],
             )?,
             admission_rejected: counter(
@@ -124,66 +121,69 @@ impl NodeMetrics {
                 "norikv_lock_queue_rejected",
                 "Transactions that were rejected because too many others waited for their keys.",
             )?,
-            forwarded: counter("norikv_forwarded", "Requests passed on to another node.")?,
-            proposals: counter("norikv_proposals", "Writes handed to Raft here.")?,
+            forwarded: counter("norikv_forwarded", "Requests forwarded to another node.")?,
+            proposals: counter("norikv_proposals", "Writes proposed to Raft on this node.")?,
             applied: counter("norikv_applied", "Log entries applied.")?,
             groups_led: gauge("norikv_groups_led", "Groups that this node leads.")?,
             groups_asleep: gauge(
                 "norikv_groups_asleep",
-                "Idle groups that sleep on this node.",
+                "Idle groups that are quiesced on this node.",
             )?,
             halted: gauge(
                 "norikv_halted",
-                "1 when the node stopped for a failed disk.",
+                "1 if the node halted after a disk failure.",
             )?,
             disk_full: gauge(
                 "norikv_disk_full",
-                "1 while this node is below its reserve, so that its groups refuse new data.",
+                "1 while this node's free space is below its reserve, so its groups reject new data.",
             )?,
             disk_reserve: gauge(
                 "norikv_disk_reserve_bytes",
-                "Free bytes that the node keeps for deletes, flushes and compactions.",
+                "Free bytes that the node reserves for deletes, flushes and compactions.",
             )?,
             repairs_stalled: gauge(
                 "norikv_repairs_stalled",
-                "Corrupt groups whose repair on this node finds no copy, or no free space.",
+                "Corrupt groups that this node cannot repair because there is no intact copy or no free space.",
             )?,
             link_cut: gauge(
                 "norikv_link_cut",
-                "1 while this node hears nothing from a member that other nodes can reach.",
+                "1 while this node receives nothing from a member that other nodes can reach.",
             )?,
             disk_stalled: gauge(
                 "norikv_disk_stalled",
-                "1 while calls of this node's disk are late.",
+                "1 while disk I/O on this node is stalled.",
             )?,
             store_damaged: gauge(
                 "norikv_store_damaged",
-                "1 while this node has a damaged table that is not repaired yet.",
+                "1 while this node has a corrupt table that has not been repaired yet.",
             )?,
             clock_ahead: gauge(
                 "norikv_clock_ahead_seconds",
-                "How far this node's clock is ahead of the majority's time; 0 within a second.",
+                "How far this node's clock is ahead of the majority's time; 0 if within one second.",
             )?,
             transaction_attempts: counter(
                 "norikv_transaction_attempts",
-                "Attempts at transactions across groups that this node coordinated.",
+                "Cross-group transaction attempts that this node coordinated.",
             )?,
             transaction_conflicts: counter(
                 "norikv_transaction_conflicts",
-                "Such attempts that met a lock or a pause.",
+                "Cross-group transaction attempts that hit a lock or a write pause.",
             )?,
             locks_recovered: counter(
                 "norikv_locks_recovered",
-                "Locks that were ended without their coordinator.",
+                "Locks that were resolved without their coordinator.",
             )?,
             lock_age: gauge(
                 "norikv_lock_age_seconds",
                 "Age of the oldest lock in the groups that this node leads.",
             )?,
-            cuts: counter("norikv_cuts", "Cuts taken for backups and snapshots.")?,
+            cuts: counter(
+                "norikv_cuts",
+                "Consistent cuts taken for backups and snapshots.",
+            )?,
             cut_pause: counter(
                 "norikv_cut_pause_milliseconds",
-                "Time for which the cuts that this node took paused writes.",
+                "How long writes were paused by the consistent cuts that this node took.",
             )?,
             commits: counter("norikv_commits", "Log entries committed.")?,
             committed: BTreeMap::new(),
@@ -203,10 +203,13 @@ impl NodeMetrics {
             snapshots_installed: counter("norikv_snapshots_installed", "Snapshots installed.")?,
             frames_refused,
             log_damaged: counter("norikv_log_damaged", "Log entries found unreadable.")?,
-            scrub_rounds: counter("norikv_log_scrubs", "Complete scans of the log for damage.")?,
+            scrub_rounds: counter(
+                "norikv_log_scrubs",
+                "Completed scans of the log for corruption.",
+            )?,
             log_repaired: counter(
                 "norikv_log_repaired",
-                "Replicas whose damaged log was repaired.",
+                "Replicas whose corrupt log was repaired.",
             )?,
             misuse: counter(
                 "norikv_protocol_misuse",

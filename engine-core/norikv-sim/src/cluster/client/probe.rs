@@ -52,7 +52,7 @@ impl Simulation {
             if waited > TIMEOUT {
                 return self.record_violation(Violation::NotConverged {
                     after_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX),
-                    what: format!("{first} answers no {what}"),
+                    what: format!("{first} does not respond to a {what}"),
                 });
             }
             if self.now >= resend_at {

@@ -64,7 +64,7 @@ impl Simulation {
             CallResult::Answered(Ok(_)) => return,
             CallResult::Answered(Err(failure)) => (failure.message.as_str(), failure.applied),
             CallResult::NotConnected => ("the node was down", Applied::No),
-            CallResult::NoResponse => ("no answer came from the node", Applied::Unknown),
+            CallResult::NoResponse => ("the node did not respond", Applied::Unknown),
         };
         let is_write = call.writes.is_some() || matches!(call.caller, Caller::Named(_));
         self.events

@@ -34,11 +34,11 @@ impl Simulation {
                 .any(|plan| !plan.pinned && plan.replicas == [node]);
             if is_silent && is_stranded {
                 self.mishandled(format!(
-                    "the map plans a sole replica on {node}, which is away, after {given:?}"
+                    "the map places a group's only replica on {node}, which is unavailable, after {given:?}"
                 ));
             }
         }
-        self.must_take_writes(&format!("while {node} is away, after {given:?}"));
+        self.must_take_writes(&format!("while {node} is unavailable, after {given:?}"));
         self.heal();
         if self.hosts[away].process.is_none() {
             self.start(away);
@@ -132,7 +132,7 @@ impl Simulation {
                 _ => return,
             }
         }
-        self.mishandled(format!("no member takes {call:?}"));
+        self.mishandled(format!("no member accepts {call:?}"));
     }
 
     fn scrap_removed(&mut self) {

@@ -66,7 +66,7 @@ impl Simulation {
 
     pub(super) fn rot_tables(&mut self, host: usize) {
         self.calm_links();
-        self.must_take_writes("before the rot");
+        self.must_take_writes("before the corruption");
         let other = self.pick_other(&[host]);
         let (mut rotten, mut running) = (alloc::vec![host], self.members());
         let variant = self.below(4);
@@ -102,7 +102,10 @@ impl Simulation {
             let host = rotten
                 .iter()
                 .find(|host| world.keeps_damaged_table(**host))?;
-            Some(format!("{} keeps a damaged table", world.hosts[*host].id))
+            Some(format!(
+                "{} still has a corrupt table",
+                world.hosts[*host].id
+            ))
         });
         if variant == 1 {
             self.start(other);
@@ -146,7 +149,9 @@ impl Simulation {
         if let Err(failure) = self.call(host, scan)
             && failure.kind == ErrorKind::Corrupt
         {
-            self.mishandled(format!("a scan fails beside a sound replica: {failure}"));
+            self.mishandled(format!(
+                "a scan fails although an intact replica exists: {failure}"
+            ));
         }
     }
 }

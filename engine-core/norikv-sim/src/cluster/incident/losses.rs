@@ -74,7 +74,7 @@ impl Simulation {
             }
             if self.now > deadline {
                 self.mishandled(format!(
-                    "the repairs of {groups:?} do not end: {previous:?}"
+                    "the repairs of {groups:?} do not finish: {previous:?}"
                 ));
             }
         }
@@ -125,7 +125,7 @@ impl Simulation {
             if content::digest(&**storage, group).is_ok() || corruption.lost.iter().any(is_readable)
             {
                 self.mishandled(format!(
-                    "{} reads what {group} reports as lost: {corruption:?}",
+                    "{} can read data that {group} reports as lost: {corruption:?}",
                     self.hosts[host].id
                 ));
             }
@@ -192,7 +192,9 @@ impl Simulation {
             {
                 Some((CorruptionState::Intact, _)) => break,
                 _ if self.now > deadline => {
-                    self.mishandled(format!("the discard in {group} does not end: {listed:?}"));
+                    self.mishandled(format!(
+                        "the discard in {group} does not finish: {listed:?}"
+                    ));
                 }
                 Some((CorruptionState::Lost, confirmation)) => {
                     let (host, victim, after_ms) =

@@ -16,7 +16,7 @@ impl Simulation {
                     .health()
                     .into_iter()
                     .find(|own| !own.can_spare(node))?;
-                Some(format!("{node} may not stop: {needing:?}"))
+                Some(format!("{node} is not safe to stop: {needing:?}"))
             });
             self.stop(host, false);
             self.must_take_writes(&format!("after {node} was allowed to stop"));

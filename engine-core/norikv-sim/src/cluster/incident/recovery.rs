@@ -61,7 +61,7 @@ impl Simulation {
                 .into_iter()
                 .flat_map(|view| view.locks)
                 .next()?;
-            Some(format!("{lock:?} is left after a recovery"))
+            Some(format!("{lock:?} remains after a recovery"))
         });
     }
 
@@ -99,7 +99,7 @@ impl Simulation {
                 .filter(|own| !world.can_serve(own.group));
             let unnamed = dead.find(|own| own.condition() != Condition::NoMajority)?;
             Some(format!(
-                "the health model does not name a lost majority: {unnamed:?}"
+                "the health model does not report a lost majority: {unnamed:?}"
             ))
         });
     }
@@ -112,14 +112,14 @@ impl Simulation {
                 let heard = members.find(|own| {
                     own.state == MemberState::Alive && world.nemesis.left_broken.contains(&own.node)
                 })?;
-                Some(format!("the survivors still hear {}", heard.node))
+                Some(format!("the survivors still hear from {}", heard.node))
             });
             let views = self.views();
             let maps = views
                 .iter()
                 .filter_map(|view| self.hosts[self.host_of(view.node)?].map.as_ref());
             let Some(map) = maps.max_by_key(|map| map.revision) else {
-                self.mishandled("no survivor knows the map".into());
+                self.mishandled("no survivor has the cluster map".into());
                 break;
             };
             let scrapped = self
@@ -204,7 +204,7 @@ impl Simulation {
             let read =
                 self.call_with_retries(host, &Call::Get(Get::new(key, Consistency::Linearizable)));
             if !matches!(read, Ok(Answer::Value { .. })) {
-                return self.mishandled(format!("{group} answers {read:?} after its recovery"));
+                return self.mishandled(format!("{group} returns {read:?} after its recovery"));
             }
         }
     }
@@ -231,8 +231,9 @@ impl Simulation {
                     .is_ok()
                 {
                     let node = self.hosts[*host].id;
-                    return self
-                        .mishandled(format!("{node} was given up, and takes a write to {group}"));
+                    return self.mishandled(format!(
+                        "{node} was declared lost, but accepts a write to {group}"
+                    ));
                 }
             }
         }
@@ -240,7 +241,7 @@ impl Simulation {
             before.iter().all(|group| after.contains(group))
         };
         if !before.iter().zip(held(self)).all(is_kept) {
-            self.mishandled("a node that was given up has erased a replica".into());
+            self.mishandled("a node that was declared lost has erased a replica".into());
         }
     }
 }

@@ -31,7 +31,7 @@ impl Simulation {
         self.must_pass(other, &Call::Delete(Delete::new(tag.into())));
 
         self.hosts[host].full_until = self.now;
-        self.must_take_writes("after room is back");
+        self.must_take_writes("after space was freed");
     }
 
     pub(super) fn join_with_small_volume(&mut self, _: usize) {
@@ -55,10 +55,10 @@ impl Simulation {
         let mut groups = self.all_groups().filter(|group| *group != GroupId::MAP);
         if !has_room && let Some(group) = groups.find(|it| self.invariants.is_present(node, *it)) {
             self.mishandled(format!(
-                "{node} has no room, but has taken a replica of {group}"
+                "{node} has no free space, but accepted a replica of {group}"
             ));
         }
-        self.must_take_writes("beside a small volume");
+        self.must_take_writes("while one node has a small volume");
         let installs_without_room = self.below(3);
         let machine = &mut self.hosts[host];
         machine.volume_bytes = Some(1 << 30);
@@ -93,13 +93,15 @@ impl Simulation {
             if result.is_err_and(|it| (it.kind, it.applied) == (ErrorKind::NoSpace, Applied::No)) {
                 let get = Call::Get(Get::new(key.clone().into(), Consistency::Linearizable));
                 if let Ok(Answer::Value { .. }) = self.call_with_retries(host, &get) {
-                    self.mishandled(format!("{key} was refused, and is stored"));
+                    self.mishandled(format!(
+                        "the write of {key} was rejected, but the key is stored"
+                    ));
                 }
                 return;
             }
         }
         let node = self.hosts[full].id;
-        self.mishandled(format!("{node} is full, and its group takes new keys"));
+        self.mishandled(format!("{node} is full, but its group accepts new keys"));
     }
 }
 

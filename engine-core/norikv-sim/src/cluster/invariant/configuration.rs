@@ -69,7 +69,7 @@ impl Configurations {
                     node,
                     group,
                     index: entry.index,
-                    why: "a majority before it misses one of after it",
+                    why: "the old and new configurations have disjoint majorities",
                 });
             }
             self.known.insert(entry.index, (**next).clone());
@@ -111,7 +111,7 @@ impl Configurations {
                     node,
                     group,
                     index: entry.index,
-                    why: "what came before it is not committed",
+                    why: "the previous change, or an entry of the current term, is not committed yet",
                 });
             }
             before = entry.index;

@@ -33,7 +33,7 @@ impl Invariants {
         if replica.is_old_copy {
             return Ok(());
         }
-        let what = format!("{node} takes its intact replica of {group} for an old copy");
+        let what = format!("{node} mistakes its intact replica of {group} for an outdated copy");
         Err(Violation::Mishandled { what })
     }
 }

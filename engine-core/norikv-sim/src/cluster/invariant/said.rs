@@ -15,7 +15,7 @@ pub(super) const fn without_a_replica(node: NodeId, group: GroupId) -> Violation
     Violation::SaidTooEarly {
         node,
         group,
-        what: "something without a replica",
+        what: "a message from a nonexistent replica",
     }
 }
 

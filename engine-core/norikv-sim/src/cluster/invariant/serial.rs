@@ -98,7 +98,9 @@ impl Serial {
     pub(crate) fn unresolved(&self) -> Option<String> {
         let attempt =
             (self.locks.first().map(|lock| &lock.attempt)).or_else(|| self.decisions.first())?;
-        Some(format!("a lock or the decision of {attempt:?} is left"))
+        Some(format!(
+            "a lock or the commit record of {attempt:?} was left behind"
+        ))
     }
 
     /// The states in which some transaction is now.
@@ -164,7 +166,10 @@ impl Serial {
                 let is_named =
                     |own: &AttemptId| own.home == group && indexes.contains(&own.at.index);
                 if self.unstored().any(|own| is_named(&own.attempt)) {
-                    return Err("it forgets a decision that a group has not stored".into());
+                    return Err(
+                        "it deletes a commit record before every participant has stored its writes"
+                            .into(),
+                    );
                 }
                 self.decisions.retain(|own| !is_named(own));
             }
@@ -301,7 +306,9 @@ impl Serial {
             .flat_map(|own| &mut own.parts);
         let part = parts.find(|part| (part.group, part.lock) == (group, lock));
         if writes != part.as_ref().map_or(&[][..], |part| &part.writes) {
-            return Err("it stores other writes than its home has decided".into());
+            return Err(
+                "it stores writes that differ from the coordinator group's commit record".into(),
+            );
         }
         if let Some(part) = part {
             part.stored_at = Some(at.index);
@@ -330,7 +337,7 @@ impl Request {
         model: &mut Model,
     ) -> Result<(), String> {
         if self.is_denied {
-            return Err("it commits a request that was refused".into());
+            return Err("it commits a request that was rejected".into());
         }
         let find = |key: &Bytes| locked.iter().find(|(own, ..)| own == key);
         if let Some(key) = self.txn.keys().find(|key| find(key).is_none()) {
@@ -347,7 +354,10 @@ impl Request {
             version: Version::default(),
         };
         let expected = check_txn(scene, &self.txn, &commit.outcome).map_err(|expected| {
-            format!("it decides {:?}; the model has {expected}", commit.outcome)
+            format!(
+                "its outcome is {:?}; the model has {expected}",
+                commit.outcome
+            )
         })?;
         let mut decided = parts.iter().flat_map(|part| &part.writes);
         let is_expected = |(key, change): &(Bytes, Change)| {
@@ -360,7 +370,9 @@ impl Request {
             })
         };
         if decided.clone().count() != expected.len() || !decided.all(is_expected) {
-            return Err(format!("it decides other writes than {expected:?}"));
+            return Err(format!(
+                "its commit record has writes that differ from {expected:?}"
+            ));
         }
         model.note_executed(self.name.clone(), self.txn.clone(), commit.outcome.clone());
         Ok(())

@@ -235,7 +235,7 @@ fn node_without_replica_must_not_send_messages() {
         Err(Violation::SaidTooEarly {
             node: NodeId(node),
             group: GROUP,
-            what: "something without a replica",
+            what: "a message from a nonexistent replica",
         })
     };
     let mut invariants = moved();

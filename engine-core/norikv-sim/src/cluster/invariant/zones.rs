@@ -21,7 +21,7 @@ pub(crate) fn shared(
     let possible = zones(map.members.iter().filter(can_hold)).min(replicas.len());
     let used = zones(replicas.iter().filter_map(|node| map.member(*node)));
     (!plan.1.pinned && used < possible)
-        .then(|| format!("{group} is in {used} zones on {replicas:?}, and could be in {possible}"))
+        .then(|| format!("{group} spans {used} zones on {replicas:?}, but could span {possible}"))
 }
 
 fn zones<'a>(members: impl Iterator<Item = &'a NodeEntry>) -> usize {

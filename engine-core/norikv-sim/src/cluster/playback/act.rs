@@ -59,13 +59,14 @@ pub(super) enum MessageAct {
 /// Parses a list such as `2000.kill.1_3500.heal`. URLs need not escape any of its characters.
 pub(super) fn parse(list: &str) -> Result<Vec<TimedAct>, String> {
     let acts = list.split_terminator('_').map(|text| {
-        timed(text).ok_or_else(|| format!("`{text}` in `acts` is not an act such as `2000.kill.1`"))
+        timed(text)
+            .ok_or_else(|| format!("`{text}` in `acts` is not an action such as `2000.kill.1`"))
     });
     let acts = acts.collect::<Result<Vec<_>, _>>()?;
     if acts.is_sorted_by_key(|act| act.at) {
         Ok(acts)
     } else {
-        Err("`acts` must be in the order of their times".into())
+        Err("`acts` must be in chronological order".into())
     }
 }
 

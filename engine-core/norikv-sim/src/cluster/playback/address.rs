@@ -87,7 +87,7 @@ impl Playback {
             }
             Some(run) => {
                 return Err(format!(
-                    "`run` is `groups`, `quiet`, `bank` or `swarm`, not `{run}`"
+                    "`run` must be `groups`, `quiet`, `bank` or `swarm`, not `{run}`"
                 ));
             }
         };
@@ -114,10 +114,10 @@ impl Moment {
 fn scenario(toml: &str, seed: Option<u64>) -> Result<SimConfig, String> {
     let scenario = Scenario::parse(toml).map_err(|error| error.to_string())?;
     let mut config = scenario.into_cluster().ok_or(
-        "the page opens only scenarios of clusters; run this one with `norikv sim --scenario`",
+        "the demo opens only cluster scenarios; run this one with `norikv sim --scenario`",
     )?;
     if config.nodes > NODES_MAX {
-        return Err(format!("the page shows up to {NODES_MAX} nodes"));
+        return Err(format!("the demo shows up to {NODES_MAX} nodes"));
     }
     config.seed = seed.unwrap_or(config.seed);
     Ok(config)
@@ -152,7 +152,7 @@ where
     let (min, max) = (range.start(), range.end());
     let parse = |text: &str| {
         let number = text.parse().ok().filter(|number| range.contains(number));
-        number.ok_or_else(|| format!("`{name}` is a number from {min} to {max}, not `{text}`"))
+        number.ok_or_else(|| format!("`{name}` must be a number from {min} to {max}, not `{text}`"))
     };
     text(query, name).map(parse).transpose()
 }

@@ -39,7 +39,7 @@ impl Simulation {
             }
             Act::Heal => self.heal(),
             Act::Add if self.config.nodes + self.operator.invitations >= NODES_MAX => {
-                return Err("The page has room for nine nodes.");
+                return Err("The demo supports at most nine nodes.");
             }
             Act::Add => {
                 let until = WallMs(u64::MAX);
@@ -60,7 +60,7 @@ impl Simulation {
         let host = self.host_of(id).ok_or(NO_NODE)?;
         let (client, expect) = (self.config.clients.count, Wanted::Any);
         match act {
-            _ if self.hosts[host].retired => return Err("That machine is lost for good."),
+            _ if self.hosts[host].retired => return Err("That machine is permanently lost."),
             NodeAct::Unplug => self.cut_power(id),
             NodeAct::Restart => self.restart(id),
             NodeAct::Drain => self.ask_map_leader(MapChange::Drain(id))?,
@@ -68,7 +68,7 @@ impl Simulation {
             NodeAct::Replace => {
                 if !self.may_damage(id) {
                     return Err(
-                        "No cluster survives the loss of a majority of its disks. Wait until the empty nodes are filled.",
+                        "No cluster survives the loss of a majority of its disks. Wait until the empty nodes have caught up.",
                     );
                 }
                 self.replace(host, REPLACE_MS);
@@ -113,12 +113,14 @@ impl Simulation {
             .network
             .in_flight()
             .find(|(slot, _)| slot.sequence == id);
-        let (slot, message) = found.ok_or("That message is no longer on its way.")?;
+        let (slot, message) = found.ok_or("That message is no longer in flight.")?;
         let mut message = message.clone();
         match act {
             MessageAct::Drop => drop(self.network.remove(slot)),
             _ if message.channel.strict => {
-                return Err("It travels in a stream, which neither reorders nor repeats.");
+                return Err(
+                    "That message is part of a stream, which never reorders or duplicates messages.",
+                );
             }
             MessageAct::Hold => {
                 self.network.remove(slot);
@@ -143,7 +145,7 @@ impl Simulation {
         });
         let (_, host) = leaders
             .max()
-            .ok_or("The group that stores the members has no leader now.")?;
+            .ok_or("The group that stores the cluster membership currently has no leader.")?;
         let caller = Caller::Operator(GroupId::MAP, false);
         self.send_call(caller, host, Call::ChangeMap(change), None);
         // The operator starts the machines that were invited.

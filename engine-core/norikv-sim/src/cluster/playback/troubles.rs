@@ -13,7 +13,7 @@ impl Simulation {
         let machine = &self.hosts[host];
         if machine.gone || machine.retired {
             return alloc::vec![if machine.gone {
-                "gone for good"
+                "permanently lost"
             } else {
                 "disks unusable"
             }];
@@ -29,17 +29,17 @@ impl Simulation {
         );
         let all = [
             (is_full, "disk full"),
-            (machine.hung.is_some(), "disk hangs"),
+            (machine.hung.is_some(), "disk stalled"),
             (node.is_some() && machine.disk_failing, "disk failing"),
-            (self.has_disk_damage(host), "disk damaged"),
+            (self.has_disk_damage(host), "disk corrupt"),
             (machine.misconfigured, "misconfigured"),
-            (is_in_doubt, "vote in doubt"),
-            (is_damaged && !is_in_doubt, "log damaged"),
+            (is_in_doubt, "recovering"),
+            (is_damaged && !is_in_doubt, "log corrupt"),
             (is_low && !is_full, "low on space"),
             (machine.disk_slowness > 1, "slow disk"),
-            (!machine.input_cost.is_zero(), "slow processor"),
+            (!machine.input_cost.is_zero(), "slow CPU"),
             (self.now < machine.receiver_slow_until, "slow to receive"),
-            (machine.wall_offset_ms() != 0, "clock off"),
+            (machine.wall_offset_ms() != 0, "clock skew"),
         ];
         let present = all.into_iter().filter(|(holds, _)| *holds);
         present.map(|(_, words)| words).collect()

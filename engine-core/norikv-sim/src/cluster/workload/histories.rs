@@ -123,7 +123,7 @@ impl Space {
     const fn noun(self) -> &'static str {
         match self {
             Self::Keys => "key",
-            Self::Expiring => "key for values that end",
+            Self::Expiring => "expiring key",
             Self::Numbers => "number",
             Self::Tags => "tag",
         }

@@ -30,7 +30,7 @@ pub(in crate::storage) fn check(
     let logs = count(ObjectKind::Log);
     if calm && logs > LOGS_MAX {
         return Err(StorageViolation::Objects {
-            what: "segments of the log",
+            what: "log segments",
             got: logs,
             expected: LOGS_MAX,
         });

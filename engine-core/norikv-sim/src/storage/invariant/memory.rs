@@ -17,7 +17,7 @@ pub(in crate::storage) fn check(
     let late = UNCERTAIN_MAX as u64;
     let waiting_max = u64::from(config.engine.memtables_waiting_max.max(1)) + late;
     bounded(
-        "memtables that wait",
+        "memtables waiting for a flush",
         u64::from(stats.memtables_waiting),
         waiting_max,
     )?;

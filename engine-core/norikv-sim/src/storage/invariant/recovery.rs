@@ -90,7 +90,7 @@ pub(in crate::storage) fn check(
             .next()
             .map(|(key, value)| (key.clone(), value.clone()));
         let have = got.next();
-        check_pair("after an opening", have, pair.as_ref())?;
+        check_pair("after opening the store", have, pair.as_ref())?;
         if have.is_none() {
             break;
         }
