@@ -95,7 +95,7 @@ impl Export<'_> {
 fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
     if key.len() <= prefix.len() {
         bail!(
-            "nothing is left of the key {} without the prefix; export without --strip-prefix",
+            "the key {} would be empty without the prefix; export without --strip-prefix",
             crate::output::text(key)
         );
     }

@@ -63,7 +63,9 @@ impl Invitation {
     pub(crate) fn decode(text: &str) -> Result<Self> {
         let text = text.trim();
         let Some(body) = text.strip_prefix(PREFIX) else {
-            bail!("this is not an invitation of this release; `norikv cluster invite` prints one");
+            bail!(
+                "this is not an invitation that this release can read; create one with `norikv cluster invite`"
+            );
         };
         let json = URL_SAFE_NO_PAD.decode(body);
         let json = json.context("the invitation is incomplete; copy the whole line")?;
@@ -107,7 +109,7 @@ pub(crate) fn check_vacant(folder: &Path) -> Result<()> {
     );
     ensure!(
         !folder.join(norikv_host::folders::MADE).exists(),
-        "{} holds a whole cluster; name another folder with --data-dir",
+        "{} contains a whole cluster; specify another directory with --data-dir",
         folder.display()
     );
     Ok(())

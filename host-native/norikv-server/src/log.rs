@@ -80,7 +80,9 @@ pub(crate) fn start(folder: &Path, mut hangups: Signal) -> Result<()> {
         while hangups.recv().await.is_some() {
             match file.reopen() {
                 Ok(()) => tracing::info!("log reopened"),
-                Err(why) => tracing::warn!(%path, %why, "the log stays in its old file"),
+                Err(why) => {
+                    tracing::warn!(%path, %why, "could not reopen the log; still writing to the old file")
+                }
             }
         }
     });

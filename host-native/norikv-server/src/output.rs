@@ -143,7 +143,7 @@ fn truncate(bytes: &[u8]) -> (String, bool) {
 /// Says on standard error that values were cut, and how to see all of them.
 pub(crate) fn note_cut_values() {
     note(format!(
-        "values are cut after {LETTERS_MAX} characters; --output json prints them in full"
+        "values are truncated to {LETTERS_MAX} characters; --output json prints them in full"
     ));
 }
 

@@ -20,7 +20,7 @@ pub(super) fn open(name: &str) -> Result<AmazonS3> {
     let connector = Connector::new(settings.authorities.as_deref(), settings.timeout)?;
     let builder = settings.builder.with_http_connector(connector);
     let bucket = builder.with_retry(retries(settings.timeout)).build();
-    bucket.with_context(|| format!("the AWS_ variables for s3://{name}"))
+    bucket.with_context(|| format!("invalid AWS_ environment variables for s3://{name}"))
 }
 
 /// object_store sends this file as a header, and panics if it cannot be one.
@@ -31,7 +31,7 @@ fn check_token_file(builder: &AmazonS3Builder) -> Result<()> {
         .unwrap_or_default();
     ensure!(
         !token.iter().any(u8::is_ascii_control),
-        "the file in AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE has a line break; remove it"
+        "the file in AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE contains a line break; remove it"
     );
     Ok(())
 }

@@ -43,7 +43,7 @@ impl Catalog {
         catalog.refresh(store).await?;
         ensure!(
             !catalog.backups.is_empty() || !catalog.unusable.is_empty(),
-            "there is no backup in {}; `norikv backup create` makes one",
+            "there is no backup in {}; create one with `norikv backup create`",
             store.name()
         );
         Ok(catalog)
@@ -83,7 +83,9 @@ impl Catalog {
                 let (store, name) = (store.name(), names::manifest(number));
                 self.add(
                     number,
-                    Err(anyhow!("{store} lists {name}, but cannot find it")),
+                    Err(anyhow!(
+                        "{store} lists {name}, but the object was not found"
+                    )),
                 );
             }
         }
@@ -208,9 +210,9 @@ impl Catalog {
             let why = self
                 .unusable
                 .get(&since)
-                .map_or("that is missing", |unusable| &unusable.why);
+                .map_or("that backup is missing", |unusable| &unusable.why);
             bail!(
-                "backup {} has only the changes since backup {since}, and {why}; choose another one with --backup",
+                "backup {} contains only the changes since backup {since}, and {why}; choose another one with --backup",
                 first.number
             );
         }
@@ -231,7 +233,7 @@ fn decode(store: &Store, number: u64, bytes: &[u8]) -> Result<Manifest> {
         Err(why) => why,
     };
     let verdict = if why.is::<Damage>() {
-        "is damaged"
+        "is corrupt"
     } else {
         "cannot be read"
     };

@@ -24,7 +24,7 @@ impl Choice {
                 let clusters = Vec::from_iter(catalog.clusters());
                 ensure!(
                     clusters.len() <= 1,
-                    "there are backups of several clusters: {}; choose with --cluster or --backup, from `norikv backup list`",
+                    "there are backups of several clusters: {}; choose one with --cluster or --backup (see `norikv backup list`)",
                     clusters.join(", ")
                 );
                 catalog.backups.keys().next_back().copied().unwrap_or(0)

@@ -182,12 +182,12 @@ impl<'a> Series<'a> {
         let base = self.catalog.series(cluster).find(is_current);
         let Some(base) = base.filter(|_| roots[&newest.number].is_ok()) else {
             return full(Some(
-                "the last backup lacks a part, or builds on one that is missing or unusable",
+                "the last backup is incomplete, or depends on a backup that is missing or unusable",
             ));
         };
         if !base.is_continued_by(directories) {
             return full(Some(
-                "the cluster reports none of the disks of the last backup",
+                "the cluster reports none of the data directories recorded in the last backup",
             ));
         }
         if !self.can_extend(base) {

@@ -81,9 +81,9 @@ async fn keep_asking(
         }
     }
     bail!(
-        "the cluster gave no cut within {} s; `norikv doctor` names groups without a leader, and old locks; last: {}",
+        "the cluster did not provide a consistent cut within {} s; run `norikv doctor` to check for leaderless groups and old locks; last error: {}",
         start.elapsed().as_secs(),
-        last.map_or_else(|| "no answer".to_owned(), |why| output::sentence(&why))
+        last.map_or_else(|| "no response".to_owned(), |why| output::sentence(&why))
     )
 }
 
@@ -108,7 +108,7 @@ async fn attempt<S: Sink>(
         Some(Ok(Err(why))) if is_transient(&why) => Some(why),
         Some(Ok(Err(why))) => return Err(why),
         Some(Err(_elapsed)) => None,
-        None => Some(anyhow!("too many changes arrived before the answer")),
+        None => Some(anyhow!("too many changes arrived before the response")),
     };
     changes.collector.release();
     changes.collector.spill_if_full().await?;
@@ -179,9 +179,9 @@ impl CutKind {
 impl fmt::Display for CutKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Moment => "one moment",
-            Self::WholeTransactions => "whole transactions but not one moment",
-            Self::PerGroup => "each group at a moment of its own",
+            Self::Moment => "a point-in-time snapshot",
+            Self::WholeTransactions => "complete transactions, but not a point-in-time snapshot",
+            Self::PerGroup => "a separate snapshot of each group",
         })
     }
 }

@@ -25,7 +25,11 @@ pub(super) fn open(path: &Path, make: bool) -> Result<LocalFileSystem> {
         ensure!(make, "{}: no such directory", path.display());
         fs::create_dir_all(path).with_context(|| format!("creating {}", path.display()))?;
     }
-    ensure!(path.is_dir(), "{}: this is a file", path.display());
+    ensure!(
+        path.is_dir(),
+        "{}: this is a file, not a directory",
+        path.display()
+    );
     let files = LocalFileSystem::new_with_prefix(path).with_context(opening)?;
     Ok(files.with_fsync(true).with_automatic_cleanup(true))
 }

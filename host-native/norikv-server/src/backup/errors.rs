@@ -48,13 +48,13 @@ fn remedy(error: &anyhow::Error, text: &str) -> &'static str {
     match (element(text, "Code"), io.map(io::Error::kind)) {
         (Some("NoSuchBucket"), _) => "; create the bucket first",
         (Some("AuthorizationHeaderMalformed"), _) => "; check AWS_REGION and AWS_ACCESS_KEY_ID",
-        (Some("RequestTimeTooSkewed"), _) => "; set this machine's clock",
+        (Some("RequestTimeTooSkewed"), _) => "; correct this machine's clock",
         (_, Some(PermissionDenied)) => "; run the command as the owner of the backups",
         (_, Some(StorageFull | QuotaExceeded)) => {
             "; the disk is full: free some space, for instance with `norikv backup prune`"
         }
         _ if text.contains("403 Forbidden") || text.contains("401 Unauthorized") => {
-            "; check that the keys are right, and may read and write there"
+            "; check that the access keys are correct and have read and write permission"
         }
         (None, None) if text.contains("404 Not Found") || text.contains("redirect") => {
             "; check AWS_ENDPOINT_URL and AWS_REGION"

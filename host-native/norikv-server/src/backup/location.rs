@@ -17,7 +17,7 @@ impl<'a> Location<'a> {
             None => {
                 ensure!(
                     !is_mistyped_url(text),
-                    "{text:?}: write s3://BUCKET/FOLDER for a bucket, or begin with ./ for a directory of this name"
+                    "{text:?}: use s3://BUCKET/FOLDER for a bucket, or prefix the path with ./ for a local directory"
                 );
                 Ok(Self::Directory(Path::new(text)))
             }
@@ -30,15 +30,17 @@ impl<'a> Location<'a> {
                 };
                 ensure!(
                     name.starts_with(char::is_alphanumeric) && name.chars().all(is_allowed),
-                    "{name:?} is not a bucket name, which may have only letters, digits, dots and hyphens; write s3://BUCKET/FOLDER"
+                    "{name:?} is not a bucket name: only letters, digits, dots and hyphens are allowed; use s3://BUCKET/FOLDER"
                 );
                 ensure!(
                     rest.len() <= BYTES_MAX,
-                    "the names of the bucket and the folder are too long; use at most {BYTES_MAX} bytes"
+                    "the bucket name and path are too long; use at most {BYTES_MAX} bytes"
                 );
                 Ok(Self::Bucket { name, folder })
             }
-            Some(_) => bail!("{text:?}: backups go to a directory or to s3://BUCKET/FOLDER"),
+            Some(_) => {
+                bail!("{text:?}: the backup location must be a directory or s3://BUCKET/FOLDER")
+            }
         }
     }
 }

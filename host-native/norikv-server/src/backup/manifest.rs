@@ -155,7 +155,7 @@ impl Manifest {
         let Versioned { format } = serde_json::from_slice(text).map_err(|_why| foreign())?;
         ensure!(
             format == FORMAT,
-            "it has format {format} and this release reads {FORMAT}; use the release that made it, or a later one"
+            "it has format {format}, but this release reads format {FORMAT}; use the release that created it, or a later one"
         );
         let manifest = serde_json::from_slice(text).ok();
         Ok(manifest.filter(Self::is_consistent).ok_or_else(foreign)?)

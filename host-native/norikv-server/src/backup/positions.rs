@@ -35,5 +35,4 @@ pub(super) fn raise(at: &mut [(GroupId, LogIndex)], other: &[(GroupId, LogIndex)
 }
 
 /// Why a token with prefixes is refused.
-const FORBIDDEN: &str =
-    "this token may not read every key; use an admin token, or a read token without prefixes";
+const FORBIDDEN: &str = "this token does not have permission to read all keys; use an admin token, or a read token without prefixes";

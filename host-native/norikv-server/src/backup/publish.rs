@@ -55,7 +55,7 @@ pub(super) async fn publish(
         }
     }
     bail!(
-        "{} refuses every new manifest; it must support `If-None-Match: *`, and other backups must not run back to back",
+        "{} rejects every new manifest; it must support `If-None-Match: *`, and other backups must not run back to back",
         store.name()
     )
 }
@@ -74,7 +74,7 @@ async fn add_changes(
     let status = client.status().await?;
     ensure!(
         status.cluster == manifest.cluster,
-        "both cluster {} and cluster {} answered; name the nodes of one cluster",
+        "received responses from both cluster {} and cluster {}; specify nodes from a single cluster",
         manifest.cluster,
         status.cluster
     );
@@ -111,7 +111,7 @@ async fn store_manifest(store: &Store, manifest: &Manifest) -> Result<bool> {
     {
         store.delete(&names::manifest(manifest.number)).await?;
         bail!(
-            "backup {base} was removed while its changes were backed up; the next backup starts over"
+            "backup {base} was removed while an incremental backup based on it was running; the next backup starts over"
         );
     }
     Ok(true)

@@ -72,13 +72,13 @@ pub(crate) async fn restore(
     let (backup, saved) = (&catalog.backups[&number], tokens::of(&chain));
     ensure!(
         saved.is_some() || !request.tokens,
-        "backup {number} was made without tokens; restore only its keys, or choose one that has them from `norikv backup list`"
+        "backup {number} was created without tokens; restore only its keys, or choose one that has them from `norikv backup list`"
     );
     let conflict = match request.keys {
         Keys::All => {
             ensure!(
                 is_above(client, b"", backup.highest.index).await?,
-                "this cluster does not start its versions above those of the backup, so old versions held by clients could match new ones; create it with `norikv init --after-backup {}`, or bring back a part with --prefix",
+                "this cluster's versions do not start above the backup's, so old versions held by clients could match new ones; create the cluster with `norikv init --after-backup {}`, or restore a subset of the keys with --prefix",
                 store.name()
             );
             Some(Conflict::Refuse {
@@ -186,7 +186,7 @@ async fn compare(mut existing: Existing, mut records: Records<'_>) -> Result<()>
                 existing.find(&record.key).await?;
             }
             _ => bail!(
-                "the cluster holds {}, which does not match the backup; restore into a new cluster, or use --prefix or --only-tokens",
+                "the cluster already contains {}, which does not match the backup; restore into a new cluster, or use --prefix or --only-tokens",
                 output::excerpt(&item.key)
             ),
         }

@@ -132,7 +132,7 @@ pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> 
     let compressed = store.get_verified(object).await?;
     decode(&compressed, object.keys).map_err(|why| {
         Damage(format!(
-            "{} in {} is damaged: {why}",
+            "{} in {} is corrupt: {why}",
             object.name,
             store.name()
         ))
@@ -144,7 +144,7 @@ fn decode(compressed: &[u8], keys: u64) -> Result<Vec<Change>> {
     let changes: Vec<Change> = changes(compressed)?.collect::<Result<_>>()?;
     ensure!(
         changes.len() as u64 == keys,
-        "its number of keys differs from the manifest"
+        "its key count does not match the manifest"
     );
     ensure!(
         changes.is_sorted_by(|a, b| a.key < b.key),

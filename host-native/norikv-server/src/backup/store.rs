@@ -50,7 +50,8 @@ impl Store {
     pub(crate) async fn open(location: &str, make: bool) -> Result<Self> {
         match Location::parse(location)? {
             Location::Directory(path) => {
-                let path = std::path::absolute(path).context("name a directory for the backups")?;
+                let path =
+                    std::path::absolute(path).context("specify a directory for the backups")?;
                 Ok(Self {
                     objects: Arc::new(directory::open(&path, make)?),
                     folder: Path::default(),
@@ -61,7 +62,9 @@ impl Store {
             Location::Bucket { name, folder } => {
                 let segments = Vec::from_iter(folder.split('/').filter(|it| !it.is_empty()));
                 let Ok(literal) = Path::parse(segments.join("/")) else {
-                    bail!("{location:?}: name the folder without `.`, `..` and control characters");
+                    bail!(
+                        "{location:?}: the path must not contain `.` or `..` segments, or control characters"
+                    );
                 };
                 let store = Self {
                     objects: Arc::new(bucket::open(name)?),
@@ -117,7 +120,7 @@ impl Store {
         let (name, bytes) = (names::manifest(manifest.number), manifest.encode()?);
         ensure!(
             names::is_ours(&name),
-            "no number is left after {} in {}; move that file away",
+            "no backup number is available after {} in {}; move that file elsewhere",
             names::manifest(manifest.number - 1),
             self.name
         );
@@ -166,12 +169,12 @@ impl Store {
     pub(super) async fn get_verified(&self, object: &Object) -> Result<Bytes> {
         let (name, store) = (&object.name, &self.name);
         let Some(bytes) = self.get(name).await? else {
-            bail!(Damage(format!("{name} is missing in {store}")));
+            bail!(Damage(format!("{name} is missing from {store}")));
         };
         ensure!(
             bytes.len() as u64 == object.bytes && hash(&bytes) == object.hash,
             Damage(format!(
-                "{name} in {store} is damaged: its length or checksum does not match"
+                "{name} in {store} is corrupt: its length or checksum does not match"
             ))
         );
         Ok(bytes)

@@ -35,7 +35,7 @@ pub(super) async fn fetch(client: &Client) -> Result<Vec<HashedTokenBody>, Strin
         }
         Ok(Err(Error::Refused(body))) => Err(body.message),
         Ok(Err(why)) => Err(why.to_string()),
-        Err(_late) => Err("the cluster's map did not answer".to_owned()),
+        Err(_late) => Err("the cluster map is unavailable".to_owned()),
     }
 }
 
@@ -85,7 +85,7 @@ pub(super) async fn restore(
             Ok(_) => tokens.restored.push(token),
             Err(Error::Refused(why)) => tokens
                 .refusals
-                .push(format!("the token {} is not restored: {why}", token.id)),
+                .push(format!("the token {} was not restored: {why}", token.id)),
             Err(why) => return Err(why.into()),
         }
     }
@@ -101,7 +101,7 @@ fn request(saved: &HashedTokenBody, now_ms: u64) -> Result<CreateTokenBody, Stri
         for prefix in &token.prefixes {
             prefixes.push(
                 path::decode(prefix)
-                    .map_err(|why| format!("a prefix: {why}"))?
+                    .map_err(|why| format!("invalid prefix: {why}"))?
                     .to_vec(),
             );
         }

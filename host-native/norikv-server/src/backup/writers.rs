@@ -173,7 +173,7 @@ impl Conflict {
         if let Self::Refuse { highest } = self {
             ensure!(
                 version.term > highest.term && version.index > highest.index,
-                "the version {version} is not above {highest}, the highest of the backup: this cluster was made for another backup"
+                "version {version} is not above {highest}, the highest version in the backup: this cluster was initialised for another backup"
             );
         }
         Ok(())

@@ -19,7 +19,7 @@ pub(super) fn run(args: Cert) -> Result<ExitCode> {
             };
             Authority::create(cluster)?.save(&folder)?;
             output::line(format!(
-                "authority of cluster {cluster:016x} in {}",
+                "created the CA for cluster {cluster:016x} in {}",
                 folder.display()
             ))?;
         }
@@ -30,10 +30,10 @@ pub(super) fn run(args: Cert) -> Result<ExitCode> {
             addresses,
         } => {
             let authority = Authority::load(&authority)
-                .with_context(|| format!("the authority in {}", authority.display()))?;
+                .with_context(|| format!("loading the CA from {}", authority.display()))?;
             folders::issue(&authority, node, &addresses)?.save(&folder)?;
             output::line(format!(
-                "certificate of node {node} in {}",
+                "created the certificate for node {node} in {}",
                 folder.display()
             ))?;
         }

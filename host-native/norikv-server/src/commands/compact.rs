@@ -75,11 +75,11 @@ async fn compact(
     node: u64,
     address: Option<String>,
 ) -> Result<CompactionBody> {
-    let address = address.context("its address is not known; name it with --endpoint")?;
+    let address = address.context("its address is unknown; specify it with --endpoint")?;
     let view = client.status_of(&address).await?;
     ensure!(
         view.node == node && view.cluster == seen.cluster,
-        "another node answers at {address}; name its address with --endpoint"
+        "a different node responded at {address}; specify the correct address with --endpoint"
     );
     let client = client.at(&address);
     client.compact().await?;
@@ -110,7 +110,7 @@ async fn follow(client: &Client, bar: &ProgressBar) -> Result<CompactionBody> {
         let left = HumanBytes(remaining);
         ensure!(
             advanced_at.elapsed() < STALL_TIMEOUT,
-            "it still has {left} to rewrite, and makes no progress; `norikv doctor` checks its disk"
+            "it still has {left} to rewrite but is making no progress; check its disk with `norikv doctor`"
         );
         total = total.max(remaining);
         bar.set_length(total);

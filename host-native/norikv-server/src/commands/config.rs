@@ -34,7 +34,8 @@ pub(super) fn run(path: &Path, format: Output) -> Result<ExitCode> {
                 let value = setting.value.as_ref();
                 let mut value = value.map_or_else(|| "-".to_owned(), Value::to_string);
                 if setting.only_at_founding {
-                    value += " (only at the founding; `norikv token list` shows what is in force)";
+                    value +=
+                        " (used only at bootstrap; `norikv token list` shows the current setting)";
                 }
                 table.add_row([setting.key, setting.origin, &output::text(value.as_bytes())]);
             }
@@ -48,7 +49,7 @@ fn settings(path: &Path) -> Result<Vec<Setting>> {
     let overrides = Overrides::read()?;
     ensure!(
         overrides.has("node") || path.try_exists().unwrap_or(true),
-        "there is no {}; name a node's file with --config, or its folder with --data-dir",
+        "{} does not exist; specify a node's configuration file with --config, or its data directory with --data-dir",
         path.display()
     );
     let mut file = overrides.load(path)?;

@@ -29,13 +29,13 @@ pub(super) fn run(dir: &Path, is_confirmed: bool) -> Result<ExitCode> {
     }
     if let Some(remains) = discard.execute()? {
         output::note(format!(
-            "the remains of the old log are in {}",
+            "the remaining files of the old log are in {}",
             remains.display()
         ));
     }
     output::note(
-        "done. Repeat this on each node that lost its log, and start all nodes. If a group then stays \
-         without a leader, run `norikv cluster recover`",
+        "done. Repeat this on each node that lost its log, and start all nodes. If a group still \
+         has no leader, run `norikv cluster recover`",
     );
     Ok(ExitCode::SUCCESS)
 }

@@ -76,14 +76,14 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
                     "nodes",
                     client.endpoints().join(", "),
                     format!("the cluster was not checked: {}", why.message),
-                    "name a token with --token-file, or run `doctor` with the operator's folder",
+                    "pass a token with --token-file, or run `doctor` with the operator directory",
                 ));
             }
             Err(why) => findings.push(Finding::problem(
                 "nodes",
                 client.endpoints().join(", "),
-                format!("no node answers: {why}"),
-                "start the nodes that are down, or name a member with --endpoint; see each one's log/norikv.log",
+                format!("no node is responding: {why}"),
+                "start the nodes that are down, or specify a member with --endpoint; see each node's log/norikv.log",
             )),
         }
     }
@@ -94,9 +94,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
         .iter()
         .any(|path| path.with_file_name("store").exists())
     {
-        output::note(
-            "the files and stores on the nodes are not checked from here; run `doctor` there too",
-        );
+        output::note("files and stores cannot be checked remotely; also run `doctor` on each node");
     }
     report::print(findings, &outages, output.or_json(args.json))
 }

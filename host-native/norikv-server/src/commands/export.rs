@@ -88,8 +88,8 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     out.finish().with_context(|| format!("writing {name}"))?;
     if omitted_expiries > 0 {
         output::note(format!(
-            "values whose expiry time is left out: {omitted_expiries}; \
-             --format ndjson without --key keeps it"
+            "values exported without their expiry time: {omitted_expiries}; use --format ndjson \
+             without --key to keep it"
         ));
     }
     Ok(if has_skipped {
@@ -110,7 +110,7 @@ impl Progress for Gathering<'_> {
     fn restarted(&self) {
         self.0.reset();
         let why =
-            "the cluster no longer has the changes made during the scan; the export starts over";
+            "the cluster no longer has the changes made during the scan; restarting the export";
         self.0.suspend(|| output::note(why));
     }
 }
@@ -120,14 +120,14 @@ fn format(args: &ExportArgs) -> Result<Format> {
     match (args.format, &args.key) {
         (FileFormat::Ndjson, None) => Ok(Format::Ndjson),
         (FileFormat::Ndjson, Some(_)) if args.strip_prefix => {
-            bail!("with --key the values are written as they are; omit --strip-prefix")
+            bail!("with --key, values are written unchanged; omit --strip-prefix")
         }
         (FileFormat::Ndjson, Some(name)) => Ok(Format::Field {
             name: name.clone(),
             prefix: args.prefix.as_encoded_bytes().to_vec(),
         }),
         (FileFormat::Tsv, None) => Ok(Format::Tsv),
-        (FileFormat::Tsv, Some(_)) => bail!("--key names a JSON field; tsv has none"),
+        (FileFormat::Tsv, Some(_)) => bail!("--key names a JSON field; it cannot be used with tsv"),
     }
 }
 

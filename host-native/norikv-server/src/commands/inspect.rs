@@ -50,7 +50,7 @@ fn open(file: &InspectFile, kind: ObjectKind) -> Result<(Arc<dyn BlockStore>, Ob
     ensure!(path.exists(), "{}: no such file", path.display());
     ensure!(
         !path.is_dir(),
-        "{}: this is a directory; name a file in it, or check them all with `norikv verify`",
+        "{}: this is a directory; specify a file in it, or check them all with `norikv verify`",
         path.display()
     );
     let name = path.file_name().and_then(|name| name.to_str());

@@ -85,7 +85,7 @@ fn record(case: &Case, config: &SimConfig, path: &Path) -> Result<()> {
         ..config.clone()
     });
     let Some(trace) = world.take_trace() else {
-        bail!("the run kept no trace");
+        bail!("the run recorded no trace");
     };
     write(path, trace.as_bytes())
 }

@@ -24,7 +24,7 @@ use crate::log;
 /// With `--join`, the configuration file is first created from the invitation.
 pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
     // First of all: without a handler, SIGHUP ends the process.
-    let hangups = signal(SignalKind::hangup()).context("installing the handler of SIGHUP")?;
+    let hangups = signal(SignalKind::hangup()).context("installing the SIGHUP handler")?;
     let directory = args.config.as_deref().and_then(Path::parent);
     let log_directory = directory.unwrap_or(data_dir).join("log");
     let (config, file, overrides) = match configure(args, data_dir).await {
@@ -62,7 +62,7 @@ async fn run_node(node: u64, start: norikv_host::Start, until_stdin_ends: bool) 
     open_files::raise().with_context(|| format!("node {node} cannot start"))?;
     super::warn_about_debug_build();
     // Before anything reports that the node runs: a signal may follow that report at once.
-    let mut signals = StopSignals::install().context("installing the handlers of signals")?;
+    let mut signals = StopSignals::install().context("installing the signal handlers")?;
     let server = tokio::select! {
         biased;
         server = start.run() => server?,

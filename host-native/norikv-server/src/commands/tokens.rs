@@ -48,7 +48,7 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
     if matches!(args.scope, ScopeArg::Monitor) {
         ensure!(
             body.prefixes.is_empty(),
-            "a monitor token cannot read keys; leave --prefix out"
+            "a monitor token cannot read keys; omit --prefix"
         );
         ensure!(
             client.map().await?.version >= NarrowScope::CLUSTER_VERSION_MIN,
@@ -70,7 +70,7 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
     if output == Output::Table {
         let id = token.id();
         output::note(format!(
-            "keep it: it is not shown again. `norikv token revoke {id}` revokes it"
+            "save this token: it will not be shown again. To revoke it, run `norikv token revoke {id}`"
         ));
         if map.access.mode == AccessMode::Off {
             output::note(
@@ -88,7 +88,7 @@ fn print(token: &BearerToken, file: Option<&Path>, output: Output) -> Result<()>
         (Output::Json, Some(_)) => output::json(&json!({ "id": id })),
         (Output::Json, None) => output::json(&json!({ "id": id, "token": token.reveal() })),
         (Output::Table, Some(path)) => {
-            output::line(format!("{} has the token {id}", path.display()))
+            output::line(format!("{} contains the token {id}", path.display()))
         }
         (Output::Table, None) => output::line(token.reveal()),
     }

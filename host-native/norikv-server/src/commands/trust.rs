@@ -24,7 +24,7 @@ pub(super) async fn check(client: &Client, authority: &Path) -> Result<()> {
     }
     if let Some(why) = rejection {
         bail!(
-            "the authority in {} does not vouch for the nodes ({why}); name the cluster's current one with --authority",
+            "the CA in {} cannot verify the nodes ({why}); specify the cluster's current CA with --authority",
             authority.display()
         );
     }

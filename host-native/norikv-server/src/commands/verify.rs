@@ -48,7 +48,7 @@ pub(super) fn run(dir: &Path, output: Output) -> Result<ExitCode> {
     ensure!(dir.exists(), "{}: no such directory", dir.display());
     ensure!(
         dir.is_dir(),
-        "{}: this is a file; name the directory that it is in, or look into it with `norikv inspect`",
+        "{}: this is a file; specify its parent directory, or examine the file with `norikv inspect`",
         dir.display()
     );
     let mut report = Report {
@@ -91,15 +91,15 @@ pub(super) fn run(dir: &Path, output: Output) -> Result<ExitCode> {
                     file: path.display().to_string(),
                     start: 0,
                     end: None,
-                    what: "the log of the node is missing".to_owned(),
+                    what: "the node's Raft log is missing".to_owned(),
                 });
             }
             Err(Error::NoStore) if path.join("backups").is_dir() => bail!(
-                "{0}: these are backups of a cluster; `norikv backup verify {0}` reads them",
+                "{0}: this directory contains cluster backups; check them with `norikv backup verify {0}`",
                 path.display()
             ),
             Err(Error::NoStore) => bail!(
-                "{}: there is no store here; name a node's directory, a store or backups",
+                "{}: there is no store here; specify a node's data directory, a store or a backup directory",
                 path.display()
             ),
             Err(error) => {
@@ -179,7 +179,7 @@ impl Part {
         match store.acquire(Owner(OsEntropy.draw())) {
             Ok(()) => Ok(Some(store)),
             Err(error) if error.kind == IoErrorKind::Fenced => {
-                bail!("{}: a process has it open; {instead}", path.display())
+                bail!("{}: in use by another process; {instead}", path.display())
             }
             // The directory is read-only, so it has no writers.
             Err(_read_only) => Ok(None),
@@ -232,7 +232,7 @@ impl Report {
             Ok(Some(loss)) if loss.kind == PortErrorKind::LogMissing => {
                 let (detail, remedy) = (loss.detail, log_loss_remedy(&store));
                 (
-                    format!("the log of the node is missing or incomplete: {detail}; {remedy}"),
+                    format!("the node's Raft log is missing or incomplete: {detail}; {remedy}"),
                     true,
                 )
             }

@@ -130,7 +130,7 @@ impl Replacement {
         }
         let mut old = self.old.context("the file has disappeared")?;
         copy(temporary.as_file_mut(), &mut old).with_context(|| match temporary.keep() {
-            Ok((_, kept)) => format!("{INCOMPLETE}; the whole export is in {}", kept.display()),
+            Ok((_, kept)) => format!("{INCOMPLETE}; the complete export is in {}", kept.display()),
             Err(_lost) => INCOMPLETE.to_owned(),
         })
     }
@@ -200,4 +200,4 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
 }
 
 /// What a failure means for a file that could not be replaced by a rename.
-pub(crate) const INCOMPLETE: &str = "the file was overwritten in place, and is incomplete now";
+pub(crate) const INCOMPLETE: &str = "the file was overwritten in place and is incomplete";

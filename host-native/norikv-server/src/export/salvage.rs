@@ -48,7 +48,7 @@ impl Export<'_> {
             }
             if may_be_outdated {
                 warn(format!(
-                    "group {} is blocked, so its keys may lack their newest writes",
+                    "group {} is blocked, so its keys may be missing their latest writes",
                     group.group
                 ));
             }

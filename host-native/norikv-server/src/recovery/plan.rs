@@ -93,7 +93,7 @@ impl fmt::Display for Plan {
         if count == 0 {
             return write!(
                 f,
-                "Every group has a majority, but the map has not given up {gone} yet."
+                "Every group has a majority, but the cluster map has not marked {gone} as lost yet."
             );
         }
         let cause = if self.gone.is_empty() || self.has_discarded_log {
@@ -125,7 +125,7 @@ impl fmt::Display for Plan {
         }
         write!(
             f,
-            "{table}\n\nThe last writes to these groups may be missing. A write is acknowledged once a majority of the replicas has it, and that majority may have consisted only of lost nodes. No survivor can tell."
+            "{table}\n\nThe last writes to these groups may be missing. A write is acknowledged once a majority of the replicas has it, and that majority may have consisted only of lost nodes. The surviving nodes cannot determine whether any writes were lost."
         )?;
         // The map goes on from a survivor's copy.
         let empty = self
@@ -145,7 +145,7 @@ impl fmt::Display for Plan {
 }
 
 /// The warning that goes with every loss of entries.
-pub(crate) const TORN_TRANSACTIONS: &str = "A lost write may be half of a transaction across groups, whose other half stays. Nothing can tell which transactions are torn; check what your applications keep consistent across keys, or restore a backup into a new cluster.";
+pub(crate) const TORN_TRANSACTIONS: &str = "A lost write may be part of a cross-group transaction whose other writes remain. Partially applied transactions cannot be detected; check your applications' invariants across keys, or restore a backup into a new cluster.";
 
 #[cfg(test)]
 mod tests;

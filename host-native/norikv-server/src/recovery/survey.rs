@@ -50,16 +50,16 @@ impl Survey {
         // Each answer may name members that were not known before.
         while let Some(node) = survey.next_to_ask(gone) {
             let address = survey.addresses.get(&node).with_context(|| {
-                format!("the client address of node {node} is not known; name it with --endpoint")
+                format!("the client address of node {node} is unknown; specify it with --endpoint")
             })?;
             let view = client.status_of(address).await.with_context(|| {
                 format!(
-                    "node {node} does not answer, and its log may be the newest; start it, or name it in --gone if it never comes back"
+                    "node {node} is not responding, and its log may be the newest; start it, or list it in --gone if it is permanently lost"
                 )
             })?;
             ensure!(
                 view.node == node,
-                "node {} answers at {address}, where node {node} should be",
+                "node {} responded at {address}, but node {node} was expected",
                 view.node
             );
             survey.learn(&view);
@@ -90,7 +90,7 @@ impl Survey {
         let client = self.newest_map()?;
         let read = client.scan(b"", None, 1, Consistency::Linearizable).await;
         read.context(
-            "not every group serves yet; see `norikv cluster status`, and run this command again",
+            "some groups are still unavailable; see `norikv cluster status`, and run this command again",
         )?;
         Ok(())
     }
@@ -123,14 +123,14 @@ impl Survey {
                 && view.node == *node
             {
                 bail!(
-                    "node {node} answers at {address}, so it is not lost; leave it out of --gone, or stop it permanently"
+                    "node {node} is responding at {address}, so it is not lost; remove it from --gone, or stop it permanently"
                 );
             }
             for view in self.views.values() {
                 let mut members = view.members.iter();
                 if members.any(|member| member.node == *node && member.state == "alive") {
                     bail!(
-                        "node {node} answered node {} a moment ago; if it never comes back, try again in 30 s",
+                        "node {node} responded to node {} recently; if it is permanently lost, try again in 30 s",
                         view.node
                     );
                 }
@@ -175,7 +175,10 @@ impl Survey {
                 Err(error) => return Err(error.into()),
             }
         }
-        let why = refused.map_or_else(|| "no node holds it".to_owned(), |why| why.to_string());
+        let why = refused.map_or_else(
+            || "no node has a replica of it".to_owned(),
+            |why| why.to_string(),
+        );
         bail!("{} was not recovered: {why}", name_groups([loss.group]))
     }
 }

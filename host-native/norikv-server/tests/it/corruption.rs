@@ -290,7 +290,7 @@ fn committed_entry_that_needs_a_lost_value_blocks_its_group_until_the_discard() 
     );
     let outdated = stored.until(
         "export --skip-corrupt --prefix other",
-        "may lack their newest writes",
+        "may be missing their latest writes",
     );
     assert_eq!(outdated.status.code(), Some(1));
     stored.discard();
@@ -342,7 +342,7 @@ fn own_records_lost_on_every_replica_leave_an_export() {
     let _running = stored.start();
     let listed = stored.until(
         "cluster discard-corrupt",
-        "group 0: its own records are lost",
+        "group 0: its internal records are lost",
     );
     assert!(!output_text(&listed).contains("--confirm") && !stored.nodes[0].ready());
     let exported = output_text(&stored.run("export --skip-corrupt"));

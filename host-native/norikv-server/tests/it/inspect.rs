@@ -192,7 +192,10 @@ fn invalid_path_or_open_store_is_refused_with_the_reason() {
     let dir = filled();
     let lsm = Lsm::open(dir.path(), Options::default()).unwrap();
     let (code, shown) = run(&["verify", text(dir.path())]);
-    assert!(code == Some(1) && shown.contains("has it open"), "{shown}");
+    assert!(
+        code == Some(1) && shown.contains("in use by another process"),
+        "{shown}"
+    );
     drop(lsm);
     let empty = tempfile::tempdir().unwrap();
     let (code, shown) = run(&["verify", text(empty.path())]);

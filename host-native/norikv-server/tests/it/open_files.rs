@@ -114,7 +114,7 @@ fn node_refuses_to_start_with_a_low_open_file_limit() {
     assert_eq!(node.0.wait().unwrap().code(), Some(1));
     assert_eq!(output_text.lines().count(), 1, "{output_text}");
     assert!(
-        output_text.contains("limit of open files is 64"),
+        output_text.contains("open file limit is 64"),
         "{output_text}"
     );
     assert!(output_text.contains("ulimit -n"), "{output_text}");

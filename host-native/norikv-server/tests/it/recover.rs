@@ -31,7 +31,7 @@ fn single_survivor_of_three_serves_after_recovery() {
     let refused = recover(&cluster, &["--gone", "2,3", "--yes"]);
     assert!(!refused.status.success());
     assert!(
-        output_text(&refused).contains("node 2 answers at"),
+        output_text(&refused).contains("node 2 is responding at"),
         "{}",
         output_text(&refused)
     );
@@ -42,7 +42,7 @@ fn single_survivor_of_three_serves_after_recovery() {
     lost.iter().for_each(crate::cluster::Node::kill);
     let refused = recover(&cluster, &["--gone", "2"]);
     assert!(
-        output_text(&refused).contains("node 3 does not answer"),
+        output_text(&refused).contains("node 3 is not responding"),
         "{}",
         output_text(&refused)
     );
@@ -71,7 +71,7 @@ fn single_survivor_of_three_serves_after_recovery() {
     // The command can be repeated.
     let again = recover(&cluster, &["--gone", "2,3", "--yes"]);
     assert!(
-        output_text(&again).contains("nothing is left to do"),
+        output_text(&again).contains("nothing to do"),
         "{}",
         output_text(&again)
     );

@@ -162,7 +162,7 @@ fn storage_and_gossip_simulations_run_from_seed_or_file() {
     let (code, output_text) = sim(&["--world", "storage", "--seed", "1", "--minimise"]);
     assert_eq!(code, Some(1), "{output_text}");
     assert!(
-        output_text.contains("only runs of clusters"),
+        output_text.contains("only cluster simulations"),
         "{output_text}"
     );
     let folder = tempfile::tempdir().unwrap();

@@ -80,7 +80,7 @@ fn a_damaged_log_and_a_missing_one_are_found() {
     fs::create_dir(&log).unwrap();
     let (code, output_text) = verify(folder.path());
     assert!(
-        code == Some(1) && output_text.contains("log of the node is missing"),
+        code == Some(1) && output_text.contains("node's Raft log is missing"),
         "{output_text}"
     );
 }

@@ -38,7 +38,8 @@ impl Settings {
                 let time = ms
                     .map(Duration::from_millis)
                     .filter(|time| *time <= TIMEOUT_MAX);
-                timeout = time.context("AWS_TIMEOUT must be a time such as 30s, and at most 5m")?;
+                timeout =
+                    time.context("AWS_TIMEOUT must be a duration such as 30s, and at most 5m")?;
             } else if name.starts_with("AWS_")
                 && let Ok(key) = name.to_ascii_lowercase().parse()
             {
@@ -52,7 +53,7 @@ impl Settings {
         let has = |key| builder.get_config_value(&key).is_some();
         ensure!(
             has(Key::Endpoint) || has(Key::S3Endpoint) || is_url(&format!("https://{bucket}.s3")),
-            "{bucket:?} is not a bucket name; the address of a server belongs in AWS_ENDPOINT_URL"
+            "{bucket:?} is not a bucket name; put the server address in AWS_ENDPOINT_URL"
         );
         Ok(Self {
             builder: builder.with_bucket_name(bucket),
@@ -66,7 +67,7 @@ impl Settings {
 fn check_value(name: &str, key: Key, value: &str) -> Result<()> {
     ensure!(
         value == value.trim() && !value.contains(char::is_control),
-        "{name} has a line break, a control character, or a space at one end; remove it"
+        "{name} has a line break, a control character, or a leading or trailing space; remove it"
     );
     let (is_valid, form) = match key {
         Key::Endpoint | Key::S3Endpoint | Key::StsEndpoint | Key::MetadataEndpoint => (
@@ -109,7 +110,7 @@ fn check_credentials(builder: &AmazonS3Builder) -> Result<()> {
     match sources.iter().find(|source| source.iter().any(is_set)) {
         Some(half) => bail!("only one of {} is set; set both", half.join(" and ")),
         None => bail!(
-            "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT where the machine has a role"
+            "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT if the machine has an IAM role"
         ),
     }
 }

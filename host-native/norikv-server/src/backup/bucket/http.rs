@@ -95,7 +95,7 @@ impl Connector {
         {
             let page = without_foreign_keys(&String::from_utf8_lossy(&body)).ok_or_else(|| {
                 lasting(format!(
-                    "{host} does not answer like S3; check AWS_ENDPOINT_URL"
+                    "{host} did not return an S3 response; check AWS_ENDPOINT_URL"
                 ))
             })?;
             return Ok(HttpResponse::from_parts(head, page.into()));
@@ -104,10 +104,10 @@ impl Connector {
     }
 
     fn unanswered(&self, host: &str, error: &anyhow::Error) -> HttpError {
-        let why = format!("{host} does not answer: {}", error.root_cause());
+        let why = format!("{host} is not responding: {}", error.root_cause());
         match error.chain().find_map(tls_error) {
             Some(why @ rustls::Error::InvalidCertificate(_)) => lasting(format!(
-                "{host} is not trusted: {}; name its authority in AWS_CA_BUNDLE, or install the system's root certificates",
+                "{host} is not trusted: {}; set AWS_CA_BUNDLE to its CA certificate, or install the system's root certificates",
                 output::text(why.to_string().as_bytes())
             )),
             _ if self.has_answered.load(Ordering::Relaxed) => passing(why),
@@ -131,7 +131,7 @@ impl HttpService for Connector {
         let answer = tokio::time::timeout(timeout, self.exchange(request)).await;
         answer.map_err(|_late| {
             passing(format!(
-                "no complete answer within {timeout:?}; AWS_TIMEOUT allows more"
+                "no complete response within {timeout:?}; increase AWS_TIMEOUT to wait longer"
             ))
         })?
     }
@@ -159,7 +159,7 @@ fn read_roots(path: &Path) -> Result<RootCertStore> {
     let certificates: Result<Vec<_>, _> = CertificateDer::pem_file_iter(path)?.collect();
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(certificates?);
-    ensure!(!roots.is_empty(), "it has no certificate in PEM form");
+    ensure!(!roots.is_empty(), "the file contains no PEM certificate");
     Ok(roots)
 }
 

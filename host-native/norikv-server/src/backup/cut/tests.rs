@@ -58,7 +58,10 @@ async fn a_backup_without_a_moment_asks_for_whole_transactions_and_then_says_why
     };
     let why = keep_asking(SCHEDULE, attempt).await.unwrap_err();
     assert_eq!(asked, [Cut::Moment, Cut::WholeTransactions]);
-    assert!(why.to_string().contains("last: group 3 is busy"), "{why}");
+    assert!(
+        why.to_string().contains("last error: group 3 is busy"),
+        "{why}"
+    );
 }
 
 #[test]

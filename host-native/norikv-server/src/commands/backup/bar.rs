@@ -27,7 +27,9 @@ impl Progress for Bar {
     fn restarted(&self) {
         self.0.set_position(0);
         self.0.suspend(|| {
-            output::note("the cluster no longer has the changes made during the scan; the backup starts over");
+            output::note(
+                "the cluster no longer has the changes made during the scan; restarting the backup",
+            );
         });
     }
 }

@@ -47,7 +47,7 @@ pub(super) async fn run(
             Ok(created) => {
                 if failures > 0 {
                     let failures = output::counted(failures, "failure");
-                    output::note(format!("backups work again after {failures}"));
+                    output::note(format!("backups resumed after {failures}"));
                 }
                 announce(&series, &created, last.has_tokens(), output)?;
                 (last, failures) = (created.manifest, 0);
@@ -55,7 +55,7 @@ pub(super) async fn run(
             Err(why) => {
                 failures += 1;
                 output::note(format!(
-                    "no backup since backup {}, trying again: {}",
+                    "no backup since backup {}, retrying: {}",
                     last.number,
                     output::sentence(&why)
                 ));

@@ -13,17 +13,17 @@ pub(super) fn write(path: &Path, last: &Manifest, failures: u64) -> Result<()> {
     let gauges = [
         (
             "norikv_backup_timestamp_seconds",
-            "When the newest backup was complete.",
+            "Time at which the latest backup completed.",
             Some(seconds(last.made_at_ms)),
         ),
         (
             "norikv_backup_interval_seconds",
-            "The interval of the series.",
+            "Configured interval between backups.",
             last.every_ms.map(seconds),
         ),
         (
             "norikv_backup_failures",
-            "Attempts that have failed since the newest backup.",
+            "Number of failed attempts since the latest backup.",
             Some(failures.to_string()),
         ),
     ];

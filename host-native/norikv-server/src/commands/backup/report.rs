@@ -35,7 +35,7 @@ pub(super) fn unusable(catalog: &Catalog) {
     if !broken.is_empty() {
         let backups = ranges(&broken);
         output::note(format!(
-            "the chain of backup {backups} is incomplete; `norikv backup verify` says why"
+            "the chain of backup {backups} is incomplete; run `norikv backup verify` for details"
         ));
     }
     catalog
@@ -139,7 +139,7 @@ pub(super) fn restored(request: &Request, restored: &Restored, output: Output) -
     } else if request.keys != Keys::None {
         let found = match keys.found {
             0 => String::new(),
-            found => format!(", {found} were already there"),
+            found => format!(", {found} already existed"),
         };
         output::line(format!(
             "backup {number} is restored: {} keys written{found}",
@@ -151,22 +151,22 @@ pub(super) fn restored(request: &Request, restored: &Restored, output: Output) -
         time(restored.made_at_ms)
     ));
     if request.keys != Keys::None {
-        output::note(format!("it holds {}", restored.cut));
+        output::note(format!("the backup contains {}", restored.cut));
     }
     if keys.skipped > 0 {
         let skipped = output::counted(keys.skipped, "key");
         output::note(format!(
-            "{skipped} kept another value; --overwrite replaces it"
+            "skipped {skipped} with a different value in the cluster; use --overwrite to replace existing values"
         ));
     }
     let is_part = matches!(request.keys, Keys::Part { .. });
     if is_part && keys.written + keys.found + keys.skipped == 0 {
-        output::note("it has no key with this prefix; choose an older one with --backup");
+        output::note("the backup has no key with this prefix; choose an older one with --backup");
     }
     match &restored.tokens {
         _ if is_part && !request.tokens => {}
         None => output::note(
-            "it has no tokens; if clients need some, `norikv token create` makes new ones",
+            "the backup has no tokens; if clients need tokens, create them with `norikv token create`",
         ),
         Some(found) => return Ok(tokens(found, *number, request.tokens)),
     }
@@ -182,14 +182,14 @@ fn tokens(tokens: &Tokens, backup: u64, were_requested: bool) -> ExitCode {
     if were_requested {
         let count = output::counted(tokens.restored.len() as u64, "token");
         output::note(format!(
-            "{count} restored; revoke again any that was revoked after the backup"
+            "{count} restored; any token that was revoked after the backup must be revoked again"
         ));
         list(&tokens.restored);
     } else if !tokens.missing.is_empty() {
-        output::note("these tokens of the backup are missing from the cluster:");
+        output::note("these tokens in the backup are missing from the cluster:");
         list(&tokens.missing);
         output::note(format!(
-            "`--backup {backup} --only-tokens` brings them back, including any that was revoked after the backup"
+            "`--backup {backup} --only-tokens` restores them, including any that were revoked after the backup"
         ));
     }
     tokens.refusals.iter().for_each(output::note);
@@ -239,7 +239,7 @@ impl Line {
         match self.changes_since {
             Some(_) => changes,
             None if self.changes() == 0 => keys,
-            None => format!("{keys} and {changes} made meanwhile"),
+            None => format!("{keys} and {changes} made during the scan"),
         }
     }
 
@@ -295,7 +295,7 @@ fn keys_and_changes_are_counted_apart() {
     assert_eq!(content(None, &[40]), "40 keys");
     assert_eq!(
         content(None, &[40, 20, 1]),
-        "40 keys and 21 changes made meanwhile"
+        "40 keys and 21 changes made during the scan"
     );
     assert_eq!(content(Some(1), &[40, 20]), "60 changes");
 }

@@ -38,24 +38,24 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
     };
     let what = match change {
         MapChangeBody::Access(AccessMode::Off) => {
-            return "no client needs a token: anyone who can reach a node has full access"
+            return "tokens are not required: anyone who can reach a node has full access"
                 .to_owned();
         }
         MapChangeBody::Access(AccessMode::Optional) => {
             return "a token is checked if a client sends one; a client without one has full access".to_owned();
         }
         MapChangeBody::Access(AccessMode::Required) => {
-            return "every client needs a token; `norikv token create` makes one".to_owned();
+            return "every client needs a token; create one with `norikv token create`".to_owned();
         }
         MapChangeBody::CreateToken(_) | MapChangeBody::RevokeToken(_) => {
             return "the cluster's tokens were changed".to_owned();
         }
-        MapChangeBody::Invite(_) => "a new node is expected".to_owned(),
+        MapChangeBody::Invite(_) => "a new node was invited".to_owned(),
         MapChangeBody::Drain(node) => format!(
-            "node {node} is draining: its replicas move to others, and it stays a member; `norikv cluster restore {node}` undoes this"
+            "node {node} is draining: its replicas are moving to other nodes, but it remains a member; `norikv cluster restore {node}` undoes this"
         ),
         MapChangeBody::Restore(node) => {
-            format!("node {node} gets its share of the replicas again")
+            format!("node {node} will receive its share of replicas again")
         }
         MapChangeBody::Remove(node) if map.member(*node).is_none() => {
             return format!(
@@ -63,20 +63,24 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
             );
         }
         MapChangeBody::Remove(node) => format!(
-            "node {node} is leaving: other nodes take over its replicas ({} groups). Once `cluster status` does not show it any more, stop it and delete its folder",
+            "node {node} is leaving: its replicas ({} groups) are moving to other nodes. Once `cluster status` no longer lists it, stop it and delete its data directory",
             held(node)
         ),
         MapChangeBody::Replication(replicas) => {
-            format!("each group gets {replicas} replicas, if there are enough nodes")
+            format!("each group will have {replicas} replicas if there are enough nodes")
         }
         MapChangeBody::Pause(true) => {
-            return "replicas stay where they are until `norikv cluster resume`".to_owned();
+            return "rebalancing is paused until you run `norikv cluster resume`".to_owned();
         }
-        MapChangeBody::Pause(false) => "replicas move to where they belong again".to_owned(),
+        MapChangeBody::Pause(false) => "rebalancing has resumed".to_owned(),
         MapChangeBody::GiveUp(node) => {
-            return format!("node {node} is no longer a member, and is refused if it comes back");
+            return format!(
+                "node {node} is no longer a member, and will be rejected if it reconnects"
+            );
         }
-        MapChangeBody::Rebalance {} => "all groups are redistributed over the nodes".to_owned(),
+        MapChangeBody::Rebalance {} => {
+            "all groups are being redistributed across the nodes".to_owned()
+        }
     };
-    format!("{what}.\n`norikv cluster status` shows what is still to move")
+    format!("{what}.\n`norikv cluster status` shows the pending replica moves")
 }

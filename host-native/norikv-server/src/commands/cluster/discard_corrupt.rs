@@ -36,7 +36,7 @@ pub(super) async fn run(
     if let Some((given, current)) = confirm.zip(report.confirm.as_deref()) {
         ensure!(
             given == current,
-            "the code is not that of the current list, so nothing was discarded; run the command without --confirm to see the list"
+            "the confirmation code does not match the current list, so nothing was discarded; run the command without --confirm to see the list"
         );
         report.discard(client).await;
     }
@@ -113,7 +113,7 @@ impl Report {
                 CorruptionState::Lost if corruption.lost.is_empty() => {
                     ("an interrupted discard has to be completed", &[][..])
                 }
-                CorruptionState::Lost => ("no replica can read", &corruption.lost[..]),
+                CorruptionState::Lost => ("unreadable on every replica", &corruption.lost[..]),
                 CorruptionState::Discarded => ("discarded", &corruption.lost[..]),
                 CorruptionState::OwnRecordsLost => (OWN_RECORDS_LOST, &corruption.lost[..]),
                 _ => (
@@ -135,7 +135,7 @@ impl Report {
         }
         lines.extend(self.errors.iter().cloned());
         if let Some(code) = &self.confirm {
-            lines.push(format!("nothing was changed. To delete these keys for good, run\n  norikv cluster discard-corrupt --confirm {code}"));
+            lines.push(format!("nothing was changed. To delete these keys permanently, run\n  norikv cluster discard-corrupt --confirm {code}"));
         } else if lines.is_empty() {
             lines.push("no replica has found corruption".to_owned());
         }
@@ -143,7 +143,9 @@ impl Report {
     }
 }
 
-const OWN_RECORDS_LOST: &str = "its own records are lost, and those cannot be discarded. Restore a backup into a new \
-                                cluster, or import the output of `norikv export --skip-corrupt` there";
-const DEPENDENTS: &str = "  warning: writes in the log depend on the lost values. A discard may change their results, even \
-                          if they were acknowledged. Run `norikv export --skip-corrupt` before it, and afterwards check";
+const OWN_RECORDS_LOST: &str = "its internal records are lost and cannot be discarded. Restore a \
+                                backup into a new cluster, or import the output of `norikv export \
+                                --skip-corrupt` there";
+const DEPENDENTS: &str = "  warning: writes in the log depend on the lost values. Discarding them \
+                          may change their results, even if they were acknowledged. Run `norikv \
+                          export --skip-corrupt` first, and afterwards check";

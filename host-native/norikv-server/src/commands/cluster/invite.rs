@@ -54,7 +54,7 @@ pub(in crate::commands) async fn run(
         }
     };
     output::note(format!(
-        "this invitation for node {} can be used once within {} minutes; it holds the node's key, so keep it secret. On the new machine:\n  norikv start --join {source} --data-dir norikv --quic IP:PORT --http IP:PORT",
+        "this invitation for node {} can be used once within {} minutes; it contains the node's private key, so keep it secret. On the new machine:\n  norikv start --join {source} --data-dir norikv --quic IP:PORT --http IP:PORT",
         invitation.node, args.minutes
     ));
     Ok(ExitCode::SUCCESS)
@@ -86,7 +86,7 @@ pub(in crate::commands) async fn make(
     let members: Vec<PeerEntry> = members.take(MEMBERS_MAX).collect();
     ensure!(
         !members.is_empty(),
-        "no member advertises its address; set it under [advertise] in the norikv.toml of node {} and start it again",
+        "no member advertises its address; set it under [advertise] in the norikv.toml of node {} and restart that node",
         seen.node
     );
     let endpoints = alive().filter_map(|member| member.http.clone());
@@ -100,7 +100,7 @@ pub(in crate::commands) async fn make(
     let map = client.change_map(invite).await?;
     let invited = map.members.last().filter(|member| member.role == "invited");
     let node = invited.map(|member| member.node);
-    let node = node.ok_or_else(|| anyhow!("the cluster's map has no new member"))?;
+    let node = node.ok_or_else(|| anyhow!("the cluster map does not list a new member"))?;
     // The new node needs a token to check its invitation with the cluster.
     let token = match map.access.mode {
         AccessMode::Off => None,
@@ -109,7 +109,8 @@ pub(in crate::commands) async fn make(
         }
     };
     let texts = folders::issue(&issuer, node, hosts)?.texts();
-    let texts = texts.ok_or_else(|| anyhow!("the certificate of node {node} has no text"))?;
+    let texts = texts
+        .ok_or_else(|| anyhow!("the certificate for node {node} is not available in PEM format"))?;
     let invitation = Invitation {
         cluster: seen.cluster,
         node,
@@ -135,7 +136,7 @@ async fn join_token(client: &Client, version: u16, node: u64, minutes: u32) -> R
     } else {
         body.scope = Scope::Admin;
         output::note(format!(
-            "a member runs an older release, so the invitation holds the admin token {}",
+            "a member runs an older release, so the invitation contains the admin token {}",
             body.id
         ));
     }

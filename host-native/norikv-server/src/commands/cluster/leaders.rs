@@ -39,9 +39,9 @@ pub(super) async fn set(client: &Client, args: LeadersArgs, output: Output) -> R
 pub(super) async fn status_line(client: &Client, survey: &Survey) -> Option<String> {
     let map = (survey.map.as_ref()).filter(|map| map.version >= VERSION_MIN)?;
     match read(client, survey).await {
-        None => {
-            Some("the preference for leaders is unknown: the map's group did not answer".into())
-        }
+        None => Some(
+            "the leader preference is unknown: the cluster map's Raft group did not respond".into(),
+        ),
         Some(LeadersBody::Spread {}) => None,
         Some(leaders) if has_member(map, &leaders) => Some(describe(leaders)),
         Some(leaders) => Some(format!("{}, {NO_MEMBER}; {REMEDY}", describe(leaders))),
@@ -80,7 +80,7 @@ fn describe(leaders: LeadersBody) -> String {
 }
 
 const NO_MEMBER: &str = "but the cluster has no such node";
-const REMEDY: &str = "name another with `norikv cluster set leaders`, or add `--spread`";
+const REMEDY: &str = "choose another with `norikv cluster set leaders`, or add `--spread`";
 /// The first cluster version that stores a preference.
 const VERSION_MIN: u16 = 4;
 /// `cluster status` must answer quickly during an outage too.

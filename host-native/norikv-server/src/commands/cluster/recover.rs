@@ -36,7 +36,7 @@ pub(in crate::commands) async fn run(
         .filter(|node| survey.map.member(**node).is_none())
     {
         output::note(format!(
-            "node {node} is not a member as far as the survivors know; its number will not be reused"
+            "node {node} is not a member according to the surviving nodes; its ID will not be reused"
         ));
     }
     if !args.yes {
@@ -55,11 +55,11 @@ pub(in crate::commands) async fn run(
         String::new()
     } else {
         let nodes = format_nodes(&gone);
-        format!(" Never start {nodes} again, and delete the data directories there.")
+        format!(" Never start {nodes} again, and delete the corresponding data directories.")
     };
     output::note(format!(
-        "done: every group serves again.{warning} \
-         `norikv cluster status` shows what is still to move; `norikv cluster invite` adds a node"
+        "done: every group is available again.{warning} `norikv cluster status` shows the pending \
+         replica moves; `norikv cluster invite` adds a node"
     ));
     Ok(ExitCode::SUCCESS)
 }
@@ -67,8 +67,7 @@ pub(in crate::commands) async fn run(
 /// Explains why no group needs recovery, and what to do instead.
 fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
     if gone.is_empty() {
-        return "every node responds, and every group can elect a leader; nothing is left to do"
-            .into();
+        return "every node is responding and every group can elect a leader; nothing to do".into();
     }
     let mut members = gone.iter().filter(|node| map.member(**node).is_some());
     let why = format!("every group has a majority without {}", format_nodes(gone));
@@ -77,7 +76,7 @@ fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
             "{why}, so nothing is lost; `norikv cluster remove {first}` moves a node's replicas to the others"
         ),
         None => {
-            format!("{why}, which the cluster does not list as a member; nothing is left to do")
+            format!("{why}, which the cluster does not list as a member; nothing to do")
         }
     }
 }

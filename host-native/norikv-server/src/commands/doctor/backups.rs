@@ -15,12 +15,14 @@ pub(super) async fn check(location: &str, cluster: Option<&str>) -> Option<Findi
         Ok(catalog) => catalog,
         Err(why) => {
             let found = format!("the backups cannot be read: {}", output::sentence(&why));
-            let remedy = "run `doctor` with the user and the variables of the backup service";
+            let remedy =
+                "run `doctor` as the backup service's user, with the same environment variables";
             return Some(Finding::problem(CHECK, location, found, remedy));
         }
     };
     let Some(newest) = catalog.backups.values().next_back() else {
-        let remedy = "check that the volume is mounted, or make one with `norikv backup create`";
+        let remedy =
+            "check that the volume is mounted, or create a backup with `norikv backup create`";
         return Some(Finding::problem(
             CHECK,
             location,
@@ -40,7 +42,7 @@ pub(super) async fn check(location: &str, cluster: Option<&str>) -> Option<Findi
         Duration::from_millis(every_ms)
     );
     Some(if age_ms > every_ms.saturating_mul(INTERVALS_MAX) {
-        let remedy = "start `norikv backup create --every` again; if it runs, its standard error says why it fails";
+        let remedy = "restart `norikv backup create --every`; if it is already running, check its standard error for the cause";
         Finding::problem(CHECK, location, found, remedy)
     } else {
         Finding::healthy(CHECK, location, found)

@@ -13,7 +13,7 @@ use super::Finding;
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |since| since.as_secs().cast_signed());
-    let authority = "replace the authority, as docs/operate/certificates.md describes";
+    let authority = "replace the CA as described in docs/operate/certificates.md";
     let own = "replace the certificate; a running node reloads it automatically";
     let files = [
         (Credentials::AUTHORITY_FILE, authority),
@@ -27,7 +27,7 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
             match earliest_expiry(&path) {
                 Ok(end) => evaluate(&path, end, now, remedy),
                 Err(why) => {
-                    let remedy = "put the file back from the cluster's authority";
+                    let remedy = "restore the file from the cluster's CA directory";
                     Finding::problem("certificates", path.display(), why, remedy)
                 }
             }
@@ -39,7 +39,7 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
 /// Files that cannot be read are no mismatch. The key may be closed to this user.
 fn mismatch(folder: &Path) -> Option<Finding> {
     let why = Credentials::load_from(folder).ok()?.verify().err()?;
-    let remedy = "issue the node's files again with `norikv cert node`";
+    let remedy = "reissue the node's certificate with `norikv cert node`";
     Some(Finding::problem(
         "certificates",
         folder.display(),

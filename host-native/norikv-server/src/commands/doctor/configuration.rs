@@ -15,7 +15,7 @@ pub(super) fn check(path: &Path) -> Finding {
             "configuration",
             place,
             output::sentence(&why),
-            "correct the file: the node does not start with it",
+            "correct the file, or the node will fail to start",
         ),
     }
 }

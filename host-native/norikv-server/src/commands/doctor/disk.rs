@@ -11,11 +11,11 @@ use super::Finding;
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let place = folder.display();
     let (Ok(kind), Some(space)) = (statfs(folder), disk_of(folder)) else {
-        let remedy = "mount the disk, or make the folder readable for this user";
+        let remedy = "mount the disk, or make the directory readable by this user";
         return vec![Finding::problem(
             "disk",
             place,
-            "the folder cannot be read",
+            "the directory cannot be read",
             remedy,
         )];
     };
@@ -23,11 +23,11 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
     // The magic numbers of the file systems are listed in statfs(2).
     let file_system = match u32::try_from(kind.f_type) {
         Ok(0x0102_1994 | 0x8584_58f6) => Some((
-            "the folder is in memory",
-            "move it to a disk: nothing there survives a restart of the machine",
+            "the directory is on an in-memory file system",
+            "move it to a disk: data in memory does not survive a reboot",
         )),
         Ok(0x6969 | 0xff53_4d42 | 0xfe53_4d42) => Some((
-            "the folder is on a network file system",
+            "the directory is on a network file system",
             "move it to a local disk: on a network file system, the durability of a sync depends on the server",
         )),
         _ => None,

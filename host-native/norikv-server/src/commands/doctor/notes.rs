@@ -54,7 +54,7 @@ fn majorities_in_one_zone(map: &MapBody) -> impl Iterator<Item = Finding> {
             "zones",
             format!("zone {zone:?}"),
             format!(
-                "note: it has the majority of {}, which its loss would stop",
+                "note: it holds the majority of voters in {}, which would become unavailable if the zone failed",
                 counted(groups, "group")
             ),
         )

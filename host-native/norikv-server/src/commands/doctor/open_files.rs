@@ -16,7 +16,7 @@ pub(super) fn check() -> Finding {
             "open files",
             "this shell",
             found,
-            "allow 65536, by `ulimit -n 65536` or LimitNOFILE= in the unit",
+            "raise the limit with `ulimit -n 65536`, or with LimitNOFILE=65536 in the systemd unit",
         )
     } else {
         Finding::healthy("open files", "this shell", found)

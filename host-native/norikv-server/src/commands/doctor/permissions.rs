@@ -26,7 +26,7 @@ fn check(folder: &Path, parts: [&str; 2]) -> Finding {
     let own = match mode(folder) {
         Ok(own) => own,
         Err(why) => {
-            let remedy = "correct the path, or run this command as the folder's owner";
+            let remedy = "correct the path, or run this command as the directory's owner";
             return Finding::problem(CHECK, place, why.to_string(), remedy);
         }
     };
@@ -34,7 +34,7 @@ fn check(folder: &Path, parts: [&str; 2]) -> Finding {
         .iter()
         .filter_map(|part| mode(&folder.join(part)).ok());
     if is_open(own) && parts.any(is_open) {
-        let found = format!("open to other users (mode {own:o})");
+        let found = format!("accessible to other users (mode {own:o})");
         Finding::problem(
             CHECK,
             place,

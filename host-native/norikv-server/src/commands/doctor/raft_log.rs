@@ -35,7 +35,7 @@ pub(super) fn check(node_dir: &Path) -> Option<Finding> {
     Some(Finding::healthy(
         CHECK,
         place,
-        "the Raft log changes too fast to be checked",
+        "the Raft log is changing too fast to be checked",
     ))
 }
 

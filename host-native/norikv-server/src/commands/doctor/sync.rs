@@ -13,8 +13,8 @@ pub(super) fn check(folder: &Path) -> Finding {
         Err(why) => Finding::problem(
             "sync",
             folder.display(),
-            format!("nothing can be written there: {why}"),
-            "run this as the user that the node runs as, and look at the disk",
+            format!("the directory is not writable: {why}"),
+            "run this command as the node's user, and check the disk",
         ),
     }
 }

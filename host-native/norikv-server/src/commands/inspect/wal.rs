@@ -75,7 +75,7 @@ fn line(part: Inspected<'_>, all: bool) -> Option<Line> {
                 note += &format!(", after segment {number}");
             }
             if header.bridge {
-                note += ", written by opening";
+                note += ", created when the log was opened";
             }
             if header.recycled {
                 note += ", recycled";
@@ -129,10 +129,10 @@ fn line(part: Inspected<'_>, all: bool) -> Option<Line> {
         }
         Inspected::Bad { start, end, part } => {
             let note = match part {
-                BadPart::Header => "BAD: the header does not verify",
-                BadPart::Body => "BAD: the body of a group does not verify",
-                BadPart::Frames => "BAD: these bytes do not verify, although good ones follow",
-                _ => "BAD: these bytes do not verify",
+                BadPart::Header => "BAD: the header failed verification",
+                BadPart::Body => "BAD: a group's body failed verification",
+                BadPart::Frames => "BAD: these bytes failed verification, but valid data follows",
+                _ => "BAD: these bytes failed verification",
             };
             Line {
                 bad: true,
@@ -146,7 +146,9 @@ fn line(part: Inspected<'_>, all: bool) -> Option<Line> {
             let note = match rest {
                 Rest::Zeros => "zeros, not written yet",
                 Rest::Stale => "stale bytes from an earlier use of the file, or a torn tail",
-                Rest::Torn => "a torn tail, or damage; telling them apart requires the whole log",
+                Rest::Torn => {
+                    "a torn tail or corruption; distinguishing them requires the whole log"
+                }
                 _ => "",
             };
             plain(start, end, "rest", note.to_owned())

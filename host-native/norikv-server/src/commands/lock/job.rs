@@ -39,7 +39,7 @@ pub(super) struct Ended {
 impl Job {
     /// Starts `command` with the fencing token `version`. The group is killed at `deadline`.
     pub(super) fn start(command: &[OsString], version: Version, deadline: Instant) -> Result<Self> {
-        let (path, arguments) = command.split_first().context("there is no command")?;
+        let (path, arguments) = command.split_first().context("no command was specified")?;
         let program = path.to_string_lossy().into_owned();
         let mut signals = listen(&[Signal::CHILD, Signal::TERM])?;
         // An orphan stays in the group until it is reaped, and a container's first process may

@@ -153,7 +153,7 @@ pub(crate) async fn change(
         Error::Refused(body) if body.code.remedy() == Remedy::Fix => anyhow::Error::from(error),
         Error::Unreachable { .. } => anyhow::Error::from(error),
         _ => anyhow::Error::from(error)
-            .context("the change may still be in progress, and removes no voter while the others have no live majority; repeat the command to complete it"),
+            .context("the change may still be in progress: a voter is not removed until the remaining voters have a live majority; repeat the command to complete it"),
     })?;
     show(group, changed, output)
 }

@@ -46,7 +46,7 @@ pub(super) fn replay(url: &str, scenario: Option<&Path>, output: Output) -> Resu
         .and_then(|(_, rest)| rest.split_once('?'));
     let Some(("cluster" | "clients", query)) = fragment else {
         bail!(
-            "the address has no `#cluster?` or `#clients?`; copy it from one of these views, and put it in quotes"
+            "the URL has no `#cluster?` or `#clients?`; copy it from one of these views, and put it in quotes"
         );
     };
     let mut pairs: Vec<_> = form_urlencoded::parse(query.as_bytes()).collect();
@@ -62,13 +62,13 @@ pub(super) fn replay(url: &str, scenario: Option<&Path>, output: Output) -> Resu
     let get = |name| query.iter().find(|pair| pair.0 == name).map(|pair| pair.1);
     ensure!(
         get("mutant").is_none(),
-        "this run has a rule switched off, which only the page can do"
+        "this run disables a rule, which only the demo supports"
     );
     if let (Some(name), None) = (get("scenario"), get("toml")) {
-        bail!("the address names the scenario {name:?}; pass its file with --scenario");
+        bail!("the URL refers to the scenario {name:?}; pass its file with --scenario");
     }
     let goal = Moment::of(&query).map_err(Error::msg)?;
-    let goal = goal.context("the address has no playhead; add `&at=MILLISECONDS`")?;
+    let goal = goal.context("the URL has no playback position; add `&at=MILLISECONDS`")?;
     let mut playback = Playback::open(&query).map_err(Error::msg)?;
     while !playback.run(goal, Focus::default(), SLICE_STEPS) {
         playback.take_events();
@@ -93,9 +93,9 @@ impl Replay {
             return output::json(self);
         }
         let comparison = match self.same {
-            Some(true) => ", as in the page",
+            Some(true) => ", matching the demo",
             Some(false) => {
-                "; the address has a DIFFERENT hash, so it was changed or comes from another build"
+                "; the URL has a DIFFERENT hash, so it was changed or comes from another build"
             }
             None => "",
         };

@@ -98,7 +98,7 @@ impl Case {
             args.until.is_some(),
         ];
         if of_clusters.contains(&true) && case.config(1).is_none() {
-            bail!("only runs of clusters have nodes, steps, traces, drawings and summaries");
+            bail!("only cluster simulations support nodes, steps, traces, diagrams and summaries");
         }
         Ok(case)
     }

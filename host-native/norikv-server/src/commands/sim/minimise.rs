@@ -30,7 +30,7 @@ pub(super) fn run(config: &SimConfig, args: &Sim, output: Output) -> Result<()> 
     let started = Instant::now();
     let time_limit = Duration::try_from_secs_f64(args.minutes * 60.0).unwrap_or(Duration::MAX);
     let Some(goal) = Goal::of(config) else {
-        bail!("the run violates no invariant by itself: there is nothing to minimise");
+        bail!("the run violates no invariant: there is nothing to minimise");
     };
     let bar = spinner();
     let jobs = swarm::jobs(args);
@@ -76,7 +76,7 @@ pub(super) fn run(config: &SimConfig, args: &Sim, output: Output) -> Result<()> 
         Output::Json => output::json(&report),
         Output::Table => {
             output::note(format!(
-                "{} entries of {}, {} trace events of {}, after {} runs in {:.1} s",
+                "{} of {} entries, {} of {} trace events, after {} runs in {:.1} s",
                 report.entries,
                 report.entries_before,
                 report.trace_events,

@@ -157,8 +157,8 @@ impl Swarm {
         let (wall, processor) = (self.wall.as_secs_f64(), self.processor.as_secs_f64());
         let (runs, virtual_seconds) = (self.runs, self.virtual_seconds);
         output::line(format!(
-            "{runs} {}, {} broken, in {wall:.1} s: {:.1} seeds/s, {:.0} virtual seconds a second\n\
-             one core: {:.0} times real time, {:.0} events/s ({processor:.1} processor seconds)",
+            "{runs} {}, {} broken, in {wall:.1} s: {:.1} seeds/s, {:.0} virtual seconds per second\n\
+             one core: {:.0} times real time, {:.0} events/s ({processor:.1} CPU seconds)",
             if runs == 1 { "run" } else { "runs" },
             self.broken,
             runs as f64 / wall,

@@ -62,7 +62,7 @@ fn with_flags(mut file: NodeFile, args: &Join) -> Result<NodeFile> {
     file.check()?;
     ensure!(
         file.advertised()?.is_some(),
-        "no other machine reaches node {} by {} and {}; give its reachable addresses with --advertise-quic HOST:PORT and --advertise-http HOST:PORT",
+        "other machines cannot reach node {} at {} and {}; specify reachable addresses with --advertise-quic HOST:PORT and --advertise-http HOST:PORT",
         file.node,
         file.quic,
         file.http
@@ -108,21 +108,22 @@ async fn check_valid(invitation: &Invitation) -> Result<()> {
     config.timeout = REQUEST_TIMEOUT;
     let mut security = Security::trusting(&invitation.authorities)?;
     if let Some(token) = &invitation.token {
-        let token = BearerToken::parse(token).map_err(|why| anyhow!("the invitation: {why}"))?;
+        let token =
+            BearerToken::parse(token).map_err(|why| anyhow!("invalid invitation: {why}"))?;
         security = security.with_token(token);
     }
     let map = Client::secured(config, security).map().await;
     // The token ends with the invitation.
     ensure!(
         !matches!(&map, Err(Error::Refused(body)) if body.code == ErrorKind::Unauthenticated),
-        "the invitation of node {node} was already used, has expired or was revoked; create another one with `norikv cluster invite`, or start that node with its own folder"
+        "the invitation for node {node} was already used, has expired or was revoked; create another one with `norikv cluster invite`, or start that node with its existing data directory"
     );
-    let map = map.context("asking the cluster whether the invitation is still valid")?;
+    let map = map.context("checking whether the invitation is still valid")?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now_ms = now.map_or(0, |since| since.as_millis());
     match map.member(node) {
         Some(member) if member.role != "invited" => bail!(
-            "the invitation was already used: node {node} is a member; create another one with `norikv cluster invite`, or start that node with its own folder"
+            "the invitation was already used: node {node} is a member; create another one with `norikv cluster invite`, or start that node with its existing data directory"
         ),
         Some(member)
             if member
@@ -132,7 +133,7 @@ async fn check_valid(invitation: &Invitation) -> Result<()> {
             Ok(())
         }
         _ => bail!(
-            "the invitation of node {node} has expired or was revoked; create another one with `norikv cluster invite`"
+            "the invitation for node {node} has expired or was revoked; create another one with `norikv cluster invite`"
         ),
     }
 }

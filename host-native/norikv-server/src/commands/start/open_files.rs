@@ -26,7 +26,7 @@ pub(super) fn raise() -> Result<()> {
     let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     ensure!(
         open_files >= OPEN_FILES_MIN,
-        "the limit of open files is {open_files}, and a node needs {OPEN_FILES_MIN}; raise it with `ulimit -n`"
+        "the open file limit is {open_files}, but a node needs {OPEN_FILES_MIN}; raise it with `ulimit -n`"
     );
     Ok(())
 }

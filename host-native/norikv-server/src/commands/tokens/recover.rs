@@ -29,7 +29,7 @@ pub(super) async fn run(target: &Target, args: RecoverToken, output: Output) -> 
     let (token, body) = token::draw(args.name, Scope::Admin)?;
     // Write the file first, so that a failure leaves no token in the cluster.
     if let Some(path) = &args.out {
-        token::write(path, &token).context("--out takes a new file in a folder that exists")?;
+        token::write(path, &token).context("--out must be a new file in an existing directory")?;
     }
     let added = add(&client, target, &authority, &body).await;
     if let (Err(_), Some(path)) = (&added, &args.out) {
@@ -66,7 +66,7 @@ async fn add(
             // The client repeats a proof that the cluster did not confirm, but its challenge is used.
             Err(Error::Refused(body)) if body.code == PreconditionFailed => ensure!(
                 start.elapsed() < timeout(target),
-                "the cluster did not confirm the token in time; a majority of its nodes must run, and --endpoint must name a node, not a proxy (last: {})",
+                "the cluster did not confirm the token in time; a majority of its nodes must be running, and --endpoint must point to a node, not a proxy (last error: {})",
                 body.message
             ),
             done => return Ok(done?),
@@ -79,7 +79,7 @@ async fn add(
 async fn challenge(client: &Client, data_dir: &Path) -> Result<ChallengeBody> {
     let asked = match client.recovery_challenge().await {
         Err(Error::Refused(body)) if matches!(body.code, Unauthenticated | NotFound) => bail!(
-            "the node runs a release without `token recover`; upgrade one node, and name it with --endpoint"
+            "the node runs a release without `token recover`; upgrade one node, and specify it with --endpoint"
         ),
         asked => asked?,
     };
@@ -88,7 +88,7 @@ async fn challenge(client: &Client, data_dir: &Path) -> Result<ChallengeBody> {
     if let Some(own) = files.iter().find_map(|path| NodeFile::load(path).ok()) {
         ensure!(
             own.cluster_id()? == cluster,
-            "the node belongs to cluster {cluster:016x}, but {} to cluster {}; correct --endpoint or --data-dir",
+            "the node belongs to cluster {cluster:016x}, but {} belongs to cluster {}; correct --endpoint or --data-dir",
             data_dir.display(),
             own.cluster
         );

@@ -86,7 +86,10 @@ fn survivor_with_the_newest_log_takes_over() {
     let message = plan.to_string();
     assert!(message.starts_with("3 of 5 groups lost"), "{message}");
     assert!(message.contains("Lost entirely"), "{message}");
-    assert!(message.contains("half of a transaction"), "{message}");
+    assert!(
+        message.contains("part of a cross-group transaction"),
+        "{message}"
+    );
     assert!(
         message.contains(": group 2. Each restarts empty"),
         "{message}"

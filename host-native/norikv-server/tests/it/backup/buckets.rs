@@ -48,7 +48,7 @@ fn what_could_not_be_read_is_not_damaged() {
         });
         expect_refused(
             &run("backup verify --output json"),
-            &[r#""findings":[]"#, "check that the keys"],
+            &[r#""findings":[]"#, "check that the access keys"],
         );
     }
     expect_refused(
@@ -60,8 +60,11 @@ fn what_could_not_be_read_is_not_damaged() {
         key.ends_with("3.json")
             .then_some(Fault::Refuse(404, "NoSuchKey"))
     });
-    expect_refused(&run("backup restore --prefix a"), &["cannot find it"]);
-    for (status, words) in [(404, "create the bucket"), (200, "does not answer like S3")] {
+    expect_refused(&run("backup restore --prefix a"), &["object was not found"]);
+    for (status, words) in [
+        (404, "create the bucket"),
+        (200, "did not return an S3 response"),
+    ] {
         bucket.plan(move |_, _| Some(Fault::Refuse(status, "NoSuchBucket")));
         expect_refused(&run("backup list"), &[words]);
     }
@@ -104,8 +107,8 @@ fn a_private_authority_is_trusted_once_it_is_named() {
     // The node stands in for a server with such a certificate. Its 401 shows that TLS worked.
     let (cluster, bucket) = (Closed::start(&[]), Bucket::start());
     for (bundle, words) in [
-        ("", "name its authority in AWS_CA_BUNDLE"),
-        ("cluster/token", "no certificate"),
+        ("", "set AWS_CA_BUNDLE to its CA certificate"),
+        ("cluster/token", "no PEM certificate"),
         ("cluster/authority/ca.crt", "401"),
     ] {
         let mut list = bucket.used_by(cluster.command("backup list"));

@@ -171,7 +171,7 @@ impl Site {
         wait_for("a word on the outage", || self.said("SlowDown"));
         self.misbehave();
         self.bucket.state().is_down = false;
-        wait_for("a word on its end", || self.said("backups work again"));
+        wait_for("a word on its end", || self.said("backups resumed"));
     }
 
     fn write(&mut self) {

@@ -30,9 +30,9 @@ fn a_damaged_part_is_found_and_never_restored() {
     bytes[middle] ^= 1;
     fs::write(&damaged, bytes).unwrap();
     let verified = backup(None, store, &["verify"]);
-    expect_refused(&verified, &[r#""backups":[2,3]"#, "is damaged"]);
+    expect_refused(&verified, &[r#""backups":[2,3]"#, "is corrupt"]);
     let new = cluster_after_backup(store, "1", "1");
-    expect_refused(&backup(Some(&new), store, &["restore"]), &["is damaged"]);
+    expect_refused(&backup(Some(&new), store, &["restore"]), &["is corrupt"]);
     json_lines(&backup(Some(&new), store, &["restore", "--backup", "1"]));
     fs::remove_file(&damaged).unwrap();
     expect_refused(&backup(None, store, &["verify"]), &["is missing"]);
@@ -50,7 +50,7 @@ fn restore_requires_a_cluster_created_for_the_backup() {
     assert!(new.run(&["put", "2", "value"]).status.success());
     assert!(new.run(&["put", "z", "other"]).status.success());
     let refused = backup(Some(&new), store, &["restore"]);
-    expect_refused(&refused, &["the cluster holds z"]);
+    expect_refused(&refused, &["the cluster already contains z"]);
     assert_eq!(new.run(&["get", "1"]).status.code(), Some(1));
     assert!(new.run(&["del", "z"]).status.success());
     let restored = json_lines(&backup(Some(&new), store, &["restore"]));
@@ -142,6 +142,6 @@ fn invalid_store_is_refused_with_a_hint() {
     fs::write(&manifest, text.replace("\"since\":1", "\"since\":0")).unwrap();
     expect_refused(&backup(None, store.path(), &["list"]), &["0000000002.json"]);
     fs::remove_file(&manifest).unwrap();
-    let missing = ["backup 3 has only the changes since backup 2"];
+    let missing = ["backup 3 contains only the changes since backup 2"];
     expect_refused(&backup(None, store.path(), &["verify"]), &missing);
 }

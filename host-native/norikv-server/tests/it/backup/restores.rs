@@ -25,7 +25,7 @@ fn tokens_come_back_on_request() {
     }
     new.refuses(
         "backup restore b --backup 1 --tokens",
-        &["made without tokens"],
+        &["created without tokens"],
     );
     assert!(new.ok("backup restore b --backup 1").contains("no tokens"));
     let said = new.ok("backup restore b");

@@ -62,7 +62,7 @@ fn a_damaged_manifest_costs_only_its_own_chain() {
     let sound = fs::read(&manifest).unwrap();
     fs::write(&manifest, &sound[..50]).unwrap();
     cluster.refuses("backup verify b", &["backup 5, 6 cannot be restored"]);
-    cluster.refuses("backup restore b --prefix k", &["is damaged", "--backup"]);
+    cluster.refuses("backup restore b --prefix k", &["is corrupt", "--backup"]);
     assert_eq!(
         cluster.json("backup prune b --keep 1")[0]["removed"],
         json!([1, 2])
@@ -252,6 +252,8 @@ fn a_series_takes_a_rotated_token_and_is_missed_when_it_ends() {
             .unwrap();
         let said = String::from_utf8(said.stdout).unwrap();
         let finding = said.lines().find(|it| it.contains("due every 200ms"))?;
-        finding.contains("--every` again").then_some(())
+        finding
+            .contains("restart `norikv backup create --every`")
+            .then_some(())
     });
 }

@@ -154,8 +154,8 @@ fn random_blocks_on_all_nodes_lose_nothing_and_need_no_operator() {
                     }
                     let report = has_hit_every_copy
                         .then(|| output_text(&stored.run("cluster discard-corrupt")))?;
-                    (report.contains("no replica can read")
-                        || report.contains("own records are lost"))
+                    (report.contains("unreadable on every replica")
+                        || report.contains("internal records are lost"))
                     .then_some(Some(report))
                 },
             )

@@ -30,7 +30,7 @@ fn the_unit_starts_a_node_reopens_its_log_and_restarts_it() {
     fs::rename(nodes.path(LOG), nodes.path("rotated")).unwrap();
     fs::create_dir(nodes.path(LOG)).unwrap();
     succeed(&mut reload);
-    nodes.wait_for_line("rotated", "the log stays in its old file");
+    nodes.wait_for_line("rotated", "could not reopen the log");
     fs::remove_dir(nodes.path(LOG)).unwrap();
     succeed(&mut reload);
     nodes.wait_for_line(LOG, "log reopened");

@@ -45,7 +45,7 @@ fn further_hosts_are_certified_and_served_and_bad_ones_leave_nothing() {
     for command in ["cluster invite", "token recover"] {
         scene.refuses(
             &format!("norikv {command} --authority other"),
-            "does not vouch",
+            "cannot verify the nodes",
         );
     }
     scene.join("--host a.example --address c.example");
