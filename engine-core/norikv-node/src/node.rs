@@ -381,7 +381,7 @@ impl Node {
                 .wake_groups_of(&mut self.cx, &mut self.replicas, node, heard);
             self.watches.note_lost_peer(self.cx.now, node);
             let forwarded = self.requests.table().repeatable_at(node);
-            self.retry_if_safe(forwarded, "the node handling it is silent");
+            self.retry_if_safe(forwarded, "the node handling it is not responding");
         }
         if self.liveness.time_out_membership(self.cx.now) {
             self.drain_membership();

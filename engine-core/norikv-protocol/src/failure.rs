@@ -67,7 +67,7 @@ impl Failure {
     #[must_use]
     pub fn locked(waited: Duration, group: GroupId, home: GroupId, applied: Applied) -> Self {
         let message =
-            format!("no answer within {waited:?}: a key in {group}{LOCKED_BY}{home} decides");
+            format!("no response within {waited:?}: a key in {group}{LOCKED_BY}{home} coordinates");
         Self::new(ErrorKind::TimedOut, applied, message)
     }
 

@@ -22,7 +22,7 @@ pub struct Recovery {
 #[non_exhaustive]
 pub enum RecoveryFault {
     /// The replica heard from a leader within an election timeout, or started too recently to tell.
-    #[error("the group has a leader, or had one a moment ago")]
+    #[error("the group has a leader, or had one recently")]
     HasLeader,
     /// The voters that are not gone can elect a leader.
     #[error("the group still has a majority without the nodes that are gone")]
@@ -34,7 +34,7 @@ pub enum RecoveryFault {
     #[error("the replica holds no data of the group")]
     NoData,
     /// Entries or votes were lost with damaged bytes of its log.
-    #[error("the replica's log is damaged")]
+    #[error("the replica's log is corrupt")]
     Damaged,
     /// A snapshot is being installed.
     #[error("the replica is installing a snapshot")]

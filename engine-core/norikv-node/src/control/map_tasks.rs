@@ -245,7 +245,7 @@ impl MapTasks {
                 TaskStep::Request(read_map(map, id, task))
             }
             (Err(failure), _) => TaskStep::End(Err(failure)),
-            (Ok(_), _) => fail("unexpected answer from the map's group".into()),
+            (Ok(_), _) => fail("unexpected response from the map's group".into()),
         })
     }
 

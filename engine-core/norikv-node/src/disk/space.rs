@@ -252,8 +252,8 @@ fn refuse(group: GroupId, node: NodeId, volume: Volume) -> Admission {
     let free = volume.report.free_bytes >> 20;
     let reserve = volume.report.reserve_bytes.div_ceil(1 << 20);
     let message = format!(
-        "the disk of {node} is full ({free} MiB are free, its reserve is {reserve} MiB), \
-         so {group} takes no new data"
+        "the disk of {node} is full ({free} MiB are free, its reserve is {reserve} MiB), so \
+         {group} accepts no new data"
     );
     Admission::Refuse(Failure::refused(ErrorKind::NoSpace, message))
 }

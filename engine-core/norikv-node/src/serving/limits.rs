@@ -127,7 +127,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
 
 /// The failure of a call or an option that the protocol has, and this node does not.
 pub(crate) fn unsupported() -> Failure {
-    let message = "this node does not support the call; upgrade it";
+    let message = "this node does not support the request; upgrade it";
     Failure::refused(ErrorKind::Invalid, message)
 }
 
@@ -205,7 +205,7 @@ fn check_call_count(cx: &Context, calls: usize, is_watch: bool) -> Result<(), Fa
         return check_watch_load(cx, calls);
     }
     if calls as u64 >= u64::from(cx.config.limits.calls_max) {
-        let message = format!("this node is at its limit of {calls} calls in progress");
+        let message = format!("this node is at its limit of {calls} requests in progress");
         return Err(Failure::refused(ErrorKind::Overloaded, message));
     }
     Ok(())
@@ -266,7 +266,7 @@ pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Re
 fn check_watch_load(cx: &Context, calls: usize) -> Result<(), Failure> {
     let calls_max = cx.config.limits.calls_max;
     if calls as u64 >= u64::from(calls_max - calls_max / 4) {
-        let message = format!("this node accepts no watches with {calls} calls in progress");
+        let message = format!("this node accepts no watches with {calls} requests in progress");
         return Err(Failure::refused(ErrorKind::Overloaded, message));
     }
     Ok(())

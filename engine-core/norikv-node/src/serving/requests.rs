@@ -357,8 +357,8 @@ impl Requests {
             }
             Stage::Changing => {
                 let message = match self.table.progress(id) {
-                    Some(progress) => format!("not done within {waited:?}: {progress}"),
-                    None => format!("not done within {waited:?}"),
+                    Some(progress) => format!("not completed within {waited:?}: {progress}"),
+                    None => format!("not completed within {waited:?}"),
                 };
                 Failure::new(ErrorKind::TimedOut, Applied::Unknown, message)
             }
@@ -366,10 +366,10 @@ impl Requests {
                 let reason = self
                     .table
                     .progress(id)
-                    .map_or("a group has not answered", String::as_str);
+                    .map_or("a group has not responded", String::as_str);
                 Failure::refused(
                     ErrorKind::TimedOut,
-                    format!("no cut within {waited:?}: {reason}"),
+                    format!("no consistent cut within {waited:?}: {reason}"),
                 )
             }
             _ => {
@@ -377,7 +377,7 @@ impl Requests {
                 if let Some(coordinator_group) = self.awaited_coordinator_group(id) {
                     Failure::locked(waited, group, coordinator_group, applied)
                 } else {
-                    let message = format!("no answer within {waited:?}");
+                    let message = format!("no response within {waited:?}");
                     Failure::new(ErrorKind::TimedOut, applied, message)
                 }
             }

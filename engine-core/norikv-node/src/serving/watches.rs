@@ -313,7 +313,7 @@ impl Watches {
                 failure.oldest = Some((group, oldest));
                 failure
             }
-            Ok(_) => Failure::refused(ErrorKind::Internal, "unexpected answer to a watch"),
+            Ok(_) => Failure::refused(ErrorKind::Internal, "unexpected response to a watch"),
             Err(failure) => failure,
         };
         self.end(cx, id, Err(failure));

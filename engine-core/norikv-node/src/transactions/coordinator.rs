@@ -104,7 +104,7 @@ impl Coordinator {
             .attempts
             .any(|attempt| attempt.is_in_grace_period(env.cx, id))
         {
-            return Action::reject(ErrorKind::Overloaded, "the attempt still runs");
+            return Action::reject(ErrorKind::Overloaded, "the attempt is still running");
         }
         // Each participant that asks would get the whole record, although its part is on the way.
         if self
@@ -299,7 +299,7 @@ impl Coordinator {
                 reply
             }
             // The `Commit` may yet be applied, so the locks must stay. Recovery resolves them.
-            Progress::Unknown => Action::RetryIfSafe("the commit got no answer"),
+            Progress::Unknown => Action::RetryIfSafe("the commit got no response"),
         };
         attempt.resume_request(env, action);
     }

@@ -121,7 +121,7 @@ fn encode(answer: Answer) -> Result<WireAnswer, Failure> {
         Answer::Internal(bytes) => WireAnswer::Internal(bytes),
         Answer::Turn { granted } => WireAnswer::Turn(granted),
         _ => {
-            let why = "the protocol between nodes cannot carry this answer";
+            let why = "the peer protocol cannot encode this response";
             return Err(Failure::new(ErrorKind::Internal, Applied::Unknown, why));
         }
     })

@@ -145,7 +145,10 @@ fn no_pause_begins_while_a_group_has_no_leader() {
     }
     let failure = cluster.finish(request).unwrap_err();
     assert_eq!(failure.kind, ErrorKind::TimedOut);
-    assert!(failure.message.starts_with("no cut within"), "{failure}");
+    assert!(
+        failure.message.starts_with("no consistent cut within"),
+        "{failure}"
+    );
 }
 
 #[test]

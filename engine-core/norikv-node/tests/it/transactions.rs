@@ -275,7 +275,9 @@ fn key_stays_locked_while_its_home_is_away_and_every_wait_names_the_home() {
                 (ErrorKind::TimedOut, Applied::No)
             );
             assert!(
-                failure.message.contains(&format!("{} decides", GroupId(0))),
+                failure
+                    .message
+                    .contains(&format!("{} coordinates", GroupId(0))),
                 "{failure}"
             );
         }

@@ -136,7 +136,7 @@ impl LsmStaging {
 impl Staging for LsmStaging {
     fn chunk(&mut self, bytes: &Bytes) -> Result<(), PortError> {
         if self.failed {
-            return Err(bad_snapshot("an earlier chunk was refused"));
+            return Err(bad_snapshot("an earlier chunk was rejected"));
         }
         let taken = self.take(bytes);
         self.failed = taken.is_err();

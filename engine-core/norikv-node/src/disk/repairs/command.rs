@@ -79,7 +79,7 @@ impl Command {
             Admin::Salvage { group, from } if group != GroupId::MAP => {
                 (group, Goal::Salvage { from })
             }
-            _ => return invalid("this node does not support the call"),
+            _ => return invalid("this node does not support the request"),
         };
         if !env.cx.has_group(group) {
             return invalid(&format!("there is no {group} in this cluster"));

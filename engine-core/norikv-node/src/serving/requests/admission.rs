@@ -188,7 +188,10 @@ impl Requests {
             {
                 self.defer(
                     id,
-                    Action::reject(ErrorKind::Overloaded, "the client left while it was queued"),
+                    Action::reject(
+                        ErrorKind::Overloaded,
+                        "the client disconnected while it was queued",
+                    ),
                 );
             }
         }

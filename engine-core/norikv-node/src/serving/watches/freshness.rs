@@ -84,7 +84,7 @@ impl Freshness {
         };
         let own = cx.config.id;
         let why = match replicas.stuck_at(group) {
-            Some(_) => "has a damaged copy",
+            Some(_) => "has a corrupt copy",
             None => "cannot reach the leader",
         };
         let message = format!(

@@ -103,7 +103,7 @@ impl Attempt {
         let command = pending.work.command().expect("a transaction is a write");
         let plan = Plan::new(env.cx, command);
         let Some(plan) = plan.filter(|plan| plan.coordinator_group() == pending.group) else {
-            let message = "the request is no transaction of this group";
+            let message = "the request is not a transaction for this group";
             return Err(Failure::refused(ErrorKind::Internal, message));
         };
         let mut rounds = Rounds::new(plan.participants.len());
