@@ -24,7 +24,7 @@ export function text(data: Uint8Array | undefined): string | undefined {
   try {
     return data === undefined ? undefined : decoder.decode(data);
   } catch {
-    throw invalid("the argument of text is not UTF-8 bytes", "use it as it is");
+    throw invalid("the argument of text is not valid UTF-8", "use it as it is");
   }
 }
 
@@ -50,7 +50,7 @@ export function bytes(name: string, data: unknown): Bytes {
       return ascii;
     }
     // The encoder would replace it, and two different keys would become one.
-    if (/\p{Surrogate}/u.test(data)) throw invalid(`${name} has half of a surrogate pair`);
+    if (/\p{Surrogate}/u.test(data)) throw invalid(`${name} has a lone surrogate`);
     return encoder.encode(data);
   }
   // `instanceof` fails for the arrays of another realm, as under Jest.
@@ -68,13 +68,13 @@ export function whole(name: string, value: unknown, min = 1, max = Number.MAX_SA
   if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= max) {
     return value;
   }
-  throw invalid(`${name} must be a whole number from ${min} to ${max}`);
+  throw invalid(`${name} must be an integer from ${min} to ${max}`);
 }
 
 export function int64(name: string, value: unknown): bigint {
   const number = Number.isSafeInteger(value) ? BigInt(value as number) : value;
   if (typeof number === "bigint" && BigInt.asIntN(64, number) === number) return number;
-  throw invalid(`${name} must be a safe integer, or a bigint of 64 bits`);
+  throw invalid(`${name} must be a safe integer or a 64-bit bigint`);
 }
 
 export function flag(name: string, value: unknown): boolean {

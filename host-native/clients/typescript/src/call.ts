@@ -74,7 +74,7 @@ export async function call<T>(
     const timeoutMs = Math.min(cluster.timeoutMs - usedMs, leftMs?.() ?? Infinity);
     if (timeoutMs <= 0) {
       const reason = "the call was queued behind calls that got no result";
-      const next = "check that the nodes run, and try again";
+      const next = "check that the nodes are running, and try again";
       throw outcome(new NoriKVError("unreachable", reason, "no", next), idempotency);
     }
     // A lock repeats an unanswered put in a new call. Its age still counts from the first.

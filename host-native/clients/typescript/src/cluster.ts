@@ -126,7 +126,7 @@ export class Cluster {
 }
 
 function originOf(endpoint: unknown, scheme: string): string {
-  const next = "write HOST:PORT or https://HOST:PORT, with an IPv6 address in brackets";
+  const next = "use HOST:PORT or https://HOST:PORT, with an IPv6 address in brackets";
   // Such an endpoint may hold a password, so the error does not repeat it.
   if (typeof endpoint !== "string" || endpoint.includes("@") || endpoint.match(TOKEN_LIKE)) {
     throw invalid("an endpoint must be a string without a user name or a token", next);
@@ -140,7 +140,7 @@ function originOf(endpoint: unknown, scheme: string): string {
   } catch {
     // The error below says more than that of `URL`.
   }
-  throw invalid(`the endpoint "${address}" is not the address of a node`, next);
+  throw invalid(`the endpoint "${address}" is not a valid node address`, next);
 }
 
 function authorize(origins: readonly string[], options: ClientOptions): string | undefined {
@@ -154,8 +154,8 @@ function authorize(origins: readonly string[], options: ClientOptions): string |
   const isPrivate = /^https:|^http:\/\/(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/;
   const exposed = origins.find((origin) => !isPrivate.test(origin));
   if (exposed && !allowsPlaintext) {
-    const next = "give the cluster's `ca`, write https://, or set allowPlaintextToken";
-    throw invalid(`the token would travel to ${exposed} in plain text`, next);
+    const next = "pass the cluster's `ca`, use https://, or set allowPlaintextToken";
+    throw invalid(`the token would be sent to ${exposed} in plain text`, next);
   }
   return `Bearer ${token.trim()}`;
 }

@@ -17,6 +17,10 @@ export class Client extends BaseClient {
 }
 
 function ownOrigin(): string {
-  if (typeof location === "undefined") throw invalid("there is no page", "name the endpoints");
+  if (typeof location === "undefined")
+    throw invalid(
+      "there is no page origin to use as the default endpoint",
+      "specify the endpoints",
+    );
   return location.origin;
 }

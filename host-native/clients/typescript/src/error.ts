@@ -55,7 +55,7 @@ export class NoriKVError extends Error {
 export const TOKEN_LIKE = /norikv_[0-9a-f]{8}_[\w-]{16,}/gi;
 
 /** A mistake that the client found before it sent anything. It quotes no misplaced token. */
-export function invalid(reason: string, next = "correct the call"): NoriKVError {
+export function invalid(reason: string, next = "correct the arguments"): NoriKVError {
   return new NoriKVError("invalid", reason.replace(TOKEN_LIKE, "<a token>"), "no", next);
 }
 

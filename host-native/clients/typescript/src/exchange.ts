@@ -82,7 +82,7 @@ export class Exchange implements Receiver {
   }
 
   lost(why: string, wasSent = true): NoriKVError {
-    const next = "check that the nodes run, and that their certificate is trusted";
+    const next = "check that the nodes are running and that their certificate is trusted";
     const reason = `${this.origin}: ${why}`;
     return new NoriKVError("unreachable", reason, wasSent ? "unknown" : "no", next);
   }
@@ -129,7 +129,7 @@ export class Exchange implements Receiver {
       this.#wake = resolve;
       this.#timer = setTimeout(() => {
         this.wasSilent = true;
-        this.close(`no answer within ${ms} ms`);
+        this.close(`no response within ${ms} ms`);
       }, ms);
       if (this.#isPaused) {
         this.#isPaused = false;
@@ -156,7 +156,7 @@ export class Exchange implements Receiver {
   }
 
   #foreign(why: string): NoriKVError {
-    const reason = `${this.origin} did not answer like a NoriKV node: ${why}`;
+    const reason = `${this.origin} did not respond like a NoriKV node: ${why}`;
     return new NoriKVError("bad_response", reason, "unknown", "check the endpoint");
   }
 }

@@ -99,7 +99,7 @@ async function acquire(claim: Claim, turn: Turn): Promise<Lock | undefined> {
       if (idempotency.ageMs() < claim.ttlMs) return hold(claim, turn, version, idempotency);
       await remove(claim, version, signal);
       // An outage may outlast the TTL once. If it does so twice, the TTL is too short.
-      if (wasLate) throw lost("the lock expired twice while it was being taken");
+      if (wasLate) throw lost("the lock expired twice while it was being acquired");
       wasLate = true;
     } catch (error) {
       if (signal?.aborted && unanswered?.maybeApplied) await undo(claim, unanswered);

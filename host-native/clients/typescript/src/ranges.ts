@@ -178,7 +178,7 @@ export async function deleteRange(cluster: Cluster, options: DeleteRangeOptions)
     }
   } catch (error) {
     if (sum === 0 || signal?.aborted || !(error instanceof NoriKVError)) throw error;
-    throw uncertain(error, `; earlier requests of the deletion removed ${sum} keys`);
+    throw uncertain(error, `; earlier requests in this deletion removed ${sum} keys`);
   }
   return sum;
 }

@@ -185,7 +185,7 @@ async function* read(exchange: Exchange): AsyncGenerator<Page> {
       } else events.push(parsed);
     }
   }
-  throw exchange.lost("the node ended the watch");
+  throw exchange.lost("the node closed the watch");
 }
 
 function parseLine(line: Line): WatchEvent | string | NoriKVError {

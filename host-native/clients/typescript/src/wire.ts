@@ -103,7 +103,7 @@ export function field(name: string, data: unknown): Record<string, string> {
 
 export function expiryFields({ ttlMs, expiresAtMs }: Expiry) {
   if (ttlMs !== undefined && expiresAtMs !== undefined) {
-    throw invalid("ttlMs and expiresAtMs both set the expiry", "give only one");
+    throw invalid("ttlMs and expiresAtMs both set the expiry", "specify only one");
   }
   return { ttl_ms: whole("ttlMs", ttlMs), expires_at_ms: whole("expiresAtMs", expiresAtMs, 0) };
 }
@@ -143,7 +143,7 @@ export function errorOf({ code, message, applied, next }: ErrorBody): NoriKVErro
     next = "pass a valid token as `token`, or set NORIKV_TOKEN";
   } else if (code === "forbidden" && message.includes("only over TLS")) {
     message = "this cluster accepts requests only over TLS";
-    next = "set `ca` or NORIKV_CA to its `authority/ca.crt`, and do not write http://";
+    next = "set `ca` or NORIKV_CA to its `authority/ca.crt`, and do not use http://";
   } else if (code === "invalid") {
     message = message.replace("`from`", "`start`").replace("`to`", "`end`");
   }

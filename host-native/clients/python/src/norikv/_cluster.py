@@ -175,7 +175,7 @@ class Cluster:
     ) -> Connection:
         """Makes one attempt, up to the head of a successful response."""
         if self._is_closed:
-            raise invalid("the client is closed", "make a new client")
+            raise invalid("the client is closed", "create a new client")
         message = request.encode(node.headers, timeout, deadline)
         connection = node.pool.take() or await self._connect(node, timeout)
         try:
@@ -330,8 +330,8 @@ class Attempts:
         return "; ".join(f"{node.url}: {error.message}" for node, error in self._ranked_causes())
 
     def _unavailable(self) -> Unavailable:
-        causes = self._summary() or "it was queued behind calls that got no result"
-        message = f"no node served the call in {self._timeout:g} s: {causes}"
+        causes = self._summary() or "it was queued behind requests that got no response"
+        message = f"no node served the request within {self._timeout:g} s: {causes}"
         code, next = "unreachable", "try again; `norikv cluster status` shows which nodes are alive"
         if self._causes:
             _, best = self._ranked_causes()[0]
@@ -413,5 +413,5 @@ def _bad_response(node: Node, what: str) -> Error:
     """Also makes later calls avoid `node`."""
     node.failed_at = time.monotonic()
     # The body is not quoted, since it may echo the token.
-    message = f"{node.url} did not answer like a NoriKV node: {what}"
+    message = f"{node.url} did not respond like a NoriKV node: {what}"
     return Error("bad_response", message, "unknown", "check the endpoint, and whether it needs TLS")

@@ -202,7 +202,7 @@ class Connection:
         with contextlib.suppress(BlockingIOError, InterruptedError):
             self._socket.connect(address)
         if not await self._wait("write", timeout):
-            raise Silence("connecting timed out")
+            raise Silence("the connection attempt timed out")
         if code := self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
             raise OSError(code, os.strerror(code))
 

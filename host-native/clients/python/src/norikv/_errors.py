@@ -71,7 +71,7 @@ _CLASSES: dict[str, type[Error]] = {
 }
 
 
-def invalid(message: str, next: str = "correct the call") -> Invalid:
+def invalid(message: str, next: str = "correct the arguments") -> Invalid:
     """A mistake that the client finds by itself. A token in the wrong argument is not quoted."""
     return Invalid("invalid", TOKEN_LIKE.sub("<a token>", message), "no", next)
 
@@ -86,7 +86,7 @@ def from_body(body: Any) -> Error:
         next = "pass a valid token as `token`, or set NORIKV_TOKEN"
     elif code == "forbidden" and "only over TLS" in message:
         message = "this cluster accepts requests only over TLS"
-        next = "set `ca` or NORIKV_CA to its `authority/ca.crt`, and do not write http://"
+        next = "set `ca` or NORIKV_CA to its `authority/ca.crt`, and do not use http://"
     elif code == "invalid":
         message = str(message).replace("`from`", "`start`").replace("`to`", "`end`")
     return _CLASSES.get(code, Error)(code, message, applied, next)

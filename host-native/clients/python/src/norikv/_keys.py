@@ -24,7 +24,7 @@ def precondition(if_version: Version = OMITTED, if_absent: bool = False) -> dict
     if if_version is OMITTED:
         return {"If-None-Match": "*"} if if_absent else {}
     if if_absent:
-        raise invalid("if_version and if_absent exclude each other")
+        raise invalid("if_version and if_absent are mutually exclusive")
     return {"If-Match": f'"{to_version("if_version", if_version)}"'}
 
 
@@ -34,7 +34,7 @@ async def get(
     def parse(reply: Reply) -> bytes:
         # Any web server's page would otherwise pass for a value.
         if not re.search(rb'"[0-9]+-[0-9]+"', reply.headers[b"etag"]):
-            raise ValueError("the entity tag is no version")
+            raise ValueError("the ETag is not a valid version")
         return reply.body
 
     request = Request("GET", "/kv/", {"key": key, "consistency": to_consistency(consistency)})

@@ -116,7 +116,7 @@ class Lease:
                     if await self._take():
                         return True
                     if was_slow:
-                        raise lost_error(self._key, "expired twice while it was being taken")
+                        raise lost_error(self._key, "expired twice while it was being acquired")
                     has_response = was_taken = was_slow = True
                     continue
             except PreconditionFailed:
@@ -217,7 +217,9 @@ class Lease:
 
 def lost_error(key: bytes, what: str) -> LockLost:
     message = f"the lock {key!r} {what}"
-    return LockLost("lock_lost", message, "unknown", "check the work, or use a longer ttl")
+    return LockLost(
+        "lock_lost", message, "unknown", "check the work done under the lock, or use a longer ttl"
+    )
 
 
 def _version(reply: Reply) -> Version:

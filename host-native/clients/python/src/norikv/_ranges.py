@@ -77,8 +77,8 @@ async def delete(cluster: Cluster, bounds: Mapping[str, Data | None], confirm: b
     empty = [name for name, bound in given.items() if bound is None or not to_bytes(name, bound)]
     if (empty or not given) and confirm is not True:
         what = f"`{empty[0]}` is empty" if empty else "there is no prefix, start or end"
-        message = f"{what}, so the deletion may reach more keys than intended"
-        raise invalid(message, "give a range, or pass confirm=True")
+        message = f"{what}, so the deletion may remove more keys than intended"
+        raise invalid(message, "specify a range, or pass confirm=True")
     kept = range_query(**{name: bound for name, bound in given.items() if name not in empty})
     query: Query = {**kept, "all": not kept}
 
@@ -97,7 +97,7 @@ async def delete(cluster: Cluster, bounds: Mapping[str, Data | None], confirm: b
         except Error as error:
             if total == 0:
                 raise
-            message = f"{error.message}; earlier requests of the deletion removed {total} keys"
+            message = f"{error.message}; earlier requests in this deletion removed {total} keys"
             raise type(error)(error.code, message, "unknown", error.next) from None
         total += keys
     return total

@@ -97,7 +97,7 @@ class Request:
         pairs = []
         for name, value in {**self.query, "timeout_ms": timeout_ms}.items():
             if isinstance(value, bytes) and len(value) > _URL_KEY_BYTES_MAX:
-                message = f"`{name}` has {len(value)} bytes, more than any key"
+                message = f"`{name}` is {len(value)} bytes, which exceeds the key size limit"
                 raise Invalid("too_large", message, "no", "make it smaller")
             if value is not None and value is not False:
                 text = "true" if value is True else str(value) if isinstance(value, int) else value

@@ -77,15 +77,17 @@ def discover(
         endpoints = [part for part in endpoints.split(",") if part.strip()]
     urls = list(dict.fromkeys(_url(endpoint, ca is not None) for endpoint in endpoints))
     if not urls:
-        raise invalid("the list of endpoints is empty", "name at least one node")
+        raise invalid("the list of endpoints is empty", "specify at least one node")
     if token is not None:
         token = token.strip() if isinstance(token, str) else ""
         if not re.fullmatch(r"norikv_[0-9a-fA-F]{8}_[A-Za-z0-9_-]{43}", token):
-            raise invalid("the token is malformed", "a token has 59 characters, from `norikv_` on")
+            raise invalid(
+                "the token is malformed", "a token starts with `norikv_` and is 59 characters long"
+            )
         for url in urls:
             if url.scheme == "http" and not (allow_plaintext_token or _is_loopback(url.host)):
                 raise invalid(
-                    f"the token would travel to {url} in plain text",
+                    f"the token would be sent to {url} in plain text",
                     "use TLS with `ca` or NORIKV_CA, or pass allow_plaintext_token=True",
                 )
     return Settings(urls, _trusting(ca), token)
@@ -95,7 +97,7 @@ def _url(endpoint: str, has_ca: bool) -> Endpoint:
     text = str(endpoint).strip().lower()
     # An endpoint with a user name may hold a secret.
     shown = "an endpoint" if "@" in text else f"the endpoint {endpoint!r}"
-    malformed = invalid(f"{shown} is malformed", "write HOST:PORT, [IPV6]:PORT or https://HOST")
+    malformed = invalid(f"{shown} is malformed", "use HOST:PORT, [IPV6]:PORT or https://HOST")
     match = _ENDPOINT.fullmatch(text)
     if match is None or TOKEN_LIKE.search(text) or not (match[1] or match[3]):
         raise malformed
@@ -130,7 +132,7 @@ def _trusting(ca: FilePath | None) -> ssl.SSLContext:
             context.load_verify_locations(ca)
         except (OSError, TypeError, ValueError) as why:
             message = f"cannot load certificates from {ca!s:.200}: {why}"
-            raise invalid(message, "give the path of the cluster's `authority/ca.crt`") from None
+            raise invalid(message, "specify the path of the cluster's `authority/ca.crt`") from None
     return context
 
 

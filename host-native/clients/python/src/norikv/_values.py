@@ -89,7 +89,7 @@ def to_expiry(
 ) -> dict[str, int]:
     """The JSON fields of an expiry."""
     if ttl is not None and expires_at is not None:
-        raise invalid("ttl and expires_at exclude each other")
+        raise invalid("ttl and expires_at are mutually exclusive")
     if ttl is not None:
         return {"ttl_ms": to_ms("ttl", ttl)}
     if expires_at is not None:

@@ -78,7 +78,7 @@ class AsyncWatch:
         page = self._page
         cursor = page.before if page.events else page.after
         if cursor is None:
-            raise invalid("the watch has not begun", "enter it with `async with`")
+            raise invalid("the watch has not started", "enter it with `async with`")
         return cursor
 
     async def __aenter__(self) -> "AsyncWatch":
@@ -194,7 +194,7 @@ class AsyncWatch:
                 raise_if_transport_failure(cause, "no")
                 raise
             if not chunk:
-                raise NoAnswer("unreachable", "the node ended the watch", "no", "try again")
+                raise NoAnswer("unreachable", "the node closed the watch", "no", "try again")
             self._partial += chunk
             if b"\n" in chunk:
                 *lines, self._partial = self._partial.split(b"\n")
