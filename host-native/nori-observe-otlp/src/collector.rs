@@ -79,7 +79,7 @@ impl Collector {
         };
         let outcome = tokio::time::timeout(REQUEST_TIMEOUT, exchange).await;
         outcome.unwrap_or_else(|_late| {
-            let why = format!("no answer within {} s", REQUEST_TIMEOUT.as_secs());
+            let why = format!("no response within {} s", REQUEST_TIMEOUT.as_secs());
             Err(Failure::unanswered(why))
         })
     }

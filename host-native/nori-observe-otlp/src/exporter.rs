@@ -36,7 +36,7 @@ pub enum Error {
     )]
     Endpoint(String),
     /// The interval is 0.
-    #[error("the interval is 0")]
+    #[error("the interval must be greater than 0")]
     Interval,
 }
 

@@ -85,7 +85,7 @@ impl<M: StateMachine> ApplyWorker<M> {
             let unknown = |error: String| {
                 let detail = format!(
                     "cannot decode entry {index}: {error}; restart this member with a program \
-                     that knows the command as it was proposed"
+                     that can decode the command in its original format"
                 );
                 Error::new(ErrorKind::StateMachine, detail)
             };

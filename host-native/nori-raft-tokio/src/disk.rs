@@ -104,7 +104,7 @@ fn check_unused(dir: &Path) -> Result<(), Error> {
         return Ok(());
     };
     let detail = format!(
-        "{} holds {name:?} but no member; use an empty directory",
+        "{} contains {name:?} but no member data; use an empty directory",
         dir.display()
     );
     Err(Error::new(ErrorKind::Foreign, detail))

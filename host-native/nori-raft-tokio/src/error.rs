@@ -74,15 +74,15 @@ impl Error {
 
     pub(crate) fn lost_state(id: NodeId) -> Self {
         let detail = format!(
-            "the directory of {id} is new or an old copy, so it may have forgotten votes; \
-             remove {id} from the group, and join with a new id and an empty directory"
+            "the directory of {id} is new or an old copy, so it may have lost votes; remove {id} \
+             from the group, and join with a new id and an empty directory"
         );
         Self::new(ErrorKind::LostState, detail)
     }
 
     pub(crate) fn log_missing(id: NodeId, path: &Path, cause: impl Display) -> Self {
         let detail = format!(
-            "{}: {cause}. Nothing was erased; put the files back, or remove {id} from the group, \
+            "{}: {cause}. Nothing was erased; restore the files, or remove {id} from the group, \
              and join with a new id and an empty directory",
             path.display()
         );

@@ -51,7 +51,7 @@ pub(crate) async fn ask_member(address: &str) -> Result<Introduction, Error> {
 }
 
 async fn ask(address: &str) -> Result<Introduction, Error> {
-    let failed = |error| Error::unavailable(format!("no member answers at {address}: {error}"));
+    let failed = |error| Error::unavailable(format!("no member responds at {address}: {error}"));
     identify(address).await.map_err(failed)
 }
 
@@ -74,8 +74,9 @@ async fn ask_founders(addresses: &[String], own: &Peer) -> Result<Vec<Peer>, Err
             return Ok(identity.founders);
         }
         if identity.group().is_some() || planned != addresses || identity.own.address != *address {
-            let detail =
-                format!("{address} belongs to another group; give all founders the same list");
+            let detail = format!(
+                "{address} belongs to another group; give all initial members the same list"
+            );
             return Err(Error::new(ErrorKind::Foreign, detail));
         }
         founders.push(Ok(identity.own));

@@ -57,7 +57,7 @@ impl<M: StateMachine> Member<M> {
         let socket = TcpListener::bind(address).await.map_err(|error| {
             Error::new(
                 ErrorKind::Io,
-                format!("cannot listen at {address}: {error}"),
+                format!("cannot listen on {address}: {error}"),
             )
         })?;
         let open = move || Ok((disk::open(&config, &mut machine)?, config, machine));
@@ -66,7 +66,7 @@ impl<M: StateMachine> Member<M> {
             config: config.clone(),
             machine: Arc::new(RwLock::new(Some(machine))),
             identity: watch::Sender::new(stored.identity.clone()),
-            phase: watch::Sender::new(Phase::Founding("no peer has answered".into())),
+            phase: watch::Sender::new(Phase::Founding("no peer has responded".into())),
         };
         let (requests, queue) = mpsc::unbounded_channel();
         let shared = Shared {
@@ -92,7 +92,8 @@ impl<M: StateMachine> Member<M> {
     /// `Unavailable` after the timeout, or as soon as a broken connection to a live leader may have
     /// lost the command. [`Error::applied`] says whether the command may take effect.
     pub async fn propose(&self, command: M::Command) -> Result<M::Response, Error> {
-        let unfit = |error| Error::invalid(format!("postcard cannot store the command: {error}"));
+        let unfit =
+            |error| Error::invalid(format!("postcard cannot serialise the command: {error}"));
         let bytes = postcard::to_allocvec(&command).map_err(|it| unfit(it.to_string()))?;
         if bytes.len() > COMMAND_BYTES_MAX {
             let size = bytes.len();
@@ -213,7 +214,7 @@ impl<M: StateMachine> Member<M> {
             Ok(Phase::Stopped(reason)) => reason.clone(),
             _ => Error::new(
                 ErrorKind::Stopped,
-                "the member's task panicked, or its runtime ended",
+                "the member's task panicked, or its runtime shut down",
             ),
         }
     }
@@ -255,7 +256,7 @@ impl<M: StateMachine> Member<M> {
             Arc::clone(&self.0.room).acquire_many_owned(u32::try_from(size).unwrap_or(u32::MAX));
         let Ok(Ok(room)) = timeout_at(deadline, room).await else {
             return Err(Error::unavailable(
-                "timed out in the queue: too many calls are in progress",
+                "timed out in the queue: too many requests are in progress",
             ));
         };
         let (reply, answer) = oneshot::channel();

@@ -29,7 +29,7 @@ pub enum Error {
     #[error("other members cannot reach {0}; bind one interface, or set `Options::advertise`")]
     Wildcard(SocketAddr),
     /// The metadata has this many bytes, which is too long.
-    #[error("metadata of {0} bytes, at most {METADATA_BYTES_MAX} are allowed")]
+    #[error("metadata of {0} bytes exceeds the limit of {METADATA_BYTES_MAX}")]
     MetadataSize(usize),
     /// The protocol refused a setting or a call.
     #[error(transparent)]

@@ -129,7 +129,7 @@ pub fn parse_id(text: &str) -> Result<TokenId, String> {
     let is_id = text.len() == 8 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
     let id = u32::from_str_radix(text, 16).ok().filter(|_| is_id);
     id.map(TokenId)
-        .ok_or_else(|| format!("{text:?} is not a token id, which has 8 hexadecimal digits"))
+        .ok_or_else(|| format!("{text:?} is not a token id; expected 8 hexadecimal digits"))
 }
 
 /// Formats a hash as 64 hexadecimal digits.

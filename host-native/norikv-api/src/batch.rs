@@ -260,10 +260,10 @@ fn is_bad_write_error(refusal: &ErrorBody) -> bool {
 
 /// Builds the error for writes that are not sent because an earlier entry failed with `refusal`.
 fn unsent(refusal: Option<&ErrorBody>) -> ErrorBody {
-    let (code, why) = refusal.map_or((ErrorKind::TimedOut, "no node answered"), |refusal| {
+    let (code, why) = refusal.map_or((ErrorKind::TimedOut, "no node responded"), |refusal| {
         (refusal.code, &refusal.message)
     });
-    let message = format!("not sent, since an earlier write of its group failed: {why}");
+    let message = format!("not sent, because an earlier write to its group failed: {why}");
     ErrorBody::refused(code, message)
 }
 

@@ -44,7 +44,7 @@ pub fn parse(text: &str) -> Result<Vec<(GroupId, LogIndex)>, String> {
     bytes.ok().and_then(|bytes| read(&bytes)).ok_or_else(|| {
         let quoted: String = text.chars().take(QUOTED_CHARS_MAX).collect();
         let rest = if quoted.len() < text.len() { "…" } else { "" };
-        format!("{quoted}{rest} is not a cursor of a watch or a scan")
+        format!("{quoted}{rest} is not a valid watch or scan cursor")
     })
 }
 

@@ -36,7 +36,7 @@ impl CutBody {
         let indexes = cursor::parse(&self.cursor)?;
         let is_dense = (0..).zip(&indexes).all(|(nth, (group, _))| group.0 == nth);
         if indexes.is_empty() || !is_dense || indexes.len() != self.times_ms.len() {
-            return Err("a cut without a position and a time for each group".to_owned());
+            return Err("the cut must have a position and a time for each group".to_owned());
         }
         let positions = indexes.into_iter().zip(self.times_ms);
         Ok(positions
@@ -65,10 +65,10 @@ pub fn parse(kind: &str, prefix: Bytes) -> Result<Cut, String> {
         "probe" => return Ok(Cut::Probe(prefix)),
         "moment" => Cut::Moment,
         "whole_transactions" => Cut::WholeTransactions,
-        _ => return Err("write kind=moment, kind=whole_transactions or kind=probe".to_owned()),
+        _ => return Err("use kind=moment, kind=whole_transactions or kind=probe".to_owned()),
     };
     if !prefix.is_empty() {
-        return Err(format!("kind={kind} covers every key; leave out prefix"));
+        return Err(format!("kind={kind} covers every key; omit prefix"));
     }
     Ok(cut)
 }

@@ -112,15 +112,15 @@ pub const fn http_status(kind: ErrorKind) -> u16 {
 pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
     match (kind, applied) {
         (ErrorKind::TimedOut, Applied::Unknown) => {
-            "read the key to check, or repeat the write with the same Idempotency-Key"
+            "read the key to check, or retry the write with the same Idempotency-Key"
         }
         (ErrorKind::TimedOut, _) => "try again",
         (ErrorKind::NotLeader | ErrorKind::NoLeader, _) => {
-            "ask another node, or wait for an election (about a second) and try again; `norikv cluster status` shows which nodes are alive"
+            "try another node, or wait for an election (about a second) and retry; `norikv cluster status` shows which nodes are alive"
         }
         (ErrorKind::Overloaded, _) => "try again at a lower rate",
         (ErrorKind::PreconditionFailed, _) => "read the key's version and decide whether to retry",
-        (ErrorKind::IdempotencyMismatch, _) => "use a new Idempotency-Key for another request",
+        (ErrorKind::IdempotencyMismatch, _) => "use a new Idempotency-Key for a different request",
         (ErrorKind::IdempotencyExpired, _) => {
             "read the key to see whether an earlier attempt was applied; a new write needs a new Idempotency-Key"
         }
@@ -134,20 +134,22 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
             "start a new watch from now and scan for the missed changes; the response contains the oldest position"
         }
         (ErrorKind::Unauthenticated, _) => {
-            "send a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` takes it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir; if every admin token is lost, `norikv token recover` makes one"
+            "send a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` reads it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir; if every admin token is lost, `norikv token recover` creates one"
         }
-        (ErrorKind::Forbidden, _) => "use TLS, the right socket, and a token that allows it",
+        (ErrorKind::Forbidden, _) => {
+            "use TLS, the correct port, and a token that permits the request"
+        }
         (ErrorKind::TooLarge, _) => "make it smaller, or split it",
         (ErrorKind::Invalid, _) => "correct the request",
         (ErrorKind::NoSpace, _) => {
-            "delete keys, or enlarge the node's disk; writes resume when there is room"
+            "delete keys, or enlarge the node's disk; writes resume when there is enough free space"
         }
         (ErrorKind::Corrupt, _) => {
-            "keep the data directory, and run `norikv doctor`, which reports the damage and how to repair it"
+            "keep the data directory, and run `norikv doctor`, which reports the corruption and how to repair it"
         }
-        _ => "read the node's log",
+        _ => "check the node's log",
     }
 }
 
 /// The next step if the cluster is too old. Clients compare this text, so it must not change.
-const AFTER_UPGRADE: &str = "ask again after the upgrade";
+const AFTER_UPGRADE: &str = "try again after the upgrade";

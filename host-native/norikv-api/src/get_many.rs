@@ -43,7 +43,7 @@ impl GetManyBody {
         match (self.keys, self.keys_b64) {
             (Some(keys), None) => Ok(keys.into_iter().map(Bytes::from).collect()),
             (None, Some(keys)) => convert("keys_b64", keys, |key| Text::bytes(None, Some(key))),
-            _ => Err("exactly one of keys and keys_b64 is needed".to_owned()),
+            _ => Err("exactly one of keys and keys_b64 is required".to_owned()),
         }
     }
 }

@@ -69,11 +69,12 @@ impl KeyRange {
         match (&from, &to) {
             // An unset variable in a script must not open the range.
             (_, Some(to)) if to.is_empty() => {
-                Err("`to` is empty; leave it out for a range without an end".to_owned())
+                Err("`to` is empty; omit it for an open-ended range".to_owned())
             }
-            (Some(from), Some(to)) if from > to => {
-                Err("`from` is above `to`; it is the lower end, also in reverse".to_owned())
-            }
+            (Some(from), Some(to)) if from > to => Err(
+                "`from` is greater than `to`; it is the lower bound, even in a reverse scan"
+                    .to_owned(),
+            ),
             _ => Ok(Bounds::new(from.filter(|from| !from.is_empty()), to)),
         }
     }

@@ -62,7 +62,7 @@ pub fn parse(encoded: &str, prefix: &[u8], bounds: &Bounds) -> Result<Bytes, Str
         // Released clients send the last key of a page without escaping the marker.
         None if may_end_a_page => Ok(decoded),
         None => Err(
-            "cursor is truncated or corrupt; pass the header norikv-cursor of the previous page"
+            "cursor is truncated or corrupt; pass the norikv-cursor header from the previous page"
                 .to_owned(),
         ),
     }

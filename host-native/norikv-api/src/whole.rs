@@ -45,7 +45,7 @@ pub(crate) fn some_signed<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i
     let whole = number.as_i64().or(float);
     whole
         .map(Some)
-        .ok_or_else(|| Error::custom("expected a whole number of 64 bits"))
+        .ok_or_else(|| Error::custom("expected a 64-bit integer"))
 }
 
 struct Integer(u64);
@@ -69,7 +69,7 @@ impl Visitor<'_> for IntegerVisitor {
     type Value = Integer;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a non-negative whole number")
+        f.write_str("a non-negative integer")
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<Integer, E> {

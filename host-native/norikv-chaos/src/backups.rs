@@ -59,7 +59,7 @@ impl Spare {
             binary: binary.to_path_buf(),
             nodes: 1,
             folder: parent.join("spare"),
-            disks: Err("not asked for".to_owned()),
+            disks: Err("not requested".to_owned()),
             seed: 0,
             sizes: Sizes::Small,
         };

@@ -227,7 +227,7 @@ impl Teller {
             return Ok(());
         }
         let seen = format!(
-            "{} is {counted:?} after {} committed transfers and {} without an answer",
+            "{} is {counted:?} after {} committed transfers and {} without a response",
             self.counter, self.committed, self.unknown
         );
         Err(Violation::NotAtomic { seen })

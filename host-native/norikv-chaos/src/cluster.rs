@@ -188,7 +188,7 @@ impl Cluster {
     /// See [`Client::map`].
     pub(crate) async fn map(&self) -> Result<MapBody> {
         let client = Client::new(Config::new(self.endpoints(1)));
-        client.map().await.context("asking for the map")
+        client.map().await.context("fetching the cluster map")
     }
 
     /// Whether a node answers.
@@ -265,7 +265,7 @@ impl Cluster {
             }
         };
         let reached = tokio::time::timeout(READY_TIMEOUT, reached).await;
-        reached.with_context(|| format!("the nodes do not reach cluster version {version}"))
+        reached.with_context(|| format!("the nodes did not reach cluster version {version}"))
     }
 
     /// Checks that the relays carry all traffic between the nodes: with every link cut, no node may

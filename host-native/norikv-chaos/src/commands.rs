@@ -32,7 +32,7 @@ fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> 
         tokio::select! {
             outcome = plan => outcome,
             _ = interrupt.recv() => bail!("interrupted"),
-            _ = terminate.recv() => bail!("told to stop"),
+            _ = terminate.recv() => bail!("interrupted by a signal"),
         }
     });
     runtime.shutdown_timeout(Duration::from_secs(10));
@@ -54,7 +54,7 @@ fn fresh_folder(parent: Option<&Path>) -> Result<TempDir> {
         None => builder.tempdir(),
         Some(parent) => std::fs::create_dir_all(parent).and_then(|()| builder.tempdir_in(parent)),
     };
-    folder.context("making a folder")
+    folder.context("creating a directory")
 }
 
 fn progress_bar(length: u64, template: &str) -> Result<ProgressBar> {

@@ -156,7 +156,7 @@ pub async fn failover(
                 );
             };
             let acknowledged = first
-                .context("a writer ended")?
+                .context("a writer exited")?
                 .map(|write| write.acknowledged);
             let took = acknowledged.map_or(GIVE_UP, |at| at.duration_since(since));
             groups.push((group, u64::try_from(took.as_millis())?));

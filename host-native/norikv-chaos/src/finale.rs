@@ -117,7 +117,7 @@ fn check_converged(statuses: &[(u64, Option<ClusterBody>)]) -> Result<(), String
     let mut leaders: BTreeMap<u32, u32> = BTreeMap::new();
     for (number, status) in statuses {
         let Some(status) = status else {
-            return Err(format!("node {number} does not answer"));
+            return Err(format!("node {number} does not respond"));
         };
         if !status.ready || status.halted {
             return Err(format!("node {number} is not ready"));

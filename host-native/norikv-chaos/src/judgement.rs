@@ -198,10 +198,10 @@ impl Judgement {
         }
         writeln!(
             page,
-            "At rest: every replica had applied its whole log within {} ms; \
-             {} keys were read; {} records were byte for byte the same on every node, no write \
-             was seen with two versions, and no version with two writes. Then all nodes were killed at once and started again: the \
-             same records after {} ms.",
+            "At rest: every replica had applied its whole log within {} ms; {} keys were read; {} \
+             records were byte for byte the same on every node, no write was seen with two \
+             versions, and no version with two writes. Then all nodes were killed simultaneously \
+             and restarted: the same records after {} ms.",
             self.rest.converged_ms, self.rest.read, self.rest.records, self.rest.converged_again_ms
         )
     }

@@ -28,9 +28,9 @@ enum What {
     Failover(commands::failover::Args),
     /// Upgrades a cluster from an older release, node by node, while clients use it.
     Upgrade(commands::upgrade::Args),
-    /// Adds, loses, removes and restarts members while clients use the cluster.
+    /// Adds, kills, removes and restarts members while clients use the cluster.
     Cluster(commands::cluster::Args),
-    /// Cuts a link, damages a table and hangs a disk, and measures how long keys do not serve.
+    /// Cuts a link, corrupts a table and hangs a disk, and measures how long keys are unavailable.
     Partial(commands::common::Common),
     /// Checks transactions across groups, snapshots and backups under faults.
     Transactions(commands::transactions::Args),

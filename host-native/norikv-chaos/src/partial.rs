@@ -168,7 +168,7 @@ impl Fault {
     const fn name(self) -> &'static str {
         match self {
             Self::CutLink => "cut link",
-            Self::RottenTable => "rotten table",
+            Self::RottenTable => "corrupt table",
             Self::HungDisk => "hung disk",
         }
     }

@@ -332,7 +332,7 @@ impl Record {
                 }
             }
             (op, response) => {
-                let message = format!("{op:?} was answered with {response:?}");
+                let message = format!("{op:?} returned {response:?}");
                 self.findings.add(Violation::Failure { message });
             }
         }

@@ -80,9 +80,10 @@ impl Report {
                     .map_or(0, |tally| tally.halted);
                 writeln!(
                     page,
-                    "Each store lay on {what}. While one was full, much was written: either its node had \
-                     its flushes wait for room, or it halted, {halted} times in all (it is started \
-                     again on the full disk, and again with room).\n"
+                    "Each store was on {what}. Writes continued while a disk was full, so its \
+                     node either delayed flushes until there was free space, or halted. Nodes \
+                     halted {halted} times in all (a halted node is restarted on the full disk, \
+                     and again after space is freed).\n"
                 )?;
             }
             Err(why) => writeln!(page, "Full disks: not available here: {why}.\n")?,
@@ -96,8 +97,8 @@ impl Report {
         } = self.packets;
         writeln!(
             page,
-            "Packets between nodes: {passed} passed on ({delayed} of them late, {duplicated} twice), \
-             {dropped} dropped, {held} held back for a while.\n"
+            "Packets between nodes: {passed} forwarded ({delayed} delayed, {duplicated} \
+             duplicated), {dropped} dropped, {held} held back temporarily.\n"
         )
     }
 
@@ -106,8 +107,8 @@ impl Report {
         writeln!(
             page,
             "Milliseconds from the fault until the leader's group acknowledged a write that began \
-             after it. *Alone*: no other fault at the same time. Such a time is watched for as long \
-             as its fault lasts, and half a second more.\n"
+             after it. *Alone*: no other fault at the same time. Each measurement runs for the \
+             duration of its fault plus half a second.\n"
         )?;
         writeln!(
             page,

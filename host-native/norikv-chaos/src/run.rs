@@ -128,7 +128,7 @@ impl Faults {
     /// Waits until the last faults are undone: then all nodes run and all links are healthy.
     pub(crate) async fn end(&mut self) -> Result<()> {
         while let Some(ended) = self.lanes.join_next().await {
-            ended.context("a lane of faults")?;
+            ended.context("running a fault sequence")?;
         }
         Ok(())
     }

@@ -156,7 +156,7 @@ async fn serve_redis(cluster: &Cluster) -> Result<Vec<SocketAddr>> {
 /// Waits until every group has a leader and no node reports a lock. Returns how long that took.
 async fn unlocked(cluster: &Cluster, client: &Client) -> Result<Duration> {
     let since = Instant::now();
-    let mut seen = "no node answers".to_owned();
+    let mut seen = "no node responds".to_owned();
     let poll = async {
         while let Err(why) = has_no_lock(cluster, client).await {
             seen = format!("{why:#}");

@@ -163,7 +163,7 @@ impl fmt::Display for Violation {
                 writes[1],
                 DisplayVersion(*version)
             ),
-            Self::Failure { message } => write!(f, "a call failed unexpectedly: {message}"),
+            Self::Failure { message } => write!(f, "a request failed unexpectedly: {message}"),
             Self::Ended { node, how } => write!(f, "node {node} {how}"),
             Self::NotConverged { seen } => write!(f, "the cluster did not converge: {seen}"),
             Self::ReplicasDiffer { difference } => write!(f, "replicas differ: {difference}"),

@@ -433,7 +433,7 @@ impl Client {
             (Some(Scheme::Https), _) if !uses_tls => {
                 return Err(Error::Endpoint {
                     endpoint: endpoint.to_owned(),
-                    why: "https needs the certificate of the cluster's authority, `authority/ca.crt`",
+                    why: "https requires the cluster's CA certificate, `authority/ca.crt`",
                 });
             }
             (Some(scheme), authority) => (scheme, authority),

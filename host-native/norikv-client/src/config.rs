@@ -80,23 +80,23 @@ pub(crate) fn split(endpoint: &str) -> Result<(Option<Scheme>, &str), Error> {
     let (scheme, rest) = match endpoint.trim().split_once("://") {
         Some((scheme, rest)) if scheme.eq_ignore_ascii_case("http") => (Some(Scheme::Http), rest),
         Some((scheme, rest)) if scheme.eq_ignore_ascii_case("https") => (Some(Scheme::Https), rest),
-        Some(_) => return Err(refused("nodes speak HTTP; write http://HOST:PORT")),
+        Some(_) => return Err(refused("the scheme is not supported; use http://HOST:PORT")),
         None => (None, endpoint.trim()),
     };
     let rest = rest.strip_suffix('/').unwrap_or(rest);
     if rest.contains(['/', '?', '#']) {
         return Err(refused(
-            "a node's address has no path; write HOST:PORT alone",
+            "a node address must not have a path; use HOST:PORT",
         ));
     }
     if rest.contains('@') {
         return Err(refused(
-            "a node's address has no user name; write HOST:PORT alone",
+            "a node address must not have a user name; use HOST:PORT",
         ));
     }
     if !rest.starts_with('[') && rest.matches(':').count() > 1 {
         return Err(refused(
-            "an IPv6 address must be in brackets; write [ADDRESS]:PORT",
+            "an IPv6 address must be in brackets; use [ADDRESS]:PORT",
         ));
     }
     let (host, port) = match rest.rsplit_once(':').filter(|_| !rest.ends_with(']')) {
@@ -104,19 +104,19 @@ pub(crate) fn split(endpoint: &str) -> Result<(Option<Scheme>, &str), Error> {
         None => (rest, None),
     };
     if host.is_empty() {
-        return Err(refused("the host is missing; write HOST:PORT"));
+        return Err(refused("the host is missing; use HOST:PORT"));
     }
     // As in any URL, a scheme implies its default port.
     if port.map_or_else(|| scheme.is_none(), str::is_empty) {
-        return Err(refused("the port is missing; write HOST:PORT"));
+        return Err(refused("the port is missing; use HOST:PORT"));
     }
     if port.is_some_and(|port| !port.parse::<u16>().is_ok_and(|port| port > 0)) {
-        return Err(refused("a port is a number from 1 to 65535"));
+        return Err(refused("the port must be a number from 1 to 65535"));
     }
     match rest.parse::<Authority>() {
         Ok(_) => Ok((scheme, rest)),
         Err(_bad) => Err(refused(
-            "the host is neither a name nor an address; write HOST:PORT",
+            "the host is neither a name nor an address; use HOST:PORT",
         )),
     }
 }

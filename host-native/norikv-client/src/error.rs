@@ -13,8 +13,8 @@ pub enum Error {
     Refused(Box<ErrorBody>),
     /// No node could be reached before the timeout. Nothing was applied.
     #[error(
-        "no node {} at {endpoints} within {}; last: {last}; check that the nodes run, that their certificate is trusted, and that a majority is up (`norikv cluster status`)",
-        if last.starts_with(REJECTED) { "could serve the request" } else { "answered" },
+        "no node {} at {endpoints} within {}; last: {last}; check that the nodes are running, that their certificate is trusted, and that a majority is up (`norikv cluster status`)",
+        if last.starts_with(REJECTED) { "could serve the request" } else { "responded" },
         format_seconds(*seconds)
     )]
     Unreachable {
@@ -28,7 +28,7 @@ pub enum Error {
     /// A node may have received the request but did not answer in time. A write may have been
     /// applied.
     #[error(
-        "no answer within {}: {last}; read the key or the cluster's status to see whether the request was applied",
+        "no response within {}: {last}; read the key or the cluster's status to see whether the request was applied",
         format_seconds(*seconds)
     )]
     Unanswered {
@@ -39,7 +39,7 @@ pub enum Error {
     },
     /// The answer to a read was still arriving when the timeout ended.
     #[error(
-        "the answer was still incomplete after {}: {last}; ask for less at once, or allow more time",
+        "the response was still incomplete after {}: {last}; request less data, or increase the timeout",
         format_seconds(*seconds)
     )]
     TooSlow {
@@ -57,13 +57,13 @@ pub enum Error {
         why: &'static str,
     },
     /// The trusted CA certificates cannot be used. No request was sent.
-    #[error("the authority's certificate cannot be used: {why}")]
+    #[error("the CA certificate cannot be used: {why}")]
     Authority {
         /// The problem with the certificates.
         why: String,
     },
     /// The server at the endpoint does not speak this protocol.
-    #[error("{endpoint} did not answer like a norikv node: {what}")]
+    #[error("{endpoint} did not respond like a norikv node: {what}")]
     Foreign {
         /// The endpoint that answered.
         endpoint: String,

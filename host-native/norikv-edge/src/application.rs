@@ -62,7 +62,7 @@ pub(crate) fn load(
 ) -> Result<InstancePre<Guest>> {
     let file = path.display();
     if path.join("spin.toml").is_file() {
-        bail!("{file} is a folder with a spin.toml; {MANIFEST_HINT}");
+        bail!("{file} is a directory with a spin.toml; {MANIFEST_HINT}");
     }
     let bytes = fs::read(path).with_context(|| format!("reading {file}"))?;
     match bytes.get(..8) {
@@ -101,7 +101,7 @@ pub(crate) fn load(
     let linked = linked.map_err(|why| anyhow!("{file} cannot run here: {why:#}. {OFFERED}"))?;
     if !missing.is_empty() {
         tracing::warn!(
-            "{file} has imports that norikv-edge does not offer, and fails if it calls one: {}",
+            "{file} has imports that norikv-edge does not provide, and fails if it calls one: {}",
             missing.join(", ")
         );
     }
@@ -122,7 +122,8 @@ impl BucketArgs {
             let location = format!("in the cluster at {}", self.cluster.join(", "));
             (Storage::Cluster(self.client()?), location)
         } else {
-            let location = "in memory and end with this process; --data DIR keeps them";
+            let location =
+                "in memory and are lost when this process exits; use --data DIR to persist them";
             (Storage::Memory, location.to_owned())
         };
         Ok((Buckets::open(&storage, &self.granted)?, location))
@@ -156,7 +157,7 @@ impl BucketArgs {
         };
         if self.cluster.len() == 1 && !security.allows_any_address() {
             tracing::warn!(
-                "the other nodes are not learned, since the token would go to them without TLS; list all nodes in --cluster, or add --ca"
+                "node discovery is disabled, because the token would be sent without TLS; list all nodes in --cluster, or add --ca"
             );
         }
         Ok(Client::secured(config, security))
@@ -192,4 +193,4 @@ const LEARNING_INTERVAL: Duration = Duration::from_secs(10);
 const CA_ENV_VAR: &str = "NORIKV_CA";
 const TOKEN_ENV_VAR: &str = "NORIKV_TOKEN";
 const MANIFEST_HINT: &str = "norikv-edge does not read Spin's manifest. After `spin build`, pass the file that `source` names. Replace key_value_stores by --bucket, variables by --variable, environment by --env, and allowed_outbound_hosts by --allow-outbound";
-const OFFERED: &str = "norikv-edge offers wasi:keyvalue 0.2.0-draft and 0.2.0-draft2, Spin's key-value and variables, wasi:config, wasi:logging, and of WASI 0.2 and 0.3 cli, clocks, filesystem, http, io, random and sockets";
+const OFFERED: &str = "norikv-edge provides wasi:keyvalue 0.2.0-draft and 0.2.0-draft2, Spin's key-value and variables, wasi:config, wasi:logging, and these WASI 0.2 and 0.3 interfaces: cli, clocks, filesystem, http, io, random and sockets";

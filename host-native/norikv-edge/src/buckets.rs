@@ -107,7 +107,7 @@ impl Buckets {
                     "in a cluster, a name must not contain a colon".to_owned()
                 }
                 (Err(Error::NoSuchStore), Backend::Local(..)) => {
-                    "a name has at most 255 bytes, and no zero byte".to_owned()
+                    "a name must be at most 255 bytes, with no zero byte".to_owned()
                 }
                 (Err(error), _) => error.to_string(),
             };

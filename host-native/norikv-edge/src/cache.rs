@@ -29,7 +29,7 @@ pub(crate) fn compile(engine: &Engine, wasm: &[u8], folder: &Path) -> wasmtime::
     if let Err(why) = write(&component, folder, &path) {
         let folder = folder.display();
         tracing::warn!(
-            "compiled code is not kept in {folder}: {why:#}; --cache DIR chooses another place"
+            "cannot cache compiled code in {folder}: {why:#}; use --cache DIR to choose another directory"
         );
     }
     Ok(component)
@@ -40,7 +40,7 @@ fn read(engine: &Engine, path: &Path) -> Option<Component> {
     let file = fs::read(path).ok()?;
     let (checksum, code) = file.split_at_checked(SHA256_OUTPUT_LEN)?;
     if digest(&SHA256, code).as_ref() != checksum {
-        tracing::warn!("{} is damaged, and is compiled again", path.display());
+        tracing::warn!("{} is corrupt; recompiling", path.display());
         return None;
     }
     // SAFETY: The checksum shows that these are the bytes that `write` got from `serialize`. The

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 
-/// Runs WebAssembly components that keep their data in NoriKV.
+/// Runs WebAssembly components that store their data in NoriKV.
 #[derive(Debug, Parser)]
 #[command(
     version,
@@ -23,13 +23,13 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Answer HTTP requests with an application; each request gets its own instance.
+    /// Serve HTTP requests with an application; each request gets its own instance.
     Serve(Serve),
     /// Run a command to completion and exit with its exit code.
     Run(Run),
-    /// Run seeds of the simulator; prints one line `seed trace_hash` per seed.
+    /// Run simulator seeds; prints one `seed trace_hash` line per seed.
     Sim {
-        /// The component of world `sim`.
+        /// The component that implements the `sim` world.
         component: PathBuf,
         /// Seeds from A up to and including B, as A..B.
         #[arg(value_parser = seeds)]
@@ -37,7 +37,7 @@ pub(crate) enum Command {
     },
     /// Write, read and list a few keys through `wasi:keyvalue/store`.
     Store {
-        /// The component of world `store`.
+        /// The component that implements the `store` world.
         component: PathBuf,
     },
 }
@@ -46,14 +46,14 @@ pub(crate) enum Command {
 pub(crate) struct Serve {
     /// The application: a component that exports the HTTP handler of WASI 0.2 or 0.3.
     pub(crate) component: PathBuf,
-    /// Where to listen.
+    /// The address to listen on.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
     pub(crate) http: SocketAddr,
     /// Maximum number of requests handled concurrently; further requests wait.
     #[arg(long, value_name = "NUMBER", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(crate) instances: u32,
-    /// Take the scheme and the host from X-Forwarded-Proto and X-Forwarded-Host. Only the proxy
-    /// should be able to connect then.
+    /// Take the scheme and the host from X-Forwarded-Proto and X-Forwarded-Host. Make sure that
+    /// only the proxy can connect.
     #[arg(long)]
     pub(crate) behind_proxy: bool,
     #[command(flatten)]
@@ -68,7 +68,7 @@ pub(crate) struct Serve {
 pub(crate) struct Run {
     /// The command: a component that exports `wasi:cli/run`.
     pub(crate) component: PathBuf,
-    /// The arguments of the command.
+    /// Arguments to pass to the command.
     #[arg(trailing_var_arg = true)]
     pub(crate) arguments: Vec<String>,
     #[command(flatten)]
@@ -80,23 +80,23 @@ pub(crate) struct Run {
 }
 
 #[derive(Debug, Args)]
-#[command(next_help_heading = "The application")]
+#[command(next_help_heading = "Application")]
 pub(crate) struct ApplicationArgs {
-    /// Set an environment variable; without a value, pass on this process's own. May be repeated.
+    /// Set an environment variable; without a value, inherit it from this process. May be repeated.
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = environment_variable)]
     pub(crate) env: Vec<(String, String)>,
-    /// Set a variable of Spin and of `wasi:config`; NAME=@FILE reads it from a file. May be
-    /// repeated [default: those in SPIN_VARIABLE_NAME]
+    /// Set a Spin and `wasi:config` variable; NAME=@FILE reads it from a file. May be repeated
+    /// [default: those in SPIN_VARIABLE_NAME]
     #[arg(long = "variable", value_name = "NAME=VALUE", value_parser = pair)]
     pub(crate) variables: Vec<(String, String)>,
     /// Allow HTTP requests to these origins, written as in Spin's `allowed_outbound_hosts`, such as
     /// `https://*.example.com` or `http://localhost:*`. May be repeated [default: none]
     #[arg(long, value_name = "PATTERN")]
     pub(crate) allow_outbound: Vec<String>,
-    /// Keep compiled code in DIR/norikv-edge [default: XDG_CACHE_HOME, or ~/.cache]
+    /// Cache compiled code in DIR/norikv-edge [default: XDG_CACHE_HOME, or ~/.cache]
     #[arg(long, value_name = "DIR")]
     pub(crate) cache: Option<PathBuf>,
-    /// Compile at each start.
+    /// Compile on every start instead of using the cache.
     #[arg(long, conflicts_with = "cache")]
     pub(crate) no_cache: bool,
 }
@@ -108,14 +108,14 @@ pub(crate) struct ApplicationArgs {
     next_help_heading = "Buckets (in memory, unless one of the first three options is given)"
 )]
 pub(crate) struct BucketArgs {
-    /// Keep the buckets in this directory.
+    /// Store the buckets in this directory.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["device", "cluster"])]
     pub(crate) data: Option<PathBuf>,
-    /// Keep the buckets on this block device, or in this file, whose length limits their size.
+    /// Store the buckets on this block device, or in this file, whose length limits their size.
     #[arg(long, value_name = "FILE", conflicts_with = "cluster")]
     pub(crate) device: Option<PathBuf>,
-    /// Keep the buckets in a NoriKV cluster: HOST:PORT of one or more nodes, separated by commas.
-    /// The other nodes are learned from these.
+    /// Store the buckets in a NoriKV cluster: HOST:PORT of one or more nodes, separated by commas.
+    /// The other nodes are discovered from these.
     #[arg(long, value_name = "ENDPOINT", value_delimiter = ',')]
     pub(crate) cluster: Vec<String>,
     /// A file with the access token for the cluster [default: NORIKV_TOKEN]
@@ -125,13 +125,13 @@ pub(crate) struct BucketArgs {
     /// [default: NORIKV_CA]
     #[arg(long, value_name = "FILE", requires = "cluster")]
     pub(crate) ca: Option<PathBuf>,
-    /// Grant this bucket, besides "" and "default". May be repeated.
+    /// Grant access to this bucket, in addition to "" and "default". May be repeated.
     #[arg(long = "bucket", value_name = "NAME")]
     pub(crate) granted: Vec<String>,
 }
 
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Limits of an instance")]
+#[command(next_help_heading = "Instance limits")]
 pub(crate) struct LimitArgs {
     /// Approximate instruction limit [default: 10000000000 with `serve`, else no limit]
     #[arg(long, value_name = "NUMBER")]
@@ -146,7 +146,7 @@ pub(crate) struct LimitArgs {
 
 /// Parses `A..B` as an inclusive range.
 fn seeds(text: &str) -> Result<Range<u64>, String> {
-    let (first, last) = text.split_once("..").ok_or("seeds are written A..B")?;
+    let (first, last) = text.split_once("..").ok_or("expected a seed range, A..B")?;
     let number = |part: &str| {
         part.parse::<u64>()
             .map_err(|_bad| format!("{part:?} is not a valid seed"))
@@ -156,7 +156,7 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
 
 fn pair(text: &str) -> Result<(String, String), &'static str> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
-    let (name, value) = pair.ok_or("write NAME=VALUE")?;
+    let (name, value) = pair.ok_or("expected NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
@@ -172,7 +172,7 @@ fn environment_variable(text: &str) -> Result<(String, String), &'static str> {
 fn seconds(text: &str) -> Result<Duration, String> {
     let seconds = text
         .parse()
-        .map_err(|_bad| "write a number of seconds, such as 30")?;
+        .map_err(|_bad| "expected a number of seconds, such as 30")?;
     let time = Duration::try_from_secs_f64(seconds).map_err(|why| why.to_string())?;
     if time.is_zero() {
         Err("the time must be greater than zero".to_owned())

@@ -130,17 +130,23 @@ impl std::fmt::Display for Failure {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Fuel(fuel) => {
-                write!(f, "it used up its {fuel} units of fuel; --fuel grants more")
+                write!(
+                    f,
+                    "it used up its {fuel} units of fuel; raise the limit with --fuel"
+                )
             }
             Self::Memory(bytes) => {
                 let mib = bytes >> 20;
                 write!(
                     f,
-                    "it wanted more than {mib} MiB of memory; --memory grants more"
+                    "it requested more than {mib} MiB of memory; raise the limit with --memory"
                 )
             }
             Self::Time(time) => {
-                write!(f, "it took longer than {time:?}; --timeout grants more")
+                write!(
+                    f,
+                    "it took longer than {time:?}; raise the limit with --timeout"
+                )
             }
             Self::Trap(error) => {
                 write!(f, "{}", error.root_cause())?;

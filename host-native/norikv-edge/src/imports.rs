@@ -75,7 +75,7 @@ impl Stubs<'_> {
                 self.function_count += 1;
                 let path = path.to_owned();
                 let trap =
-                    move || format_err!("it called {path}, which norikv-edge does not offer");
+                    move || format_err!("it called {path}, which norikv-edge does not provide");
                 if function.async_() {
                     parent.func_new_concurrent(name, move |_, _, _, _| {
                         Box::pin(std::future::ready(Err(trap())))

@@ -91,7 +91,7 @@ fn connectable(mut listener: SocketAddr) -> SocketAddr {
 }
 
 const EXAMPLES: &str =
-    "write SCHEME://HOST[:PORT], such as https://*.example.com or http://localhost:*";
+    "use SCHEME://HOST[:PORT], such as https://*.example.com or http://localhost:*";
 
 #[cfg(test)]
 mod tests;

@@ -98,9 +98,9 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
 }
 
 async fn listen(address: SocketAddr) -> Result<TcpListener> {
-    TcpListener::bind(address)
-        .await
-        .map_err(|why| anyhow!("listening on {address}: {why}; --http ADDRESS chooses another one"))
+    TcpListener::bind(address).await.map_err(|why| {
+        anyhow!("listening on {address}: {why}; use --http ADDRESS to choose another address")
+    })
 }
 
 /// Reserves address space for `instances` instances beforehand, so that starting one takes few
@@ -134,8 +134,10 @@ impl Server {
         }
         let permit = Arc::clone(&self.permits).acquire_owned();
         let Ok(Ok(permit)) = timeout(self.limits.time, permit).await else {
-            tracing::warn!("{request_line}: no instance became free; --instances allows more");
-            let busy = "too many requests are waiting for an answer\n";
+            tracing::warn!(
+                "{request_line}: no instance became free; raise the limit with --instances"
+            );
+            let busy = "too many requests are waiting for a response\n";
             return (StatusCode::SERVICE_UNAVAILABLE, busy).into_response();
         };
         let (sender, answer) = oneshot::channel();
@@ -146,14 +148,14 @@ impl Server {
         match answer.await {
             Ok(Ok(response)) => response,
             Ok(Err(code)) => {
-                tracing::warn!("{request_line}: the application answered with an error: {code}");
-                failed(StatusCode::INTERNAL_SERVER_ERROR, "answered with an error")
+                tracing::warn!("{request_line}: the application returned an error: {code}");
+                failed(StatusCode::INTERNAL_SERVER_ERROR, "returned an error")
             }
             // The instance ended without an answer.
             Err(_gone) => match instance.await {
                 Ok(Ok(())) => {
-                    tracing::warn!("{request_line}: the application gave no answer");
-                    failed(StatusCode::INTERNAL_SERVER_ERROR, "gave no answer")
+                    tracing::warn!("{request_line}: the application sent no response");
+                    failed(StatusCode::INTERNAL_SERVER_ERROR, "sent no response")
                 }
                 Ok(Err(failure)) => failure.response(),
                 Err(_panicked) => failed(StatusCode::INTERNAL_SERVER_ERROR, "failed"),
@@ -204,7 +206,10 @@ impl Failure {
     fn response(&self) -> Response<Body> {
         match self {
             Self::Fuel(_) => failed(StatusCode::INTERNAL_SERVER_ERROR, "used up its fuel"),
-            Self::Memory(_) => failed(StatusCode::INTERNAL_SERVER_ERROR, "wanted too much memory"),
+            Self::Memory(_) => failed(
+                StatusCode::INTERNAL_SERVER_ERROR,
+                "requested too much memory",
+            ),
             Self::Time(_) => failed(StatusCode::GATEWAY_TIMEOUT, "took too long"),
             Self::Trap(_) => failed(StatusCode::INTERNAL_SERVER_ERROR, "failed"),
         }

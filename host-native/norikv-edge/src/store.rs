@@ -126,7 +126,7 @@ impl std::fmt::Debug for Store {
 impl std::fmt::Display for StoreError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Refused(why) => write!(f, "the component refused: {why}"),
+            Self::Refused(why) => write!(f, "the component returned an error: {why}"),
             Self::Trapped(trap) => write!(f, "the component trapped: {trap:#}"),
         }
     }

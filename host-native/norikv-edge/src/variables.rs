@@ -51,7 +51,7 @@ impl Variables {
             let value = match value.strip_prefix('@') {
                 Some(path) => fs::read_to_string(path)
                     .map(|text| text.trim_end_matches(['\r', '\n']).to_owned())
-                    .with_context(|| format!("reading the file of the variable {name}"))?,
+                    .with_context(|| format!("reading the file for the variable {name}"))?,
                 None => value.clone(),
             };
             variables.insert(name.clone(), value);
@@ -68,7 +68,7 @@ impl Variables {
         while let Some((before, rest)) = template.split_once("{{") {
             let (name, after) = rest.split_once("}}").context("`}}` is missing")?;
             let name = name.trim();
-            let unset = || format!("{name} is not set; --variable {name}=VALUE sets it");
+            let unset = || format!("{name} is not set; set it with --variable {name}=VALUE");
             text.extend([before, self.0.get(name).with_context(unset)?.as_str()]);
             template = after;
         }
@@ -76,7 +76,8 @@ impl Variables {
     }
 
     fn for_spin(&self, name: &str) -> Result<String, SpinError> {
-        let undefined = || SpinError::Undefined(format!("{name}; --variable {name}=VALUE sets it"));
+        let undefined =
+            || SpinError::Undefined(format!("{name}; set it with --variable {name}=VALUE"));
         self.0.get(name).cloned().ok_or_else(undefined)
     }
 }

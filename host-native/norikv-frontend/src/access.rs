@@ -50,7 +50,7 @@ impl Caller {
         now: WallMs,
     ) -> Result<Option<&'a Token>, Failure> {
         let early = || {
-            let why = "this node has not received the access rules yet; its /readyz says what it waits for";
+            let why = "this node has not received the access rules yet; its /readyz shows what it is waiting for";
             Failure::refused(ErrorKind::NoLeader, why)
         };
         match known {
@@ -102,8 +102,8 @@ impl Caller {
             let own = narrow.map_or_else(|| token.scope.word(), NarrowScope::word);
             let scope = scope.word();
             return forbidden(format!(
-                "the token {id} ({name}) has scope {own}, but this request needs {scope}; \
-                 `norikv token create NAME --scope {scope}` makes one that has it"
+                "the token {id} ({name}) has scope {own}, but this request needs {scope}; create \
+                 one with `norikv token create NAME --scope {scope}`"
             ));
         }
         match forbidden_key(token, call) {
@@ -122,11 +122,12 @@ impl Caller {
                 let asked = if is_range || key.is_empty() {
                     "so this request must stay within one such prefix".to_owned()
                 } else {
-                    format!("but this request names {}", quoted(key))
+                    format!("but this request accesses {}", quoted(key))
                 };
                 forbidden(format!(
-                    "the token {id} ({name}) is limited to keys that begin with {prefixes}, {asked}; \
-                     `norikv token create NAME --scope {scope} --prefix PREFIX` makes another one"
+                    "the token {id} ({name}) is limited to keys that begin with {prefixes}, \
+                     {asked}; create another with `norikv token create NAME --scope {scope} \
+                     --prefix PREFIX`"
                 ))
             }
             None => Ok(()),
@@ -141,7 +142,7 @@ impl Caller {
     ) -> Result<Option<&'a Token>, Failure> {
         let token = self.identify(known, now)?;
         if let Some(NarrowScope::Join(_)) = token.and_then(Token::narrow_scope) {
-            let why = "the token of an invitation allows only `norikv start --join`";
+            let why = "an invitation token allows only `norikv start --join`";
             return Err(Failure::refused(ErrorKind::Forbidden, why));
         }
         Ok(token)
@@ -192,8 +193,9 @@ pub(crate) fn check_tls(known: &KnownAccess, plaintext: Option<&Plaintext>) -> R
     if plaintext.is_none() || accepts_plaintext(known) {
         return Ok(());
     }
-    let why = "this cluster accepts requests only over TLS; use https://, and trust the cluster's authority \
-               (`norikv --ca FILE`); if every admin token is lost, `norikv token recover` makes one";
+    let why = "this cluster accepts requests only over TLS; use https://, and trust the cluster's \
+               CA (`norikv --ca FILE`); if every admin token is lost, `norikv token recover` \
+               creates one";
     Err(Failure::refused(ErrorKind::Forbidden, why))
 }
 

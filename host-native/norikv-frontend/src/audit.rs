@@ -30,7 +30,7 @@ pub(crate) fn refused(caller: &Caller, visitor: Option<&Visitor>, refusal: &Fail
     if is_denied && REFUSALS.allows() {
         let from = visitor.map(|visitor| display(visitor.address()));
         let reason: String = refusal.message.chars().take(REASON_CHARS_MAX).collect();
-        tracing::info!(target: "audit", token = %token_id(caller), from, reason, "refused a request");
+        tracing::info!(target: "audit", token = %token_id(caller), from, reason, "rejected a request");
     }
 }
 
@@ -231,7 +231,7 @@ impl Drop for Window {
             seen,
         } = self.0;
         if let omitted @ 1.. = seen.swap(0, Ordering::Relaxed).saturating_sub(*lines_max) {
-            tracing::info!(target: "audit", "left out {omitted} {kind}");
+            tracing::info!(target: "audit", "omitted {omitted} {kind}");
         }
     }
 }

@@ -85,7 +85,7 @@ impl<S: Service> Sender for Calls<'_, S> {
         let waited = self.started.elapsed();
         let Some(left) = self.timeout.checked_sub(waited) else {
             let why = format!(
-                "not sent, since the batch timed out after {:?}",
+                "not sent, because the batch timed out after {:.1?}",
                 self.timeout
             );
             return Err(ErrorBody::refused(ErrorKind::TimedOut, why));
@@ -97,7 +97,7 @@ impl<S: Service> Sender for Calls<'_, S> {
         match self.node.call(call, left).await {
             Ok(Answer::Written { version } | Answer::Transacted { version, .. }) => Ok(version),
             Ok(_) => {
-                let why = "unexpected answer type";
+                let why = "unexpected response type";
                 Err(ErrorBody::refused(ErrorKind::Internal, why))
             }
             Err(failure) => Err(ErrorBody::from(&failure)),

@@ -281,8 +281,8 @@ fn upload_bytes(usage: &Usage) -> usize {
 
 fn budget_exhausted(waited: Duration) -> Failure {
     let why = format!(
-        "earlier reads held all response memory for {waited:?}; send fewer reads at once, \
-         or raise `client_memory_bytes` under [tuning]"
+        "earlier reads held all response memory for {waited:.1?}; send fewer concurrent reads, or \
+         raise `client_memory_bytes` under [tuning]"
     );
     Failure::refused(ErrorKind::Overloaded, why)
 }

@@ -82,7 +82,7 @@ impl<S: Service> crate::Service for S {
         // A released scan or watch would drop the options that it lacks.
         let is_released = call.requirement().is_none();
         let Some(call) = Call::downgrade(call).filter(|_| is_released) else {
-            let why = "this server was written for an earlier release, which lacks the call";
+            let why = "this server was written for an earlier release, which does not support this request";
             let mut failure = protocol::Failure::refused(ErrorKind::Invalid, why);
             failure.needs_upgrade = true;
             return Err(failure);

@@ -111,12 +111,12 @@ impl Connections {
     pub fn new(limits: ConnectionLimits, meter: &Meter) -> Result<Self, nori_observe::Error> {
         let held = meter.gauge(
             "norikv_client_memory_bytes",
-            "Bytes of requests and unsent answers that the node holds for clients.",
+            "Bytes of client requests and unsent responses held in memory.",
             &[],
         )?;
         let evictions = meter.counter(
             "norikv_connections_evicted",
-            "Connections of clients that were closed, since they held too much memory.",
+            "Client connections closed for using too much memory.",
             &[],
         )?;
         Ok(Self {
@@ -127,14 +127,10 @@ impl Connections {
             direct: None,
             second_runtime: None,
             responses: Arc::new(Responses::register(meter)?),
-            open: meter.gauge(
-                "norikv_connections",
-                "Connections of clients that are open.",
-                &[],
-            )?,
+            open: meter.gauge("norikv_connections", "Open client connections.", &[])?,
             refused: meter.counter(
                 "norikv_connections_refused",
-                "Connections of clients that were refused, since too many files were open.",
+                "Client connections refused because too many files were open.",
                 &[],
             )?,
         })
@@ -255,7 +251,7 @@ impl Connections {
                     match stream {
                         Ok(stream) => connection.serve(stream).await,
                         Err(error) => {
-                            tracing::warn!(%error, "a connection could not move to another thread");
+                            tracing::warn!(%error, "cannot move a connection to another thread");
                         }
                     }
                     drop((guard, ended));
@@ -285,7 +281,7 @@ async fn accept(listener: &TcpListener, failures: &mut LogThrottle) -> (TcpStrea
         };
         // When the process is out of descriptors, the client waits in the listener's queue.
         if !is_connection_error(&error) {
-            failures.emit(|times| tracing::error!(%error, times, "no connection can be accepted"));
+            failures.emit(|times| tracing::error!(%error, times, "cannot accept connections"));
             tokio::time::sleep(ACCEPT_BACKOFF).await;
         }
     }

@@ -74,7 +74,7 @@ impl GetMany {
         let why = if count == 0 {
             "the get has no keys"
         } else if self.is_atomic && self.consistency != Consistency::Linearizable {
-            "an atomic get is linearizable; leave out consistency"
+            "an atomic get is linearizable; omit consistency"
         } else {
             return Ok(());
         };
@@ -116,7 +116,7 @@ impl GetMany {
             };
             bytes += value.len() as u64;
             if bytes > Txn::READ_BYTES_MAX {
-                let why = "the values have more than 1 MiB together; get fewer keys at once";
+                let why = "the values total more than 1 MiB; get fewer keys per request";
                 return Err(Failure::refused(ErrorKind::TooLarge, why));
             }
             if let Some(charge) = &charge {
@@ -139,7 +139,7 @@ async fn read_one<S: Service>(
     deadline: Instant,
 ) -> Result<(usize, Answer), Failure> {
     let Some(left) = deadline.checked_duration_since(Instant::now()) else {
-        let why = "the time ended before every key was read";
+        let why = "the request timed out before every key was read";
         return Err(Failure::refused(ErrorKind::TimedOut, why));
     };
     Ok((nth, node.call(Call::Get(get), left).await?))

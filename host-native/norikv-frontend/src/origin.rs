@@ -27,11 +27,11 @@ pub(crate) fn refusal(
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
     let host = host.unwrap_or_default();
     let why = if !method.is_safe() && is_cross_origin(headers, host) {
-        "a web page of another origin asked for this change".to_owned()
+        "this change was requested by a web page from another origin".to_owned()
     } else if is_browser(headers) && !is_own_host(host, names) {
         format!(
-            "a browser asked for {host:?}, which is not a name of this node; to allow it, add it to \
-             `names` under [advertise] in the node's norikv.toml"
+            "a browser requested {host:?}, which is not a name of this node; to allow it, add it \
+             to `names` under [advertise] in the node's norikv.toml"
         )
     } else {
         return None;

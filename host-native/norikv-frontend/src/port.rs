@@ -136,7 +136,7 @@ async fn check_client(
     if !apis.iter().any(|api| api.is_for_operators(&request)) {
         return next.run(request).await;
     }
-    let why = "this socket does not serve operator requests; use the address of `operators` in the node's norikv.toml";
+    let why = "this socket does not serve operator requests; use the `operators` address in the node's norikv.toml";
     let refused = reply::refused(ErrorKind::Forbidden, why);
     let format = error_format(&apis, request.headers());
     if let Some(visitor) = request.extensions().get::<Arc<Visitor>>() {

@@ -157,5 +157,5 @@ pub struct Statistics {
 
 /// The failure for an answer that belongs to another kind of call.
 pub(crate) fn unexpected_answer() -> Failure {
-    Failure::refused(ErrorKind::Internal, "unexpected answer type")
+    Failure::refused(ErrorKind::Internal, "unexpected response type")
 }

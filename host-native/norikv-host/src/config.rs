@@ -32,14 +32,14 @@ pub use telemetry::Telemetry;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeFile {
-    /// The cluster id, as 16 hexadecimal digits. Nodes of other clusters are refused.
+    /// The cluster id, as 16 hexadecimal digits. Nodes from other clusters are rejected.
     pub cluster: String,
-    /// This node's number, 1 and up.
+    /// This node's id, starting from 1.
     pub node: u64,
-    /// Where it listens for clients (TCP).
+    /// The listen address for clients (TCP).
     #[serde(deserialize_with = "address")]
     pub http: SocketAddr,
-    /// Where it listens for peers (UDP).
+    /// The listen address for peers (UDP).
     #[serde(deserialize_with = "address")]
     pub quic: SocketAddr,
     /// A separate address for operators and monitoring (TCP). If it is set, the client address does
@@ -57,23 +57,24 @@ pub struct NodeFile {
         deserialize_with = "some_address"
     )]
     pub redis: Option<SocketAddr>,
-    /// Whether Redis clients may erase every key with `FLUSHDB` or `FLUSHALL`. Where tokens are
+    /// Whether Redis clients may erase every key with `FLUSHDB` or `FLUSHALL`. If tokens are
     /// checked, they also need an admin token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis_flush: Option<bool>,
     /// Whether Redis clients may run Lua scripts, which most libraries for locks and rate limits need.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redis_scripts: Option<bool>,
-    /// How many Raft groups share the 1,024 shards evenly; fixed when the cluster is made.
+    /// The number of Raft groups, which share the 1,024 shards evenly. Fixed when the cluster is
+    /// created.
     pub groups: u32,
-    /// Its failure domain: nodes in the same zone may fail together, so replicas of a group are in
-    /// different zones.
+    /// The node's failure domain. Nodes in the same zone may fail together, so a group's replicas
+    /// are placed in different zones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-    /// Its share of the replicas, relative to the others; 100 by default.
+    /// The node's share of the replicas, relative to other nodes; 100 by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub weight: Option<u32>,
-    /// The cluster's founding nodes. Set only on nodes that joined later.
+    /// The cluster's initial members. Set only on nodes that joined later.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub founders: Vec<u64>,
     /// The initial access rules of a new cluster. Afterwards the cluster map holds the rules.
@@ -82,7 +83,7 @@ pub struct NodeFile {
     /// The position at which the groups' logs start. Set only in clusters restored from a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub begin: Option<Begin>,
-    /// Its advertised addresses, if they differ from those above.
+    /// The node's advertised addresses, if they differ from its listen addresses.
     #[serde(default, skip_serializing_if = "Advertise::is_default")]
     pub advertise: Advertise,
     /// Settings that differ from the defaults.
@@ -91,7 +92,7 @@ pub struct NodeFile {
     /// Where to push metrics and traces. If absent, nothing is pushed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub telemetry: Option<Telemetry>,
-    /// The other founding nodes. On a node that joined later, some members of the cluster.
+    /// The other initial members. On a node that joined later, some members of the cluster.
     #[serde(default)]
     pub peers: Vec<PeerEntry>,
 }
@@ -100,9 +101,9 @@ pub struct NodeFile {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerEntry {
-    /// Its node id.
+    /// The peer's node id.
     pub node: u64,
-    /// Its address for peers (UDP).
+    /// The peer's address for node-to-node traffic (UDP).
     pub quic: HostPort,
 }
 
@@ -111,8 +112,8 @@ pub struct PeerEntry {
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
 pub struct Tuning {
-    /// The memory of the node, in bytes or as a string such as `"4GiB"`; at least 256 MiB. The block cache
-    /// and the defaults of the other budgets derive from it.
+    /// The node's memory budget, in bytes or as a string such as `"4GiB"`; at least 256 MiB. The
+    /// block cache and the defaults of the other budgets derive from it.
     #[serde(
         skip_serializing_if = "Option::is_none",
         deserialize_with = "some_size"
@@ -121,11 +122,11 @@ pub struct Tuning {
     /// Bytes of writes kept in memory before they are flushed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memtable_bytes: Option<u64>,
-    /// Bytes of a segment of the log.
+    /// Size of a log segment, in bytes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wal_segment_bytes: Option<u64>,
-    /// Bytes of flushed log that a group keeps for followers that are behind. Unless this is set, a
-    /// group keeps more while a member is absent.
+    /// Bytes of flushed log that a group keeps for lagging followers. Unless this is set, a group
+    /// keeps more while a member is down.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_log_bytes: Option<u64>,
     /// Maximum number of snapshots that a node sends concurrently, and also that it receives.
@@ -136,18 +137,18 @@ pub struct Tuning {
     /// limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshot_bytes_per_second: Option<u64>,
-    /// Interval of a leader's heartbeats, in milliseconds.
+    /// Interval between leader heartbeats, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub heartbeat_ms: Option<u64>,
     /// Idle time after which a group quiesces (stops sending heartbeats), in milliseconds. 0
     /// disables quiescence. Must be the same on every node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quiesce_after_ms: Option<u64>,
-    /// Whether a leader answers `lease` reads by its lease alone. Otherwise a majority confirms
+    /// Whether a leader serves `lease` reads using its lease alone. Otherwise a majority confirms
     /// them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lease_reads: Option<bool>,
-    /// Shortest and longest time without a leader before an election, in milliseconds.
+    /// Minimum and maximum election timeout, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub election_timeout_ms: Option<[u64; 2]>,
     /// How long a node must be down before its replicas are replaced on other nodes, in
@@ -159,13 +160,13 @@ pub struct Tuning {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_requests_per_second: Option<u32>,
     /// Number of threads for client connections. With 0, the node's own thread serves them. The
-    /// default is 0 on machines with up to two processors, and otherwise the number of processors
-    /// minus one. Unlike an explicit 0, the default 0 moves HTTP and gRPC connections beyond the
-    /// first 128 to a thread with a lower priority.
+    /// default is 0 on machines with up to two CPUs, and otherwise the number of CPUs minus one.
+    /// Unlike an explicit 0, the default 0 moves HTTP and gRPC connections beyond the first 128 to
+    /// a thread with a lower priority.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_threads: Option<u8>,
-    /// Memory for the requests and answers of all clients, in bytes. If clients hold half of it,
-    /// the connection that holds most is closed. The other half limits the reads in progress.
+    /// Memory for the requests and responses of all clients, in bytes. If clients hold half of it,
+    /// the connection that holds the most is closed. The other half limits the reads in progress.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_memory_bytes: Option<u64>,
 }
@@ -237,7 +238,7 @@ impl NodeFile {
         if let Some([min, max]) = self.tuning.election_timeout_ms {
             ensure!(
                 min > 0 && min <= max,
-                "election_timeout_ms is [{min}, {max}]; write the shorter time first, and make both greater than 0"
+                "election_timeout_ms is [{min}, {max}]; put the shorter time first, and make both greater than 0"
             );
         }
         if let Some(rate @ 1..SNAPSHOT_RATE_MIN) = self.tuning.snapshot_bytes_per_second {
@@ -250,7 +251,7 @@ impl NodeFile {
         }
         if let Some(bytes @ ..CLIENT_MEMORY_MIN) = self.tuning.client_memory_bytes {
             bail!(
-                "client_memory_bytes is {bytes}; the largest answers need at least {CLIENT_MEMORY_MIN} (256 MiB)"
+                "client_memory_bytes is {bytes}; the largest responses need at least {CLIENT_MEMORY_MIN} (256 MiB)"
             );
         }
         Ok(())
@@ -357,7 +358,7 @@ pub fn endpoints_in(data_dir: &Path) -> Result<Vec<String>> {
     let files = files_in(data_dir)?;
     if files.is_empty() {
         bail!(
-            "there is no cluster in {}; start one with `norikv dev`, or name its folder with --data-dir or a node with --endpoint HOST:PORT",
+            "there is no cluster in {}; start one with `norikv dev`, or specify its data directory with --data-dir or a node with --endpoint HOST:PORT",
             std::path::absolute(data_dir)
                 .unwrap_or_else(|_gone| data_dir.to_path_buf())
                 .display()

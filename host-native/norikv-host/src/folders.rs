@@ -72,7 +72,7 @@ pub fn make(
     let cluster = config::draw()?;
     let authority = match issuing.authority {
         Some(authority) => authority,
-        None => Authority::create(cluster).context("making the cluster's authority")?,
+        None => Authority::create(cluster).context("creating the cluster CA")?,
     };
     let authority_folder = folder.join(AUTHORITY);
     if authority_folder.exists() {
@@ -174,7 +174,7 @@ pub fn issue(authority: &Authority, node: u64, hosts: &[String]) -> Result<Crede
 pub fn authority(folder: &Path) -> Result<Authority> {
     Authority::load(folder).with_context(|| {
         let folder = folder.display();
-        format!("the cluster's authority in {folder}; name its folder with --authority")
+        format!("the cluster CA in {folder}; specify its directory with --authority")
     })
 }
 

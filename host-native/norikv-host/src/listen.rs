@@ -72,7 +72,7 @@ impl<'a> Listen<'a> {
         };
         match why.kind() {
             ErrorKind::AddrInUse => format!(
-                "node {node}: its {field} port {address} is taken; stop the program that uses it, or change `{field}` in {file}{also}"
+                "node {node}: its {field} port {address} is already in use; stop the program that uses it, or change `{field}` in {file}{also}"
             ),
             // The advertised address may be correct, so do not suggest changing it.
             ErrorKind::AddrNotAvailable if *advertised => format!(
@@ -84,7 +84,7 @@ impl<'a> Listen<'a> {
                 address.ip()
             ),
             ErrorKind::AddrNotAvailable => format!(
-                "node {node}: this machine has no address {}; correct `{field}` in {file}{also}, or write it under [advertise] if it is forwarded to this machine",
+                "node {node}: this machine has no address {}; correct `{field}` in {file}{also}, or set it under [advertise] if it is forwarded to this machine",
                 address.ip()
             ),
             ErrorKind::PermissionDenied => format!(

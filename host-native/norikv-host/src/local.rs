@@ -92,7 +92,7 @@ impl LocalCluster {
         check_groups(groups)
             .with_context(|| format!("groups is {groups}; use a power of two up to 1,024"))?;
         let folder = tempfile::tempdir_in(&options.parent)
-            .with_context(|| format!("making a folder in {}", options.parent.display()))?;
+            .with_context(|| format!("creating a directory in {}", options.parent.display()))?;
         folders::make_local(folder.path(), options.nodes, options.groups, None)?;
         let mut nodes = Vec::new();
         for node in 1..=options.nodes {
@@ -153,7 +153,7 @@ impl LocalCluster {
     /// When there is no such node, it is stopped already, or [`Server::stop`] fails.
     pub async fn stop_node(&mut self, node: u64) -> Result<()> {
         let server = self.member(node)?.server.take();
-        let server = server.with_context(|| format!("node {node} is stopped already"))?;
+        let server = server.with_context(|| format!("node {node} is already stopped"))?;
         server.stop().await
     }
 
@@ -164,7 +164,7 @@ impl LocalCluster {
     /// When there is no such node, it runs already, or it cannot start.
     pub async fn start_node(&mut self, node: u64) -> Result<&Server> {
         let member = self.member(node)?;
-        ensure!(member.server.is_none(), "node {node} runs already");
+        ensure!(member.server.is_none(), "node {node} is already running");
         let start = member.start.clone();
         let server = self.background.start(start).await?;
         Ok(self.member(node)?.server.insert(server))
@@ -183,7 +183,7 @@ impl LocalCluster {
         let servers = nodes.into_iter().filter_map(|member| member.server);
         // No node is left to take over the leaderships.
         try_join_all(servers.map(Server::close)).await?;
-        folder.close().context("removing the cluster's folder")
+        folder.close().context("removing the cluster's directory")
     }
 
     fn member(&mut self, node: u64) -> Result<&mut Member> {

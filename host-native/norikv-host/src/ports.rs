@@ -47,7 +47,7 @@ impl Ports {
             }
         }
         bail!(
-            "looking for a free port: {TRIES} random ports between {FIRST} and {END} are all taken"
+            "looking for a free port: {TRIES} random ports between {FIRST} and {END} are all in use"
         )
     }
 }

@@ -154,7 +154,7 @@ impl Telemetry {
         handle: RuntimeHandle,
         stop: impl Future<Output = ()>,
     ) {
-        let help = "Spans that were not pushed: there were too many.";
+        let help = "Spans dropped because there were too many to export.";
         let dropped = handle.metrics().counter("norikv_spans_dropped", help, &[]);
         let dropped = dropped.unwrap_or_default();
         let read = || {

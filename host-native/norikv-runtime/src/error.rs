@@ -20,7 +20,7 @@ pub enum Error {
     },
     /// The directory holds the data of another node or cluster, or was created with other settings.
     #[error(
-        "{path} does not match the configuration: its {what} is {stored}, the configuration says {configured}; correct the setting or flag, or use the right directory",
+        "{path} does not match the configuration: its {what} is {stored}, the configuration says {configured}; correct the setting or flag, or use the correct directory",
         path = path.display()
     )]
     Foreign {
@@ -40,7 +40,7 @@ pub enum Error {
         path: PathBuf,
     },
     /// The identity file failed validation.
-    #[error("{path} is damaged: it failed validation", path = path.display())]
+    #[error("{path} is corrupt: it failed validation", path = path.display())]
     BadIdentity {
         /// The file.
         path: PathBuf,
@@ -81,7 +81,7 @@ pub enum Error {
     /// A call of the disk did not return during a shutdown. The threads that wait for it run on,
     /// and the directory stays locked until they end.
     #[error(
-        "the disk has not answered for {seconds} s; no acknowledged write is lost, but check the disk before the next start"
+        "the disk has not responded for {seconds} s; no acknowledged write is lost, but check the disk before the next start"
     )]
     Stalled {
         /// How long the call has waited.

@@ -42,7 +42,7 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::Settled(standing) => {
             tracing::info!(
                 ?standing,
-                "decided whether this node founds or joins the cluster"
+                "decided whether this node bootstraps or joins the cluster"
             );
         }
         Event::AwaitsPeers(nodes) => {
@@ -51,19 +51,19 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         }
         Event::PeerRefused(mismatch) => tracing::error!("{mismatch}"),
         Event::MapFounded => tracing::info!("creating the cluster map"),
-        Event::MapLearnt { revision } => tracing::debug!(revision, "the cluster's map changed"),
+        Event::MapLearnt { revision } => tracing::debug!(revision, "the cluster map changed"),
         Event::Dismissed => tracing::warn!("{own} {DISMISSED}"),
         Event::ClockOutvoted { ahead_ms } => tracing::warn!(ahead_ms, "{CLOCK_OUTVOTED}"),
         Event::RolledBack { group } => tracing::warn!(group = group.0, "{ROLLED_BACK}"),
         Event::DiskStalled => tracing::error!("{DISK_STALLED}"),
-        Event::DiskResumed => tracing::info!(target: "lifecycle", "the disk answers in time again"),
+        Event::DiskResumed => tracing::info!(target: "lifecycle", "the disk is no longer stalled"),
         Event::StorageDamaged(error) => tracing::error!(%error, "{STORAGE_DAMAGED}"),
         Event::StorageRepaired => {
-            tracing::info!(target: "lifecycle", "the damaged tables are repaired");
+            tracing::info!(target: "lifecycle", "the corrupt tables are repaired");
         }
         Event::Split { peer } => tracing::error!("{own} and {peer} {SPLIT}"),
         Event::FrameRefused { from, reason } => {
-            tracing::warn!(from = from.0, ?reason, "frame refused");
+            tracing::warn!(from = from.0, ?reason, "frame rejected");
         }
         _ => {}
     }
@@ -81,14 +81,15 @@ const DISMISSED: &str = "was removed from the cluster: stop it, and remove its d
 const CLOCK_OUTVOTED: &str = "this node's clock disagrees with the other nodes, so it uses their \
     time: synchronise all clocks with NTP";
 /// Logged when two sides of a cluster went on without each other.
-const SPLIT: &str = "have each removed the other, and both sides may take writes: stop the nodes \
-    of one side permanently";
+const SPLIT: &str = "have each removed the other, and both sides may accept writes: stop the \
+    nodes of one side permanently";
 /// Logged when a replica's storage has gone back in time.
-const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, as on an old copy of \
-    the disk; its leader replaces it, so stop no other node until this one is ready";
+const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, as on an old copy \
+    of the disk; its leader will replace it, so do not stop any other node until this one is \
+    ready";
 /// Logged when a call of the disk is late.
-const DISK_STALLED: &str = "the disk is stalled: a call has not returned for seconds. If it stays \
-    hung, `norikv doctor` says whether to stop this node";
+const DISK_STALLED: &str = "the disk is stalled: an I/O operation has been blocked for several \
+    seconds. If it stays hung, `norikv doctor` says whether to stop this node";
 /// Logged when the storage meets damage.
-const STORAGE_DAMAGED: &str = "a table is damaged, so this node lets its peers lead and fetches the \
-    groups from them; `norikv doctor` says whether you need to act";
+const STORAGE_DAMAGED: &str = "a table is corrupt, so this node leaves leadership to its peers \
+    and fetches the groups from them; `norikv doctor` says whether you need to act";

@@ -121,7 +121,10 @@ impl RuntimeHandle {
         let before = inner.calls.fetch_add(1, Ordering::AcqRel);
         let _guard = CallGuard(&inner.calls);
         if before >= inner.calls_max && !call.is_administrative() {
-            let message = format!("too many calls ({before}) are in progress on {}", inner.id);
+            let message = format!(
+                "too many requests ({before}) are in progress on {}",
+                inner.id
+            );
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
         let (reply, mut progress) = oneshot::channel();

@@ -129,7 +129,7 @@ impl Identity {
         if self.directory.standing == FoundingRole::Joined {
             return Ok(());
         }
-        let (stored, configured) = ("a founding member", "a replacement for a lost node");
+        let (stored, configured) = ("an initial member", "a replacement for a lost node");
         foreign(directory, "origin", stored, configured)
     }
 

@@ -24,7 +24,7 @@ pub(crate) fn read(directory: &Path) -> io::Result<Option<ClusterMap>> {
             let map = decode(&bytes);
             if map.is_none() {
                 let path = directory.join(FILE);
-                tracing::warn!(path = %path.display(), "the stored cluster map is damaged; another member will send the map");
+                tracing::warn!(path = %path.display(), "the stored cluster map is corrupt; another member will send the map");
             }
             Ok(map)
         }

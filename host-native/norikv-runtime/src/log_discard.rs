@@ -42,7 +42,7 @@ impl<'a> LogDiscard<'a> {
         let reject = |reason| Error::Config(format!("{}: {reason}", data_dir.display()));
         let read_config = || {
             Identity::read_config(data_dir)?
-                .ok_or_else(|| reject("there is no store here; name the directory of one node"))
+                .ok_or_else(|| reject("there is no store here; specify the directory of one node"))
         };
         // Locking would create the directory, so look first. Only the second reading is final.
         read_config()?;

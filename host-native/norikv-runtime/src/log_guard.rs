@@ -129,9 +129,9 @@ pub fn find_log_loss(data_dir: &Path) -> Result<Option<PortError>, Error> {
 #[must_use]
 pub fn log_loss_remedy(data_dir: &Path) -> String {
     format!(
-        "put the log's files back. Or, if a majority of each group's replicas is healthy, move {0} \
-         aside and start the node, so that they refill it. Otherwise `norikv discard-log {0}` keeps \
-         the tables and accepts the loss of unflushed writes",
+        "restore the log files. Or, if a majority of each group's replicas is healthy, move {0} \
+         aside and start the node, so that its peers rebuild it. Otherwise `norikv discard-log \
+         {0}` keeps the tables and accepts the loss of unflushed writes",
         data_dir.display()
     )
 }

@@ -53,12 +53,12 @@ impl HostMetrics {
         Self {
             log_sync: required(meter.timer(
                 "norikv_log_sync_seconds",
-                "Time of one group commit of the log, its sync included.",
+                "Duration of a log group commit, including its sync.",
                 &[],
             )),
             log_batch: required(meter.histogram(
                 "norikv_log_batch",
-                "Number of writes in one group commit of the log.",
+                "Number of writes per log group commit.",
                 &[],
             )),
             log_seals: required(meter.counter(
@@ -68,11 +68,19 @@ impl HostMetrics {
             )),
             flushes: required(meter.counter(
                 "norikv_flushes",
-                "Number of memtable flushes to the storage's files.",
+                "Number of memtable flushes to disk.",
                 &[],
             )),
-            files_corrupt: required(meter.counter("norikv_store_corruptions", "Times that this node found corruption in its store, outside the log.", &[])),
-            scrub_age: required(meter.gauge("norikv_store_scrub_age_seconds", "Time since the scrub began its current pass over the tables.", &[])),
+            files_corrupt: required(meter.counter(
+                "norikv_store_corruptions",
+                "Number of times this node found corruption in its store, outside the log.",
+                &[],
+            )),
+            scrub_age: required(meter.gauge(
+                "norikv_store_scrub_age_seconds",
+                "Time since the scrub began its current pass over the tables.",
+                &[],
+            )),
             groups_unindexed: required(meter.gauge(
                 "norikv_groups_unindexed",
                 "Groups whose index this node has yet to build. Their scans are slower until then.",
@@ -80,19 +88,15 @@ impl HostMetrics {
             )),
             loop_inputs: required(meter.histogram(
                 "norikv_loop_inputs",
-                "Number of inputs processed in one turn of the event loop.",
+                "Number of inputs processed per event loop iteration.",
                 &[],
             )),
             peers_refused: required(meter.counter(
                 "norikv_peers_refused",
-                "Connections with peers that were refused for their cluster, certificate or version.",
+                "Peer connections refused because of their cluster, certificate or version.",
                 &[],
             )),
-            peers_up: required(meter.gauge(
-                "norikv_peers_up",
-                "Peers that this node has a connection with.",
-                &[],
-            )),
+            peers_up: required(meter.gauge("norikv_peers_up", "Number of connected peers.", &[])),
             dropped: dropped.into(),
             known: Mutex::default(),
         }

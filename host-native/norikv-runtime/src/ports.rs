@@ -70,7 +70,7 @@ impl Ports {
             "a cluster with a `beginning` needs the standard router".to_owned()
         } else if router.groups() != node.groups {
             format!(
-                "the router has {} groups, the node {}",
+                "the router has {} groups, but the node has {}",
                 router.groups(),
                 node.groups
             )

@@ -74,7 +74,7 @@ fn describe(own: NodeId, event: &Event) -> Option<(String, Option<GroupId>, bool
                 role: Role::Leader, ..
             } => of("became the leader of".into(), group, false),
             raft::Event::EntriesDamaged { .. } => {
-                of("found damage in the log of".into(), group, true)
+                of("found corruption in the log of".into(), group, true)
             }
             raft::Event::Repaired => of("repaired the log of".into(), group, false),
             _ => None,
@@ -82,9 +82,9 @@ fn describe(own: NodeId, event: &Event) -> Option<(String, Option<GroupId>, bool
         Event::Member(member) if member.node != own => {
             let node = member.node;
             match member.state {
-                MemberState::Alive => plain(format!("saw {node} alive"), false),
+                MemberState::Alive => plain(format!("marked {node} as alive"), false),
                 MemberState::Suspect => plain(format!("suspected {node}"), true),
-                MemberState::Faulty => plain(format!("took {node} for dead"), true),
+                MemberState::Faulty => plain(format!("marked {node} as dead"), true),
                 MemberState::Left => plain(format!("saw {node} leave"), false),
                 MemberState::Unknown => None,
             }
@@ -97,23 +97,23 @@ fn describe(own: NodeId, event: &Event) -> Option<(String, Option<GroupId>, bool
             to,
             ok: false,
         } => of(format!("failed to send {to} a snapshot of"), group, true),
-        Event::ReplicaBegun { group } => of("began a replica of".into(), group, false),
+        Event::ReplicaBegun { group } => of("created a replica of".into(), group, false),
         Event::ReplicaRemoved { group } => of("erased a replica of".into(), group, false),
         Event::ReplicaLost { group, node } => of(
             format!("found that {node} has lost its replica of"),
             group,
             true,
         ),
-        Event::RolledBack { group } => of("lacked acknowledged writes of".into(), group, true),
-        Event::Halted(_) => plain("halted after a failure of the disk".into(), true),
-        Event::DiskStalled => plain("found the disk stalled".into(), true),
-        Event::DiskResumed => plain("found the disk in time again".into(), false),
-        Event::StorageDamaged(_) => plain("found a damaged table".into(), true),
-        Event::StorageRepaired => plain("repaired the damaged tables".into(), false),
+        Event::RolledBack { group } => of("lost acknowledged writes of".into(), group, true),
+        Event::Halted(_) => plain("halted after a disk failure".into(), true),
+        Event::DiskStalled => plain("detected a disk stall".into(), true),
+        Event::DiskResumed => plain("recovered from a disk stall".into(), false),
+        Event::StorageDamaged(_) => plain("found a corrupt table".into(), true),
+        Event::StorageRepaired => plain("repaired the corrupt tables".into(), false),
         Event::ClockOutvoted { ahead_ms } if *ahead_ms != 0 => {
-            plain("disagreed with the majority's clocks".into(), true)
+            plain("detected clock skew from the majority".into(), true)
         }
-        Event::Split { peer } => plain(format!("went on apart from {peer}"), true),
+        Event::Split { peer } => plain(format!("split from {peer}"), true),
         _ => None,
     }
 }

@@ -114,7 +114,7 @@ impl Shared {
             .filter(|own| !matches!(own.role, NodeRole::Invited { .. }));
         let members = Vec::from_iter(joined.map(|own| own.node.0));
         if core::mem::replace(&mut *self.members.lock(), members.clone()) != members {
-            tracing::info!(target: "audit", "the members are the nodes {members:?}");
+            tracing::info!(target: "audit", "the members are nodes {members:?}");
         }
     }
 

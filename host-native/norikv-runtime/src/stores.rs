@@ -192,16 +192,16 @@ impl Stores {
         let report = wal.report();
         for (object, start, end) in &report.ranges {
             let path = path.display();
-            tracing::error!(%path, %object, start, end, "bytes of the log are corrupt; peers have them");
+            tracing::error!(%path, %object, start, end, "part of the log is corrupt; peers have copies");
         }
         if !report.doubtful.is_empty() {
             let (path, groups) = (path.display(), report.doubtful.len());
             tracing::error!(
                 %path,
                 groups,
-                "votes may be lost with the corrupt bytes: this node takes no part in these groups \
-                 until the other replicas have replaced its replica, which needs a majority of all \
-                 replicas"
+                "votes may be lost with the corrupt bytes: this node does not participate in \
+                 these groups until the other replicas have replaced its replica, which needs a \
+                 majority of all replicas"
             );
         }
         if report.uncertain_bytes > 0 {

@@ -13,8 +13,8 @@ use crate::Error;
 /// one, or the reverse.
 pub(crate) fn check(place: &Path, is_supplied: bool) -> Result<(), Error> {
     let why = if is_supplied && place.is_dir() {
-        "is the standard store's folder; a supplied store lies outside the data directory, and \
-         cannot replace the standard one later"
+        "is the standard store's directory; a supplied store must be outside the data directory, \
+         and cannot replace the standard one later"
     } else if !is_supplied && place.is_file() {
         "says that this node's store is supplied by its program; pass it in `Ports` again"
     } else {

@@ -103,7 +103,7 @@ impl Volume {
             match (was_full, is_full) {
                 (false, true) => tracing::warn!(free_bytes, reserve_bytes, "{FULL}"),
                 (true, false) => {
-                    tracing::info!(target: "lifecycle", free_bytes, "the disk has room again");
+                    tracing::info!(target: "lifecycle", free_bytes, "the disk has free space again");
                 }
                 _ => {}
             }
@@ -156,8 +156,8 @@ fn fit(settings: &mut Settings, total_bytes: u64) -> u64 {
     reserve
 }
 
-const FULL: &str = "the disk is full, so this node's groups refuse writes that add data: delete keys, \
-    or enlarge the disk";
+const FULL: &str = "the disk is full, so this node's groups reject writes that add data: delete \
+    keys, or enlarge the disk";
 /// The reserve of a large volume, with the default sizes.
 const RESERVE_BYTES: u64 = 1 << 30;
 /// With this reserve, a segment of the log still holds the largest transaction.

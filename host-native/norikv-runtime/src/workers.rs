@@ -241,7 +241,7 @@ fn run_snapshots(
         } = task
             && let Some(Err(error)) = volume.map(|volume| volume.admit_chunk(bytes))
         {
-            tracing::warn!(%error, "snapshot refused");
+            tracing::warn!(%error, "snapshot rejected");
             worker.run(&SnapshotTask::Abandon { session });
             let result = Err(error);
             inbox.put_inputs(vec![Input::Staged { session, result }]);

@@ -57,7 +57,7 @@ impl<S: Service> GrpcService<S> {
                 replicas: meta::replicas(&now.voters, now.leader),
                 group: group.0,
             })),
-            Ok(_) => Err(Status::internal("unexpected answer type")),
+            Ok(_) => Err(Status::internal("unexpected response type")),
             Err(failure) => Err(errors::status(&failure)),
         }
     }
@@ -67,7 +67,7 @@ impl<S: Service> GrpcService<S> {
 fn leader(request: &ShardInfo) -> Result<NodeId, String> {
     let mut leaders = request.replicas.iter().filter(|replica| replica.leader);
     let (Some(leader), None) = (leaders.next(), leaders.next()) else {
-        return Err("set `leader` on the one replica that is to lead".to_owned());
+        return Err("set `leader` on exactly one replica, the new leader".to_owned());
     };
     let node = leader.node_id.parse();
     let node = node.map_err(|_bad| format!("{:?} is not a node id", leader.node_id))?;

@@ -46,7 +46,7 @@ pub(crate) async fn ask<S: Service, A: UnaryRequest>(
     let call = call.map_err(|why| Failure::refused(ErrorKind::Invalid, why))?;
     let answer = node.call(call, timeout).await?;
     A::response(answer).ok_or_else(|| {
-        let why = "unexpected answer type";
+        let why = "unexpected response type";
         Failure::refused(ErrorKind::Internal, why)
     })
 }
@@ -61,7 +61,7 @@ pub(crate) fn put(request: PutRequest) -> Result<Call, String> {
         (0, ttl_ms) => Expiry::from_ttl_ms(ttl_ms),
         (at, None) => Expiry::At(WallMs(at)),
         _ => {
-            let why = "ttl_ms and expires_at_ms both set the expiry; give only one";
+            let why = "ttl_ms and expires_at_ms both set the expiry; specify only one";
             return Err(why.to_owned());
         }
     };
@@ -95,7 +95,7 @@ pub(crate) fn transact(request: TransactRequest) -> Result<Call, String> {
     let steps = |name: &str, steps: Vec<v1::Step>| {
         let step = |(nth, step): (usize, v1::Step)| {
             let step = step.step.map(self::step);
-            step.ok_or_else(|| format!("{name}[{nth}]: one of put, delete and get is needed"))
+            step.ok_or_else(|| format!("{name}[{nth}]: one of put, delete and get is required"))
         };
         let steps = steps.into_iter().enumerate().map(step);
         steps.collect::<Result<Vec<_>, String>>()
@@ -106,7 +106,7 @@ pub(crate) fn transact(request: TransactRequest) -> Result<Call, String> {
         .enumerate()
         .map(|(nth, compare)| {
             let check = compare.check.map(check).ok_or_else(|| {
-                format!("compare[{nth}]: one of exists, version and value is needed")
+                format!("compare[{nth}]: one of exists, version and value is required")
             })?;
             let key = compare.key;
             Ok(Compare { key, check })
@@ -125,7 +125,7 @@ pub(crate) fn transact(request: TransactRequest) -> Result<Call, String> {
 pub(crate) fn batch(request: v1::BatchRequest, timeout: Duration) -> Result<Batch, String> {
     let write = |(nth, write): (usize, v1::Step)| {
         let step = write.step.map(step);
-        let step = step.ok_or_else(|| "one of put and delete is needed".to_owned());
+        let step = step.ok_or_else(|| "one of put and delete is required".to_owned());
         (step.and_then(Write::of_step)).map_err(|why| format!("writes[{nth}]: {why}"))
     };
     let writes = request.writes.into_iter().enumerate().map(write);
@@ -175,7 +175,7 @@ pub(crate) fn new_expiry(request: &v1::SetExpiryRequest) -> Result<Expiry, Strin
         (ttl_ms @ 1.., 0, false) => Ok(Expiry::AfterMs(ttl_ms)),
         (0, at @ 1.., false) => Ok(Expiry::At(WallMs(at))),
         (0, 0, true) => Ok(Expiry::Never),
-        _ => Err("give exactly one of ttl_ms, expires_at_ms and persist".to_owned()),
+        _ => Err("specify exactly one of ttl_ms, expires_at_ms and persist".to_owned()),
     }
 }
 

@@ -74,7 +74,7 @@ fn comparison(comparison: v1::Comparison) -> Result<Comparison, String> {
         Some(Given::Version(version)) => Test::Version(version.into()),
         Some(Given::Value(value)) => Test::Value(value),
         Some(Given::Number(test)) => Test::Number(parse_relation(&test.relation)?, test.number),
-        _ => return Err("one of exists, version, value and number is needed".to_owned()),
+        _ => return Err("one of exists, version, value and number is required".to_owned()),
     };
     Ok(Comparison::new(comparison.key, test))
 }
@@ -95,7 +95,7 @@ fn step(step: v1::TxnStep) -> Result<TxnStep, String> {
             let expiry = match (step.ttl_ms, step.expires_at_ms) {
                 (ttl_ms @ 1.., 0) => Expiry::AfterMs(ttl_ms),
                 (0, at @ 1..) => Expiry::At(WallMs(at)),
-                _ => return Err("give exactly one of ttl_ms and expires_at_ms".to_owned()),
+                _ => return Err("specify exactly one of ttl_ms and expires_at_ms".to_owned()),
             };
             TxnStep::new(step.key, Action::SetExpiry(expiry))
         }

@@ -147,7 +147,7 @@ pub(crate) async fn set_leaders<S: Service>(
             let forms = r#"{"zone":"a"}, {"node":2} or {"spread":{}}"#;
             reply::refused(
                 ErrorKind::Invalid,
-                format!("{why}; the body is one of {forms}"),
+                format!("{why}; the body must be one of {forms}"),
             )
         }
     }

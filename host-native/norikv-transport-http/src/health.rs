@@ -31,7 +31,7 @@ pub(crate) async fn metrics<S: Service>(service: Guarded<S>) -> Response<Body> {
     let head = |name, help| format!("# TYPE {name} gauge\n# HELP {name} {help}\n");
     let mut text = head(
         GROUPS,
-        "Groups of the cluster, the map's included, by the health model.",
+        "Raft groups by health condition, including the cluster map's group.",
     );
     text.extend(
         groups
@@ -66,7 +66,7 @@ pub(crate) async fn may_stop<S: Service>(
         return reply::json(StatusCode::OK, &verdict);
     }
     let (status, kind, next) = if verdict.lasting {
-        let next = "follow the message, or accept the outage";
+        let next = "follow the advice in the message, or accept the outage";
         (
             StatusCode::PRECONDITION_FAILED,
             ErrorKind::PreconditionFailed,

@@ -59,7 +59,7 @@ async fn write_call(request: Request, conditions: &Conditions) -> Result<(Call, 
     let key = key(&head.uri, "/kv/", &query)?;
     // RFC 9110 §14.5: a part of a value must not be stored as the whole value.
     if head.headers.contains_key(CONTENT_RANGE) {
-        let why = "a PUT must carry the whole value; leave out Content-Range";
+        let why = "a PUT must carry the whole value; omit Content-Range";
         return Err(invalid(why.to_owned()));
     }
     let expiry = query.expiry().map_err(invalid)?;

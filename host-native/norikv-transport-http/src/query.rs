@@ -79,7 +79,7 @@ impl Query {
                 _ if FLAGS.contains(&name) => {
                     let is_set = text()
                         .parse()
-                        .map_err(|_bad| format!("write {name}=true or {name}=false"))?;
+                        .map_err(|_bad| format!("use {name}=true or {name}=false"))?;
                     query.flags.insert(name.to_owned(), is_set).is_none()
                 }
                 "limit" => {
@@ -221,7 +221,7 @@ impl Query {
     pub(crate) fn expiry(&self) -> Result<Expiry, String> {
         match (self.expires_at_ms, self.ttl_ms) {
             (Some(_), Some(_)) => {
-                Err("ttl and expires_at_ms both set the expiry; give only one".to_owned())
+                Err("ttl and expires_at_ms both set the expiry; specify only one".to_owned())
             }
             (Some(at), None) => Ok(Expiry::At(WallMs(at))),
             (None, ttl_ms) => Ok(Expiry::from_ttl_ms(ttl_ms)),

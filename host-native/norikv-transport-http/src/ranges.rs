@@ -99,7 +99,7 @@ pub(crate) async fn delete<S: Service>(service: Guarded<S>, request: Request) ->
 async fn parse_deletion(request: Request) -> Result<(RangeWalk, Deletion), Refused> {
     let (head, body) = request.into_parts();
     if preconditions::refuse(&head.headers).is_err() {
-        let why = "a range has no version; leave out If-Match and If-None-Match";
+        let why = "a range has no version; omit If-Match and If-None-Match";
         return Err(invalid(why.to_owned()));
     }
     let known = with_range(&["continuation", "all", "dry_run", "prepare"]);
@@ -112,7 +112,7 @@ async fn parse_deletion(request: Request) -> Result<(RangeWalk, Deletion), Refus
     let walk = walk(&query).map_err(invalid)?;
     if query.starts_at_empty_key() && !deletion.all && !deletion.dry_run {
         let why = "`from` is empty, so this would delete every key, starting at the first; \
-                   give a key or a prefix, or confirm with all=true";
+                   specify a key or a prefix, or confirm with all=true";
         return Err(invalid(why.to_owned()));
     }
     Ok((walk, deletion))

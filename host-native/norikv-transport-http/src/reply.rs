@@ -45,7 +45,7 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
                 version: version.into(),
             },
         ),
-        Ok(_) => refused(ErrorKind::Internal, "unexpected answer type"),
+        Ok(_) => refused(ErrorKind::Internal, "unexpected response type"),
         Err(failure) => of_error(&ErrorBody::from(&failure)),
     }
 }

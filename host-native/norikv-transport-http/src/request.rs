@@ -26,7 +26,7 @@ pub(crate) fn key(uri: &Uri, prefix: &str, query: &Query) -> Result<Bytes, Refus
         )),
         ("", Some(key)) => Ok(key),
         (_, Some(_)) => Err(invalid(
-            "both the path and the query have a key; give only one".to_owned(),
+            "both the path and the query have a key; specify only one".to_owned(),
         )),
         (path, None) => path::decode(path).map_err(invalid),
     }

@@ -117,7 +117,7 @@ impl DirectApi for Http {
 async fn unknown_path(uri: Uri) -> Response<Body> {
     let path = uri.path();
     let message = format!(
-        "{path} is not a known path; a node's status page is at /ui, and its API at /kv, /count, /ttl, /incr, /turn, /get, /txn, /batch, /watch, /cut, /meta/cluster, /meta/token, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+        "{path} is not a known path; the console is at /ui, and the API at /kv, /count, /ttl, /incr, /turn, /get, /txn, /batch, /watch, /cut, /meta/cluster, /meta/token, /admin/map, /livez, /readyz, /metrics, /openapi.json"
     );
     reply::with_status(
         reply::refused(ErrorKind::Invalid, message),

@@ -37,23 +37,23 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
         Some(status) if !status.blocked.is_empty() => blocked(&status),
         Some(status) if any_in_doubt(&status) => reply::refused(
             ErrorKind::NoLeader,
-            "this node's votes may be lost because its log is damaged or an old copy; it votes \
+            "this node's votes may be lost because its log is corrupt or an old copy; it votes \
              again once the leaders have replaced its replicas, which needs a majority of the \
              other replicas",
         ),
         Some(_) if *service.access() == KnownAccess::Unknown => reply::refused(
             ErrorKind::NoLeader,
-            "this node is waiting for its peers to found the cluster or to send its map; \
+            "this node is waiting for its peers to bootstrap the cluster or to send its map; \
              start them, and see this node's log for those that it cannot reach",
         ),
         Some(status) if lacks_votes(&status) => reply::refused(
             ErrorKind::NoLeader,
-            "this node does not vote in all of its groups yet; stop no other node until it does, \
-             and see `norikv shard list` for the progress",
+            "this node does not vote in all of its groups yet; do not stop any other node until \
+             it does, and see `norikv shard list` for the progress",
         ),
         Some(_) => reply::refused(
             ErrorKind::NoLeader,
-            "a group of this node has no leader, or no majority of its replicas can be reached",
+            "a group on this node has no leader, or no majority of its replicas can be reached",
         ),
         None => reply::with_status(
             reply::refused(ErrorKind::Internal, "the node has stopped"),
@@ -69,19 +69,19 @@ fn was_removed(status: &NodeStatus) -> bool {
 fn removed(status: &NodeStatus) -> Response<Body> {
     let message = format!("{} was removed from the cluster", status.node);
     let mut body = ErrorBody::refused(ErrorKind::NoLeader, message);
-    "stop this node, and ask a member".clone_into(&mut body.next);
+    "stop this node, and send requests to a current member".clone_into(&mut body.next);
     reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
 }
 
 fn stalled() -> Response<Body> {
-    let mut body = ErrorBody::refused(ErrorKind::NoLeader, "the disk of this node is stalled");
-    "ask another node; `norikv doctor` says whether to stop this one".clone_into(&mut body.next);
+    let mut body = ErrorBody::refused(ErrorKind::NoLeader, "this node's disk is stalled");
+    "try another node; `norikv doctor` says whether to stop this one".clone_into(&mut body.next);
     reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
 }
 
 fn blocked(status: &NodeStatus) -> Response<Body> {
     let groups = Vec::from_iter(status.blocked.iter().map(|group| group.0));
-    let message = format!("corruption blocks this node's replicas of the groups {groups:?}");
+    let message = format!("corruption blocks this node's replicas of groups {groups:?}");
     let mut body = ErrorBody::refused(ErrorKind::Corrupt, message);
     "`norikv doctor` says whether the node can repair them".clone_into(&mut body.next);
     reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)

@@ -52,7 +52,7 @@ pub(crate) async fn list<S: Service>(service: Guarded<S>, request: Request) -> R
     // The right to read the map does not extend to the hashes in it.
     match Caller::of(request.headers()).identify(&service.access(), service.cluster_time()) {
         Ok(Some(token)) if token.scope.word() != "admin" => {
-            let why = "only an admin token may read the tokens; `norikv token create NAME --scope admin` makes one";
+            let why = "only an admin token may read the tokens; create one with `norikv token create NAME --scope admin`";
             return reply::refused(ErrorKind::Forbidden, why);
         }
         Ok(_) => {}

@@ -30,15 +30,14 @@ async fn try_set<S: Service>(
     let key = key(&head.uri, "/ttl/", &query)?;
     let expiry = query.expiry().map_err(invalid)?;
     if head.method == Method::PUT && expiry == Expiry::Never {
-        let why = "the expiry is missing; give ttl or expires_at_ms, or DELETE the time to live";
+        let why = "the expiry is missing; specify ttl or expires_at_ms, or DELETE the time to live";
         return Err(invalid(why.to_owned()));
     }
     let if_match = match Conditions::of(&head.headers).map_err(invalid)?.expect() {
         Some(Expect::Any) => None,
         Some(Expect::Version(version)) => Some(version),
         Some(Expect::Absent) | None => {
-            let why =
-                "a change of the expiry takes one version in If-Match, and no other condition";
+            let why = "an expiry change accepts one version in If-Match, and no other condition";
             return Err(invalid(why.to_owned()));
         }
     };

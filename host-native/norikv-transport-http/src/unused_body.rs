@@ -21,12 +21,12 @@ pub(crate) async fn query(uri: &Uri, body: Body, known: &[&str]) -> Result<Query
         .replace("%5f", "_");
     if let Some(name) = named_in(&body, known) {
         return Err(invalid(format!(
-            "the body names the parameter {name}, but this route reads no body; \
-             put it into the URL, as in ?{name}=…"
+            "the body contains the parameter {name}, but this route reads no body; put it into \
+             the URL, as in ?{name}=…"
         )));
     }
     if named_in(&body, &["dry_run"]).is_some() {
-        let why = "the body asks for a dry run, but only the deletion of a range has one";
+        let why = "the body requests a dry run, but only range deletions support one";
         return Err(invalid(why.to_owned()));
     }
     Ok(query)

@@ -86,7 +86,7 @@ impl Authority {
         if chain.is_empty() {
             let (key, path) = (key_path.display(), path.display());
             return Err(Error::Tls(format!(
-                "{key} belongs to no certificate in {path}"
+                "{key} does not match any certificate in {path}"
             )));
         }
         // The file may hold more, even the key. Only the certificates go to the nodes.

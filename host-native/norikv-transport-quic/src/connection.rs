@@ -383,7 +383,10 @@ async fn accept_lanes(shared: Arc<Shared>, connection: Connection, first: Hello)
                     ..first
                 })
         {
-            connection.close(close::PROTOCOL.into(), b"a stream for a lane that is open");
+            connection.close(
+                close::PROTOCOL.into(),
+                b"a second stream for a traffic class that is already open",
+            );
             return;
         }
         tokio::spawn(read_lane(
@@ -447,7 +450,8 @@ async fn read_lane(
         let length = u32::from_le_bytes(length);
         if length > shared.limits.frame_bytes_max {
             let lane = lane.word();
-            let text = format!("a frame of {length} bytes in the {lane} lane is over the limit");
+            let text =
+                format!("a frame of {length} bytes in the {lane} traffic class is over the limit");
             tracing::warn!(peer = from.0, lane, length, "frame over the limit");
             connection.close(close::PROTOCOL.into(), text.as_bytes());
             return;
@@ -534,7 +538,7 @@ fn down_reason(error: &ConnectionError) -> DownReason {
                 DownReason::Protocol(message())
             }
         }
-        ConnectionError::Reset => DownReason::Lost("the peer forgot the connection".to_owned()),
+        ConnectionError::Reset => DownReason::Lost("the peer reset the connection".to_owned()),
         other => DownReason::Lost(other.to_string()),
     }
 }
@@ -554,7 +558,7 @@ fn reason_for_peer(reason: &Refusal, shared: &Shared) -> String {
             format!("{here} speaks protocol version {ours}, the caller {theirs}")
         }
         Refusal::Identity { claimed } => {
-            format!("the caller says it is {claimed}, but its certificate does not")
+            format!("the caller claims to be {claimed}, but its certificate does not match")
         }
         Refusal::UnknownNode(node) => format!("{node} is not among the peers of {here}"),
         Refusal::IdInUse(address) => address.clone(),

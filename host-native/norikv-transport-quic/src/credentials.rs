@@ -119,7 +119,7 @@ impl Credentials {
         let texts = self.texts.as_ref();
         assert!(
             texts.is_some(),
-            "loaded credentials have their files already"
+            "these credentials were loaded from files, which already exist"
         );
         let Some(texts) = texts else { return Ok(()) };
         fs::create_dir_all(folder).map_err(|source| Error::File {

@@ -52,14 +52,14 @@ pub enum Error {
     Certificate(#[from] rcgen::Error),
     /// A host cannot be put into a node's certificate.
     #[error(
-        "{0:?} cannot be a node's host; write a name such as db.example or an IP address, without a port"
+        "{0:?} cannot be a node's host; use a name such as db.example or an IP address, without a port"
     )]
     Host(String),
     /// The authority's certificates would be refused.
-    #[error("the authority cannot issue a valid certificate: {0}")]
+    #[error("the CA cannot issue a valid certificate: {0}")]
     Issuer(String),
     /// The certificate was issued for another node.
-    #[error("the certificate was not issued for {node} but for another: {detail}")]
+    #[error("the certificate was issued for another node, not for {node}: {detail}")]
     ForeignCertificate {
         /// The node that tried to use the certificate.
         node: NodeId,
@@ -67,7 +67,7 @@ pub enum Error {
         detail: String,
     },
     /// The certificate, key and authority do not match.
-    #[error("certificate, key and authority do not match: {0}")]
+    #[error("certificate, key and CA do not match: {0}")]
     Tls(String),
     /// A limit in the configuration is out of range.
     #[error("{name} is {value}, which is not between {min} and {max}")]

@@ -81,10 +81,10 @@ pub enum DownReason {
     #[error("protocol error: {0}")]
     Protocol(String),
     /// [`Transport::set_peers`](crate::Transport::set_peers) removed the peer.
-    #[error("it is not among this node's peers any more")]
+    #[error("it is no longer among this node's peers")]
     Removed,
     /// The peer's list of nodes no longer includes this node.
-    #[error("this node is not among the peer's own peers any more")]
+    #[error("the peer no longer lists this node as a peer")]
     RemovedByPeer,
     /// This transport was closed.
     #[error("this node shut down")]
@@ -106,7 +106,7 @@ pub enum Refusal {
     #[error("it does not accept this node's certificate: {0}")]
     OurCertificate(String),
     /// The hello names a node that the certificate was not issued for.
-    #[error("it says it is {claimed}, but its certificate was not issued for that node")]
+    #[error("it claims to be {claimed}, but its certificate was not issued for that node")]
     Identity {
         /// The node in the hello.
         claimed: NodeId,
@@ -131,13 +131,13 @@ pub enum Refusal {
     #[error("{0} is not among this node's peers")]
     UnknownNode(NodeId),
     /// Two processes have the identity of one node. The one that was connected first stays.
-    #[error("another process runs as the same node, and answers at {0}")]
+    #[error("another process is running as the same node, at {0}")]
     IdInUse(String),
     /// Not a NoriKV server.
     #[error("it does not speak this protocol")]
     NotAPeer,
     /// The other side refused the connection, with this reason.
-    #[error("it refused this node: {0}")]
+    #[error("it rejected this node: {0}")]
     ByPeer(String),
 }
 

@@ -245,7 +245,7 @@ impl Peer {
             Some(old) => {
                 let _gone = old.stop.send(true);
                 old.connection
-                    .close(close::DUPLICATE.into(), b"replaced by another start");
+                    .close(close::DUPLICATE.into(), b"replaced after a restart");
                 sink(Inbound::Down {
                     peer: self.id,
                     reason: DownReason::Restarted,
@@ -286,7 +286,7 @@ impl Peer {
         self.connection_state.send_replace(ConnectionState::Removed);
         state.datagram = None;
         if let Some(link) = state.link.take() {
-            let message = format!("{} is not among the peers of {own} any more", self.id);
+            let message = format!("{} is no longer among the peers of {own}", self.id);
             link.connection
                 .close(close::REMOVED.into(), message.as_bytes());
             self.report_down(DownReason::Removed, sink);

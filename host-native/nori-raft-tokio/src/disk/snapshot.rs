@@ -75,7 +75,7 @@ pub(crate) fn load(dir: &Path, machine: &mut impl StateMachine) -> Result<Header
             path(dir).display()
         );
         strict.refuse(finding).map_err(|finding| {
-            let advice = "restart this member with a program that knows the whole snapshot";
+            let advice = "restart this member with a program that can read the whole snapshot";
             Error::new(ErrorKind::StateMachine, format!("{finding}; {advice}"))
         })?;
     }

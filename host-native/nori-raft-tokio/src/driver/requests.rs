@@ -201,7 +201,7 @@ fn cause(stage: Stage, leader: Option<NodeId>, lags: bool) -> String {
     match (stage, leader) {
         (Stage::Confirmed(_) | Stage::Proposed(_, Doubt::Until(_)), _) => LAGS.into(),
         (Stage::Proposed(..), _) if lags => LAGS.into(),
-        (_, None) => "this member knows no leader; check that it reaches a majority".into(),
+        (_, None) => "this member has no known leader; check that it can reach a majority".into(),
         (Stage::Unsent, Some(id)) => format!("the leader, {id}, is unreachable or overloaded"),
         (Stage::Confirming, Some(id)) => format!("the leader, {id}, has not confirmed the read"),
         (Stage::Proposed(_, Doubt::None), Some(id)) => {
@@ -211,7 +211,7 @@ fn cause(stage: Stage, leader: Option<NodeId>, lags: bool) -> String {
     }
 }
 
-const BROKEN: &str = "a connection with the leader broke while the command was on its way";
+const BROKEN: &str = "the connection to the leader was lost while the command was in flight";
 const LAGS: &str = "this member has yet to apply committed entries";
 
 #[cfg(test)]

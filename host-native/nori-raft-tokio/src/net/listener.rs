@@ -53,7 +53,7 @@ impl Listener {
                     let this = Arc::clone(&this);
                     connections.spawn(async move {
                         if let Err(error) = this.serve(stream).await {
-                            tracing::debug!(%remote, %error, "a connection ended");
+                            tracing::debug!(%remote, %error, "connection closed");
                         }
                     });
                 }

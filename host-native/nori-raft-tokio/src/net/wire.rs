@@ -94,7 +94,7 @@ async fn greet<T: DeserializeOwned>(address: &str, hello: &Hello) -> io::Result<
 
 pub(super) async fn read_hello(stream: &mut TcpStream) -> io::Result<Hello> {
     if stream.read_u64_le().await?.to_le_bytes() != MAGIC {
-        return Err(io::Error::other("the peer speaks another protocol"));
+        return Err(io::Error::other("the peer uses a different protocol"));
     }
     read(stream, HELLO_BYTES_MAX).await
 }

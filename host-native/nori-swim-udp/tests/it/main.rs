@@ -191,7 +191,7 @@ async fn refused_calls_say_what_is_wrong() {
         ),
         (agent.join("127.0.0.1").await.err(), "through 127.0.0.1"),
         (agent.join("[::1]:0").await.err(), "IP version"),
-        (agent.set_metadata([0; 110]).err(), "at most 109"),
+        (agent.set_metadata([0; 110]).err(), "limit of 109"),
     ] {
         let message = error.unwrap().to_string();
         assert!(message.contains(text), "{message}");

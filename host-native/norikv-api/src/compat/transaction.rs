@@ -127,7 +127,7 @@ impl CompareBody {
             (Some(false), None, None) => Check::Absent,
             (None, Some(version), None) => Check::Version(version.into()),
             (None, None, Some(value)) => Check::Value(value),
-            _ => return Err("exactly one of exists, version and value is needed".to_owned()),
+            _ => return Err("exactly one of exists, version and value is required".to_owned()),
         };
         Ok(Compare { key, check })
     }

@@ -43,9 +43,6 @@ fn ttl_accepts_integral_floats() {
     assert_eq!(step("null").unwrap(), None);
     for bad in ["1.5", "-1", "-1.0", "1e300", "\"1\""] {
         let why = step(bad).unwrap_err().to_string();
-        assert!(
-            why.contains("expected a non-negative whole number"),
-            "{why}"
-        );
+        assert!(why.contains("expected a non-negative integer"), "{why}");
     }
 }

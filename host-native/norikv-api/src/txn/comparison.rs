@@ -55,7 +55,7 @@ impl ComparisonBody {
         let number = match (self.relation, self.number) {
             (Some(symbol), Some(number)) => Some((parse_relation(&symbol)?, number)),
             (None, None) => None,
-            _ => return Err("relation and number go together; give both".to_owned()),
+            _ => return Err("relation and number must be specified together".to_owned()),
         };
         let test = match (self.exists, self.version, value, number) {
             (Some(true), None, None, None) => Test::Exists,
@@ -64,7 +64,7 @@ impl ComparisonBody {
             (None, None, Some(value), None) => Test::Value(value),
             (None, None, None, Some((relation, number))) => Test::Number(relation, number),
             _ => {
-                let why = "exactly one of exists, version, value and number is needed";
+                let why = "exactly one of exists, version, value and number is required";
                 return Err(why.to_owned());
             }
         };

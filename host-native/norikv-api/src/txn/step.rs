@@ -103,7 +103,7 @@ impl TxnStepBody {
             (ttl_ms, None) => Expiry::from_ttl_ms(ttl_ms),
             (None, Some(at)) => Expiry::At(WallMs(at)),
             (Some(_), Some(_)) => {
-                let why = "ttl_ms and expires_at_ms both set the expiry; give only one";
+                let why = "ttl_ms and expires_at_ms both set the expiry; specify only one";
                 return Err(why.to_owned());
             }
         };

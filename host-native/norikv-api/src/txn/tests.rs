@@ -65,7 +65,10 @@ fn numbers_may_be_integral_floats_and_an_increment_defaults_to_one() {
     assert_eq!(parse(json), Ok(Txn::new(steps).when("a", test)));
     for bad in ["1.5", "1e300", "9223372036854775808"] {
         let json = format!(r#"{{"then":[{{"op":"increment","key":"a","by":{bad}}}]}}"#);
-        assert!(parse(&json).unwrap_err().contains("whole number"), "{bad}");
+        assert!(
+            parse(&json).unwrap_err().contains("64-bit integer"),
+            "{bad}"
+        );
     }
 }
 

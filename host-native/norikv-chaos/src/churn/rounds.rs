@@ -265,7 +265,7 @@ impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Join => f.write_str("joins by invitation"),
-            Self::Lose(_) => f.write_str("is killed for good, then removed"),
+            Self::Lose(_) => f.write_str("is killed permanently, then removed"),
             Self::Retire(_) => f.write_str("is drained, removed and stopped"),
             Self::Restart(_, ending) => write!(f, "is restarted by {}", ending.name()),
             Self::Empty(_) => f.write_str("is killed and starts without its data"),

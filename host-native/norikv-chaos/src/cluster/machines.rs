@@ -61,7 +61,7 @@ impl Machines {
             nodes.push(Arc::new(node));
         }
         let mesh = Arc::new(Mesh::new(0, settings.seed));
-        let disks = Err("not asked for".to_owned());
+        let disks = Err("not requested".to_owned());
         let cluster = Cluster::launch(nodes, mesh, disks, Relays::default()).await?;
         // The clients of a run have no tokens.
         let mut open = Command::new(&settings.binary);

@@ -201,13 +201,13 @@ impl Node {
             Ok(Ok(status)) if !serves && status.signal() == Some(Signal::TERM.as_raw()) => {
                 return Ok(());
             }
-            Ok(Ok(status)) => format!("was told to stop and ended with {status}"),
-            Ok(Err(why)) => format!("was told to stop: {why}"),
+            Ok(Ok(status)) => format!("exited with {status} after a stop signal"),
+            Ok(Err(why)) => format!("failed to stop: {why}"),
             Err(_elapsed) => {
                 signal(&child, Signal::KILL);
                 let _status = child.wait().await;
                 format!(
-                    "was told to stop and did not exit within {} s",
+                    "did not exit within {} s of a stop signal",
                     STOP_TIMEOUT.as_secs()
                 )
             }

@@ -26,7 +26,7 @@ pub(crate) struct Common {
     /// Initial number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     pub(super) nodes: u64,
-    /// Number of clients, each with one call in flight.
+    /// Number of clients, each with one request in flight.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u64).range(1..=256))]
     pub(super) clients: u64,
     /// Write the report to this file as Markdown, instead of printing it.
@@ -58,7 +58,7 @@ impl Common {
             binary,
             nodes: self.nodes,
             folder: folder.path().to_path_buf(),
-            disks: Err("not asked for".to_owned()),
+            disks: Err("not requested".to_owned()),
             seed: self.seed,
             sizes: Sizes::Small,
         }
@@ -95,7 +95,7 @@ pub(super) fn bar(duration: Duration, steps: &str) -> Result<impl Fn(Progress) +
     Ok(move |progress: Progress| {
         bar.set_position(progress.elapsed.as_secs());
         bar.set_message(format!(
-            "{} operations, {} {steps}, {} epochs judged",
+            "{} operations, {} {steps}, {} epochs checked",
             progress.operations, progress.steps, progress.judged
         ));
     })

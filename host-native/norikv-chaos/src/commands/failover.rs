@@ -36,7 +36,7 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
             binary: existing_binary(&args.binary)?,
             nodes: 3,
             folder: folder.path().to_path_buf(),
-            disks: Err("not asked for".to_owned()),
+            disks: Err("not requested".to_owned()),
             seed: args.seed,
             sizes: Sizes::Default,
         },

@@ -17,7 +17,7 @@ pub(crate) struct Args {
     /// Inject shorter faults more often, so that each kind occurs once in about twenty seconds.
     #[arg(long)]
     short: bool,
-    /// Print the plan and do nothing.
+    /// Print the plan without running it.
     #[arg(long)]
     plan: bool,
     /// Whether to inject full-disk faults. They require a separate mount namespace. The report says
@@ -85,7 +85,7 @@ pub(super) const fn pace_and_epoch(short: bool) -> (Pace, Duration) {
 /// exits. The inner error gives the reason if no namespace is used.
 fn own_namespace(disks: Disks) -> Result<Result<(), String>> {
     if disks == Disks::Never {
-        return Ok(Err("not asked for".to_owned()));
+        return Ok(Err("not requested".to_owned()));
     }
     if std::env::var_os(NAMESPACE).is_some() {
         return Ok(Ok(()));

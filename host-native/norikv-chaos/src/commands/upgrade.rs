@@ -12,13 +12,13 @@ use super::{existing_binary, run_until_signal};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// The norikv binary of the older release, which founds the cluster.
+    /// The norikv binary of the older release, which bootstraps the cluster.
     #[arg(long, value_name = "PATH")]
     from: PathBuf,
-    /// Print the plan and do nothing.
+    /// Print the plan without running it.
     #[arg(long)]
     plan: bool,
-    /// Leave out the last node, and then return the others to the older release.
+    /// Upgrade all but the last node, then roll them back to the older release.
     #[arg(long, conflicts_with = "plan")]
     rollback: bool,
     #[command(flatten)]

@@ -66,7 +66,7 @@ pub(super) async fn rot_until_repaired(node: &Node) -> Result<()> {
     let began = Instant::now();
     loop {
         let log = fs::read_to_string(node.folder().join("log/norikv.log"))?;
-        match log.rsplit_once("a table is damaged") {
+        match log.rsplit_once("a table is corrupt") {
             Some((_, later)) if later.contains("tables are repaired") => return Ok(()),
             Some(_) => {}
             // A compaction may delete a table that it has read from the cache.
@@ -74,7 +74,7 @@ pub(super) async fn rot_until_repaired(node: &Node) -> Result<()> {
         }
         ensure!(
             began.elapsed() < TIMEOUT,
-            "a rotten table was not repaired\n{}",
+            "a corrupt table was not repaired\n{}",
             node.tail()
         );
         sleep(POLL_INTERVAL).await;

@@ -159,9 +159,10 @@ impl BankCounts {
         }
         writeln!(
             page,
-            "\nTransfers: {} across groups, {} by script, and {} more were declined for a low balance.\n\
-             Backups: {} full, {} incremental. {} hold one moment, and {} ended before the plan did.\n\
-             Restored with the right total: {}, with {} different sets of balances.\n",
+            "\nTransfers: {} across groups, {} by script, and {} more were declined for a low \
+             balance.\nBackups: {} full, {} incremental. {} are point-in-time, and {} finished \
+             before the plan did.\nRestored with the correct total: {}, with {} different sets of \
+             balances.\n",
             self.transfers_across_groups,
             self.script_transfers,
             self.transfers_declined,

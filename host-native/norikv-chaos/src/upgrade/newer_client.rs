@@ -68,7 +68,7 @@ impl NewerClient {
             checked.with_context(|| format!("at node {}", node.number))?;
         }
         let checked = timeout(TIMEOUT, self.check_redis()).await;
-        checked.context("the Redis port does not answer")?
+        checked.context("the Redis port does not respond")?
     }
 
     /// Waits until every node has learned the new cluster version.
@@ -102,7 +102,7 @@ impl NewerClient {
             let after = self.run(node, "scan newer/").await?;
             ensure!(
                 after == before,
-                "refused commands changed {before:?} to {after:?}"
+                "rejected commands changed {before:?} to {after:?}"
             );
         }
         Ok(())

@@ -114,10 +114,10 @@ impl<'a> Transactions<'a> {
         balances.check("the read after the upgrade")?;
         let mut passed = vec![
             format!(
-                "{} transfers across groups committed, and the total held.",
+                "{} transfers across groups committed, and the total was unchanged.",
                 self.transfers_across_groups
             ),
-            "The older release wrote, scanned, exported and watched beside transfers.".to_owned(),
+            "The older release wrote, scanned, exported and watched during transfers.".to_owned(),
             "The older release's watch saw each write of two transactions across groups."
                 .to_owned(),
         ];
@@ -198,12 +198,12 @@ impl<'a> Transactions<'a> {
             "The newer release restored the older release's backup from before the upgrade."
                 .to_owned(),
             format!(
-                "The older release made a backup beside transfers. Its next one, {kind}, had the \
-                 last balances when {restorers} restored it."
+                "The older release made a backup during transfers. Its next one, {kind}, had the \
+                 latest balances when {restorers} restored it."
             ),
             format!(
-                "The newer release made {} backups in a row while the last node was upgraded. Each \
-                 was restored with the right total.",
+                "The newer release made {} backups in a row while the last node was upgraded. \
+                 Each was restored with the correct total.",
                 self.newer_backups.len()
             ),
         ])

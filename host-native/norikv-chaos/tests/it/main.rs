@@ -238,7 +238,7 @@ fn no_call_fails_while_members_join_get_lost_leave_and_restart() {
     let changes = report["changes"].as_array().unwrap();
     for (what, least) in [
         ("joins by invitation", 4),
-        ("is killed for good, then removed", 1),
+        ("is killed permanently, then removed", 1),
         ("is drained, removed and stopped", 1),
         // One restart for each of the four that joined, and at least two of the five members:
         // SIGTERM and SIGKILL alternate.

@@ -230,7 +230,7 @@ impl Client {
                     Err(AttemptError::Refused(Box::new(body)))
                 }
                 answer => A::of_stream(answer)
-                    .ok_or_else(|| malformed("the answer belongs to another request".to_owned())),
+                    .ok_or_else(|| malformed("the response belongs to another request".to_owned())),
             }
         };
         let failed = tokio::select! {
@@ -238,7 +238,7 @@ impl Client {
             answered = answered => return answered,
             rerouted = tokio::time::timeout(timeout, self.rerouted(rpc.target(), route)) => {
                 match rerouted {
-                    Ok(()) => Failed::Lost("no answer before another node became leader".to_owned()),
+                    Ok(()) => Failed::Lost("no response before another node became leader".to_owned()),
                     Err(_elapsed) => Failed::after(timeout),
                 }
             }

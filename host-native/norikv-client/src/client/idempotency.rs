@@ -40,7 +40,7 @@ impl IdempotencyKey {
             return Ok(Self::generate());
         };
         if HeaderValue::from_str(&text).is_err() {
-            let why = "the idempotency key has a control character; leave it out";
+            let why = "the idempotency key contains a control character; remove it";
             return Err(ErrorBody::refused(ErrorKind::Invalid, why).into());
         }
         Ok(Self {

@@ -166,7 +166,7 @@ impl RangeDeletion {
         if self.options.dry_run || keys == 0 {
             return error;
         }
-        let note = |why| format!("{why}; earlier requests of the deletion removed {keys} keys");
+        let note = |why| format!("{why}; earlier requests in this deletion removed {keys} keys");
         match error {
             Error::Unreachable { seconds, last, .. }
             | Error::Unanswered { seconds, last }

@@ -139,7 +139,7 @@ impl Tx {
 
 fn contended(attempts: u64) -> Error {
     let why = format!(
-        "other clients changed the keys of the transaction during each of its {attempts} attempts; \
+        "other clients changed the transaction's keys during each of its {attempts} attempts; \
          `Client::execute` compares and writes in one request, and waits its turn"
     );
     ErrorBody::refused(ErrorKind::TimedOut, why).into()

@@ -288,7 +288,7 @@ fn explain_forbidden(error: Error) -> Error {
 }
 
 fn stalled() -> Error {
-    let why = "the watch of the snapshot did not reach the cut in every group";
+    let why = "the snapshot's watch did not reach the cut in every group";
     ErrorBody::refused(ErrorKind::TimedOut, why).into()
 }
 

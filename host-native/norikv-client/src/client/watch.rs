@@ -274,8 +274,8 @@ impl Watch {
         let data = match frame {
             Ok(Some(Ok(frame))) => frame.into_data().unwrap_or_default(),
             Ok(Some(Err(why))) => return Err(ReadError::Node(why.to_string())),
-            Ok(None) => return Err(ReadError::Node("the node ended the watch".to_owned())),
-            Err(_elapsed) => return Err(ReadError::Node("the node is silent".to_owned())),
+            Ok(None) => return Err(ReadError::Node("the node closed the watch".to_owned())),
+            Err(_elapsed) => return Err(ReadError::Node("the node stopped responding".to_owned())),
         };
         self.partial.extend_from_slice(&data);
         while let Some(end) = self.partial.iter().position(|byte| *byte == b'\n') {
@@ -312,7 +312,7 @@ impl Watch {
             .min(inner.config.timeout.max(Duration::from_secs(1)));
         let answer: Response<Incoming> = timeout(limit, answer)
             .await
-            .map_err(|_elapsed| lost("no answer in time".to_owned()))?
+            .map_err(|_elapsed| lost("no response in time".to_owned()))?
             .map_err(|error| lost(cause(&error)))?;
         if answer.status().is_success() {
             return Ok(answer.into_body());

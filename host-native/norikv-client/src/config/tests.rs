@@ -24,10 +24,10 @@ fn common_endpoint_forms_are_accepted() {
 #[test]
 fn invalid_endpoint_is_refused_with_a_hint() {
     for (endpoint, hint) in [
-        ("grpc://127.0.0.1:8001", "speak HTTP"),
-        ("http://127.0.0.1:8001/kv", "no path"),
-        ("127.0.0.1:8001?a=b", "no path"),
-        ("ann@127.0.0.1:8001", "no user name"),
+        ("grpc://127.0.0.1:8001", "scheme is not supported"),
+        ("http://127.0.0.1:8001/kv", "not have a path"),
+        ("127.0.0.1:8001?a=b", "not have a path"),
+        ("ann@127.0.0.1:8001", "not have a user name"),
         ("::1:8001", "in brackets"),
         ("127.0.0.1", "port is missing"),
         ("http://localhost:", "port is missing"),

@@ -191,9 +191,9 @@ impl Bucket {
     /// The cluster's counters are signed, so the sum has at most 63 bits. If the sum is below zero, it
     /// is stored and an error is returned.
     pub(super) async fn increment_unsigned(&self, key: &str, delta: u64) -> Result<u64, Error> {
-        let too_large = |_why| Error::Other("the sum does not fit".into());
+        let too_large = |_why| Error::Other("the sum overflows".into());
         let sum = self.increment(key, i64::try_from(delta).map_err(too_large)?);
-        let below_zero = |_why| Error::Other("the number is below zero".into());
+        let below_zero = |_why| Error::Other("the number is negative".into());
         u64::try_from(sum.await?).map_err(below_zero)
     }
 
@@ -261,7 +261,7 @@ fn to_bucket_error(error: &norikv_client::Error) -> Error {
         {
             // The application gets the same error for a bucket that was not granted.
             tracing::warn!(
-                "the cluster refused the request: {}; see --token-file and --ca",
+                "the cluster rejected the request: {}; see --token-file and --ca",
                 body.message
             );
             Error::AccessDenied

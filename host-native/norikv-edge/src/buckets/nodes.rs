@@ -93,7 +93,7 @@ impl Nodes {
         }
         if !failures.is_empty() && !self.is_silent.swap(true, Ordering::Relaxed) {
             tracing::warn!(
-                "no node reports its cluster; check --cluster, and that the nodes run ({})",
+                "no node returned the cluster's members; check --cluster, and that the nodes are running ({})",
                 failures.join("; ")
             );
         }

@@ -62,7 +62,7 @@ impl FromStr for Pattern {
         let (scheme, rest) = text.split_once("://").ok_or("the scheme is missing")?;
         let is_word = !scheme.is_empty() && scheme.bytes().all(|it| it.is_ascii_alphabetic());
         if !is_word && scheme != "*" {
-            return Err("a scheme is a word or `*`");
+            return Err("the scheme must be a word or `*`");
         }
         let rest = rest.strip_suffix('/').unwrap_or(rest);
         // An IPv6 address has colons of its own.
@@ -73,7 +73,7 @@ impl FromStr for Pattern {
         Ok(Self {
             scheme: is_word.then(|| scheme.to_owned()),
             host: host.ok_or(
-                "a host is a name, `*.` and a name, an address, a network or `*`, without a path",
+                "the host must be a name, `*.` and a name, an address, a network or `*`, without a path",
             )?,
             ports: ports(port, scheme)?,
         })
@@ -136,14 +136,15 @@ const fn bits(address: IpAddr) -> u32 {
 
 fn ports(text: &str, scheme: &str) -> Result<RangeInclusive<u16>, &'static str> {
     let number = |text: &str| {
-        let malformed = "a port is a number, a range such as 8000..9000, or `*`, without a path";
+        let malformed =
+            "the port must be a number, a range such as 8000..9000, or `*`, without a path";
         text.parse::<u16>().or(Err(malformed))
     };
     if let Some((start, end)) = text.split_once("..") {
         // As in Spin, the end is excluded.
         let (start, end) = (number(start)?, number(end)?);
         if end <= start {
-            return Err("the range of ports is empty, since it excludes its end");
+            return Err("the port range is empty, because its end is exclusive");
         }
         return Ok(start..=end - 1);
     }
@@ -156,7 +157,7 @@ fn ports(text: &str, scheme: &str) -> Result<RangeInclusive<u16>, &'static str> 
         ("", "mysql") => 3306,
         ("", "postgres") => 5432,
         ("", "redis") => 6379,
-        ("", _) => return Err("the scheme has no usual port, so add one, or `:*`"),
+        ("", _) => return Err("the scheme has no default port; add a port or `:*`"),
         (text, _) => number(text)?,
     };
     Ok(port..=port)

@@ -57,8 +57,11 @@ fn pattern_takes_variables() {
     for (flag, why) in [
         ("https://{{ other }}", "--variable other=VALUE"),
         ("https://{{ api", "`}}` is missing"),
-        ("https://{{ secret }}", "https://{{ secret }}: a host is"),
-        ("https://", "a host is"),
+        (
+            "https://{{ secret }}",
+            "https://{{ secret }}: the host must be",
+        ),
+        ("https://", "the host must be"),
     ] {
         let error = outbound(&[flag], None).unwrap_err().to_string();
         assert!(error.contains(why), "{error}");

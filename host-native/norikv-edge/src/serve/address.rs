@@ -65,7 +65,7 @@ pub(super) fn complete<B>(
 
 fn authority(text: &[u8]) -> Result<Authority, &'static str> {
     let authority = Authority::try_from(text).ok().filter(is_host_and_port);
-    authority.ok_or("the host of a request must be a name or an address, with an optional port\n")
+    authority.ok_or("the request's host must be a name or an address, with an optional port\n")
 }
 
 /// The last item of a header's list. The nearest proxy has added it; a client may have sent the others.
@@ -76,4 +76,4 @@ fn last_of<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a [u8]> {
         .map(<[u8]>::trim_ascii)
 }
 
-const BAD_TARGET: &str = "the target of a request must be a path\n";
+const BAD_TARGET: &str = "the request target must be a path\n";

@@ -117,7 +117,7 @@ fn startup_errors_explain_their_cause() {
             "cannot run here: component imports instance `wasi:logging/logging`",
         ),
         (&["run", &path("spin.toml")], "the file that `source` names"),
-        (&["run", &path("")], "is a folder with a spin.toml"),
+        (&["run", &path("")], "is a directory with a spin.toml"),
         (
             &["run", &command, "--allow-outbound", "api.test"],
             "--allow-outbound api.test: the scheme is missing",

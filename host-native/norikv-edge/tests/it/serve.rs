@@ -81,10 +81,14 @@ fn failed_instance_yields_error_response_and_log_line_and_server_survives() {
     for (path, status, answer) in [
         ("/loop", 500, "the application used up its fuel\n"),
         ("/sleep", 504, "the application took too long\n"),
-        ("/memory", 500, "the application wanted too much memory\n"),
+        (
+            "/memory",
+            500,
+            "the application requested too much memory\n",
+        ),
         ("/trap", 500, "the application failed\n"),
-        ("/silent", 500, "the application gave no answer\n"),
-        ("/error", 500, "the application answered with an error\n"),
+        ("/silent", 500, "the application sent no response\n"),
+        ("/error", 500, "the application returned an error\n"),
         ("/mail", 500, "the application failed\n"),
     ] {
         assert_eq!(server.get(path), (status, answer.into()));
@@ -92,13 +96,13 @@ fn failed_instance_yields_error_response_and_log_line_and_server_survives() {
     }
     let stderr = server.kill();
     for line in [
-        "GET /loop: the application failed: it used up its 100000000 units of fuel; --fuel grants more",
-        "GET /sleep: the application failed: it took longer than 1s; --timeout grants more",
-        "GET /memory: the application failed: it wanted more than 16 MiB of memory; --memory grants more",
+        "GET /loop: the application failed: it used up its 100000000 units of fuel; raise the limit with --fuel",
+        "GET /sleep: the application failed: it took longer than 1s; raise the limit with --timeout",
+        "GET /memory: the application failed: it requested more than 16 MiB of memory; raise the limit with --memory",
         "GET /trap: the application failed: ",
-        "GET /silent: the application gave no answer",
-        "GET /error: the application answered with an error: ErrorCode::InternalError",
-        "has imports that norikv-edge does not offer, and fails if it calls one: acme:mail/post\n",
+        "GET /silent: the application sent no response",
+        "GET /error: the application returned an error: ErrorCode::InternalError",
+        "has imports that norikv-edge does not provide, and fails if it calls one: acme:mail/post\n",
         "GET /mail: the application failed: it called acme:mail/post#[constructor]letter, which",
     ] {
         assert!(stderr.contains(line), "{line}\n{stderr}");

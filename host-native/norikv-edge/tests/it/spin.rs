@@ -185,7 +185,7 @@ fn second_start_takes_compiled_code_from_the_cache_unless_it_is_damaged() {
     let mut code = fs::read(&path).unwrap();
     code[10_000] ^= 1;
     fs::write(&path, code).unwrap();
-    assert!(serve().contains("is damaged, and is compiled again"));
+    assert!(serve().contains("is corrupt; recompiling"));
     assert_eq!(serve(), "");
 }
 

@@ -147,7 +147,7 @@ fn refusal_names_the_prefixes_of_the_token() {
     let access = access(AccessMode::Required, Scope::Write, &["user:", "t/"]);
     let access = KnownAccess::Map(access);
     for (call, reason) in [
-        (get("order:1"), r#"but this request names "order:1""#),
+        (get("order:1"), r#"but this request accesses "order:1""#),
         (scan(""), "so this request must stay within one such prefix"),
         (
             watch("use"),

@@ -131,7 +131,7 @@ impl NodeBudget {
                 Some(largest) if total > self.held_max() => {
                     self.evict(
                         largest,
-                        "the node's `client_memory_bytes` are used up; raise that or `memory`",
+                        "the node's `client_memory_bytes` limit is exhausted; raise it or `memory`",
                     );
                 }
                 _ => return,
@@ -189,7 +189,10 @@ impl Usage {
         node.held.add(signed(bytes));
         // Requests and the encoding of answers do not wait for room.
         if self.held.total() > node.connection_bytes().saturating_mul(2) {
-            node.evict(&self.held, "it holds twice the budget of a connection");
+            node.evict(
+                &self.held,
+                "it holds twice the per-connection memory budget",
+            );
         }
         if node.held.value() > signed(node.held_max()) {
             node.evict_until_within_budget();

@@ -91,7 +91,7 @@ impl fmt::Display for LimitExceeded {
         match self {
             Self::Connections { max, open_files } => write!(
                 f,
-                "this node serves {max} connections at once, half of its limit of {open_files} open files"
+                "this node serves {max} concurrent connections, half of its limit of {open_files} open files"
             ),
             Self::Files { open_files } => write!(
                 f,

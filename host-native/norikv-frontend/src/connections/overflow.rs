@@ -64,7 +64,7 @@ impl Overflow {
         self.log.lock().emit(|times| {
             tracing::warn!(
                 times,
-                "no room for more connections: {exceeded}; raise it with `ulimit -n`"
+                "cannot accept more connections: {exceeded}; raise it with `ulimit -n`"
             );
         });
         self.crowded

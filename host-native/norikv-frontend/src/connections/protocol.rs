@@ -71,7 +71,7 @@ impl Connections {
             {
                 self.refused.add(1);
                 full.emit(|times| {
-                    tracing::warn!(times, "no room for more connections: {exceeded}");
+                    tracing::warn!(times, "cannot accept more connections: {exceeded}");
                 });
                 // The message fits into the empty send buffer of a new connection, so this does not
                 // block.

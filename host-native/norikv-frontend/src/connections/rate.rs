@@ -79,7 +79,7 @@ impl RateLimit {
             return Ok(());
         }
         let why = format!(
-            "{account} is over this node's limit of {per_second} requests a second \
+            "{account} is over this node's limit of {per_second} requests per second \
              (`client_requests_per_second` in its norikv.toml)"
         );
         state.log.emit(|times| tracing::warn!(times, "{why}"));

@@ -55,7 +55,7 @@ impl RangeWalk {
         }
         if self.range.is_everything() && !deletion.all {
             let why =
-                "this would delete every key; give a prefix or a range, or confirm with `all`";
+                "this would delete every key; specify a prefix or a range, or confirm with `all`";
             return Err(Failure::refused(ErrorKind::Invalid, why));
         }
         let mut at = match self.resume(|at| !at.up_to.is_empty())? {

@@ -65,12 +65,12 @@ const HEAD: &str = "\
 
 # Error codes
 
-A failed request has a stable `code`, a `message`, and advice in `next`. Its `applied` says whether the write took effect: `yes`, `no` or
+A failed request has a stable `code`, a `message`, and advice in `next`. `applied` reports whether the write took effect: `yes`, `no` or
 `unknown`. Over HTTP these are the fields of the JSON body. Over gRPC they are in [the details of the status](../develop/grpc.md#errors).
 
 By default `norikv` exits with status 1 for each of these codes. [The command line](cli.md#exit-status) lists the other statuses.
 
-The remedy is *fix* (change the request), *retry* (the same request may succeed later), *redirect* (ask another node) or *stop* (an
+The remedy is *fix* (change the request), *retry* (the same request may succeed later), *redirect* (try another node) or *stop* (an
 operator must act).
 
 | code | HTTP | gRPC | remedy | what to do |

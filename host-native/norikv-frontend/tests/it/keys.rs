@@ -105,7 +105,7 @@ async fn doubtful_request_is_refused_in_words_before_it_reaches_the_node() {
         (Request::delete("/kv?from=a&to="), "`to` is empty"),
         (Request::delete("/kv?prefix=a&dry_run"), "dry_run=true"),
         (Request::delete("/kv?to=a&continuation=AQ"), "continuation"),
-        (Request::get("/kv?from=b&to=a&reverse=true"), "lower end"),
+        (Request::get("/kv?from=b&to=a&reverse=true"), "lower bound"),
         (Request::put("/ttl/k"), "expiry is missing"),
         (any().uri("/kv?prefix=a"), "no version"),
         (any().uri("/kv/k?existed=true"), "one entity tag"),

@@ -259,7 +259,7 @@ async fn scan_resumes_from_the_cursors_of_the_previous_page() {
     assert_eq!(response.status(), StatusCode::BAD_REQUEST);
     let message = error_of(response).await.message;
     assert!(
-        message.contains("watch_cursor: AQIABQ is not a cursor"),
+        message.contains("watch_cursor: AQIABQ is not a valid watch or scan cursor"),
         "{message}"
     );
     assert!(service.asked.lock().unwrap().is_empty());

@@ -128,7 +128,9 @@ async fn grpc_has_every_step_and_no_version_across_groups() {
     request.then = vec![step(txn_step::Step::Expire(v1::StepExpire::default()))];
     let refused = client.execute(request).await.unwrap_err();
     assert!(
-        refused.message().starts_with("then[0]: give exactly one"),
+        refused
+            .message()
+            .starts_with("then[0]: specify exactly one"),
         "{refused}"
     );
 }

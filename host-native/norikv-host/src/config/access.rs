@@ -14,7 +14,7 @@ use super::NodeFile;
 pub struct FoundingAccess {
     /// Whether clients need a token: `off`, `optional` or `required`.
     mode: AccessMode,
-    /// The first tokens.
+    /// The initial tokens.
     #[serde(default)]
     tokens: Vec<CreateTokenBody>,
 }

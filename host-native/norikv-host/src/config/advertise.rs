@@ -16,10 +16,10 @@ use super::NodeFile;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Advertise {
-    /// For peers (UDP).
+    /// The address advertised to peers (UDP).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quic: Option<HostPort>,
-    /// For clients (TCP).
+    /// The address advertised to clients (TCP).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub http: Option<HostPort>,
     /// Additional host names, without ports, under which browsers may reach the node, such as a
@@ -38,7 +38,7 @@ impl Advertise {
             let ip_address = address.as_ref().and_then(HostPort::ip_address);
             ensure!(
                 ip_address.is_none_or(|address| !is_unspecified(address) && address.port() > 0),
-                "{field} under [advertise] is {}, which nobody can reach; write a name or an address of this machine, and its port",
+                "{field} under [advertise] is {}, which is not a reachable address; use this machine's host name or IP address, with a port",
                 ip_address
                     .map(|address| address.to_string())
                     .unwrap_or_default()
@@ -47,7 +47,7 @@ impl Advertise {
         for name in &self.names {
             ensure!(
                 format!("{name}:1").parse::<HostPort>().is_ok(),
-                "{name:?} in `names` under [advertise] is not a host name, such as db.example; leave out the port"
+                "{name:?} in `names` under [advertise] is not a host name, such as db.example; omit the port"
             );
         }
         Ok(())
@@ -71,7 +71,7 @@ impl NodeFile {
         let size = address.to_string().len();
         ensure!(
             size <= usize::from(METADATA_BYTES_MAX),
-            "{address:?} takes {size} bytes, but nodes can advertise at most {METADATA_BYTES_MAX}; write shorter names or IP addresses under [advertise]",
+            "{address:?} takes {size} bytes, but nodes can advertise at most {METADATA_BYTES_MAX}; use shorter names or IP addresses under [advertise]",
             address = address.to_string()
         );
         Ok(Some(address))

@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Begin {
-    /// An upper bound of the earlier cluster's terms. Each group's first entry has at least this
+    /// An upper bound on the earlier cluster's terms. Each group's first entry has at least this
     /// term. Must be the same on every node.
     pub term: u64,
-    /// An upper bound of the earlier cluster's log indexes. Each group's first entry follows this
+    /// An upper bound on the earlier cluster's log indexes. Each group's first entry follows this
     /// index. Must be the same on every node.
     pub index: u64,
-    /// In milliseconds since 1970.
+    /// An upper bound on the earlier cluster's time, in milliseconds since 1970.
     pub time_ms: u64,
 }
 
@@ -33,7 +33,7 @@ impl Begin {
         ] {
             ensure!(
                 (least..=NUMBER_MAX).contains(&number),
-                "{name} under [begin] is {number}; write {least} to {NUMBER_MAX}, as `norikv init --after-backup` does"
+                "{name} under [begin] is {number}; use a value from {least} to {NUMBER_MAX}, as `norikv init --after-backup` does"
             );
         }
         Ok(())

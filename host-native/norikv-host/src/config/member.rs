@@ -31,24 +31,24 @@ impl NodeFile {
         for node in &self.founders {
             ensure!(
                 *node > 0 && seen.insert(*node),
-                "founders is {:?}; list the number of each founding node exactly once",
+                "founders is {:?}; list the number of each initial member exactly once",
                 self.founders
             );
         }
         ensure!(
             !seen.contains(&self.node),
-            "founders includes this node ({}); it is a founding member, so leave `founders` out",
+            "founders includes this node ({}); it is an initial member, so omit `founders`",
             self.node
         );
         ensure!(
             !self.has_joined() || !self.peers.is_empty(),
-            "node {} joined the cluster and has no [[peers]]; write at least one member there",
+            "node {} joined the cluster and has no [[peers]]; list at least one member there",
             self.node
         );
         if let Some(zone) = &self.zone {
             ensure!(
                 (1..=ZONE_BYTES_MAX).contains(&zone.len()) && !zone.contains(char::is_control),
-                "zone is {zone:?}; write a name of 1 to {ZONE_BYTES_MAX} bytes, or leave it out"
+                "zone is {zone:?}; use a name of 1 to {ZONE_BYTES_MAX} bytes, or omit it"
             );
         }
         Ok(())

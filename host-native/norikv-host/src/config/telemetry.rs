@@ -31,7 +31,7 @@ impl Telemetry {
     pub(super) fn check(&self) -> Result<()> {
         ensure!(
             (0.0..=1.0).contains(&self.sample),
-            "sample is {}; it is a share of all writes, from 0 to 1",
+            "sample is {}; it must be a fraction from 0 to 1",
             self.sample
         );
         self.exporter(Vec::new()).map(drop)

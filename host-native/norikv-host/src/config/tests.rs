@@ -89,7 +89,11 @@ fn what_makes_no_sense_is_refused_by_name() {
         ),
         ("sample = 0.5", "sample = 50", "sample is 50"),
         ("sample = 0.5", "sample = nan", "sample is NaN"),
-        ("interval_ms = 1000", "interval_ms = 0", "interval is 0"),
+        (
+            "interval_ms = 1000",
+            "interval_ms = 0",
+            "interval must be greater than 0",
+        ),
         ("interval_ms", "intervall_ms", "intervall_ms"),
         (
             "http://127.0.0.1:4318",
@@ -102,7 +106,7 @@ fn what_makes_no_sense_is_refused_by_name() {
         ("db1.example:7001", "0.0.0.0:7001", "is 0.0.0.0:7001"),
         ("db1.example:7001", "[::]:7001", "is [::]:7001"),
         ("db1.example:7001", "10.0.0.1:0", "is 10.0.0.1:0"),
-        ("\"db.example\"", "\"db.example:80\"", "leave out the port"),
+        ("\"db.example\"", "\"db.example:80\"", "omit the port"),
     ] {
         assert!(text.contains(from), "{from}");
         fs::write(&path, text.replacen(from, to, 1)).unwrap();

@@ -39,13 +39,13 @@ fn describe(home: GroupId, home_serves: bool, locks: &[LockBody]) -> Problem {
         check: "locks",
         place: name_groups(groups),
         found: format!(
-            "keys have been locked for {seconds} s by a transaction that {home} decides, so requests for them time out"
+            "keys have been locked for {seconds} s by a transaction coordinated by {home}, so requests for them time out"
         ),
         remedy: if home_serves {
-            "check the disks and links of these groups' leaders, which `norikv shard list` names"
+            "check the disks and links of these groups' leaders, which `norikv shard list` shows"
                 .to_owned()
         } else {
-            format!("bring back a majority of {home}; the locks then end by themselves")
+            format!("restore a majority of {home}; the locks are then released automatically")
         },
     }
 }

@@ -61,7 +61,7 @@ pub fn progress(survey: &Survey) -> Option<String> {
         hosts < map.replication as usize && moves.values().any(|moves| !moves.gives.is_empty());
     Some(if lacks_hosts && stall_reason(map).is_none() {
         format!(
-            "{summary}\nonly {hosts} active nodes answer, and each group needs {}; start the others, or add one with `norikv cluster invite`",
+            "{summary}\nonly {hosts} active nodes respond, and each group needs {}; start the others, or add one with `norikv cluster invite`",
             map.replication
         )
     } else {
@@ -76,12 +76,12 @@ fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, seconds_left: Option<u64
         (0, 0) => "every replica is where it belongs".to_owned(),
         (0, 1) => "1 replica is still to be removed".to_owned(),
         (0, extra) => format!("{extra} replicas are still to be removed"),
-        (1, _) => "1 replica is still to move".to_owned(),
-        (count, _) => format!("{count} replicas are still to move"),
+        (1, _) => "1 replica is still to be moved".to_owned(),
+        (count, _) => format!("{count} replicas are still to be moved"),
     };
     match (stall_reason(map), seconds_left) {
         (Some(why), _) => format!("{placed}\n{why}"),
-        (None, Some(seconds)) => format!("{placed}, which takes about {seconds} s"),
+        (None, Some(seconds)) => format!("{placed}, which will take about {seconds} s"),
         (None, None) => placed,
     }
 }
@@ -106,11 +106,9 @@ fn seconds_left(moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -> Option<u
 pub fn stall_reason(map: &MapBody) -> Option<String> {
     let awaited: Vec<String> = map.awaited.iter().map(u64::to_string).collect();
     match (map.paused, awaited.first()) {
-        (true, _) => {
-            Some("nothing moves: paused; `norikv cluster resume` resumes the moves".to_owned())
-        }
+        (true, _) => Some("moves are paused; run `norikv cluster resume` to continue".to_owned()),
         (false, Some(first)) => Some(format!(
-            "nothing moves: nodes {} are down at the same time, and the cluster is waiting for all but one; start them, or give one up with `norikv cluster remove {first}`",
+            "moves are blocked: nodes {} are down at the same time, and the cluster is waiting for all but one; start them, or remove one with `norikv cluster remove {first}`",
             awaited.join(" and ")
         )),
         (false, None) => None,

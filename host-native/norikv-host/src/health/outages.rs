@@ -31,11 +31,11 @@ impl fmt::Display for Outage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let effect = match self.condition {
             Cause::NoMajority => "cannot serve",
-            Cause::Stalled => "cannot take writes",
-            Cause::Unknown => "may not serve",
+            Cause::Stalled => "cannot accept writes",
+            Cause::Unknown => "may be unavailable",
             Cause::NoLeader => "must elect a leader",
             Cause::TimesOut => "may time out",
-            Cause::Full => "cannot take new data",
+            Cause::Full => "cannot accept new data",
         };
         write!(f, "{} {effect}", self.groups)
     }

@@ -39,8 +39,8 @@ impl Survey {
         let problems = [
             problem(
                 &few,
-                "fewer replicas answer than there should be",
-                "bring back the nodes that are away, or add one with `norikv cluster invite`; `norikv cluster rebalance` undoes manual moves",
+                "fewer replicas are responding than expected",
+                "bring back the nodes that are down, or add one with `norikv cluster invite`; `norikv cluster rebalance` undoes manual moves",
             ),
             problem(
                 &self.groups_in(Condition::NoLeader),
@@ -49,24 +49,24 @@ impl Survey {
             ),
             problem(
                 &self.groups_in(Condition::Unknown),
-                "too few replicas can be reached from here to tell whether they serve",
+                "too few replicas can be reached from here to determine availability",
                 "try again in a moment, or from a machine that reaches all nodes",
             ),
             problem(
                 &Vec::from_iter(waiting),
                 "too many disks are stalled for a majority, so writes are blocked",
-                "look for a cause that the stalled disks share, and stop no node",
+                "look for a common cause of the disk stalls, and do not stop any node",
             ),
             problem(
                 &self.groups_in(Condition::NoMajority),
                 "there is no majority, so only `stale_ok` reads work",
-                "start the nodes that are away; if they or their disks are lost, see `norikv cluster recover --help`",
+                "start the nodes that are down; if they or their disks are lost, see `norikv cluster recover --help`",
             ),
             (!rivals.is_empty()).then(|| Problem {
                 check: "groups",
                 place: "the cluster".to_owned(),
-                found: format!("it is split: another side takes writes too (node {})", rivals.join(", ")),
-                remedy: "stop the nodes of one side permanently; `norikv export --endpoint` saves their keys first".to_owned(),
+                found: format!("it is split: another side is also accepting writes (node {})", rivals.join(", ")),
+                remedy: "stop the nodes of one side permanently; save their keys first with `norikv export --endpoint`".to_owned(),
             }),
         ];
         let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
@@ -110,7 +110,7 @@ impl Survey {
                 name_nodes(soon.map(|(node, _)| *node))
             ),
             found: certificates::describe(first, now),
-            remedy: "replace it; `norikv doctor` on the node names the file".to_owned(),
+            remedy: "replace it; `norikv doctor` on the node identifies the file".to_owned(),
         })
     }
 
@@ -147,7 +147,7 @@ impl Survey {
             check: "links",
             place: format!("nodes {} and {}", ends[0].0, ends[1].0),
             found: "they cannot reach each other".to_owned(),
-            remedy: format!("let UDP pass between them in both directions{until_then}"),
+            remedy: format!("allow UDP traffic between them in both directions{until_then}"),
         }
     }
 
@@ -155,14 +155,14 @@ impl Survey {
         let seconds = self.stalls.values().max()?.as_secs();
         let may_stop = |node: &u64| self.may_stop(*node).may_stop;
         let remedy = if self.stalls.keys().all(may_stop) {
-            "if the disk stays hung or slow, stop this node, and no other"
+            "if the disk stays hung or slow, stop only this node"
         } else {
-            "check the disk and its connection; some groups cannot do without it, so stop no node"
+            "check the disk and its connection; some groups depend on it, so do not stop any node"
         };
         Some(Problem {
             check: "disk",
             place: name_nodes(self.stalls.keys().copied()),
-            found: format!("the disk is stalled: its calls have been late for {seconds} s"),
+            found: format!("the disk is stalled: its I/O has been delayed for {seconds} s"),
             remedy: remedy.to_owned(),
         })
     }
@@ -180,7 +180,7 @@ impl Survey {
         );
         let is_behind = self.view_of(node.0).is_some_and(|view| !view.ready);
         let lag = if is_behind {
-            "; that node is not ready, and a snapshot may need more room than it has"
+            "; that node is not ready, and a snapshot may need more free space than it has"
         } else {
             ""
         };
@@ -188,7 +188,7 @@ impl Survey {
             check: "groups",
             place: name_groups(groups),
             found: format!(
-                "new data is refused, since the disk of node {} is full{lag}",
+                "new data is rejected, because the disk of node {} is full{lag}",
                 node.0
             ),
             remedy: next_step(ErrorKind::NoSpace, Applied::No).to_owned(),
@@ -205,7 +205,7 @@ fn timeouts(links: &[[NodeId; 2]]) -> Option<Problem> {
             "requests to the leaders on {} timed out in the last 10 s",
             end(1)
         ),
-        remedy: "check the load of these nodes, and the bandwidth and loss of their links"
+        remedy: "check the load on these nodes, and the bandwidth and packet loss of their links"
             .to_owned(),
     })
 }
@@ -216,7 +216,7 @@ fn isolated(node: NodeId, links: &[[NodeId; 2]]) -> Problem {
         check: "links",
         place: name_nodes([node.0]),
         found: format!("it cannot reach {}", name_nodes(others.map(|other| other.0))),
-        remedy: "let UDP pass between them in both directions; until then ask `norikv cluster may-stop` before any node stops".to_owned(),
+        remedy: "allow UDP traffic between them in both directions; until then, run `norikv cluster may-stop` before stopping any node".to_owned(),
     }
 }
 
@@ -228,11 +228,11 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     };
     let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
         format!(
-            "no peer can supply {groups}, so start the nodes that are away; if all are running, `norikv cluster discard-corrupt` lists what is lost, and how to go on"
+            "no peer can supply {groups}, so start the nodes that are down; if all are running, `norikv cluster discard-corrupt` lists what is lost and how to proceed"
         )
     } else if let Some(groups) = groups_in(RepairState::NoRoom) {
         format!(
-            "there is no room for a copy of {groups}; enlarge the disk, or once `norikv cluster may-stop {node}` allows it, stop this node, remove its folder `store`, and start it"
+            "there is not enough space for a copy of {groups}; enlarge the disk, or once `norikv cluster may-stop {node}` allows it, stop this node, remove its `store` directory, and start it"
         )
     } else {
         let groups = groups_in(RepairState::Pending).unwrap_or_else(|| "it".to_owned());
@@ -255,7 +255,7 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
     Problem {
         check: "disk",
         place: name_nodes([node]),
-        found: format!("a table is damaged: {found}{effect}"),
+        found: format!("a table is corrupt: {found}{effect}"),
         remedy,
     }
 }
@@ -270,7 +270,7 @@ fn waiting_moves(node: u64, moves: &[WaitingMoveBody], is_spare: bool) -> Option
         check: "disk",
         place: name_nodes([node]),
         found: format!(
-            "it lacks {} MiB for its replicas of {}, so those moves wait",
+            "it needs another {} MiB for its replicas of {}, so those moves are blocked",
             missing_bytes.div_ceil(1 << 20),
             name_groups(groups)
         ),

@@ -35,7 +35,7 @@ impl Survey {
             )
         } else if lasting.is_empty() && !last_copies.is_empty() {
             format!(
-                "node {node} must not stop now: the other voters of {} have damaged tables; see `norikv doctor`",
+                "node {node} must not stop now: the other voters of {} have corrupt tables; see `norikv doctor`",
                 name_groups(last_copies)
             )
         } else if let Some([one, other]) = self.cut_links.first().filter(|_| lasting.is_empty()) {
@@ -47,7 +47,7 @@ impl Survey {
             )
         } else if lasting.is_empty() {
             format!(
-                "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing, and `norikv shard list` who lags",
+                "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows which nodes are missing, and `norikv shard list` which replicas are lagging",
                 name_groups(needing.iter().map(|group| group.group))
             )
         } else {

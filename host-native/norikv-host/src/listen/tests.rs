@@ -20,7 +20,7 @@ fn bind_error_distinguishes_taken_port_from_missing_address() {
     let why = TcpListener::bind(address).unwrap_err();
     let message = refused("http", address, false, &why);
     assert!(
-        message.contains("is taken") && message.contains("node 2"),
+        message.contains("is already in use") && message.contains("node 2"),
         "{message}"
     );
     // Reserved for documentation: no machine has it.

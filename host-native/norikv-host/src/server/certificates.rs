@@ -26,7 +26,7 @@ pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certi
     // The files may have changed while the node recovered its store.
     node.renew(&own)?;
     if let Err(why) = own.verify() {
-        tracing::warn!(folder = %folder.display(), "others may refuse this node: {why}");
+        tracing::warn!(folder = %folder.display(), "others may reject this node: {why}");
     }
     tokio::spawn(async move {
         let mut refused = None;
@@ -78,7 +78,7 @@ fn for_clients(folder: &Path, own: &Credentials) -> Result<rustls::ServerConfig>
     } else {
         own.for_clients()
     };
-    config.with_context(|| format!("the certificate for clients, in {}", folder.display()))
+    config.with_context(|| format!("the client-facing certificate in {}", folder.display()))
 }
 
 /// Reads the certificate and key files. Contents are compared because modification times could miss

@@ -73,7 +73,7 @@ type Label = Option<(&'static str, &'static str)>;
 
 impl Gauges {
     fn set_ready(&self, is_ready: bool) {
-        let help = "1 while /readyz answers 200.";
+        let help = "1 while /readyz returns 200.";
         self.set("norikv_ready", help, is_ready.into());
     }
 
@@ -114,11 +114,11 @@ async fn space(gauges: Arc<Gauges>, store: PathBuf) {
         let store = store.clone();
         let measured = spawn_blocking(move || (bytes_under(&store), health::disk_of(&store)));
         if let Ok((used, Some(disk))) = measured.await {
-            let help = "Bytes that the node's data and its replicated log take on the disk.";
+            let help = "Disk space used by the node's data and replicated log, in bytes.";
             gauges.set(STORE_BYTES, help, used);
-            let help = "Bytes that are free on the file system of the store.";
+            let help = "Free bytes on the store's file system.";
             gauges.set("norikv_disk_free_bytes", help, disk.free_bytes);
-            let help = "Size of the file system of the store.";
+            let help = "Size of the store's file system.";
             gauges.set("norikv_disk_size_bytes", help, disk.total_bytes);
         }
         sleep(INTERVAL).await;
@@ -158,7 +158,8 @@ async fn keys(gauges: Arc<Gauges>, node: Arc<Node>, counter: KeyCounter) {
 async fn certificates(gauges: Arc<Gauges>, node: Arc<Node>, mut in_use: Certificate) {
     let folder = node.folder.join("tls");
     let name = "norikv_certificate_expiry_timestamp_seconds";
-    let help = "When a certificate in use ends, in seconds since 1970; the earliest of a chain.";
+    let help =
+        "Expiry time of a certificate in use, in seconds since 1970; for a chain, the earliest.";
     loop {
         let end_of = |file| earliest_expiry(&folder.join(file)).ok();
         let own = end_of(Credentials::CERTIFICATE_FILE);

@@ -46,7 +46,7 @@ impl Scrapes {
             return;
         };
         let seconds = left.as_secs();
-        tracing::warn!("the node has failed, and waits up to {seconds} s for a last scrape");
+        tracing::warn!("the node has failed; waiting up to {seconds} s for a final scrape");
         let scraped = async move { drop(scrapes.changed().await) };
         let served = connections.serve(listener, routes.layer(from_fn(only_metrics)), scraped);
         let _late = tokio::time::timeout(left, served).await;
@@ -58,7 +58,10 @@ async fn only_metrics(request: Request, next: Next) -> Response {
     if ["/metrics", "/livez"].contains(&request.uri().path()) {
         return next.run(request).await;
     }
-    let body = ErrorBody::refused(ErrorKind::NoLeader, "this node has failed; ask another one");
+    let body = ErrorBody::refused(
+        ErrorKind::NoLeader,
+        "this node has failed; try another node",
+    );
     let body = serde_json::to_string(&body).unwrap_or_default();
     let headers = [(CONTENT_TYPE, "application/json")];
     (StatusCode::SERVICE_UNAVAILABLE, headers, body).into_response()

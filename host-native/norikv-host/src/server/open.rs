@@ -32,8 +32,8 @@ fn warning(address: SocketAddr, what: &str, access: &KnownAccess) -> Option<Stri
     let is_exposed = !address.ip().to_canonical().is_loopback();
     (is_open && is_exposed).then(|| {
         format!(
-            "anyone who can reach {address} may read and change {what} without a token; \
-             `norikv token create` and `norikv cluster set access required` change that"
+            "anyone who can reach {address} may read and change {what} without a token; to \
+             prevent that, run `norikv token create` and `norikv cluster set access required`"
         )
     })
 }

@@ -246,7 +246,7 @@ impl Service for Node {
             .filter(|member| member.state == "alive");
         if timeout < SURVEY_TIMEOUT_MIN && alive.any(|member| health.missing.contains(&member.node))
         {
-            let why = "the timeout is too short for the other nodes to answer";
+            let why = "the timeout is too short for the other nodes to respond";
             return Err(Failure::refused(ErrorKind::TimedOut, why));
         }
         Ok(health)

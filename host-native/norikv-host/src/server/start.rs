@@ -150,7 +150,7 @@ impl Start {
         let connections = connections.with_reserve(Arc::clone(&service));
         let measurements = Measurements::start(&runtime, &service, folder, certificate);
         let threads = ClientThreads::start(file.tuning.client_threads, &handle)
-            .context("starting the threads for clients")?;
+            .context("starting the client threads")?;
         let mut listeners = JoinSet::new();
         if let Some(listener) = redis {
             let redis = Redis::new(Arc::clone(&service), file.groups);
@@ -241,5 +241,5 @@ pub(super) fn settings(
 }
 
 /// Logged if the configuration does not say how others reach the node.
-const NO_ADVERTISED_ADDRESS: &str = "this node listens on every address of its machine and cannot tell which address others \
-    reach it by: write `http` and `quic` under [advertise] in its norikv.toml";
+const NO_ADVERTISED_ADDRESS: &str = "this node listens on all interfaces and cannot determine \
+    which address to advertise: set `http` and `quic` under [advertise] in its norikv.toml";

@@ -82,7 +82,10 @@ async fn challenge(State(recovery): State<Arc<Recovery>>) -> Response {
     let response =
         match challenge.map(|challenge| ChallengeBody::new(recovery.cluster.clone(), challenge)) {
             Ok(body) => reply::json(StatusCode::OK, &body),
-            Err(why) => reply::refused(ErrorKind::Internal, format!("no random bytes: {why}")),
+            Err(why) => reply::refused(
+                ErrorKind::Internal,
+                format!("cannot get random bytes: {why}"),
+            ),
         };
     ([(CACHE_CONTROL, "no-store")], response).into_response()
 }
@@ -99,13 +102,13 @@ async fn recover(State(recovery): State<Arc<Recovery>>, request: Request) -> Res
         Err(failure) => {
             let mut body = ErrorBody::from(&failure);
             recovery.refusals.lock().await.log(from, &body.message);
-            "run `norikv token recover` with the cluster's authority".clone_into(&mut body.next);
+            "run `norikv token recover` with the cluster's CA".clone_into(&mut body.next);
             return reply::of_error(&body);
         }
     };
     // Logged first: the change may apply even if the caller hangs up or this node stops.
     let id = token.id;
-    tracing::warn!(target: "audit", token = %id, name = ?token.name, from = from.map(display), "the authority's key was used to recover an admin token");
+    tracing::warn!(target: "audit", token = %id, name = ?token.name, from = from.map(display), "the CA key was used to recover an admin token");
     let change = MapChangeBody::CreateToken(token).at(recovery.node.cluster_time());
     match recovery
         .node
@@ -128,11 +131,11 @@ impl Recovery {
             Failure::refused(ErrorKind::Invalid, format!("the proof is invalid: {why}"))
         })?;
         let is_signed = self.is_signed(&proof).await.map_err(|_has_paths| {
-            let why = "this node cannot read its folder `tls`; see its log";
+            let why = "this node cannot read its `tls` directory; see its log";
             Failure::refused(ErrorKind::Internal, why)
         })?;
         if !is_signed {
-            let why = "this is not signed by the key of an authority in the node's tls/ca.crt";
+            let why = "the request is not signed by the key of a CA in the node's tls/ca.crt";
             return Err(Failure::refused(ErrorKind::Forbidden, why));
         }
         if !self
@@ -181,7 +184,7 @@ impl Refusals {
         self.since_start += 1;
         if self.logged.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
             self.logged = Some(Instant::now());
-            tracing::warn!(target: "audit", from = from.map(display), ?why, since_start = self.since_start, "refused to recover an admin token");
+            tracing::warn!(target: "audit", from = from.map(display), ?why, since_start = self.since_start, "rejected an attempt to recover an admin token");
         }
     }
 }

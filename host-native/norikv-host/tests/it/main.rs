@@ -34,7 +34,7 @@ async fn a_server_starts_from_the_file_of_a_node_and_refuses_a_second_start() {
     let mut cluster = small(1).await;
     let config = cluster.folder().join("node-1/norikv.toml");
     let refusal = Server::start(&config).await.unwrap_err().to_string();
-    assert!(refusal.contains("is taken"), "{refusal}");
+    assert!(refusal.contains("is already in use"), "{refusal}");
     cluster.stop_node(1).await.unwrap();
     let server = Server::start(&config).await.unwrap();
     server.ready().await.unwrap();

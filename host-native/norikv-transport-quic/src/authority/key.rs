@@ -21,7 +21,7 @@ impl Key {
     /// Parses a key in PKCS#1, SEC1 or PKCS#8.
     pub(super) fn from_pem(pem: String) -> Result<Self, String> {
         if pem.contains("BEGIN ENCRYPTED") || pem.contains("4,ENCRYPTED") {
-            return Err("it has a passphrase; `openssl pkey -in FILE` removes that".to_owned());
+            return Err("it has a passphrase; remove it with `openssl pkey -in FILE`".to_owned());
         }
         let der = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(|why| why.to_string())?;
         let key = ring::sign::any_supported_type(&der).map_err(|_vague| UNSUPPORTED)?;
@@ -79,4 +79,4 @@ static SCHEMES: [(SignatureScheme, &SignatureAlgorithm); 4] = [
     (SignatureScheme::RSA_PKCS1_SHA256, &rcgen::PKCS_RSA_SHA256),
 ];
 
-const UNSUPPORTED: &str = "this kind is not supported; use RSA of 2048, 3072 or 4096 bits, P-256, P-384 or Ed25519. An EC key must include its public key";
+const UNSUPPORTED: &str = "this key type is not supported; use RSA of 2048, 3072 or 4096 bits, P-256, P-384 or Ed25519. An EC key must include its public key";

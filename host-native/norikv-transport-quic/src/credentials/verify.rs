@@ -41,7 +41,7 @@ fn explain(error: rustls::Error) -> Error {
     Error::Tls(match error {
         rustls::Error::InconsistentKeys(_) => "the key belongs to another certificate".to_owned(),
         rustls::Error::InvalidCertificate(UnknownIssuer | BadSignature) => {
-            "none of the authorities in ca.crt issued the certificate".to_owned()
+            "none of the CAs in ca.crt issued the certificate".to_owned()
         }
         rustls::Error::InvalidCertificate(Other(why)) => why.to_string(),
         rustls::Error::InvalidCertificate(why) => why.to_string(),

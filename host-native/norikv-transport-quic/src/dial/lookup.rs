@@ -30,13 +30,13 @@ impl Lookup {
         match found {
             Ok(found) => {
                 if changed {
-                    tracing::info!(peer = peer.id.0, address, "address of a peer resolved");
+                    tracing::info!(peer = peer.id.0, address, "resolved a peer's address");
                 }
                 found
             }
             Err(error) => {
                 if changed {
-                    tracing::warn!(peer = peer.id.0, address, %error, "address of a peer cannot be resolved");
+                    tracing::warn!(peer = peer.id.0, address, %error, "cannot resolve a peer's address");
                 }
                 Vec::new()
             }

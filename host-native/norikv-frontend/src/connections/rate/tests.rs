@@ -44,7 +44,7 @@ fn refusal_names_client_and_limit_and_does_not_affect_others() {
         (refused.kind, refused.applied),
         (ErrorKind::Overloaded, Applied::No)
     );
-    let words = "the token 0000001f is over this node's limit of 2 requests a second";
+    let words = "the token 0000001f is over this node's limit of 2 requests per second";
     assert!(refused.message.starts_with(words), "{}", refused.message);
     assert_eq!(passed(&limit, Account::Token(TokenId(2)), now), 2);
     assert_eq!(passed(&limit, address(1), now), 2);

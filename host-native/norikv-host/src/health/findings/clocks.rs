@@ -22,7 +22,7 @@ pub(super) fn check_groups(seconds_ahead: &BTreeMap<u32, u64>) -> Option<Finding
         format!(
             "the replicated time is up to {seconds} s ahead of the clocks; values may have expired early when it jumped"
         ),
-        "upgrade every node, then new values expire on time; to reset the time, make a backup with --full and restore it into a new cluster",
+        "upgrade every node so that new values expire on time; to reset the time, create a backup with --full and restore it into a new cluster",
     ))
 }
 
@@ -37,11 +37,8 @@ fn evaluate(clocks: &[Clock]) -> Finding {
         Finding::problem(
             "clocks",
             format!("node {}", last.node),
-            format!(
-                "its clock is {skew} ms ahead of that of node {}",
-                first.node
-            ),
-            "synchronise both clocks with NTP; once most clocks are wrong, values expire early or late",
+            format!("its clock is {skew} ms ahead of node {}", first.node),
+            "synchronise both clocks with NTP; if most clocks are wrong, values expire early or late",
         )
     } else {
         Finding::healthy(

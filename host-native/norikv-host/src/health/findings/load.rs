@@ -79,7 +79,7 @@ fn check_admission(nodes: &[NodeLoad]) -> Option<Finding> {
         "load",
         "cluster",
         found,
-        format!("send less at once, or {remedy}"),
+        format!("reduce the load, or {remedy}"),
     ))
 }
 
@@ -87,10 +87,10 @@ fn check_locks(node: &NodeLoad) -> Option<Finding> {
     let rejected = node.load.rejected_for_locks;
     (rejected > 0).then(|| {
         let found = format!(
-            "{rejected} transactions were rejected in 5 s; the bottleneck is the lock of a hot key"
+            "{rejected} transactions were rejected in 5 s; the bottleneck is the lock on a hot key"
         );
         let remedy =
-            "spread the writes over more keys, or give the keys of a transaction one {tag}";
+            "spread the writes over more keys, or give a transaction's keys the same {tag}";
         Finding::problem("load", format!("node {}", node.node), found, remedy)
     })
 }

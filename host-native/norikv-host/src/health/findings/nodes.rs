@@ -25,7 +25,7 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     if findings.is_empty() && survey.stalls.is_empty() {
         let nodes = survey.views.iter().map(|view| view.node.to_string());
         let nodes: Vec<String> = nodes.collect();
-        let found = format!("every node serves: {}", nodes.join(", "));
+        let found = format!("every node is serving: {}", nodes.join(", "));
         findings.push(Finding::healthy("nodes", "cluster", found));
     }
     findings
@@ -43,15 +43,18 @@ fn diagnose(
     let (found, remedy) = match view {
         None if is_alive && member.http.is_none() => (
             "it does not advertise a client address",
-            "write `http` under [advertise] in its norikv.toml",
+            "set `http` under [advertise] in its norikv.toml",
         ),
         // It may have stopped a moment ago, or only this machine cannot reach it.
         None if is_alive => (
-            "it does not answer; others see it as alive",
+            "it does not respond; other nodes see it as alive",
             "try again in a few seconds; if this persists, check the network path to its client address",
         ),
         None => {
-            let found = format!("it does not answer; others see it as {}", member.state);
+            let found = format!(
+                "it does not respond; other nodes see it as {}",
+                member.state
+            );
             return Some((found, remedy_for_missing(survey, member.node)));
         }
         Some(view) if view.halted => (
@@ -60,8 +63,8 @@ fn diagnose(
         ),
         // A stalled disk is a finding of its own.
         Some(view) if !view.ready && !survey.stalls.contains_key(&view.node) => (
-            "it cannot serve",
-            "wait a moment, then see what its /readyz says",
+            "it cannot serve requests",
+            "wait a moment, then check its /readyz",
         ),
         Some(_) => return None,
     };
@@ -82,6 +85,6 @@ fn remedy_for_missing(survey: &Survey, node: u64) -> String {
     } else if lacks_room {
         format!("start it, or add a node and then run `norikv cluster remove {node}`")
     } else {
-        format!("start it, or give it up with `norikv cluster remove {node}`")
+        format!("start it, or remove it with `norikv cluster remove {node}`")
     }
 }

@@ -18,7 +18,7 @@ pub fn check_space(place: impl ToString, disk: DiskBody) -> Finding {
         let remedy = next_step(ErrorKind::NoSpace, Applied::No);
         Finding::problem("disk", place, found, remedy)
     } else if free < FREE_BYTES_MIN.min(all / 4) || free < all / 10 {
-        let remedy = "make room: writes that add data are refused when the disk is full";
+        let remedy = "free up space: writes that add data are rejected when the disk is full";
         Finding::problem("disk", place, found, remedy)
     } else {
         Finding::healthy("disk", place, found)

@@ -67,13 +67,13 @@ fn outstanding_moves_are_reported_per_node() {
     ];
     assert_eq!(moves, expected.into());
     let message = summary(&map, &moves, seconds_left(&moves, &views));
-    assert_eq!(message, "1 replica is still to move");
+    assert_eq!(message, "1 replica is still to be moved");
     // Two replicas take so much.
     views[0].stored_bytes = 2 * 10 * SnapshotOptions::default().bytes_per_second;
     let message = summary(&map, &moves, seconds_left(&moves, &views));
     assert_eq!(
         message,
-        "1 replica is still to move, which takes about 10 s"
+        "1 replica is still to be moved, which will take about 10 s"
     );
     map.awaited = vec![3, 4];
     let message = summary(&map, &moves, seconds_left(&moves, &views));

@@ -73,7 +73,7 @@ fn advice_for_damage_names_the_groups_that_cannot_be_repaired() {
     };
     assert!(advice(RepairState::Pending).contains("repairs groups 2 5;"));
     assert!(advice(RepairState::NoSource).contains("no peer can supply group 5,"));
-    assert!(advice(RepairState::NoRoom).contains("no room for a copy of group 5;"));
+    assert!(advice(RepairState::NoRoom).contains("not enough space for a copy of group 5;"));
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn waiting_moves_count_the_free_space_once_and_drain_only_a_spare_node() {
     let waiting = |group| WaitingMove::new(GroupId(group), NodeId(4), 10 << 20, 3 << 20).into();
     for is_spare in [true, false] {
         let problem = waiting_moves(4, &[waiting(0), waiting(1)], is_spare).expect("a problem");
-        assert!(problem.found.contains("lacks 13 MiB"), "{problem}");
+        assert!(problem.found.contains("needs another 13 MiB"), "{problem}");
         assert_eq!(
             problem.remedy.contains("`norikv cluster drain 4`"),
             is_spare
@@ -101,7 +101,7 @@ fn old_locks_are_named_once_for_each_group_that_decides_them() {
         panic!("{:?}", survey.problems());
     };
     assert_eq!([problem.check, &problem.place], ["locks", "groups 3 5"]);
-    let found = "for 61 s by a transaction that group 0 decides";
+    let found = "for 61 s by a transaction coordinated by group 0";
     assert!(problem.found.contains(found), "{problem}");
     assert!(problem.remedy.contains("majority of group 0"), "{problem}");
 }

@@ -198,5 +198,5 @@ fn a_second_stream_for_an_open_lane_ends_the_connection() {
         stream.write_all(&hello(2)).await.expect("written");
     });
     let text = raw_peer.until_closed();
-    assert!(text.contains("lane that is open"), "{text}");
+    assert!(text.contains("class that is already open"), "{text}");
 }

@@ -12,7 +12,7 @@ fn clock(node: u64, ahead_ms: i64, error_ms: i64) -> Clock {
 fn the_clock_that_is_ahead_is_named() {
     let found = evaluate(&[clock(1, -20, 2), clock(2, 4_000, 2), clock(3, 0, 2)]);
     assert_eq!(found.place, "node 2");
-    assert_eq!(found.found, "its clock is 4020 ms ahead of that of node 1");
+    assert_eq!(found.found, "its clock is 4020 ms ahead of node 1");
     assert!(found.remedy.is_some());
 }
 
