@@ -130,6 +130,9 @@ async fn a_minority_is_not_ready_and_acknowledges_nothing() {
         "{failure}"
     );
     assert_ne!(failure.applied, Applied::Yes, "{failure}");
+    // The message gives the wait in whole milliseconds.
+    let mut numbers = failure.message.split(|c: char| !c.is_ascii_digit());
+    assert!(numbers.all(|digits| digits.len() <= 3), "{failure}");
     alone.shutdown().await.expect("clean");
 }
 
