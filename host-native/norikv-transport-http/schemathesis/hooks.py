@@ -26,7 +26,7 @@ REFUSALS = [
     (400, r"^an admin token cannot be limited to prefixes"),
     # Rules about bytes; a schema counts characters.
     (400, r"^a token name must have 1 to 64 bytes"),
-    (400, r"^a token has at most \d+ prefixes with \d+ bytes"),
+    (400, r"^a token can have at most \d+ prefixes, totalling \d+ bytes"),
     # A cursor is opaque: only a node can make one.
     (400, r" is not a valid watch or scan cursor$"),
     (400, r"^the continuation does not belong to this request"),

@@ -350,6 +350,8 @@ impl Requests {
         let pending = self.table.get(id)?;
         let group = pending.group;
         let waited = now.since(pending.started);
+        // Whole milliseconds, because the messages would otherwise show nine decimals.
+        let waited = Duration::new(waited.as_secs(), waited.subsec_millis() * 1_000_000);
         let failure = match pending.stage {
             Stage::Parked => {
                 let message = format!("{group} had no leader within {waited:?}");

@@ -41,7 +41,7 @@ impl Counters {
         Ok(Self {
             // Only the mapping of keys to groups is used, so any node will do.
             placement: Placement::new(&[NodeId(1)], groups, 1)?,
-            latency: Meter::new().histogram("latency", "Time of a request.", &[])?,
+            latency: Meter::new().histogram("latency", "Request duration.", &[])?,
             groups: (0..groups).map(|_| AtomicU64::new(0)).collect(),
         })
     }

@@ -118,13 +118,13 @@ fn shape(args: &ImportArgs) -> Result<Shape> {
         (ImportFormat::Consul, None) => Ok(Shape::Dump(Dump::Consul)),
         (ImportFormat::Etcd, None) => Ok(Shape::Dump(Dump::Etcd)),
         (ImportFormat::Consul | ImportFormat::Etcd, Some(_)) => {
-            bail!("the records of a dump name their own keys; leave out --key")
+            bail!("dump records already include their keys; omit --key")
         }
         (ImportFormat::Tsv, None) => Ok(Shape::Tsv),
         (ImportFormat::Tsv, Some(_)) => {
             bail!("--key names a JSON field or a column; tsv is key, tab, value")
         }
-        (ImportFormat::Csv, None) => bail!("name the column that is the key with --key COLUMN"),
+        (ImportFormat::Csv, None) => bail!("specify the key column with --key COLUMN"),
         (ImportFormat::Csv, Some(key)) => Ok(Shape::Csv(Columns {
             key,
             value: args.value.clone(),

@@ -139,8 +139,8 @@ impl Form {
         }
         if *shape == Shape::Tsv && guess::is_all_quoted(sample, line_end) {
             form.notes.push(
-                "every field is in quotes, which tsv takes as part of the data; \
-                 a table that a spreadsheet wrote is --format csv"
+                "every field is in quotes, which tsv treats as part of the data; \
+                 for a spreadsheet export, use --format csv"
                     .to_owned(),
             );
         }

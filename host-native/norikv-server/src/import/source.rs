@@ -59,7 +59,7 @@ impl Source {
             let file = File::open(path).with_context(|| format!("opening {}", path.display()))?;
             let kind = file.metadata()?.file_type();
             if kind.is_dir() {
-                bail!("{} is a folder; name a file in it", path.display());
+                bail!("{} is a directory; specify a file in it", path.display());
             }
             let identity = if kind.is_file() {
                 Some(Identity::of(path, &file)?)

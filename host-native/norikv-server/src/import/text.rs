@@ -175,7 +175,7 @@ fn item(form: &Form, charset: Charset, frame: &Frame) -> Option<Item<Parsed>> {
         end,
         record: match record {
             Err(why) if last_line > line => {
-                Err(format!("{why}; lines {line} to {last_line} are left out"))
+                Err(format!("{why}; lines {line} to {last_line} are skipped"))
             }
             record => record,
         },
@@ -196,7 +196,7 @@ fn read(form: &Form, charset: Charset, frame: &Frame) -> Result<Option<Parsed>, 
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if let Err(why) = std::str::from_utf8(bytes) {
         return Err(format!(
-            "byte {} is not valid in the encoding of the file; name another with --encoding",
+            "byte {} is not valid in the file's encoding; specify another with --encoding",
             why.valid_up_to() + 1
         ));
     }

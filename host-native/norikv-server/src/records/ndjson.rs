@@ -49,7 +49,7 @@ pub(super) fn read(text: &[u8]) -> Result<Parsed, String> {
 fn ttl_ms(number: &str) -> Result<u64, String> {
     let ttl_ms = number.parse().ok().filter(|ttl_ms| *ttl_ms > 0);
     ttl_ms.ok_or_else(|| {
-        "ttl_ms: write a whole number of milliseconds above 0, or leave it out".to_owned()
+        "ttl_ms: specify a whole number of milliseconds above 0, or omit the field".to_owned()
     })
 }
 
@@ -75,7 +75,7 @@ impl Change {
     pub(crate) fn read(text: &[u8]) -> Result<Self, String> {
         let line: Line = serde_json::from_slice(text).map_err(|why| format!("not JSON: {why}"))?;
         let key = Text::bytes(line.key, line.key_b64).map_err(|why| {
-            format!("key: {why} (is the key in another field? then name it with --key)")
+            format!("key: {why} (if the key is in another field, specify it with --key)")
         })?;
         let value = Text::optional("value", line.value, line.value_b64)?;
         Ok(Self {

@@ -20,7 +20,7 @@ pub(super) fn read(line: &[u8], empty_columns: usize) -> Result<Option<Record>, 
         others += 1;
         if others > empty_columns || !other.is_empty() {
             return Err(
-                "there is more than one tab; a line is key, tab, value, and a tab in them is \\t"
+                "there is more than one tab; a line is key, tab, value, and a tab inside a key or value must be written as \\t"
                     .to_owned(),
             );
         }

@@ -309,7 +309,7 @@ fn usage_errors_exit_with_2_and_other_failures_with_1() {
         .unwrap();
     assert_eq!(nobody.status.code(), Some(1));
     assert!(
-        output_text(&nobody).contains("check that the nodes run"),
+        output_text(&nobody).contains("check that the nodes are running"),
         "{}",
         output_text(&nobody)
     );

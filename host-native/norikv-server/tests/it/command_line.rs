@@ -137,7 +137,7 @@ fn endpoint_is_accepted_in_common_forms_or_refused_in_one_line() {
     for (endpoints, word) in [
         (format!("https://{http}"), "authority"),
         ("127.0.0.1".to_owned(), "port is missing"),
-        (format!("http://{http}/kv"), "no path"),
+        (format!("http://{http}/kv"), "not have a path"),
         // An empty variable counts as not set.
         (String::new(), "there is no cluster in"),
     ] {

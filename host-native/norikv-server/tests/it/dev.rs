@@ -85,5 +85,5 @@ fn a_node_that_ended_is_reported_with_its_last_error() {
         output_text.contains(identity.to_str().unwrap()),
         "{output_text}"
     );
-    assert!(output_text.contains("is damaged"), "{output_text}");
+    assert!(output_text.contains("is corrupt"), "{output_text}");
 }

@@ -58,7 +58,7 @@ fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
     for words in [
         "WHAT TO DO",
         "a sync takes",
-        "every node serves: 1, 2, 3",
+        "every node is serving: 1, 2, 3",
         "expires in",
     ] {
         assert!(table.contains(words), "{words}: {table}");
@@ -80,7 +80,7 @@ fn down_node_and_its_groups_are_reported_with_remedies() {
                 .iter()
                 .any(|remedy| remedy.contains(words))
         };
-        let seems_alive = format!("{found:?}").contains("others see it as alive");
+        let seems_alive = format!("{found:?}").contains("other nodes see it as alive");
         assert!(!seems_alive || !advises("nodes", "remove"), "{found:?}");
         let remove = "add a node and then run `norikv cluster remove 3";
         (advises("nodes", remove) && advises("groups", "invite")).then_some(())
@@ -97,7 +97,7 @@ fn down_node_and_its_groups_are_reported_with_remedies() {
     for words in [
         "groups is 7",
         "node.crt",
-        "others see it as",
+        "other nodes see it as",
         "findings need",
     ] {
         assert!(table.contains(words), "{words}: {table}");

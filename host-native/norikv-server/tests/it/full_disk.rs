@@ -182,7 +182,7 @@ fn a_node_starts_without_a_free_byte_and_says_that_it_is_full() {
             words.iter().all(|it| text.contains(it)),
             "{command}: {text}"
         );
-        let has_verdict = text.contains("cannot take new data; ");
+        let has_verdict = text.contains("cannot accept new data; ");
         assert_eq!(has_verdict, command == "doctor", "{text}");
     }
     fs::remove_file(filler).unwrap();

@@ -276,7 +276,7 @@ fn a_paused_cluster_says_why_nothing_moves() {
     assert!(status.contains("norikv cluster resume"), "{status}");
     assert!(cluster.run(&["cluster", "resume"]).status.success());
     let status = output_text(&cluster.run(&["cluster", "status"]));
-    assert!(!status.contains("nothing moves"), "{status}");
+    assert!(!status.contains("moves are "), "{status}");
     let refused = cluster.run(&["cluster", "set", "replication", "2"]);
     assert!(
         output_text(&refused).contains("choose 1, 3 or 5"),

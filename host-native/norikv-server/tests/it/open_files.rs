@@ -94,7 +94,7 @@ fn watchers_over_the_open_file_limit_are_refused_while_writes_continue() {
         .unwrap();
     assert!(refused.parse::<u64>().unwrap() >= 172, "{refused}");
     let log = std::fs::read_to_string(folder.path().join("node-1/log/norikv.log")).unwrap();
-    let warnings = log.matches("no room for more connections").count();
+    let warnings = log.matches("cannot accept more connections").count();
     assert!((1..10).contains(&warnings), "told {warnings} times");
     drop(watchers);
     wait_for("room for others", || {

@@ -87,9 +87,7 @@ fn node_with_a_hung_disk_hands_over_is_named_and_ends_on_sigterm() {
     });
     wait_for("the advice of `doctor`", || {
         let doctor = output_text(&run(&["doctor", "--endpoint", &nodes[0].http]));
-        doctor
-            .contains("stop this node, and no other")
-            .then_some(())
+        doctor.contains("stop only this node").then_some(())
     });
     assert!(!run(&["cluster", "may-stop", "1"]).status.success());
     let log = fs::read_to_string(nodes[2].folder.join("log/norikv.log")).unwrap();
@@ -152,7 +150,7 @@ fn damaged_table_is_found_unread_costs_no_key_and_is_repaired() {
     let sick = nodes[0].restart();
     wait_for("the advice of `doctor`", || {
         let doctor = output_text(&run(&["doctor"]));
-        doctor.contains("a table is damaged").then_some(())
+        doctor.contains("a table is corrupt").then_some(())
     });
     drop(sick);
 

@@ -15,7 +15,7 @@ use crate::members::address;
 use crate::{grpc, http, output_text, redis, wait_for};
 
 const LIMIT: &str = "\n[tuning]\nclient_requests_per_second = 2\n";
-const REFUSAL: &str = "the address 127.0.0.1 is over this node's limit of 2 requests a second";
+const REFUSAL: &str = "the address 127.0.0.1 is over this node's limit of 2 requests per second";
 /// Requests that are sent at once; far more than the limit.
 const BURST: usize = 200;
 

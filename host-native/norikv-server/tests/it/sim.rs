@@ -81,7 +81,7 @@ fn trace_replays_and_a_damaged_one_is_refused() {
     fs::write(&path, bytes).unwrap();
     let (code, output_text) = sim(&["--replay", text(&path)]);
     assert_eq!(code, Some(1), "{output_text}");
-    assert!(output_text.contains("damaged at"), "{output_text}");
+    assert!(output_text.contains("corrupt at"), "{output_text}");
 }
 
 #[test]

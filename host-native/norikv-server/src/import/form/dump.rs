@@ -29,5 +29,5 @@ pub(super) fn advice(dump: Dump) -> String {
         Dump::Etcd => "etcd",
     };
     let format = dump.format();
-    format!("this looks like a dump of {store} with values in base64, which is --format {format}")
+    format!("this looks like a dump of {store} with values in base64; use --format {format}")
 }

@@ -31,7 +31,7 @@ pub(super) fn refuse_other_encoding(sample: Sample<'_>) -> Result<(), String> {
     };
     let lines = sample.text[..at].iter().filter(|byte| **byte == b'\n');
     Err(format!(
-        "line {} has the byte {byte:02x}, which is not UTF-8; name the encoding, \
+        "line {} has the byte {byte:02x}, which is not UTF-8; specify the encoding, \
          such as --encoding windows-1252",
         lines.count() + 1
     ))
@@ -66,7 +66,7 @@ pub(super) fn looks_like(sample: Sample<'_>, wanted: &Shape) -> Option<String> {
         return Some(dump::advice(found));
     }
     if matches!(text.first(), Some(b'{' | b'[')) {
-        return (!is_json).then(|| "this looks like JSON, which is --format ndjson".to_owned());
+        return (!is_json).then(|| "this looks like JSON; use --format ndjson".to_owned());
     }
     if text.starts_with(b"<") {
         return Some("this looks like XML or HTML".to_owned());
@@ -88,10 +88,10 @@ pub(super) fn looks_like(sample: Sample<'_>, wanted: &Shape) -> Option<String> {
     match wanted {
         Shape::Csv(_) => None,
         _ if separator == b'\t' && is_json => {
-            Some("this looks like tab-separated lines, which are --format tsv".to_owned())
+            Some("this looks like tab-separated lines; use --format tsv".to_owned())
         }
         _ => Some(format!(
-            "this looks like CSV with {name}, which is --format csv --key COLUMN"
+            "this looks like CSV with {name}; use --format csv --key COLUMN"
         )),
     }
 }

@@ -28,10 +28,10 @@ impl Envelope {
             let why = "the dump has no closing }; check whether the file was cut off";
             is_between_records.then_some(why)
         } else if self.has_more {
-            Some("the dump says that etcd has more keys; make it again without --limit")
+            Some("the dump is incomplete: etcd has more keys; create it again without --limit")
         } else {
             self.has_stray_text
-                .then_some("the file has text outside etcd's answers, which is left out")
+                .then_some("the file has text outside etcd's responses, which is ignored")
         }
     }
 

@@ -114,7 +114,9 @@ impl StrayQuote {
                 "text follows a closing quote, and the quotes are dropped".to_owned()
             }
             Self::MayJoinRows => {
-                format!("the lines up to {last_line} look like rows, but quotes make them one")
+                format!(
+                    "the lines up to {last_line} look like rows, but quotes join them into one row"
+                )
             }
         };
         format!(r#"{what}; write a field such as "a as """a""#)

@@ -42,7 +42,7 @@ fn rows_that_a_stray_quote_joins_are_refused_with_their_lines() {
             let refused = refusals(&csv(), &text);
             assert_eq!(refused.len(), 1, "{text:?}");
             assert!(
-                refused[0].ends_with("lines 3 to 5 are left out"),
+                refused[0].ends_with("lines 3 to 5 are skipped"),
                 "{refused:?}"
             );
         }

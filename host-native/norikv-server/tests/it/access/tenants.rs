@@ -139,7 +139,7 @@ fn flood_of_refusals_hides_no_change_from_the_log() {
         );
     }
     let refusals = log
-        .matches(&format!("refused a request token={id}"))
+        .matches(&format!("rejected a request token={id}"))
         .count();
     assert!((20..300).contains(&refusals), "{log}");
     assert!(!log.contains('\x1b') && !log.contains(&token[16..]));

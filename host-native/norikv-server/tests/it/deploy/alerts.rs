@@ -223,7 +223,7 @@ fn a_disk_that_fills_up_raises_alerts_until_the_node_halts() {
         while filler.write_all(&[0; 8_192]).is_ok() {}
         let condition = ["--header", "If-Match: \"1-1\""];
         delete(&nodes, &keys).args(condition).output().unwrap();
-        nodes.read("node-1/stderr").contains("for a last scrape")
+        nodes.read("node-1/stderr").contains("for a final scrape")
     });
     let status = |path| http::get(&nodes.addresses[0], path).unwrap().status;
     assert_eq!(["/readyz", "/kv/a", "/livez"].map(status), [503, 503, 200]);

@@ -28,7 +28,7 @@ fn expiry_times_round_trip_through_export_and_import() {
     }
     let output = other.run(&["export", "--format", "tsv"]);
     assert!(
-        output_text(&output).contains("values whose expiry time is left out: 2"),
+        output_text(&output).contains("values exported without their expiry time: 2"),
         "{}",
         output_text(&output)
     );

@@ -94,7 +94,7 @@ fn authority_whose_certificates_would_be_refused_issues_none() {
         ("signer", "keyCertSign"),
         ("caller", "serverAuth"),
         ("p521", "P-384"),
-        ("mixed", "mixed/ca.key belongs to no certificate"),
+        ("mixed", "mixed/ca.key does not match any certificate"),
         ("locked", "passphrase"),
         ("ended", "is valid only from"),
     ] {

@@ -96,7 +96,7 @@ fn certificate_that_comes_before_its_authority_locks_nobody_out() {
     let mut scene = Scene::new(25);
     scene.found("");
     scene.run("norikv cert authority new; norikv cert node new 1 --node 1; cp 1/node.* cluster/node-1/tls");
-    let why = "none of the authorities in ca.crt issued";
+    let why = "none of the CAs in ca.crt issued";
     scene.wait_for_log("cluster/node-1", why, 1);
     scene.run("norikv put a 1");
     scene.refuses("norikv doctor --json", why);

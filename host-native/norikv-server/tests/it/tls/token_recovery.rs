@@ -38,7 +38,7 @@ fn only_the_authoritys_own_key_recovers_a_token() {
     scene.refuses(recover, "must be a new file");
     let tokens = scene.run("norikv token list --token-file new");
     assert_eq!(tokens.matches("recovered").count(), 1, "{tokens}");
-    scene.wait_for_log("cluster/node-1", "audit: refused to recover", 1);
+    scene.wait_for_log("cluster/node-1", "audit: rejected an attempt to recover", 1);
     scene.wait_for_log("cluster/node-1", "name=\"recovered\"", 1);
 }
 
