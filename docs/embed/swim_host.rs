@@ -1,4 +1,4 @@
-// A host for the recipes in nori-swim.md: members in memory, and a virtual clock.
+// A host for the recipes in nori-swim.md: in-memory members and a virtual clock.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -52,7 +52,7 @@ impl Cluster {
         }
     }
 
-    /// Feeds one input, and delivers all packets that follow from it.
+    /// Feeds one input, and delivers all packets that result from it.
     pub fn input(&mut self, id: NodeId, input: Input) {
         let mut queue = VecDeque::from([(id, input)]);
         while let Some((from, input)) = queue.pop_front() {
@@ -74,7 +74,7 @@ impl Cluster {
         }
     }
 
-    /// What member 1 knows of `node`.
+    /// Member 1's record of `node`.
     pub fn record_of(&self, node: NodeId) -> &Member {
         let known = self.members[&NodeId(1)].member(node);
         known.expect("member 1 knows it")
