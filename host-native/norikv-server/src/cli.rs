@@ -44,7 +44,7 @@ use values::{duration, groups, number, seconds};
     name = "norikv",
     version = VERSION.as_str(),
     after_help = "Examples:
-  norikv dev                                  three nodes on this machine
+  norikv dev                                  start a local three-node cluster
   norikv put hello world && norikv get hello
   norikv scan user: --limit 10
   norikv cluster status
@@ -53,8 +53,8 @@ use values::{duration, groups, number, seconds};
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) target: Target,
-    /// How results are printed.
-    #[arg(long, global = true, value_enum, default_value_t, help_heading = EVERYWHERE)]
+    /// The output format.
+    #[arg(long, global = true, value_enum, default_value_t, help_heading = GLOBAL_OPTIONS)]
     pub(crate) output: Output,
     #[command(flatten)]
     pub(crate) script: Script,
@@ -64,11 +64,11 @@ pub(crate) struct Cli {
 
 /// Which cluster to talk to.
 #[derive(Debug, Args)]
-#[command(next_help_heading = EVERYWHERE)]
+#[command(next_help_heading = GLOBAL_OPTIONS)]
 pub(crate) struct Target {
-    /// The client address of a node: HOST:PORT or http://HOST:PORT. To give several, separate them
-    /// with commas or repeat the flag. If one does not answer, the next is tried. Defaults to the
-    /// nodes in --data-dir.
+    /// A node's client address: HOST:PORT or http://HOST:PORT. Separate multiple addresses with
+    /// commas, or repeat the flag. If a node does not respond, the next one is tried. Defaults to
+    /// the nodes in --data-dir.
     #[arg(
         long = "endpoint",
         value_name = "ENDPOINT",
@@ -77,8 +77,8 @@ pub(crate) struct Target {
         value_delimiter = ','
     )]
     pub(crate) endpoints: Vec<String>,
-    /// The folder with the nodes of `norikv dev` or `norikv init`. For `start --join`, the new
-    /// node's folder.
+    /// The directory created by `norikv dev` or `norikv init`. For `start --join`, the new node's
+    /// data directory.
     #[arg(
         long,
         global = true,
@@ -86,25 +86,26 @@ pub(crate) struct Target {
         env = "NORIKV_DATA_DIR"
     )]
     pub(crate) data_dir: PathBuf,
-    /// Use TLS, and trust the certificate authorities in this PEM file [default, with a token:
+    /// Use TLS, and trust the CA certificates in this PEM file [default, with a token:
     /// `authority/ca.crt` or `tls/ca.crt` in --data-dir]
     #[arg(long, value_name = "FILE", global = true, env = "NORIKV_CA")]
     pub(crate) ca: Option<PathBuf>,
-    /// A file with the access token, if the cluster requires one [default: NORIKV_TOKEN, or the
-    /// file `token` in --data-dir]
+    /// Read the access token from this file, if the cluster requires one [default: NORIKV_TOKEN, or
+    /// the file `token` in --data-dir]
     #[arg(long, value_name = "FILE", global = true)]
     pub(crate) token_file: Option<PathBuf>,
-    /// How long to wait for an answer, retries included, in seconds [default: 10; 60 for streams,
-    /// transfers, moves and `recover`]
+    /// The request timeout, including retries, such as 500ms, 5s or 2m. A plain number means
+    /// seconds [default: 10s; 60s for streams, imports, exports, backups, replica moves and
+    /// `recover`]
     #[arg(long, value_name = "SECONDS", global = true, value_parser = seconds)]
     timeout: Option<f64>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Start a cluster on this machine, with one process per node.
+    /// Start a local development cluster, with one process per node.
     Dev(Dev),
-    /// Write the folders of a new cluster, one per machine.
+    /// Generate the configuration and certificates for a new cluster, in one directory per node.
     #[command(after_help = "Example:
   norikv init --nodes db1.example:7000,db2.example:7000,db3.example:7000 --out cluster")]
     Init(Init),
@@ -113,7 +114,7 @@ pub(crate) enum Command {
   norikv start --config node-1/norikv.toml
   norikv start --join node.invitation --data-dir norikv --quic 10.0.0.4:7000 --http 10.0.0.4:7000")]
     Start(Start),
-    /// Print the settings with which a node starts in this environment, and where each comes from.
+    /// Print a node's effective configuration, and the source of each setting.
     #[command(after_help = "Examples:
   norikv config --config node-1/norikv.toml
   NORIKV_TUNING_HEARTBEAT_MS=100 norikv config --data-dir /var/lib/norikv")]
@@ -122,51 +123,51 @@ pub(crate) enum Command {
         #[arg(long, env = "NORIKV_CONFIG")]
         config: Option<PathBuf>,
     },
-    /// Create a certificate authority or a node's certificate.
+    /// Create a certificate authority (CA) or a node certificate.
     #[command(subcommand)]
     Cert(Cert),
-    /// Store a value.
+    /// Set the value of a key.
     #[command(
         after_help = "Examples:\n  norikv put hello world\n  norikv put photo --file photo.jpg"
     )]
     Put(Put),
-    /// Print the value of a key, or of several keys.
+    /// Print the values of one or more keys.
     #[command(after_help = GET_HELP)]
     Get(Get),
-    /// Remove a key, or all keys of a prefix or a range.
+    /// Delete a key, or all keys with a prefix or in a range.
     #[command(after_help = DEL_HELP)]
     Del(Del),
-    /// Give a value a new time to live, without sending the value.
+    /// Set a key's time to live (TTL) without changing its value.
     #[command(after_help = "Example:\n  norikv expire session:7 30m")]
     Expire {
         #[command(flatten)]
         of: Existing,
-        /// How long the value lives from now on: `1500ms`, `30s`, `5m`, `2h`, `7d`.
+        /// The new TTL, counted from now: `1500ms`, `30s`, `5m`, `2h`, `7d`.
         #[arg(value_parser = duration)]
         ttl: Duration,
     },
-    /// Remove the time to live of a value.
+    /// Remove a key's TTL, so that it never expires.
     Persist(Existing),
-    /// List or count the keys that begin with a prefix, in byte order.
+    /// List or count the keys with a prefix or in a range, in byte order.
     #[command(after_help = SCAN_HELP)]
     Scan(Scan),
-    /// Store a value only if the key still has the expected version, or is absent as expected.
+    /// Compare and swap: set a key only if it has the expected version, or does not exist yet.
     #[command(
-        after_help = "Examples:\n  norikv cas hello 3-41 moon     if its version is 3-41\n  norikv cas hello absent moon   if there is no such key"
+        after_help = "Examples:\n  norikv cas hello 3-41 moon     if its version is 3-41\n  norikv cas hello absent moon   if the key does not exist"
     )]
     Cas {
         /// The key.
         key: OsString,
-        /// The version, as `put` printed it, or `absent`.
+        /// The expected version, as printed by `put`, or `absent`.
         expect: String,
         /// The value.
         #[arg(allow_negative_numbers = true)]
         value: OsString,
-        /// How long the value lives: `1500ms`, `30s`, `5m`, `2h`, `7d`.
+        /// Expire the key after this time: `1500ms`, `30s`, `5m`, `2h`, `7d`.
         #[arg(long, value_parser = duration)]
         ttl: Option<Duration>,
     },
-    /// Add to a number and print the sum. An absent key counts as 0.
+    /// Increment an integer value and print the result. A missing key counts as 0.
     #[command(after_help = "Examples:\n  norikv incr visits\n  norikv incr stock --by=-3")]
     Incr {
         /// The key.
@@ -181,93 +182,94 @@ pub(crate) enum Command {
         )]
         by: i64,
     },
-    /// Compare some keys, then read and write others, in one atomic transaction.
+    /// Run an atomic transaction: check conditions, then read and write keys.
     #[command(after_help = TXN_HELP)]
     Txn(Txn),
-    /// Print every change of the keys that begin with a prefix, as it happens.
+    /// Stream changes to the keys with a prefix.
     Watch(Watch),
-    /// Run a command while no other machine runs one under the same lock.
+    /// Run a command while holding a distributed lock.
     #[command(after_help = LOCK_HELP)]
     Lock(Lock),
-    /// End the command of `lock` if `lock` itself is killed or stopped.
+    /// Terminate the command that `lock` runs if `lock` itself is killed or suspended.
     #[command(hide = true)]
     Watchdog,
-    /// Write the records of a file to the cluster. Run it again to resume an interrupted import.
+    /// Import records from a file. Run it again to resume an interrupted import.
     #[command(after_help = "Examples:
   norikv import packages.ndjson --format ndjson --key id
   norikv import customers.csv --format csv --key email --prefix customer: --dry-run
   zcat dump.tsv.gz | norikv import - --format tsv
 
-Exit code 3: some lines were refused and are listed; all others were written.")]
+Exit code 3: the listed lines were rejected; all others were imported.")]
     Import(ImportArgs),
-    /// Write all records to a file or the terminal.
+    /// Export keys and values to a file or standard output.
     Export(ExportArgs),
     /// Back up a running cluster, or restore a backup into a new cluster.
     #[command(subcommand)]
     Backup(Backup),
-    /// Show the nodes of the cluster, and change its membership.
+    /// Show the cluster's status, and manage its members.
     #[command(subcommand)]
     Cluster(Cluster),
     /// Create, list and revoke access tokens for clients.
     #[command(subcommand)]
     Token(Token),
-    /// Show and move the Raft groups that hold the keys.
+    /// List the Raft groups, and move their replicas and leaders.
     #[command(subcommand)]
     Shard(Shard),
-    /// Show the contents of a storage file, even if it is damaged.
+    /// Show the contents of a storage file, even if it is corrupt.
     #[command(subcommand)]
     Inspect(Inspect),
-    /// Check every byte on disk of a stopped node, a store or a store's backups.
+    /// Check a stopped node, a store or a store's backups for corruption, reading every byte.
     #[command(after_help = "Examples:
-  norikv verify ./norikv-data            every node of `norikv dev`
+  norikv verify ./norikv-data            all nodes of a `norikv dev` cluster
   norikv verify ./norikv-data/node-1
   norikv verify /var/backups/norikv --output json
 
-Exit code 1: something is damaged; each finding names the file and the bytes.")]
+Exit code 1: corruption was found; each finding gives the file and the byte range.")]
     Verify {
-        /// The directory of a node, of all nodes of `norikv dev`, of a store or of backups.
+        /// The directory to check: a node's, a whole `norikv dev` cluster's, a store or its
+        /// backups.
         dir: PathBuf,
         /// The same as --output json.
         #[arg(long)]
         json: bool,
     },
-    /// Let a stopped node whose Raft log is lost continue from its tables. Only explains the loss,
-    /// unless --yes is given.
+    /// Recover a stopped node that has lost its Raft log, using only its SSTables. Without --yes,
+    /// only explains what would be lost.
     #[command(after_help = "Example:
   norikv discard-log /var/lib/norikv --yes
 
-If each group has a healthy majority, move the node's store aside instead: that loses nothing.")]
+If every group still has a healthy quorum, move the node's store aside instead, which loses no data.")]
     DiscardLog {
-        /// The directory of the node, or its store.
+        /// The node's data directory, or its store.
         dir: PathBuf,
-        /// Accept the loss of acknowledged writes that were not flushed to tables.
+        /// Accept the loss of acknowledged writes that were not flushed to SSTables.
         #[arg(long)]
         yes: bool,
     },
-    /// Drop deleted and expired data now, on one node after another.
+    /// Reclaim the disk space used by deleted and expired data, one node at a time.
     #[command(after_help = "Examples:
-  norikv compact             every node of the cluster
+  norikv compact             all nodes
   norikv compact --node 2
 
-Nodes give most space back by themselves. This rewrites all their tables, while they serve.
-Exit code 1: a node was not compacted; the others were.")]
+Nodes reclaim most space automatically. This command rewrites all SSTables while the nodes stay online.
+Exit code 1: a node could not be compacted; the others were.")]
     Compact {
         /// Compact only this node.
         #[arg(long, value_name = "NUMBER")]
         node: Option<u64>,
     },
     /// Check for problems with disks, limits, certificates, clocks, unreachable nodes and
-    /// under-replicated groups. Each finding includes a remedy.
+    /// under-replicated groups, and suggest a fix for each.
     #[command(after_help = DOCTOR_HELP)]
     Doctor(Doctor),
     /// Run benchmarks on this machine.
     #[command(subcommand)]
     Bench(Bench),
-    /// Run the deterministic simulator with given seeds.
+    /// Run the deterministic simulator with the given seeds.
     #[command(after_help = "Examples:
-  norikv sim --seed 42                          the standard swarm of a seed
+  norikv sim --seed 42                          the standard randomised run for one seed
   norikv sim --seeds 1..1000 --summary swarm.md a thousand seeds, with a summary
-  norikv sim --scenario slow-disk.toml          a scenario of your own
+  norikv sim --scenario slow-disk.toml          a custom scenario
   norikv sim --world storage --seeds 1..100     one store on a faulty disk
   norikv sim --seed 42 --trace run.trace        record the whole run
   norikv sim --replay run.trace                 check that the run is unchanged
@@ -276,7 +278,7 @@ Exit code 1: a node was not compacted; the others were.")]
 
 Exit code 1: an invariant was violated, or a replay differs from its trace.")]
     Sim(Sim),
-    /// Print a completion script for a shell.
+    /// Print a shell completion script.
     #[command(after_help = "Example:\n  source <(norikv completion bash)")]
     Completion {
         /// The shell.
@@ -288,45 +290,46 @@ Exit code 1: an invariant was violated, or a replay differs from its trace.")]
 pub(crate) struct Dev {
     #[command(subcommand)]
     pub(crate) more: Option<DevMore>,
-    /// How many nodes a new cluster gets [default: 3].
+    /// The number of nodes in a new cluster [default: 3].
     #[arg(long, value_parser = number(1..=64_u64))]
     pub(crate) nodes: Option<u64>,
-    /// How many Raft groups share the 1,024 shards: a power of two up to 1,024, fixed when the
-    /// cluster is made [default: 8].
+    /// The number of Raft groups that share the 1,024 shards: a power of two up to 1,024. It cannot
+    /// be changed later [default: 8].
     #[arg(long, value_parser = groups)]
     pub(crate) groups: Option<u32>,
-    /// Prepare the new cluster for restoring a backup from this store (see
-    /// `norikv backup restore`). Its versions start above those of all backups in the store, so
-    /// that no old version matches a new one.
+    /// Prepare the new cluster for a restore from this backup store (see `norikv backup restore`).
+    /// Key versions start above those in all of the store's backups, so an old version never
+    /// matches a new one.
     #[arg(long, value_name = "STORE")]
     pub(crate) after_backup: Option<String>,
     /// Serve Redis clients on this port of the first node, with scripts enabled. Redis clients use
     /// 6379 by default.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) redis: Option<u16>,
-    /// Let Redis clients erase every key with FLUSHDB or FLUSHALL. Like the port, this is kept for
-    /// later starts; `--redis` without it turns it off.
+    /// Allow Redis clients to delete every key with FLUSHDB or FLUSHALL. Like the port, this
+    /// setting persists across restarts; pass `--redis` without it to turn it off.
     #[arg(long, requires = "redis")]
     pub(crate) redis_flush: bool,
-    /// Start a node again when it dies.
+    /// Automatically restart nodes that exit.
     #[arg(long)]
     pub(crate) restart: bool,
 }
 
 #[derive(Debug, Clone, Copy, Subcommand)]
 pub(crate) enum DevMore {
-    /// Add a node to the cluster that `norikv dev` runs, and supervise it until Ctrl-C. The next
+    /// Add a node to a running `norikv dev` cluster, and supervise it until Ctrl-C. The next
     /// `norikv dev` also starts the new node.
     AddNode,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Start {
-    /// The node's norikv.toml. Variables such as `NORIKV_ZONE` override its keys.
+    /// The node's norikv.toml. Environment variables such as `NORIKV_ZONE` override its settings.
     #[arg(long, env = "NORIKV_CONFIG", required_unless_present = "join")]
     pub(crate) config: Option<PathBuf>,
-    /// Join the cluster with the invitation in this file (see `norikv cluster invite`), or - for
-    /// standard input. Writes the new node's folder to --data-dir. Use --config for later starts.
+    /// Join a cluster using the invitation in this file (see `norikv cluster invite`); `-` is
+    /// standard input. Creates the node's data directory at --data-dir. To restart the node later,
+    /// use --config.
     #[arg(
         long,
         value_name = "FILE",
@@ -338,14 +341,14 @@ pub(crate) struct Start {
     /// does not vote until the leaders have restored its replicas.
     #[arg(long)]
     pub(crate) replace: bool,
-    /// Start a new cluster with a majority of its nodes, without waiting for the others. Has no
-    /// effect once the node has data.
+    /// Bootstrap a new cluster with a majority of its initial members, without waiting for the
+    /// others. Has no effect once the node has data.
     #[arg(long, conflicts_with = "replace")]
     pub(crate) found: bool,
     /// Stop when standard input is closed, so that the node never outlives its parent process.
     #[arg(long, hide = true)]
     pub(crate) until_stdin_ends: bool,
-    /// How many nodes share the default memory of this machine.
+    /// The number of nodes that share this machine's default memory budget.
     #[arg(long, hide = true, default_value_t = 1)]
     pub(crate) nodes_on_machine: u64,
     #[command(flatten)]
@@ -354,24 +357,27 @@ pub(crate) struct Start {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cert {
-    /// Create a cluster's certificate authority.
+    /// Create a CA for a cluster.
     Authority {
-        /// Where to put it.
+        /// The output directory.
+        #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// The cluster id, as 16 hexadecimal digits. Random by default.
+        /// The cluster ID, as 16 hexadecimal digits. Random by default.
         #[arg(long)]
         cluster: Option<String>,
     },
-    /// Issue a node's certificate.
+    /// Issue a node certificate.
     Node {
-        /// The authority's folder.
+        /// The CA directory.
+        #[arg(value_name = "CA_DIR")]
         authority: PathBuf,
-        /// Where to put the certificate.
+        /// The output directory.
+        #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// The node's number.
+        /// The node ID.
         #[arg(long, value_parser = number(1..=u64::MAX))]
         node: u64,
-        /// A name or address at which clients reach the node. May be repeated.
+        /// A host name or IP address that clients use to reach the node. May be repeated.
         #[arg(long = "address", visible_alias = "host", default_values_t = ["127.0.0.1".to_owned()])]
         addresses: Vec<String>,
     },
@@ -384,15 +390,15 @@ static VERSION: LazyLock<String> = LazyLock::new(|| {
 });
 
 /// The help heading for global options.
-const EVERYWHERE: &str = "Options of every command";
+const GLOBAL_OPTIONS: &str = "Global options";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Shard {
-    /// Compute the shard and group of a key.
+    /// Show which shard and Raft group a key belongs to.
     Locate {
         /// The key.
         key: OsString,
-        /// How many groups the cluster has [default: as at --endpoint or in --data-dir, else 8].
+        /// The number of Raft groups [default: read from --endpoint or --data-dir, otherwise 8].
         #[arg(long, value_parser = groups)]
         groups: Option<u32>,
     },
@@ -408,13 +414,13 @@ pub(crate) enum Shard {
     /// Move a replica of a group from one node to another, in a single configuration change.
     #[command(after_help = MOVES_HELP)]
     MoveReplica {
-        /// The group.
+        /// The Raft group ID.
         #[arg(value_parser = number(0..=u32::MAX))]
         group: u32,
-        /// The node that holds a replica.
+        /// The source node's ID.
         #[arg(value_parser = number(0..=u64::MAX))]
         from: u64,
-        /// The node that receives the replica.
+        /// The destination node's ID.
         #[arg(value_parser = number(0..=u64::MAX))]
         to: u64,
     },
@@ -425,42 +431,42 @@ pub(crate) enum Shard {
 
 #[derive(Debug, Args)]
 pub(crate) struct Replica {
-    /// The group.
+    /// The Raft group ID.
     #[arg(value_parser = number(0..=u32::MAX))]
     pub(crate) group: u32,
-    /// The node.
+    /// The node ID.
     #[arg(value_parser = number(0..=u64::MAX))]
     pub(crate) node: u64,
 }
 
 const MOVES_HELP: &str = "Examples:
   norikv shard list
-  norikv shard add-replica 2 4         node 4 gets a replica of group 2
-  norikv shard remove-replica 2 1      node 1 loses its replica of group 2
-  norikv shard move-replica 2 1 4      both in one change
-  norikv shard transfer 2 4            node 4 leads group 2
+  norikv shard add-replica 2 4         add a replica of group 2 on node 4
+  norikv shard remove-replica 2 1      remove node 1's replica of group 2
+  norikv shard move-replica 2 1 4      do both in one change
+  norikv shard transfer 2 4            make node 4 the leader of group 2
 
 It is safe to repeat a command that has completed or was interrupted.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Inspect {
-    /// A segment of a log: header, groups, records.
+    /// Show a write-ahead log segment: its header, groups and records.
     #[command(after_help = INSPECT_HELP)]
     Wal(InspectFile),
-    /// A sorted table: its properties, blocks and entries.
+    /// Show an SSTable: its properties, blocks and entries.
     #[command(after_help = INSPECT_HELP)]
     Sst(InspectFile),
-    /// A value file: its properties and values.
+    /// Show a value file: its properties and values.
     #[command(after_help = INSPECT_HELP)]
     Values(InspectFile),
-    /// A manifest: its edits, and the tables that are live after the last edit.
+    /// Show a manifest: its edits, and the SSTables that are live after the last edit.
     #[command(after_help = INSPECT_HELP)]
     Manifest(InspectFile),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct InspectFile {
-    /// The file. It must still have the name that the store gave it.
+    /// The file to inspect. It must have its original name.
     pub(crate) file: PathBuf,
     /// Also show each record or entry.
     #[arg(long)]
@@ -472,7 +478,7 @@ pub(crate) struct InspectFile {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Bench {
-    /// The embedded store.
+    /// Benchmark the embedded store.
     Embedded(norikv_bench::embedded::EmbeddedArgs),
     /// Run one part of `embedded` in a separate process.
     #[command(hide = true)]
@@ -513,4 +519,4 @@ impl Target {
 }
 
 const INSPECT_HELP: &str =
-    "Exit code 1: part of the file fails its checks; the output shows which part.";
+    "Exit code 1: part of the file failed verification; the output shows which part.";

@@ -28,7 +28,7 @@ impl KeySyntax {
             rest = if self == Self::Escaped && *byte == b'\\' {
                 unescape(after, &mut key).with_context(|| {
                     let (shown, at) = (output::text(text), text.len() - after.len());
-                    format!(r"invalid escape at byte {at} of {shown}; write \\, \t, \n, \r, \xHH or \u{{H}}")
+                    format!(r"invalid escape at byte {at} of {shown}; use \\, \t, \n, \r, \xHH or \u{{H}}")
                 })?
             } else {
                 key.push(*byte);

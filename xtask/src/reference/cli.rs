@@ -150,12 +150,12 @@ fn continue_description(about: &mut String, line: &str) {
     }
 }
 
-const GLOBAL: &str = "Options of every command:";
+const GLOBAL: &str = "Global options:";
 
 const HEAD: &str = "\
 # Command line
 
-All [commands](#norikv) and flags of `norikv`. `norikv COMMAND --help` prints the same.
+This page lists all `norikv` [commands](#norikv) and flags. `norikv COMMAND --help` prints the same information.
 
 ## Exit status
 
@@ -164,10 +164,10 @@ All [commands](#norikv) and flags of `norikv`. `norikv COMMAND --help` prints th
 | 0 | success |
 | 1 | failure, including a request that failed with any [error code](errors.md) |
 | 2 | the command line is invalid |
-| 3 | `import` wrote all records but some, which it names |
-| 4 | with `--detailed-exit-codes`: there is no such key |
+| 3 | `import` rejected the records that it lists, and wrote the others |
+| 4 | with `--detailed-exit-codes`: the key does not exist |
 | 5 | with `--detailed-exit-codes`: a comparison failed, or a lock is held |
-| 6 | with `--detailed-exit-codes`: no node or no leader answered in time; a write may have been applied |
+| 6 | with `--detailed-exit-codes`: no node or leader responded in time; a write may have been applied |
 
 [`norikv lock`](#norikv-lock) exits with the status of the command that it ran.
 ";

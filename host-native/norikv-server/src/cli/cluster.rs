@@ -14,33 +14,31 @@ pub(crate) enum Cluster {
     /// Show which nodes are alive and ready, which groups they lead, and how many replicas still
     /// have to move.
     Status,
-    /// Tell whether every group keeps its majority if a node stops now. Exits with 1 if not.
+    /// Check whether every group would keep its quorum if a node stopped now. Exits with 1 if not.
     MayStop(MayStop),
     /// Create an invitation for a new node: one line of text with everything the node needs to
     /// join.
     #[command(after_help = INVITE_HELP)]
     Invite(Invite),
-    /// Move all replicas off a node until it is restored, for instance before its machine is
-    /// repaired.
+    /// Move all replicas off a node, for example before maintenance. Undo with `cluster restore`.
     Drain(Member),
-    /// Give a drained node its share of the replicas again.
+    /// Return a drained node to service, and move replicas back to it.
     Restore(Member),
     /// Move all replicas off a node, then remove it from the cluster.
     Remove(Member),
-    /// Recover groups that have permanently lost their majority. Only shows the plan, unless --yes
-    /// is given.
+    /// Recover groups that have permanently lost their quorum. Without --yes, only shows the plan.
     #[command(after_help = RECOVER_HELP)]
     Recover(Recover),
-    /// List the keys that are corrupt on every replica. With --confirm, delete them, so that their
-    /// groups recover. Exits with 1 while any are left.
+    /// List the keys that are corrupt on every replica. With --confirm, delete them so that their
+    /// groups can recover. Exits with 1 if any remain.
     DiscardCorrupt(DiscardCorrupt),
-    /// Pause the automatic movement of replicas.
+    /// Pause automatic replica rebalancing.
     Pause,
-    /// Resume the automatic movement of replicas.
+    /// Resume automatic replica rebalancing.
     Resume,
-    /// Redistribute all groups, including those placed by hand with `norikv shard`.
+    /// Rebalance all groups, including those placed manually with `norikv shard`.
     Rebalance,
-    /// Change a setting of the whole cluster.
+    /// Change a cluster-wide setting.
     #[command(subcommand)]
     Set(Setting),
 }
@@ -53,136 +51,136 @@ pub(crate) struct Invite {
     /// How long the invitation is valid.
     #[arg(long, default_value_t = 60, value_parser = number(1..=100_000_u32))]
     pub(crate) minutes: u32,
-    /// A name or IP address at which clients will reach the node, to include in its certificate.
-    /// May be repeated. Not needed for `norikv` or `norikv-client` if they trust the cluster's
-    /// certificate authority.
+    /// A host name or IP address to add to the node's certificate, for clients that connect to it.
+    /// May be repeated. Not needed for `norikv` or `norikv-client` if they trust the cluster's CA.
     #[arg(long = "host", value_name = "NAME", value_delimiter = ',')]
     pub(crate) hosts: Vec<String>,
     /// The same as --host.
     #[arg(long = "address", value_name = "HOST", value_delimiter = ',')]
     pub(crate) addresses: Vec<String>,
-    /// The folder of the cluster's authority [default: `authority` in --data-dir].
-    #[arg(long, value_name = "FOLDER")]
+    /// The cluster's CA directory [default: `authority` in --data-dir].
+    #[arg(long, value_name = "DIR")]
     pub(crate) authority: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Member {
-    /// The node.
+    /// The node ID.
     #[arg(value_parser = number(1..=u64::MAX))]
     pub(crate) node: u64,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct MayStop {
-    /// The node.
+    /// The node ID.
     #[arg(value_parser = number(1..=u64::MAX))]
     pub(crate) node: u64,
-    /// Wait until the node may stop. Ends at once if waiting cannot help.
+    /// Wait until it is safe to stop the node. Exits immediately if waiting cannot help.
     #[arg(long)]
     pub(crate) wait: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Recover {
-    /// The nodes that are permanently lost. After `norikv discard-log` there may be none.
+    /// The IDs of the permanently lost nodes. Can be omitted after `norikv discard-log`.
     #[arg(long, value_name = "NODES", value_delimiter = ',', value_parser = number(1..=u64::MAX))]
     pub(crate) gone: Vec<u64>,
-    /// Carry out the recovery. Writes that only the lost nodes had are lost for good. They may be
-    /// half of a transaction across groups.
+    /// Perform the recovery. Writes stored only on the lost nodes are lost permanently, which can
+    /// leave a cross-group transaction partially applied.
     #[arg(long)]
     pub(crate) yes: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct DiscardCorrupt {
-    /// The code that was printed with the list. Nothing is deleted if the list has changed since.
+    /// The confirmation code printed with the list. Nothing is deleted if the list has changed.
     #[arg(long, value_name = "CODE")]
     pub(crate) confirm: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Setting {
-    /// How many replicas each group has: 1, 3 or 5.
+    /// Set the replication factor: 1, 3 or 5.
     Replication {
-        /// The number.
+        /// The number of replicas per group.
         #[arg(value_parser = number(1..=5_u32))]
         replicas: u32,
     },
-    /// Whether clients need a token.
+    /// Set whether clients need a token.
     Access {
-        /// The rule.
+        /// The access mode.
         mode: AccessArg,
     },
-    /// Keep the groups' leaders in a zone or on a node, while it is healthy.
+    /// Prefer a zone or a node for Raft leaders, as long as it is healthy.
     Leaders(LeadersArgs),
 }
 
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct LeadersArgs {
-    /// The zone whose nodes share the groups.
+    /// Spread the leaders across the nodes in this zone.
     pub(crate) zone: Option<String>,
-    /// The node that leads every group that it holds.
+    /// Make this node the leader of every group for which it has a replica.
     #[arg(long, value_parser = number(1..=u64::MAX))]
     pub(crate) node: Option<u64>,
-    /// Let every node lead its share, as in a new cluster.
+    /// Spread the leaders across all nodes. This is the default for a new cluster.
     #[arg(long)]
     spread: bool,
 }
 
 /// The options of `start --join` besides the invitation.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Options of --join")]
+#[command(next_help_heading = "Options for --join")]
 pub(crate) struct Join {
-    /// Where the new node listens for clients (TCP).
+    /// The listen address for clients (TCP).
     #[arg(long, value_name = "IP:PORT", requires = "join")]
     pub(crate) http: Option<SocketAddr>,
-    /// Where the new node listens for the other nodes (UDP).
+    /// The listen address for peers (UDP).
     #[arg(long, value_name = "IP:PORT", requires = "join")]
     pub(crate) quic: Option<SocketAddr>,
-    /// The address at which clients reach the node, if it differs from --http.
+    /// The address to advertise to clients, if it differs from --http.
     #[arg(long, value_name = "HOST:PORT", requires = "join")]
     pub(crate) advertise_http: Option<HostPort>,
-    /// The address at which the other nodes reach the node, if it differs from --quic.
+    /// The address to advertise to peers, if it differs from --quic.
     #[arg(long, value_name = "HOST:PORT", requires = "join")]
     pub(crate) advertise_quic: Option<HostPort>,
-    /// The node's failure domain, such as a room or a rack. Nodes in one zone may fail together.
+    /// The node's failure domain, such as a server room or a rack. Nodes in the same zone may fail
+    /// together.
     #[arg(long, requires = "join")]
     pub(crate) zone: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Init {
-    /// The name or IP address of each machine, with a port. A node uses the port over TCP for
-    /// clients and over UDP for the other nodes.
+    /// Each node's host name or IP address, and its port. The port is used for both clients (TCP)
+    /// and peers (UDP).
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required = true)]
     pub(crate) nodes: Vec<HostPort>,
-    /// A further name or IP address at which clients reach the nodes, such as a load balancer's, to
-    /// include in every certificate. May be repeated.
+    /// An additional host name or IP address to include in every node certificate, such as a load
+    /// balancer's. May be repeated.
     #[arg(long = "host", value_name = "NAME", value_delimiter = ',')]
     pub(crate) hosts: Vec<String>,
-    /// Use the authority in this folder instead of a new one. Its `ca.crt` and `ca.key` are copied
+    /// Use the CA in this directory instead of creating one. Its `ca.crt` and `ca.key` are copied
     /// to --out.
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     pub(crate) authority: Option<PathBuf>,
-    /// The folder to create. It will hold the certificate authority and one folder per machine.
-    #[arg(long, value_name = "FOLDER")]
+    /// The directory to create. It will contain the CA and one directory per node.
+    #[arg(long, value_name = "DIR")]
     pub(crate) out: PathBuf,
-    /// How many Raft groups share the 1,024 shards: a power of two up to 1,024, fixed when the
-    /// cluster is made.
+    /// The number of Raft groups that share the 1,024 shards: a power of two up to 1,024. It cannot
+    /// be changed later.
     #[arg(long, default_value_t = 64, value_parser = groups)]
     pub(crate) groups: u32,
-    /// Prepare the cluster for restoring a backup from this store (see `norikv backup restore`).
-    /// Its versions start above those of all backups in the store, so that no old version matches a
+    /// Prepare the cluster for a restore from this backup store (see `norikv backup restore`). Key
+    /// versions start above those in all of the store's backups, so an old version never matches a
     /// new one.
     #[arg(long, value_name = "STORE")]
     pub(crate) after_backup: Option<String>,
 }
 
 const RECOVER_HELP: &str = "Examples:
-  norikv cluster recover --gone 2,3          shows the affected groups and what may be lost
-  norikv cluster recover --gone 2,3 --yes    lets the surviving replicas take over";
+  norikv cluster recover --gone 2,3          show the affected groups and what may be lost
+  norikv cluster recover --gone 2,3 --yes    let the surviving replicas take over";
 
 const INVITE_HELP: &str = "Examples:
   norikv cluster invite --out node.invitation      then copy the file to the new machine

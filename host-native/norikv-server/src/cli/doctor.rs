@@ -4,7 +4,8 @@ use clap::Args;
 
 #[derive(Debug, Args)]
 pub(crate) struct Doctor {
-    /// Also check these backups: that a series of them goes on, and that their folder is private.
+    /// Also check this backup store: that periodic backups are still being taken, and that the
+    /// directory is private.
     #[arg(long, value_name = "STORE", env = "NORIKV_BACKUPS")]
     pub(crate) backups: Option<String>,
     /// The same as --output json.
@@ -13,7 +14,7 @@ pub(crate) struct Doctor {
 }
 
 pub(super) const DOCTOR_HELP: &str = "Examples:
-  norikv doctor --data-dir /var/lib/norikv       a node's machine, and the cluster that it belongs to
-  norikv doctor --endpoint db1.example:7000      the cluster alone
+  norikv doctor --data-dir /var/lib/norikv       check this node's machine and its cluster
+  norikv doctor --endpoint db1.example:7000      check only the cluster
 
-Exit code 1: something needs attention; its line says what to do.";
+Exit code 1: something needs attention; the output suggests a fix.";

@@ -59,7 +59,7 @@ impl Warnings<'_> {
             Command::Token(Token::Recover(_)) => {
                 self.add(
                     &["token_file"],
-                    "no token is read; --out names the file for the new one",
+                    "no token is read; use --out to save the new one",
                 );
             }
             Command::Shard(Shard::Locate {
@@ -70,7 +70,9 @@ impl Warnings<'_> {
             Command::Shard(Shard::Locate { .. }) if cli.target.named_endpoints().is_empty() => {
                 self.add(ALL, "without an endpoint, no cluster is contacted");
             }
-            command if is_offline(command) => self.add(ALL, "this command contacts no cluster"),
+            command if is_offline(command) => {
+                self.add(ALL, "this command does not contact a cluster")
+            }
             _ => {}
         }
     }
@@ -85,7 +87,7 @@ impl Warnings<'_> {
         if given.count() > kept.map_or(0, Iterator::count) {
             self.add(
                 &["endpoints"],
-                "one after the command replaces those before it; put them all on one side",
+                "endpoints after the subcommand override those before it; put them all on one side",
             );
         }
     }
@@ -109,15 +111,15 @@ impl Warnings<'_> {
             } => {
                 let config_dir = config.with_file_name(".");
                 if !is_same_directory(&config_dir, data_dir) {
-                    self.add(OPTION, "--config or NORIKV_CONFIG names the file");
+                    self.add(OPTION, "--config or NORIKV_CONFIG selects the file");
                 }
             }
-            Command::Init(_) => self.add(OPTION, "--out names the cluster's directory"),
-            Command::Bench(_) => self.add(OPTION, "--dir names the directory for the data"),
+            Command::Init(_) => self.add(OPTION, "--out sets the cluster's directory"),
+            Command::Bench(_) => self.add(OPTION, "--dir sets the data directory"),
             Command::Shard(Shard::Locate {
                 groups: Some(_), ..
             }) => {
-                self.add(OPTION, "--groups gives the number of groups");
+                self.add(OPTION, "--groups sets the number of groups");
             }
             command if is_offline(command) => {
                 self.add(
@@ -142,7 +144,7 @@ impl Warnings<'_> {
                 | Command::DiscardLog { .. }
                 | Command::Cluster(Cluster::Invite(_))
                 | Command::Completion { .. },
-            ) => "this command prints no JSON",
+            ) => "this command has no JSON output",
             (Output::Table, Command::Inspect(_) | Command::Verify { .. } | Command::Doctor(_))
                 if self.is_given("json") =>
             {
@@ -159,20 +161,23 @@ impl Warnings<'_> {
         match command {
             Command::Start(start) if start.join.is_none() => self.add(
                 &["http", "quic", "advertise_http", "advertise_quic", "zone"],
-                "it belongs to --join; change the setting in norikv.toml",
+                "it only applies to --join; change the setting in norikv.toml",
             ),
             Command::Sim(sim) => {
                 if sim.replay.is_some() || sim.address.is_some() {
-                    self.add(&["world", "jobs", "page"], "one recorded run is repeated");
+                    self.add(
+                        &["world", "jobs", "page"],
+                        "a single recorded run is replayed",
+                    );
                 }
                 if !sim.minimise {
-                    self.add(&["minutes", "out"], "it belongs to --minimise");
+                    self.add(&["minutes", "out"], "it only applies to --minimise");
                 }
             }
             Command::Bench(Bench::Embedded(_)) if self.is_given("quick") => {
                 self.add(&["rounds", "keys", "seconds"], "--quick overrides it");
             }
-            Command::Inspect(_) => self.add(&["escaped_keys"], "`inspect` has one format for keys"),
+            Command::Inspect(_) => self.add(&["escaped_keys"], "`inspect` uses a fixed key format"),
             _ => {}
         }
     }
@@ -227,7 +232,7 @@ fn store_elsewhere(config: &Path, data_dir: &Path) -> Option<String> {
         return None;
     }
     Some(format!(
-        "the store is {}, beside the configuration file. To keep it on a volume, stop the node, \
+        "the store is {}, next to the configuration file. To keep it on a volume, stop the node, \
          move the contents of {} there, and start it with --config {}",
         store.display(),
         directory.display(),

@@ -20,10 +20,10 @@ pub(crate) struct Put {
         allow_negative_numbers = true
     )]
     pub(crate) value: Option<OsString>,
-    /// Take the value from a file; `-` is standard input.
+    /// Read the value from a file; `-` is standard input.
     #[arg(long)]
     pub(crate) file: Option<PathBuf>,
-    /// How long the value lives: `1500ms`, `30s`, `5m`, `2h`, `7d`.
+    /// Expire the key after this time: `1500ms`, `30s`, `5m`, `2h`, `7d`.
     #[arg(long, value_parser = duration)]
     pub(crate) ttl: Option<Duration>,
 }
@@ -36,39 +36,39 @@ pub(crate) struct Get {
     /// The consistency level of the read.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) consistency: Freshness,
-    /// Read all keys at one moment, instead of each by itself.
+    /// Read all keys at a single point in time, instead of independently.
     #[arg(long, conflicts_with = "consistency")]
     pub(crate) atomic: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Del {
-    /// The key. It is never a pattern.
+    /// The key. Wildcards are not supported.
     #[arg(
         required_unless_present_any = ["prefix", "from", "to"],
         conflicts_with_all = ["prefix", "from", "to", "dry_run", "yes"]
     )]
     pub(crate) key: Option<OsString>,
-    /// Remove the keys that begin with this.
+    /// Delete all keys with this prefix.
     #[arg(long)]
     pub(crate) prefix: Option<OsString>,
     #[command(flatten)]
     pub(crate) range: Range,
-    /// Count the keys of the prefix or range, and remove nothing.
+    /// Count the matching keys without deleting them.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Confirm a range that is wider than it looks: an empty --prefix or --from, or a bound outside
-    /// the prefix.
+    /// Confirm a range that may be wider than intended: an empty --prefix or --from, or a bound
+    /// outside the prefix.
     #[arg(long)]
     pub(crate) yes: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Range {
-    /// Only this key and those above it, in byte order.
+    /// The start of the key range (inclusive), in byte order.
     #[arg(long, value_name = "KEY")]
     pub(crate) from: Option<OsString>,
-    /// Only keys below this one.
+    /// The end of the key range (exclusive).
     #[arg(long, value_name = "KEY")]
     pub(crate) to: Option<OsString>,
 }
@@ -84,7 +84,7 @@ pub(crate) struct Existing {
 
 #[derive(Debug, Args)]
 pub(crate) struct Txn {
-    /// A file with the transaction as JSON; `-` is standard input.
+    /// Read the transaction from this JSON file; `-` is standard input.
     #[arg(conflicts_with_all = ["compares", "then", "otherwise"])]
     pub(crate) file: Option<PathBuf>,
     /// A condition: `KEY exists`, `KEY absent`, `KEY version 3-41`, `KEY is VALUE`, or
@@ -96,10 +96,10 @@ pub(crate) struct Txn {
     /// `expire KEY 30s` or `persist KEY`.
     #[arg(long, value_name = "STEP")]
     pub(crate) then: Vec<String>,
-    /// A step to run if any condition fails, written as for --then.
+    /// A step to run if any condition fails. Uses the same syntax as --then.
     #[arg(long = "else", value_name = "STEP")]
     pub(crate) otherwise: Vec<String>,
-    /// Allow keys in several groups. Their writes then share no version.
+    /// Allow keys in different Raft groups. The writes then have no common version.
     #[arg(long)]
     pub(crate) across_groups: bool,
 }
@@ -116,7 +116,7 @@ pub(crate) struct Watch {
     /// Also print cursors, from which a later watch can resume.
     #[arg(long)]
     pub(crate) cursors: bool,
-    /// Also print an event when a value expires.
+    /// Also print an event when a key expires.
     #[arg(long)]
     pub(crate) expiries: bool,
     /// Stop after this many changes. The last batch is printed in full, so there may be a few more.
@@ -129,7 +129,7 @@ pub(crate) struct Scan {
     /// The key prefix. Defaults to all keys.
     #[arg(default_value = "", hide_default_value = true)]
     pub(crate) prefix: OsString,
-    /// Print this many keys at most.
+    /// The maximum number of keys to print.
     #[arg(
         long,
         default_value_t = 100,
@@ -148,8 +148,8 @@ pub(crate) struct Scan {
     /// Print only the keys, one per line.
     #[arg(long)]
     pub(crate) keys_only: bool,
-    /// Print one level of a tree, without values. Keys are cut after the first delimiter that
-    /// follows the prefix, and each result is printed once.
+    /// List one level of a key hierarchy, without values. Keys are truncated after the first
+    /// delimiter that follows the prefix, and duplicates are omitted.
     #[arg(long, value_name = "TEXT")]
     pub(crate) delimiter: Option<OsString>,
     /// Print only the number of keys.
@@ -161,35 +161,36 @@ pub(crate) struct Scan {
     /// Also print a cursor: `norikv watch --cursor` shows what changed since the scan.
     #[arg(long)]
     pub(crate) cursor: bool,
-    /// Read the keys at one moment, and print all of them unless --limit is given. The whole prefix
-    /// must fit into memory.
+    /// Read a point-in-time snapshot, and print all of it unless --limit is given. All data under
+    /// the prefix must fit in memory.
     #[arg(long, conflicts_with_all = ["after", "delimiter", "consistency", "cursor"])]
     pub(crate) snapshot: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum Freshness {
-    /// The newest value, which reflects every write acknowledged before the read.
+    /// The latest value, which reflects every write acknowledged before the read.
     #[default]
     Linearizable,
-    /// Like linearizable but faster. Requires that the nodes' clocks run at nearly the same speed.
+    /// Like linearizable but faster. Requires the nodes' clocks to run at nearly the same rate.
     Lease,
-    /// The newest value, read from the contacted node's replica. Takes load off the leader.
+    /// The latest value, read from the contacted node's replica. Reduces the leader's load.
     Follower,
-    /// The contacted node's local value, which may be stale. No other node is asked.
+    /// A replica's local value, which may be stale. The leader is not consulted.
     #[value(name = "stale_ok")]
     StaleOk,
 }
 
 pub(super) const GET_HELP: &str =
-    "Prints the value's bytes and nothing else; on a terminal, a newline follows them.
-Several keys are printed as by `scan`. If one is absent, the command fails after printing the others.
+    "Prints the raw value, followed by a newline only on a terminal.
+Multiple keys are printed in the same format as `scan`. If one is missing, the command prints the others and then fails.
+To read a prefix or a range, use `scan`.
 
 Examples:
   norikv get hello
   norikv get photo > photo.jpg
-  norikv get hello --output json     with its version, and its expiry time
-  norikv get alice bob --atomic      both at one moment";
+  norikv get hello --output json     with its version and expiry time
+  norikv get alice bob --atomic      both at the same point in time";
 
 pub(super) const DEL_HELP: &str = "Examples:
   norikv del hello
@@ -197,7 +198,7 @@ pub(super) const DEL_HELP: &str = "Examples:
   norikv del --from log/2024 --to log/2026
   norikv del --prefix '' --yes               every key
 
-A prefix or range is removed in steps, not atomically. Keys that are written meanwhile stay.";
+A prefix or range is deleted in batches, not atomically. Keys written after the deletion starts are kept.";
 
 pub(super) const SCAN_HELP: &str = "Examples:
   norikv scan user:
@@ -206,14 +207,19 @@ pub(super) const SCAN_HELP: &str = "Examples:
   norikv scan user: --count
   norikv scan log/ --reverse --limit 1 the last key
   norikv scan app/ --delimiter /       one level, like ls
-  norikv scan account/ --snapshot      all of them, at one moment
+  norikv scan account/ --snapshot      a point-in-time snapshot
 
-When there are more keys, standard error shows the --after value for the next page.";
+A prefix is not a pattern: use app/ instead of app/*.
+If there are more keys, the --after value for the next page is printed to standard error.";
 
 pub(super) const TXN_HELP: &str = "Example:
   norikv txn --across-groups --if 'alice >= 10' --then 'incr alice -10' --then 'incr bob 10' --else 'get alice'
 
-Keys that share a tag in braces, such as {shop}.stock, are in one group and need no --across-groups.
-If a step is refused, nothing is written.
+Keys that share a tag in braces, such as {shop}.stock, are in the same group and do not need --across-groups.
+If a step is rejected, nothing is written.
 
-Exit code 1: a comparison did not hold, so the steps of --else ran.";
+Exit code 0: every condition held, and the --then steps ran.
+Exit code 1: either a condition failed and the --else steps ran, or an error occurred, such as a malformed or rejected step or a timeout.
+Exit code 2: the command line has an unknown, invalid or conflicting option.
+With --detailed-exit-codes, a failed condition exits with 5, and a timeout or an unreachable cluster with 6.
+After a timeout, the transaction may or may not have been applied.";

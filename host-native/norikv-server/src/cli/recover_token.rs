@@ -10,8 +10,8 @@ pub(crate) struct RecoverToken {
     /// The new token's name.
     #[arg(default_value = "recovered")]
     pub(crate) name: String,
-    /// The folder of the cluster's authority [default: `authority` in --data-dir].
-    #[arg(long, value_name = "FOLDER")]
+    /// The cluster's CA directory [default: `authority` in --data-dir].
+    #[arg(long, value_name = "DIR")]
     pub(crate) authority: Option<PathBuf>,
     /// Write the token to a new file that only you can read, instead of printing it.
     #[arg(long, value_name = "FILE")]

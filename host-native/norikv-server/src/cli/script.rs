@@ -7,19 +7,19 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 
-use super::{Backup, Cli, Command, EVERYWHERE, Range, Shard, Token};
+use super::{Backup, Cli, Command, GLOBAL_OPTIONS, Range, Shard, Token};
 use crate::exit::Status;
 use crate::key_syntax::KeySyntax;
 
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct Script {
-    /// Take keys and prefixes with the escapes that `scan` prints, such as `\xff`, `\u{0}` and
-    /// `\n`; a backslash is `\\`. Print each key as one such word.
-    #[arg(long, global = true, help_heading = EVERYWHERE)]
+    /// Interpret escape sequences in keys and prefixes, as printed by `scan`: `\xff`, `\u{0}`,
+    /// `\n`, and `\\` for a backslash. Print keys in the same form, with whitespace escaped.
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
     escaped_keys: bool,
-    /// Exit with 4 if there is no such key, 5 if a comparison fails or a lock is held, and 6 if the
-    /// cluster does not answer.
-    #[arg(long, global = true, help_heading = EVERYWHERE)]
+    /// Exit with 4 if the key does not exist, 5 if a comparison fails or a lock is held, and 6 if
+    /// the cluster does not respond.
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
     pub(crate) detailed_exit_codes: bool,
 }
 

@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 
 #[derive(Debug, Args)]
 pub(crate) struct Sim {
-    /// One seed.
+    /// Run a single seed.
     #[arg(long, conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(..=SEED_MAX))]
     pub(crate) seed: Option<u64>,
     /// An inclusive range of seeds, written A..B. Defaults to 1..20 if no seed or scenario is
@@ -26,7 +26,7 @@ pub(crate) struct Sim {
     /// web demo's cluster instead of the standard randomised runs (the swarm).
     #[arg(long)]
     pub(crate) steps: Option<u64>,
-    /// The number of parallel runs. Defaults to the number of processors.
+    /// The number of parallel runs. Defaults to the number of CPUs.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub(crate) jobs: Option<u32>,
     /// Run seeds until one violates this invariant. Without --seeds, the search is unbounded.
@@ -35,14 +35,13 @@ pub(crate) struct Sim {
     /// Minimise the first run that violates an invariant.
     #[arg(long, conflicts_with = "steps")]
     pub(crate) minimise: bool,
-    /// How long to look for a smaller run.
+    /// The time limit for minimisation.
     #[arg(long, default_value_t = 2.0, requires = "minimise")]
     pub(crate) minutes: f64,
     /// The file for the minimised scenario. Defaults to standard output.
     #[arg(long, value_name = "FILE", requires = "minimise")]
     pub(crate) out: Option<PathBuf>,
-    /// Write a trace to a file: that of the first run that violates an invariant, or of the only
-    /// run.
+    /// Write a trace of the first run that violates an invariant, or of the only run, to this file.
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,
     /// If a run is not linearizable, draw the operations that have no valid order.
@@ -52,28 +51,29 @@ pub(crate) struct Sim {
     /// occurred.
     #[arg(long, value_name = "FILE", conflicts_with = "steps")]
     pub(crate) summary: Option<PathBuf>,
-    /// Repeat the run recorded in a trace, and compare the result with the trace.
+    /// Replay a trace, and check that the result matches it.
     #[arg(
         long,
         value_name = "TRACE",
         conflicts_with_all = ["seed", "seeds", "scenario", "nodes", "steps", "until", "minimise", "trace", "svg", "summary"]
     )]
     pub(crate) replay: Option<PathBuf>,
-    /// Repeat the cluster run in an address of the page, up to its playhead, and compare the hash.
+    /// Replay the cluster run in a web demo URL up to its playhead, and check that the hash
+    /// matches.
     #[arg(
         long,
         value_name = "URL",
         conflicts_with_all = ["seed", "seeds", "world", "nodes", "steps", "until", "minimise", "trace", "svg", "summary", "replay"]
     )]
     pub(crate) address: Option<String>,
-    /// Where the page is served. A cluster run that violates an invariant prints its address there.
+    /// The web demo's base URL, used to print a link to any cluster run that violates an invariant.
     #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4173/")]
     pub(crate) page: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum SimWorld {
-    /// Whole nodes.
+    /// A cluster of complete nodes.
     #[default]
     Cluster,
     /// One store with its log on a faulty disk.
@@ -88,12 +88,14 @@ fn seeds(text: &str) -> Result<(u64, u64), String> {
         part.parse::<u64>()
             .map_err(|_bad| format!("{part:?} is not a valid seed"))
     };
-    let (first, last) = text.split_once("..").ok_or("seeds are written A..B")?;
+    let (first, last) = text
+        .split_once("..")
+        .ok_or("expected a range of the form A..B")?;
     let (first, last) = (number(first)?, number(last)?);
     if first > last {
         Err(format!("{first} is greater than {last}"))
     } else if last > SEED_MAX {
-        Err(format!("{last} is above {SEED_MAX}"))
+        Err(format!("{last} is greater than {SEED_MAX}"))
     } else {
         Ok((first, last))
     }
@@ -105,7 +107,7 @@ fn invariant(text: &str) -> Result<&'static str, String> {
     let found = known.iter().find(|name| **name == text);
     found.copied().ok_or_else(|| {
         let known = known.join(", ");
-        format!("no invariant has that name; choose one of {known}")
+        format!("unknown invariant; choose one of {known}")
     })
 }
 

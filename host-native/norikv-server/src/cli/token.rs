@@ -14,26 +14,27 @@ pub(crate) enum Token {
     /// Create a token. The cluster keeps only its hash, so the token cannot be shown again.
     #[command(after_help = CREATE_HELP)]
     Create(CreateToken),
-    /// Show what each token allows.
+    /// List the tokens and their permissions.
     List,
-    /// Revoke a token, so that clients can no longer use it. Names the nodes that have not confirmed it.
+    /// Revoke a token, and list any nodes that have not confirmed the revocation.
     Revoke {
-        /// Its id, as `token list` shows it: 8 hexadecimal digits.
+        /// The token ID, as shown by `token list`: 8 hexadecimal digits.
         #[arg(value_parser = parse_id)]
         id: TokenId,
     },
-    /// Create an admin token when all are lost, with the key of the cluster's authority.
+    /// Create an admin token using the cluster's CA key, if all admin tokens are lost.
     Recover(super::RecoverToken),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct CreateToken {
-    /// The application that uses it. Tokens with one name share their idempotency keys.
+    /// The name of the application that uses the token. Tokens with the same name share their
+    /// idempotency keys.
     pub(crate) name: String,
-    /// The token's permissions. Write includes read, and admin includes all.
+    /// The token's permissions. `write` includes `read`, and `admin` includes everything.
     #[arg(long)]
     pub(crate) scope: ScopeArg,
-    /// Allow only keys that begin with this; may be repeated.
+    /// Restrict the token to keys with this prefix. May be repeated.
     #[arg(long = "prefix", value_name = "PREFIX")]
     pub(crate) prefixes: Vec<OsString>,
     /// The number of days until the token expires. By default it is valid until revoked.
@@ -49,9 +50,9 @@ pub(crate) struct CreateToken {
 pub(crate) enum ScopeArg {
     /// Read keys and the cluster's status.
     Read,
-    /// Change keys.
+    /// Read and write keys.
     Write,
-    /// Change the cluster.
+    /// Full access, including cluster administration.
     Admin,
     /// Read metrics, status and health, but no keys.
     Monitor,
@@ -60,9 +61,9 @@ pub(crate) enum ScopeArg {
 /// Whether clients need a token.
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub(crate) enum AccessArg {
-    /// No client is asked for a token.
+    /// Tokens are not checked.
     Off,
-    /// A client without a token may do everything. A client with a token is limited to that token's
+    /// A client without a token has full access. A client with a token is limited to that token's
     /// permissions.
     Optional,
     /// Every client needs a token.

@@ -11,6 +11,7 @@ use crate::import::Charset;
 pub(crate) struct ImportArgs {
     /// The file, optionally compressed with gzip or zstd; `-` is standard input.
     pub(crate) file: PathBuf,
+    /// The input format.
     #[arg(long, value_enum)]
     pub(crate) format: ImportFormat,
     /// The JSON field or table column that holds the key. Use dots for nested fields, as in
@@ -21,17 +22,17 @@ pub(crate) struct ImportArgs {
     /// object.
     #[arg(long)]
     pub(crate) value: Option<String>,
-    /// Put this before each key.
+    /// Prepend this prefix to each key.
     #[arg(long, default_value = "")]
     pub(crate) prefix: OsString,
-    /// The time to live of records without an expiry time of their own, such as 30s, 5m, 2h, 7d.
+    /// The TTL for records that have no expiry time, such as 30s, 5m, 2h or 7d.
     #[arg(long, value_parser = norikv_api::ttl::parse)]
     pub(crate) ttl: Option<u64>,
-    /// The encoding of a text without a byte-order mark, such as windows-1252. `bytes` reads tsv
-    /// lines without decoding them.
+    /// The character encoding of a file without a byte-order mark, such as windows-1252. `bytes`
+    /// reads TSV lines without decoding them.
     #[arg(long)]
     pub(crate) encoding: Option<Charset>,
-    /// The number of the header line, if it is not the first line.
+    /// The header's line number, if it is not the first line.
     #[arg(long, value_name = "LINE")]
     pub(crate) header_line: Option<u64>,
     /// Number duplicate column names: a second column `name` becomes `name_2`.
@@ -40,36 +41,38 @@ pub(crate) struct ImportArgs {
     /// Treat fields that are missing at the end of a row as empty.
     #[arg(long)]
     pub(crate) fill_rows: bool,
-    /// Show the first records and write nothing.
+    /// Preview the first records without writing anything.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// The most requests in flight; each has up to 128 records. A slow line gets fewer.
+    /// The maximum number of concurrent requests, each with up to 128 records. Reduced
+    /// automatically on a slow connection.
     #[arg(long, default_value_t = 64)]
     pub(crate) in_flight: u16,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportArgs {
-    /// The file; standard output when absent.
+    /// The output file. Defaults to standard output.
     pub(crate) file: Option<PathBuf>,
+    /// The file format.
     #[arg(long, value_enum, default_value_t = FileFormat::Tsv)]
     pub(crate) format: FileFormat,
     /// Print only the values, one per line. Each value must be a JSON object that has its key in
     /// this field, with or without the prefix.
     #[arg(long)]
     pub(crate) key: Option<String>,
-    /// Only keys that begin with this.
+    /// Export only the keys with this prefix.
     #[arg(long, default_value = "")]
     pub(crate) prefix: OsString,
     /// Remove the prefix from the keys. `import --prefix` adds a prefix back.
     #[arg(long)]
     pub(crate) strip_prefix: bool,
-    /// Export the keys as they were at one moment. They are gathered in TMPDIR first. Needs a token
-    /// without prefixes.
+    /// Export a point-in-time snapshot, which is buffered in TMPDIR first. Requires a token without
+    /// prefix restrictions.
     #[arg(long)]
     pub(crate) snapshot: bool,
-    /// Skip the keys that no replica can read, list them on standard error, and then exit with 1. The
-    /// output is not sorted. Needs an admin token, and no leader.
+    /// Skip the keys that no replica can read, list them on standard error, and then exit with 1.
+    /// The output is not sorted. Requires an admin token, and works without a leader.
     #[arg(long, conflicts_with = "snapshot")]
     pub(crate) skip_corrupt: bool,
 }
@@ -77,11 +80,11 @@ pub(crate) struct ExportArgs {
 /// The input formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ImportFormat {
-    /// JSON objects: one per line, in an array, or over several lines.
+    /// JSON objects: one per line, in an array, or spanning multiple lines.
     Ndjson,
-    /// Key, tab, value, with \t \n \\ \xHH.
+    /// Tab-separated keys and values, with the escapes \t \n \\ \xHH.
     Tsv,
-    /// A table with a header, as spreadsheets save it.
+    /// A table with a header row, as exported by a spreadsheet.
     Csv,
     /// The output of `consul kv export`.
     Consul,
@@ -94,6 +97,6 @@ pub(crate) enum ImportFormat {
 pub(crate) enum FileFormat {
     /// One JSON object per line.
     Ndjson,
-    /// Key, tab, value, with \t \n \\ \xHH.
+    /// Tab-separated keys and values, with the escapes \t \n \\ \xHH.
     Tsv,
 }

@@ -12,7 +12,7 @@ use norikv_types::Version;
 pub(super) fn groups(text: &str) -> Result<u32, String> {
     let groups = text.parse().ok();
     let groups = groups.filter(|groups| check_groups(*groups).is_ok());
-    groups.ok_or_else(|| "write a power of two from 1 to 1024".to_owned())
+    groups.ok_or_else(|| "expected a power of two from 1 to 1024".to_owned())
 }
 
 /// Returns a parser for a whole number within `range`.
@@ -23,7 +23,7 @@ where
     move |text| {
         let number = text.parse().ok().filter(|number| range.contains(number));
         let (first, last) = (range.start(), range.end());
-        number.ok_or_else(|| format!("write a whole number from {first} to {last}"))
+        number.ok_or_else(|| format!("expected a whole number from {first} to {last}"))
     }
 }
 
@@ -31,7 +31,7 @@ where
 pub(super) fn seconds(text: &str) -> Result<f64, String> {
     let seconds = text.parse().ok();
     let seconds = seconds.filter(|seconds| Duration::try_from_secs_f64(*seconds).is_ok());
-    seconds.ok_or_else(|| "write a number of seconds, such as 0.5 or 30".to_owned())
+    seconds.ok_or_else(|| "expected a number of seconds, such as 0.5 or 30".to_owned())
 }
 
 /// Parses a duration with a unit, such as `30s`.
@@ -43,12 +43,12 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
 pub(super) fn wait(text: &str) -> Result<Duration, &'static str> {
     match text {
         "0" | "0s" | "0ms" => Ok(Duration::ZERO),
-        _ => duration(text).map_err(|_bad| "write a duration such as 500ms, 30s or 5m"),
+        _ => duration(text).map_err(|_bad| "expected a duration such as 500ms, 30s or 5m"),
     }
 }
 
 /// Parses a version, as `put` prints it.
 pub(super) fn version(text: &str) -> Result<Version, &'static str> {
     let version = norikv_api::etag::parse(&format!("\"{text}\""));
-    version.map_err(|_bad| "write a version such as 3-41, which `put` and `scan` print")
+    version.map_err(|_bad| "expected a version such as 3-41, as printed by `put` and `scan`")
 }

@@ -55,7 +55,7 @@ async fn delete_range(client: &Client, args: Del, output: Output) -> Result<Exit
     let prefix = args.prefix.unwrap_or_default().into_encoded_bytes();
     let range = KeyRange::prefix(prefix).with_bounds(args.range.into());
     if let Some(doubt) = doubt(&range, has_prefix).filter(|_| !yes && !dry_run) {
-        bail!("{doubt}; add --yes to do that, or --dry-run to count them");
+        bail!("{doubt}; add --yes to confirm, or --dry-run to count them");
     }
     let options = DeleteRangeOptions::default()
         .with_all(yes)
@@ -98,7 +98,7 @@ fn doubt(range: &KeyRange, has_prefix: bool) -> Option<&'static str> {
         return None;
     }
     if range.is_everything() {
-        return Some("this would remove every key of the cluster");
+        return Some("this would remove every key in the cluster");
     }
     if has_prefix && prefix.is_empty() {
         return Some("--prefix is empty, so this would remove every key within the bounds");
@@ -111,8 +111,8 @@ fn doubt(range: &KeyRange, has_prefix: bool) -> Option<&'static str> {
     let takes_all =
         from.is_none_or(|from| from <= prefix) && to.is_none_or(|to| to > prefix && is_outside(to));
     (takes_all && from.into_iter().chain(to).any(is_outside)).then_some(
-        "--from and --to are whole keys, and one lies outside the prefix, \
-         so this would remove every key of the prefix",
+        "--from and --to are full keys, and one is outside the prefix, \
+         so this would remove every key with the prefix",
     )
 }
 
@@ -132,5 +132,7 @@ fn interrupted(deleted: Deleted, dry_run: bool) -> Error {
         return anyhow!("interrupted; nothing was removed");
     }
     let counted = output::counted(deleted.keys, "key");
-    anyhow!("interrupted after removing at least {counted}; run the command again for the rest")
+    anyhow!(
+        "interrupted after removing at least {counted}; run the command again to remove the rest"
+    )
 }

@@ -40,7 +40,7 @@ pub(super) async fn run(
                 && args.groups.is_none()
                 && begin.is_none()
                 && args.redis.is_none(),
-            "`dev add-node` adds one node to the existing cluster; leave the other options out"
+            "`dev add-node` adds one node to the existing cluster; omit the other options"
         );
         return add_node::run(target, args.restart, output).await;
     }
@@ -193,7 +193,7 @@ fn lock(data_dir: &Path) -> Result<File> {
     match fs4::FileExt::try_lock(&file) {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => bail!(
-            "another `norikv dev` is running on {}; stop it, or choose another folder with --data-dir",
+            "another `norikv dev` is running on {}; stop it, or choose another directory with --data-dir",
             data_dir.display()
         ),
         Err(TryLockError::Error(why)) => {

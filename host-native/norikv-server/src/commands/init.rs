@@ -21,7 +21,7 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     let distinct: BTreeSet<String> = nodes.iter().map(HostPort::to_string).collect();
     ensure!(
         distinct.len() == nodes.len(),
-        "--nodes names a machine twice; write each HOST:PORT once"
+        "--nodes contains an address twice; list each HOST:PORT once"
     );
     let sites = nodes.iter().map(site).collect::<Result<Vec<Site>>>()?;
     let authority = args.authority.as_deref().map(folders::authority);
@@ -31,7 +31,7 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     };
     std::fs::create_dir(out).with_context(|| {
         format!(
-            "creating {}; --out takes a folder that does not exist yet",
+            "creating {}; --out must be a directory that does not exist yet",
             out.display()
         )
     })?;
@@ -52,7 +52,7 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     }
     output::line(table.to_string())?;
     output::line(format!(
-        "Copy each folder to its machine and start the nodes; the cluster forms once all of them run. Keep {}, which invites further nodes, and {}, which grants full access; neither should leave this machine",
+        "Copy each directory to its machine and start the nodes; the cluster forms once all of them are running. Keep {} (the CA, needed to add nodes) and {} (the admin token) private; neither should leave this machine",
         shell::path(&out.join(folders::AUTHORITY)),
         shell::path(&out.join(token::FILE_NAME))
     ))?;
@@ -65,7 +65,7 @@ fn site(address: &HostPort) -> Result<Site> {
     if let Some(address) = address.ip_address() {
         ensure!(
             !address.ip().to_canonical().is_unspecified() && address.port() > 0,
-            "--nodes names {address}, which nobody can reach; write a name or an address of the machine, and a port"
+            "--nodes contains {address}, which is not a reachable address; use the machine's host name or IP address, and a non-zero port"
         );
         return Ok(Site {
             http: address,

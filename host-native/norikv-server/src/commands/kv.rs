@@ -33,7 +33,7 @@ pub(super) async fn put(client: &Client, args: Put, output: Output) -> Result<Ex
         (None, Some(path)) => Bytes::from(
             std::fs::read(&path).with_context(|| format!("reading {}", path.display()))?,
         ),
-        (None, None) => bail!("there is no value"),
+        (None, None) => bail!("no value was given"),
     };
     let key = args.key.as_bytes();
     let options = put_options(Expect::Any, args.ttl);
@@ -123,7 +123,7 @@ pub(super) async fn cas(
     } else {
         let tag = format!("\"{expect}\"");
         let version = etag::parse(&tag)
-            .map_err(|_bad| anyhow!("{expect:?} is not a version; write one such as 3-41, which `put` and `scan` print, or `absent`"))?;
+            .map_err(|_bad| anyhow!("{expect:?} is not a version; expected `absent` or a version such as 3-41, as printed by `put` and `scan`"))?;
         Expect::Version(version)
     };
     let put = client.put_with(key.as_bytes(), value.into_vec(), put_options(expect, ttl));

@@ -50,7 +50,7 @@ async fn snapshot(client: &Client, args: Scan, keys: KeySyntax, output: Output) 
     shown.iter().try_for_each(|item| printer.add(item))?;
     printer.finish(None)?;
     if !rest.is_empty() {
-        output::note("there are more keys: leave out --limit to see the whole snapshot");
+        output::note("there are more keys: omit --limit to see the whole snapshot");
     }
     Ok(())
 }

@@ -53,7 +53,8 @@ pub(super) async fn txn(
                 text = std::fs::read_to_string(path)
                     .with_context(|| format!("reading {}", path.display()))?;
             }
-            let body: TxnBody = serde_json::from_str(&text).context("this is not a transaction")?;
+            let body: TxnBody =
+                serde_json::from_str(&text).context("the input is not a valid transaction")?;
             body.into_txn().map_err(|why| anyhow!(why))?
         }
         None => {

@@ -23,7 +23,7 @@ pub(super) async fn run(target: &Target, restart: bool, output: Output) -> Resul
     let mut stop = StopSignals::install()?;
     ensure!(
         data_dir.join(folders::MADE).exists(),
-        "there is no cluster in {}; start one with `norikv dev`, or name its folder with --data-dir",
+        "there is no cluster in {}; start one with `norikv dev`, or specify its directory with --data-dir",
         data_dir.display()
     );
     let config = Config::new(config::endpoints_in(data_dir)?);

@@ -60,7 +60,7 @@ impl Layout {
             folders::make_local(data_dir, count, groups, begin)?;
         } else if begin.is_some() {
             bail!(
-                "{} already holds a cluster, and its starting position is fixed; leave --after-backup out, or choose another folder with --data-dir",
+                "{} already contains a cluster, and its starting position is fixed; omit --after-backup, or choose another directory with --data-dir",
                 data_dir.display()
             );
         }
@@ -78,7 +78,7 @@ impl Layout {
             && ![made, nodes.len()].map(|size| size as u64).contains(&count)
         {
             bail!(
-                "{} holds a cluster of {} nodes; leave --nodes out and add more with `norikv dev add-node`, or choose another folder with --data-dir",
+                "{} contains a cluster of {} nodes; omit --nodes and add more with `norikv dev add-node`, or choose another directory with --data-dir",
                 data_dir.display(),
                 nodes.len()
             );
@@ -88,7 +88,7 @@ impl Layout {
             && made != groups
         {
             bail!(
-                "{} holds a cluster of {made} groups, and their number is fixed; use --groups {made} or omit the option, or choose another folder with --data-dir",
+                "{} contains a cluster of {made} groups, and the number of groups is fixed; use --groups {made} or omit the option, or choose another directory with --data-dir",
                 data_dir.display(),
             );
         }

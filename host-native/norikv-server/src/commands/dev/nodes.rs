@@ -207,7 +207,7 @@ impl Death {
 
     /// Converts the node's exit into an error, for a cluster that failed to start.
     pub(super) fn into_error(self) -> anyhow::Error {
-        anyhow!("node {} ended: {}", self.node, self.reason())
+        anyhow!("node {} exited: {}", self.node, self.reason())
     }
 }
 
@@ -218,7 +218,7 @@ impl fmt::Display for Death {
         } = self;
         write!(
             f,
-            "node {node} (pid {pid}) ended: {}; {next}",
+            "node {node} (pid {pid}) exited: {}; {next}",
             self.reason()
         )
     }
@@ -228,7 +228,7 @@ impl fmt::Display for Death {
 fn describe_exit(output: io::Result<Output>, log: &Path) -> (String, Option<String>) {
     let Output { status, stdout, .. } = match output {
         Ok(output) => output,
-        Err(why) => return (format!("cannot be waited for: {why}"), None),
+        Err(why) => return (format!("failed to wait for the process: {why}"), None),
     };
     let message = String::from_utf8_lossy(&stdout);
     let message: Vec<&str> = message.split_whitespace().collect();
@@ -236,7 +236,7 @@ fn describe_exit(output: io::Result<Output>, log: &Path) -> (String, Option<Stri
         _ if !message.is_empty() => Some(message.join(" ")),
         // A killed process cannot log a reason.
         Some(signal) if signal == Signal::KILL.as_raw() => None,
-        _ => Some(format!("{status}; {} says why", log.display())),
+        _ => Some(format!("{status}; see {} for details", log.display())),
     };
     (status.to_string(), why)
 }

@@ -63,13 +63,13 @@ pub(super) fn misplaced_ttl(text: &str) -> Option<String> {
     let (put, time) = text.strip_prefix("put ")?.rsplit_once(" --ttl ")?;
     let (key, _) = put.split_once(' ').filter(|_| expiry(time).is_ok())?;
     Some(format!(
-        "the value of {key} ends with the text `--ttl {time}`; for a TTL, write `put KEY --ttl {time} VALUE`"
+        "the value of {key} ends with the text `--ttl {time}`; to set a TTL, use `put KEY --ttl {time} VALUE`"
     ))
 }
 
 fn number(text: &str) -> Result<i64> {
     text.parse()
-        .map_err(|_bad| anyhow!("{text:?} is not a whole number of 64 bits, such as 10 or -10"))
+        .map_err(|_bad| anyhow!("{text:?} is not a 64-bit integer, such as 10 or -10"))
 }
 
 fn expiry(text: &str) -> Result<StepExpiry> {
@@ -81,9 +81,9 @@ fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }
 
-const COMPARISONS: &str = "write `KEY exists`, `KEY absent`, `KEY version TERM-INDEX`, `KEY is VALUE`, \
+const COMPARISONS: &str = "expected `KEY exists`, `KEY absent`, `KEY version TERM-INDEX`, `KEY is VALUE`, \
                            or `KEY >= NUMBER` with one of < <= == != >= >";
-const STEPS: &str = "write `put KEY VALUE`, `put KEY --ttl 30s VALUE`, `del KEY`, `get KEY`, \
+const STEPS: &str = "expected `put KEY VALUE`, `put KEY --ttl 30s VALUE`, `del KEY`, `get KEY`, \
                      `incr KEY NUMBER`, `append KEY VALUE`, `rename KEY NEW-KEY`, `expire KEY 30s` \
                      or `persist KEY`";
 
