@@ -46,12 +46,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     });
     archived.await?;
 
-    // Some keys, or a whole prefix, at one moment. `get_many` reads key by key, and costs less.
+    // Point-in-time reads of several keys or a prefix. `get_many` is cheaper, but not atomic.
     let found = client.get_atomic(&["account/bob", "archive/bob"]).await?;
     assert!(found[0].is_none() && found[1].is_some());
     println!("{} accounts", client.snapshot(b"account/").await?.len());
 
-    // Keys of any groups; the writes of a group share log entries. Each write has its own answer.
+    // A batch can span groups. Writes to one group share log entries; each has its own result.
     let writes = vec![Write::put("user:1", "ada"), Write::delete("user:2")];
     for answer in client.batch(writes).await? {
         println!("version {}", answer?);
@@ -78,7 +78,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let count = client.count(&cache, Consistency::Lease).await?;
     assert_eq!(client.delete_range(&cache, options).await?.keys, count);
 
-    // A new time to live, and the event when it ends.
+    // Change a TTL, and wait for the expiry event.
     let mut watch = client.watch(b"session:7", "").with_expiries();
     let mut events = watch.next().await?.events;
     let soon = Expiry::After(Duration::from_millis(10));
@@ -90,7 +90,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     assert!(!removed.await?.existed);
 
     // A lock has one holder at a time. Its value names the holder, so it also elects a leader.
-    // `lock_within` gives up after a time.
+    // `lock_within` gives up after a timeout.
     let lease = Duration::from_secs(10);
     let lock = client.lock(b"leader", "worker-1", lease).await?;
     println!("elected; fencing token {:?}", lock.version());
