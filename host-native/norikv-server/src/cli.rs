@@ -3,9 +3,11 @@
 mod backup;
 mod cluster;
 mod doctor;
+mod hints;
 mod ignored;
 mod keys;
 mod lock;
+mod parse;
 mod recover_token;
 mod script;
 mod sim;
@@ -27,7 +29,7 @@ pub(crate) use backup::Backup;
 pub(crate) use cluster::{Cluster, Init, Invite, Join, LeadersArgs, MayStop, Recover, Setting};
 use doctor::DOCTOR_HELP;
 pub(crate) use doctor::Doctor;
-use keys::{DEL_HELP, GET_HELP, SCAN_HELP, TXN_HELP};
+use keys::{DEL_HELP, GET_HELP, SCAN_HELP, TTL_HELP, TXN_HELP};
 pub(crate) use keys::{Del, Existing, Freshness, Get, Put, Range, Scan, Txn, Watch};
 use lock::LOCK_HELP;
 pub(crate) use lock::Lock;
@@ -56,6 +58,9 @@ pub(crate) struct Cli {
     /// The output format.
     #[arg(long, global = true, value_enum, default_value_t, help_heading = GLOBAL_OPTIONS)]
     pub(crate) output: Output,
+    /// Shorthand for --output json.
+    #[arg(long, global = true, help_heading = GLOBAL_OPTIONS)]
+    pub(crate) json: bool,
     #[command(flatten)]
     pub(crate) script: Script,
     #[command(subcommand)]
@@ -71,6 +76,7 @@ pub(crate) struct Target {
     /// the nodes in --data-dir.
     #[arg(
         long = "endpoint",
+        visible_alias = "endpoints",
         value_name = "ENDPOINT",
         global = true,
         env = "NORIKV_ENDPOINTS",
@@ -97,7 +103,7 @@ pub(crate) struct Target {
     /// The request timeout, including retries, such as 500ms, 5s or 2m. A plain number means
     /// seconds [default: 10s; 60s for streams, imports, exports, backups, replica moves and
     /// `recover`]
-    #[arg(long, value_name = "SECONDS", global = true, value_parser = seconds)]
+    #[arg(long, value_name = "DURATION", global = true, value_parser = seconds)]
     timeout: Option<f64>,
 }
 
@@ -128,14 +134,15 @@ pub(crate) enum Command {
     Cert(Cert),
     /// Set the value of a key.
     #[command(
-        after_help = "Examples:\n  norikv put hello world\n  norikv put photo --file photo.jpg"
+        visible_alias = "set",
+        after_help = "Examples:\n  norikv put hello world\n  norikv put session:7 ann --ttl 30m\n  norikv put photo --file photo.jpg"
     )]
     Put(Put),
     /// Print the values of one or more keys.
     #[command(after_help = GET_HELP)]
     Get(Get),
     /// Delete a key, or all keys with a prefix or in a range.
-    #[command(after_help = DEL_HELP)]
+    #[command(visible_alias = "rm", alias = "delete", after_help = DEL_HELP)]
     Del(Del),
     /// Set a key's time to live (TTL) without changing its value.
     #[command(after_help = "Example:\n  norikv expire session:7 30m")]
@@ -148,8 +155,14 @@ pub(crate) enum Command {
     },
     /// Remove a key's TTL, so that it never expires.
     Persist(Existing),
+    /// Print a key's remaining TTL.
+    #[command(after_help = TTL_HELP)]
+    Ttl {
+        /// The key.
+        key: OsString,
+    },
     /// List or count the keys with a prefix or in a range, in byte order.
-    #[command(after_help = SCAN_HELP)]
+    #[command(visible_alias = "ls", alias = "list", after_help = SCAN_HELP)]
     Scan(Scan),
     /// Compare and swap: set a key only if it has the expected version, or does not exist yet.
     #[command(

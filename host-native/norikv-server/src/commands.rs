@@ -45,9 +45,11 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
     let Cli {
         target,
         output,
+        json,
         script,
         command,
     } = cli;
+    let output = output.or_json(json);
     match command {
         Command::Dev(args) => {
             let begin = backup::begin_after(args.after_backup.as_deref()).await?;
@@ -79,6 +81,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             kv::set_expiry(&client(&target)?, of, Expiry::After(ttl), output).await
         }
         Command::Persist(of) => kv::set_expiry(&client(&target)?, of, Expiry::Never, output).await,
+        Command::Ttl { key } => kv::ttl(&client(&target)?, &key, output).await,
         Command::Scan(args) => scan::run(&client(&target)?, args, script.keys(), output).await,
         Command::Cas {
             key,

@@ -15,15 +15,16 @@ mod key_syntax;
 mod log;
 mod output;
 mod pacing;
+mod pattern;
 mod records;
 mod recovery;
 mod shell;
 mod token;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
-use clap::error::ErrorKind;
-use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
+use clap::ArgMatches;
 
 use cli::Cli;
 
@@ -31,15 +32,11 @@ use cli::Cli;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let matches = parse_arguments();
-    let mut cli = Cli::from_arg_matches(&matches)
-        .unwrap_or_else(|error| error.format(&mut Cli::command()).exit());
-    if let Err(why) = cli.decode_keys() {
-        Cli::command().error(ErrorKind::InvalidValue, why).exit();
-    }
+    let words = Vec::from_iter(std::env::args_os());
+    let (cli, matches) = Cli::parse_or_exit(&words);
     let script = cli.script;
     let _flush = output::FlushGuard;
-    match run(cli, &matches) {
+    match run(cli, &matches, &words) {
         Ok(code) => code,
         // The reader of the output, such as `head`, has closed the pipe.
         Err(error) if is_broken_pipe(&error) => ExitCode::FAILURE,
@@ -50,12 +47,11 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(cli: Cli, matches: &ArgMatches) -> anyhow::Result<ExitCode> {
+fn run(cli: Cli, matches: &ArgMatches, words: &[OsString]) -> anyhow::Result<ExitCode> {
     if cli.command.is_service() {
         log::detach_stderr()?;
     }
-    let words = Vec::from_iter(std::env::args_os());
-    cli.ignored_options(matches, &words)
+    cli.ignored_options(matches, words)
         .iter()
         .for_each(output::warn);
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -66,18 +62,6 @@ fn run(cli: Cli, matches: &ArgMatches) -> anyhow::Result<ExitCode> {
     // --until-stdin-ends`) must not keep the process alive.
     runtime.shutdown_background();
     outcome
-}
-
-fn parse_arguments() -> ArgMatches {
-    Cli::command().try_get_matches().unwrap_or_else(|error| {
-        // clap quotes a wrong argument as it is, so the error is made again from escaped ones.
-        let escaped = std::env::args_os().map(|word| output::text(word.as_encoded_bytes()));
-        let again = Cli::try_parse_from(escaped).err();
-        again
-            .filter(|escaped| escaped.kind() == error.kind())
-            .unwrap_or(error)
-            .exit()
-    })
 }
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {

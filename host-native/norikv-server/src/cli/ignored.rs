@@ -81,7 +81,8 @@ impl Warnings<'_> {
     fn check_split_endpoints(&mut self, words: &[OsString]) {
         let options = words.iter().take_while(|word| *word != "--");
         let given = options.filter(|word| {
-            *word == "--endpoint" || word.as_encoded_bytes().starts_with(b"--endpoint=")
+            let name = word.as_encoded_bytes().split(|byte| *byte == b'=').next();
+            matches!(name, Some(b"--endpoint" | b"--endpoints"))
         });
         let kept = self.matches.get_raw_occurrences("endpoints");
         if given.count() > kept.map_or(0, Iterator::count) {
@@ -132,27 +133,31 @@ impl Warnings<'_> {
     }
 
     fn check_output(&mut self, cli: &Cli) {
-        let reason = match (cli.output, &cli.command) {
-            (Output::Json, Command::Export(_)) => "--format selects the format of an export",
-            (Output::Json, Command::Bench(_)) => "--json prints the results as JSON",
-            (
-                Output::Json,
-                Command::Init(_)
-                | Command::Start(_)
-                | Command::Cert(_)
-                | Command::Lock(_)
-                | Command::DiscardLog { .. }
-                | Command::Cluster(Cluster::Invite(_))
-                | Command::Completion { .. },
-            ) => "this command has no JSON output",
-            (Output::Table, Command::Inspect(_) | Command::Verify { .. } | Command::Doctor(_))
-                if self.is_given("json") =>
-            {
-                "--json overrides it"
-            }
-            _ => return,
+        let is_json = cli.output == Output::Json;
+        let json_options: &[&str] = if is_json {
+            &["output", "json"]
+        } else {
+            &["json"]
         };
-        self.add(&["output"], reason);
+        match &cli.command {
+            Command::Export(_) => {
+                self.add(json_options, "--format selects the format of an export")
+            }
+            Command::Init(_)
+            | Command::Start(_)
+            | Command::Cert(_)
+            | Command::Lock(_)
+            | Command::DiscardLog { .. }
+            | Command::Cluster(Cluster::Invite(_))
+            | Command::Completion { .. } => {
+                self.add(json_options, "this command has no JSON output")
+            }
+            Command::Bench(_) if is_json => {
+                self.add(&["output"], "--json prints the results as JSON")
+            }
+            _ if cli.json && !is_json => self.add(&["output"], "--json overrides it"),
+            _ => {}
+        }
     }
 
     /// clap waives `requires` if the required option conflicts with one that is given. So it

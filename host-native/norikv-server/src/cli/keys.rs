@@ -109,6 +109,9 @@ pub(crate) struct Watch {
     /// The key prefix. Defaults to all keys.
     #[arg(default_value = "", hide_default_value = true)]
     pub(crate) prefix: OsString,
+    /// The same as the PREFIX argument.
+    #[arg(long = "prefix", value_name = "PREFIX", conflicts_with = "prefix")]
+    pub(super) prefix_option: Option<OsString>,
     /// Resume from the cursor that an earlier watch or scan printed. By default, the watch starts
     /// now.
     #[arg(long)]
@@ -129,6 +132,9 @@ pub(crate) struct Scan {
     /// The key prefix. Defaults to all keys.
     #[arg(default_value = "", hide_default_value = true)]
     pub(crate) prefix: OsString,
+    /// The same as the PREFIX argument.
+    #[arg(long = "prefix", value_name = "PREFIX", conflicts_with = "prefix")]
+    pub(super) prefix_option: Option<OsString>,
     /// The maximum number of keys to print.
     #[arg(
         long,
@@ -199,6 +205,12 @@ pub(super) const DEL_HELP: &str = "Examples:
   norikv del --prefix '' --yes               every key
 
 A prefix or range is deleted in batches, not atomically. Keys written after the deletion starts are kept.";
+
+pub(super) const TTL_HELP: &str = "Examples:
+  norikv ttl session:7           seconds, rounded up, such as 1800s; `none` if the key never expires
+  norikv ttl session:7 --json    milliseconds, in the field ttl_ms; null if the key never expires
+
+Fails if the key does not exist.";
 
 pub(super) const SCAN_HELP: &str = "Examples:
   norikv scan user:

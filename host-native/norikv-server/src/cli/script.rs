@@ -44,7 +44,7 @@ impl Cli {
     ///
     /// # Errors
     /// When one has an invalid escape.
-    pub(crate) fn decode_keys(&mut self) -> Result<()> {
+    pub(super) fn decode_keys(&mut self) -> Result<()> {
         for key in keys(&mut self.command) {
             *key = OsString::from_vec(self.script.keys().parse(key.as_bytes())?);
         }
@@ -58,6 +58,7 @@ fn keys(command: &mut Command) -> Vec<&mut OsString> {
         Command::Get(args) => args.keys.iter_mut().collect(),
         Command::Cas { key, .. }
         | Command::Incr { key, .. }
+        | Command::Ttl { key }
         | Command::Shard(Shard::Locate { key, .. }) => vec![key],
         Command::Put(args) => vec![&mut args.key],
         Command::Scan(args) => {

@@ -27,11 +27,20 @@ where
     }
 }
 
-/// Parses a duration in seconds.
+/// Parses a duration into seconds. Unlike a TTL, it may be zero or have a fraction.
 pub(super) fn seconds(text: &str) -> Result<f64, String> {
-    let seconds = text.parse().ok();
+    let (number, unit_seconds) = [("ms", 0.001), ("s", 1.0), ("m", 60.0), ("h", 3_600.0)]
+        .into_iter()
+        .find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))
+        .unwrap_or((text, 1.0));
+    let seconds = number
+        .parse::<f64>()
+        .ok()
+        .map(|number| number * unit_seconds);
     let seconds = seconds.filter(|seconds| Duration::try_from_secs_f64(*seconds).is_ok());
-    seconds.ok_or_else(|| "expected a number of seconds, such as 0.5 or 30".to_owned())
+    seconds.ok_or_else(|| {
+        "expected a number of seconds, or a duration such as 500ms, 5s or 2m".to_owned()
+    })
 }
 
 /// Parses a duration with a unit, such as `30s`.

@@ -13,6 +13,7 @@ use super::signals::StopSignals;
 use crate::cli::{Del, Script};
 use crate::exit::Status;
 use crate::output::{self, Output};
+use crate::pattern;
 
 pub(super) async fn run(
     client: &Client,
@@ -79,6 +80,9 @@ async fn delete_range(client: &Client, args: Del, output: Output) -> Result<Exit
         Output::Table if dry_run => output::line(format!("would remove {counted}"))?,
         Output::Table if exact => output::line(format!("removed {counted}"))?,
         Output::Table => output::line(format!("removed at least {counted}"))?,
+    }
+    if keys == 0 {
+        pattern::note_wildcards(&range.prefix);
     }
     if !dry_run {
         tokio::select! {

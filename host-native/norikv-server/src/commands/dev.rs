@@ -6,6 +6,7 @@
 mod add_node;
 mod layout;
 mod nodes;
+mod strays;
 
 use std::fs::File;
 use std::path::Path;
@@ -52,7 +53,9 @@ pub(super) async fn run(
     if let Some(port) = args.redis {
         layout.serve_redis(port, args.redis_flush)?;
     }
-    layout.check_ports()?;
+    layout
+        .check_ports()
+        .map_err(|error| strays::explain(&layout, error))?;
     keep_running(&layout, &mut stop, args.restart, "the cluster", output).await
 }
 

@@ -56,6 +56,11 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
         shell::path(&out.join(folders::AUTHORITY)),
         shell::path(&out.join(token::FILE_NAME))
     ))?;
+    if let Some(node) = nodes.first() {
+        output::line(format!(
+            "Then open the console at https://{node}/ui and sign in with a token; your browser must trust the CA"
+        ))?;
+    }
     Ok(ExitCode::SUCCESS)
 }
 

@@ -1,4 +1,4 @@
-//! `put`, `get`, `cas`, `expire` and `persist`.
+//! `put`, `get`, `cas`, `ttl`, `expire` and `persist`.
 
 use std::ffi::{OsStr, OsString};
 use std::io::Read;
@@ -13,6 +13,7 @@ use norikv_client::{
     Client, Consistency, Expect, Expiry, ExpiryOptions, Item, Listing, PutOptions, StoredValue,
 };
 use norikv_types::{Version, WallMs};
+use serde_json::json;
 
 use super::scan::Printer;
 use crate::cli::{Existing, Get, Put};
@@ -75,6 +76,9 @@ async fn get_one(
 ) -> Result<ExitCode> {
     let key = key.as_bytes();
     let Some(held) = client.read(key, consistency).await? else {
+        if key.ends_with(b"*") {
+            output::note("keys are not patterns: use `scan PREFIX` to list keys by prefix");
+        }
         return Err(no_such_key(key));
     };
     let StoredValue {
@@ -93,6 +97,21 @@ async fn get_one(
                 expires_at: ttl.map(expiry_from_ttl),
             }))?;
         }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Prints the remaining TTL in a form that `expire` and `--ttl` accept.
+pub(super) async fn ttl(client: &Client, key: &OsStr, output: Output) -> Result<ExitCode> {
+    let key = key.as_bytes();
+    let stored = client.read(key, Consistency::Linearizable).await?;
+    let remaining = stored.ok_or_else(|| no_such_key(key))?.ttl;
+    let ttl_ms = remaining.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
+    match (output, ttl_ms) {
+        (Output::Json, _) => output::json(&json!({"ttl_ms": ttl_ms}))?,
+        // Rounded up, because a key that still exists must not show 0s.
+        (Output::Table, Some(ms)) => output::line(format!("{}s", ms.div_ceil(1_000).max(1)))?,
+        (Output::Table, None) => output::line("none")?,
     }
     Ok(ExitCode::SUCCESS)
 }

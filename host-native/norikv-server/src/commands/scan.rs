@@ -14,7 +14,7 @@ pub(super) use self::printer::Printer;
 use crate::cli::Scan;
 use crate::key_syntax::KeySyntax;
 use crate::output::{self, Output};
-use crate::shell;
+use crate::{pattern, shell};
 
 pub(super) async fn run(
     client: &Client,
@@ -38,6 +38,9 @@ async fn snapshot(client: &Client, args: Scan, keys: KeySyntax, output: Output) 
     listing.bounds = args.range.into();
     listing.keys_only = args.keys_only;
     let mut items = client.snapshot(prefix).await?;
+    if items.is_empty() {
+        pattern::note_wildcards(prefix);
+    }
     items.retain(|item| listing.bounds.contains(&item.key));
     if args.count {
         return print_count(items.len() as u64, output);
@@ -57,7 +60,11 @@ async fn snapshot(client: &Client, args: Scan, keys: KeySyntax, output: Output) 
 
 async fn count(client: &Client, args: Scan, output: Output) -> Result<()> {
     let range = KeyRange::prefix(args.prefix.into_vec()).with_bounds(args.range.into());
-    print_count(client.count(&range, args.consistency.into()).await?, output)
+    let keys = client.count(&range, args.consistency.into()).await?;
+    if keys == 0 {
+        pattern::note_wildcards(&range.prefix);
+    }
+    print_count(keys, output)
 }
 
 fn print_count(keys: u64, output: Output) -> Result<()> {
@@ -91,6 +98,9 @@ async fn list(client: &Client, args: Scan, keys: KeySyntax, output: Output) -> R
         last = items.last().map(|item| item.key.clone()).or(last);
     }
     printer.finish(args.cursor.then(|| scan.cursor()))?;
+    if last.is_none() {
+        pattern::note_wildcards(prefix);
+    }
     if let Some(last) = last.filter(|_| scan.has_more()) {
         output::note(next_page(last, keys));
     }

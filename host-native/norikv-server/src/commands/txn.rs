@@ -5,9 +5,11 @@ mod syntax;
 use std::ffi::OsStr;
 use std::io::Read as _;
 use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow};
+use encoding_rs::{Encoding, UTF_8};
 use norikv_api::{CountedBody, ExecutedBody, MarkedLine, TxnBody, WatchLine};
 use norikv_client::{Change, Client, EditStatus, Executed, TxnStep, WriteOptions};
 use norikv_types::Version;
@@ -16,6 +18,7 @@ use crate::cli::{Script, Txn, Watch};
 use crate::exit::Status;
 use crate::key_syntax::KeySyntax;
 use crate::output::{self, Output};
+use crate::pattern;
 
 pub(super) async fn incr(
     client: &Client,
@@ -44,20 +47,18 @@ pub(super) async fn txn(
     let keys = script.keys();
     let txn = match &args.file {
         Some(path) => {
-            let mut text = String::new();
-            if path.as_os_str() == "-" {
-                std::io::stdin()
-                    .read_to_string(&mut text)
-                    .context("reading standard input")?;
-            } else {
-                text = std::fs::read_to_string(path)
-                    .with_context(|| format!("reading {}", path.display()))?;
-            }
+            let text = read_text(path)?;
             let body: TxnBody =
                 serde_json::from_str(&text).context("the input is not a valid transaction")?;
             body.into_txn().map_err(|why| anyhow!(why))?
         }
         None => {
+            // `etcdctl txn` reads standard input without being asked to.
+            if args.compares.is_empty() && args.then.is_empty() && args.otherwise.is_empty() {
+                output::note(
+                    "the transaction is empty: use --if and --then, or `txn -` to read JSON from standard input",
+                );
+            }
             let steps = |texts| all(texts, |text| syntax::step(text, keys));
             let mut txn =
                 norikv_client::Txn::new(steps(&args.then)?).or_else(steps(&args.otherwise)?);
@@ -78,6 +79,23 @@ pub(super) async fn txn(
     } else {
         script.failure(Some(Status::CompareFailed))
     })
+}
+
+/// Reads a file, or standard input for `-`. Windows tools write a byte-order mark, and often UTF-16.
+fn read_text(path: &Path) -> Result<String> {
+    let mut bytes = Vec::new();
+    if path.as_os_str() == "-" {
+        std::io::stdin()
+            .read_to_end(&mut bytes)
+            .context("reading standard input")?;
+    } else {
+        bytes = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
+    }
+    let (encoding, mark_size) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
+    let text = encoding
+        .decode_without_bom_handling_and_without_replacement(&bytes[mark_size..])
+        .with_context(|| format!("the transaction is not valid {}", encoding.name()))?;
+    Ok(text.into_owned())
 }
 
 /// Prints the branch, and a line for each step that has a value or missed its key.
@@ -106,6 +124,7 @@ pub(super) async fn watch(
     keys: KeySyntax,
     output: Output,
 ) -> Result<ExitCode> {
+    pattern::note_wildcards(args.prefix.as_bytes());
     let mut watch = client.watch(args.prefix.as_bytes(), args.cursor.as_deref().unwrap_or(""));
     if args.expiries {
         watch = watch.with_expiries();

@@ -28,6 +28,7 @@ mod founding;
 mod full_disk;
 mod groups;
 mod grpc;
+mod guesses;
 mod import_export;
 mod inspect;
 mod key_value;

@@ -79,6 +79,11 @@ fn options_that_another_option_disables_cause_warnings() {
         ("sim --minimise --out o --jobs 2", ""),
         ("bench embedded --quick --keys 9", "--keys"),
         ("bench embedded --keys 9", ""),
+        ("--endpoints a:1 get k --endpoints=b:1", "--endpoint"),
+        ("export --json", "--json"),
+        ("bench embedded --json", ""),
+        ("get k --json", ""),
+        ("get k --json --output table", "--output"),
         ("verify v --json --output table", "--output"),
         ("inspect sst f --escaped-keys", "--escaped-keys"),
     ] {

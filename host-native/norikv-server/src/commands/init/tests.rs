@@ -42,7 +42,7 @@ fn node_with_a_host_name_binds_all_addresses_and_advertises_the_name() {
 fn duplicate_or_unspecified_addresses_are_refused() {
     for (nodes, why) in [
         (["10.0.0.1:7000", "10.0.0.1:7000"], "twice"),
-        (["10.0.0.1:7000", "0.0.0.0:7000"], "nobody can reach"),
+        (["10.0.0.1:7000", "0.0.0.0:7000"], "not a reachable address"),
     ] {
         let (folder, done) = init(&nodes);
         let refused = done.unwrap_err().to_string();
