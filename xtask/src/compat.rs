@@ -30,7 +30,8 @@ use crate::tools;
 pub(crate) struct Options {
     /// Only these crates, such as `nori-wal`.
     crates: Vec<String>,
-    /// Write the program of this release. The checkout's libraries must be those of the commit.
+    /// Generate the compatibility test program for this release. The checked-out libraries must
+    /// match that commit.
     #[arg(long, value_name = "COMMIT", conflicts_with = "crates")]
     generate: Option<String>,
 }

@@ -45,7 +45,7 @@ use std::process::{self, ExitCode};
 
 use clap::{Parser, Subcommand};
 
-/// The project's own automation.
+/// Build, test and release tasks for NoriKV.
 #[derive(Debug, Parser)]
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 struct Cli {
@@ -57,9 +57,9 @@ struct Cli {
 enum Command {
     /// Run `cargo test`, the lints, and the tests that need other tools or more time.
     Test(prove::Options),
-    /// Build the page and serve it; prints the address.
+    /// Build the demo and serve it; prints the address.
     Web {
-        /// Build into web-demo/dist and stop.
+        /// Build into web-demo/dist and exit.
         #[arg(long)]
         build_only: bool,
         /// Build the smallest download, for publishing. It takes about twice as long.
@@ -71,22 +71,22 @@ enum Command {
     },
     /// Build the manual as a site, check its links and serve it; prints the address.
     Docs {
-        /// Build into site/html in the target directory and stop.
+        /// Build into site/html in the target directory and exit.
         #[arg(long)]
         build_only: bool,
         /// Port on 127.0.0.1.
         #[arg(long, default_value_t = 4174)]
         port: u16,
-        /// The folder of the built demo [default: web-demo/dist, if it exists]
+        /// Directory of the built demo [default: web-demo/dist, if it exists]
         #[arg(long, value_name = "FOLDER")]
         demo: Option<PathBuf>,
     },
-    /// Check that the references of the command line, the configuration and the metrics are current.
+    /// Check that the CLI, configuration and metrics references are up to date.
     Reference {
-        /// Write the pages in docs/reference anew.
+        /// Regenerate the pages in docs/reference.
         #[arg(long)]
         write: bool,
-        /// Ask this `norikv` instead of building one.
+        /// Use this `norikv` instead of building one.
         #[arg(long, value_name = "FILE")]
         binary: Option<PathBuf>,
     },
@@ -106,20 +106,20 @@ enum Command {
     },
     /// Check that a program written against a release still compiles.
     Compat(compat::Options),
-    /// Miri, loom, cargo-fuzz, long seeds, rolling upgrades and members that come and go: what takes
-    /// too long for every change.
+    /// Run the checks that are too slow for every change: Miri, loom, cargo-fuzz, long simulations,
+    /// rolling upgrades and membership churn.
     Nightly(nightly::Options),
-    /// Break one rule after the other on purpose and count the seeds until a simulated run shows it.
+    /// Inject bugs one at a time, and count the seeds that the simulator needs to detect each.
     Mutants {
         /// Only these mutants, or those of these crates or worlds.
         names: Vec<String>,
-        /// Seeds after which a mutant has survived.
+        /// Number of seeds to try before a mutant counts as a survivor.
         #[arg(long, default_value_t = 2_000)]
         max: u64,
-        /// Put the table into the page.
+        /// Write the results table to the documentation page.
         #[arg(long)]
         write: bool,
-        /// The page for `--write`, from the repository's root.
+        /// The page for `--write`, relative to the repository root.
         #[arg(long, value_name = "FILE", default_value = "docs/internals/mutants.md")]
         page: String,
     },

@@ -14,28 +14,28 @@ use crate::setup::Missing;
 use crate::steps::Steps;
 use crate::{cluster_clients, component, tools, upgrade};
 
-/// How much of everything.
+/// Durations and sizes of the nightly checks.
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct Options {
-    /// Seconds for each fuzz body.
+    /// Seconds per fuzz target.
     #[arg(long, default_value_t = 300)]
     seconds: u64,
-    /// Seeds of the cluster world; the storage and the gossip world get ten times as many.
+    /// Number of seeds for the cluster world; the storage and gossip worlds get ten times as many.
     #[arg(long, default_value_t = 3_000)]
     seeds: u64,
-    /// Cases of each property test of the storage crates.
+    /// Cases per property test in the storage crates.
     #[arg(long, default_value_t = 2_000)]
     cases: u64,
-    /// Minutes of each rolling upgrade.
+    /// Minutes per rolling upgrade.
     #[arg(long, default_value_t = 5)]
     upgrade_minutes: u32,
-    /// Minutes in which members of a cluster come and go.
+    /// Minutes of membership churn.
     #[arg(long, default_value_t = 30)]
     cluster_minutes: u32,
-    /// Minutes of each run of transactions on real processes.
+    /// Minutes per transaction test on real processes.
     #[arg(long, default_value_t = 10)]
     transaction_minutes: u32,
-    /// Random requests of schemathesis for each operation.
+    /// Random schemathesis requests per operation.
     #[arg(long, default_value_t = 300)]
     examples: u32,
     /// Let schemathesis test this `norikv` instead of building one.
@@ -44,10 +44,10 @@ pub(crate) struct Options {
     /// The first seed [default: a new one each minute]
     #[arg(long)]
     from: Option<u64>,
-    /// Only the steps whose name contains this. To choose fuzz bodies, begin with `fuzz`.
+    /// Only the steps whose name contains this. To select fuzz targets, begin with `fuzz`.
     #[arg(long)]
     only: Option<String>,
-    /// Print the steps and stop.
+    /// Print the steps and exit.
     #[arg(long)]
     list: bool,
 }

@@ -28,19 +28,19 @@ pub(crate) struct Options {
     /// Format, lint and test only what changed since the tests last passed, with few seeds.
     #[arg(long)]
     quick: bool,
-    /// With --quick: what changed since this git revision.
+    /// With --quick: check what changed since this git revision.
     #[arg(long, value_name = "REV", requires = "quick")]
     since: Option<String>,
     /// Also run the checks for a release: edge, packages, other systems, mutants, the site and more.
     #[arg(long, conflicts_with = "quick")]
     all: bool,
-    /// Leave out the tests that `cargo test` runs, since it has just passed.
+    /// Skip the tests that `cargo test` runs; use this if it has just passed.
     #[arg(long, conflicts_with = "quick")]
     rest: bool,
     /// Only the steps whose name contains this, including those of --all.
     #[arg(long)]
     only: Option<String>,
-    /// Print the steps and stop.
+    /// Print the steps and exit.
     #[arg(long)]
     list: bool,
     /// Fail if a step is skipped.

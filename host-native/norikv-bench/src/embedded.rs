@@ -113,8 +113,12 @@ impl Settings {
         let by_name = |name: &String| {
             let known = ENGINES.iter().chain(VARIANTS);
             let known: Vec<_> = known.map(|engine| engine.name).collect();
-            EngineKind::by_name(name)
-                .with_context(|| format!("this build has no {name}, but {}", known.join(", ")))
+            EngineKind::by_name(name).with_context(|| {
+                format!(
+                    "this build does not include {name}; available engines: {}",
+                    known.join(", ")
+                )
+            })
         };
         self.engines.iter().map(by_name).collect()
     }
@@ -132,7 +136,7 @@ impl Settings {
         let groups: Vec<Group> = Group::all().filter(is_wanted).collect();
         ensure!(
             !groups.is_empty(),
-            "no workload is called {}",
+            "unknown workload: {}",
             self.workloads.join(" or ")
         );
         Ok(groups)

@@ -140,7 +140,7 @@ impl Window {
         let operations = all.latencies.count();
         if operations == 0 {
             bail!(
-                "{name}: no operation ended within {:.1} s ({} failed); try more --seconds",
+                "{name}: no operation completed within {:.1} s ({} failed); increase --seconds",
                 self.seconds,
                 all.failed
             );

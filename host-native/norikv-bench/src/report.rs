@@ -49,12 +49,12 @@ impl<R> Run<R> {
     fn head(&self) -> String {
         let machine = &self.machine;
         let mut text = format!(
-            "NoriKV {}, {machine}\n\
-             data on {}; load by others {:.1}; {} s a figure after {} s of warm-up\n",
+            "NoriKV {}, {machine}\ndata on {}; background load {:.1}; {} s per measurement after \
+             {} s of warm-up\n",
             self.version, machine.file_system, machine.load, self.seconds, self.warm_up_seconds,
         );
         if machine.debug_build {
-            text.push_str("A DEBUG BUILD: none of these figures means anything; use --release\n");
+            text.push_str("DEBUG BUILD: these results are not meaningful; use --release\n");
         }
         text
     }
@@ -63,10 +63,10 @@ impl<R> Run<R> {
 fn cluster_text(report: &cluster::Report) -> String {
     let sizes = &report.sizes;
     let mut text = format!(
-        "\nCluster: {} nodes in this process over QUIC, {} groups on every node (led: {}), \
-         keys of {} B, half-compressible values of {} B, log segment {} MiB, memtable {} MiB, \
-         cache {} MiB; clients over HTTP, spread over the nodes\n\n{}\n\n\
-         Gets of any of {} keys:\n\n{}\n\n",
+        "\nCluster: {} nodes in this process over QUIC, {} groups on every node (led: {}), keys \
+         of {} B, half-compressible values of {} B, log segment {} MiB, memtable {} MiB, cache {} \
+         MiB; clients over HTTP, spread over the nodes\n\n{}\n\nRandom gets over {} \
+         keys:\n\n{}\n\n",
         report.nodes,
         report.groups,
         (report.groups_led.iter())
@@ -84,7 +84,7 @@ fn cluster_text(report: &cluster::Report) -> String {
     );
     for figure in report.puts.iter().chain(&report.gets) {
         text.push_str(&format!(
-            "CPU µs a {} with {} clients, by thread: {}\n",
+            "CPU µs per {} with {} clients, by thread: {}\n",
             figure.name,
             figure.clients,
             roles(figure)
@@ -96,8 +96,8 @@ fn cluster_text(report: &cluster::Report) -> String {
 fn moves_text(report: &moves::Report) -> String {
     let stored = report.stored_bytes >> 20;
     let mut text = format!(
-        "\nCluster: 4 nodes in this process, {stored} MiB in three replicas; {} replicas moved in {:.1} s\n\n\
-         While nothing moved:\n\n{}\n\nWhile replicas moved:\n\n{}\n\n",
+        "\nCluster: 4 nodes in this process, {stored} MiB in three replicas; {} replicas moved in \
+         {:.1} s\n\nWithout replica moves:\n\n{}\n\nDuring replica moves:\n\n{}\n\n",
         report.moved,
         report.moving_seconds,
         table("clients", &report.rest),
@@ -111,7 +111,7 @@ fn moves_text(report: &moves::Report) -> String {
         if let (Some(rest), Some(moving)) = (p99(&report.rest), p99(&report.moving)) {
             let factor = moving.median / rest.median;
             text.push_str(&format!(
-                "p99 of a {name}, median of the rounds: {factor:.1} times\n"
+                "{name} p99 relative to no moves, median over rounds: {factor:.1} times\n"
             ));
         }
     }

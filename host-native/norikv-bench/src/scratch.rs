@@ -28,7 +28,8 @@ impl Scratch {
             Some(parent) => fs::create_dir_all(parent).and_then(|()| builder.tempdir_in(parent)),
         };
         let location = parent.map_or_else(std::env::temp_dir, Path::to_path_buf);
-        let folder = made.with_context(|| format!("making a folder in {}", location.display()))?;
+        let folder =
+            made.with_context(|| format!("creating a directory in {}", location.display()))?;
         Ok(Self(folder))
     }
 
@@ -49,7 +50,7 @@ impl Scratch {
     /// # Errors
     /// When an entry cannot be removed. The folder is then left in place.
     pub fn remove(self) -> Result<()> {
-        self.0.close().context("removing the data folder")
+        self.0.close().context("removing the data directory")
     }
 }
 

@@ -72,10 +72,10 @@ pub fn run(
     let mover = Mover::new(&nodes)?;
     let (mut rest, mut moving) = (Vec::new(), Vec::new());
     for round in 1..=settings.rounds {
-        progress(&format!("round {round}, nothing moves"));
+        progress(&format!("round {round}, no replica moves"));
         rest.push(workload.puts(settings.clients)?);
         rest.push(workload.gets(settings.clients, Consistency::Linearizable)?);
-        progress(&format!("round {round}, replicas move"));
+        progress(&format!("round {round}, replicas moving"));
         let figures = mover.during(|| {
             let puts = workload.puts(settings.clients)?;
             let gets = workload.gets(settings.clients, Consistency::Linearizable)?;
@@ -122,7 +122,7 @@ struct Mover<'a> {
 impl<'a> Mover<'a> {
     fn new(nodes: &'a Nodes) -> Result<Self> {
         let share = nodes.last_node_replica_count()?;
-        ensure!(share > 0, "the last node holds nothing that could move");
+        ensure!(share > 0, "the last node has no replicas to move");
         Ok(Self {
             nodes,
             share,

@@ -94,9 +94,9 @@ impl<'a> Workload<'a> {
                 match got {
                     Ok(Some((value, _version))) => ensure!(
                         is_value_of(index, 0, &value, VALUE_BYTES),
-                        "key {index} has a value that nobody wrote"
+                        "key {index} has a value that was never written"
                     ),
-                    Ok(None) => ensure!(may_miss, "key {index} was written and was not found"),
+                    Ok(None) => ensure!(may_miss, "key {index} was written but was not found"),
                     Err(_counted) => run.failed += 1,
                 }
             }

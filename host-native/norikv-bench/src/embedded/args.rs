@@ -11,16 +11,16 @@ use indicatif::{ProgressBar, ProgressStyle};
 use super::{Settings, Sizes, run};
 use crate::scratch::Scratch;
 
-/// Measures embedded engines side by side, each workload in a process of its own.
+/// Measures embedded engines side by side, each workload in a separate process.
 #[derive(Debug, Clone, Args)]
 pub struct EmbeddedArgs {
-    /// Engines, separated by commas [default: all of this build; `nori-values` only by name].
+    /// Engines, separated by commas [default: all in this build; `nori-values` only by name].
     #[arg(long, value_delimiter = ',')]
     engines: Vec<String>,
     /// Workloads or groups, or prefixes of their names, separated by commas [default: all].
     #[arg(long, value_delimiter = ',')]
     workloads: Vec<String>,
-    /// How often each engine runs each workload; the tables show medians.
+    /// How many times each engine runs each workload; the tables show medians.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
     /// Number of keys in a store.
@@ -42,11 +42,11 @@ pub struct EmbeddedArgs {
     /// Print JSON instead of tables.
     #[arg(long)]
     json: bool,
-    /// Also write embedded.json, embedded.md and embedded.svg to this folder.
+    /// Also write embedded.json, embedded.md and embedded.svg to this directory.
     #[arg(long)]
     out: Option<PathBuf>,
-    /// Parent of the data folder, which is created for the run and removed at the end [default: the
-    /// folder for temporary files].
+    /// Where to create the data directory, which is removed after the run [default: the system's
+    /// temporary directory].
     #[arg(long)]
     dir: Option<PathBuf>,
 }
@@ -92,14 +92,14 @@ impl EmbeddedArgs {
                 fs::write(&path, text).with_context(|| format!("writing {}", path.display()))
             };
             write("embedded.json", &json)?;
-            let page = format!("# Figures of the embedded store\n\n{}", report.text());
+            let page = format!("# Embedded store benchmarks\n\n{}", report.text());
             write("embedded.md", &page)?;
             write("embedded.svg", &report.svg()?)?;
         }
         let failed = report.failures.len();
         ensure!(
             failed == 0,
-            "{failed} cells gave no figures: see the failures"
+            "{failed} runs produced no results; see the listed failures"
         );
         Ok(())
     }

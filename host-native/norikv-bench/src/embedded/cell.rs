@@ -52,12 +52,13 @@ pub(super) struct CellReport {
 /// # Errors
 /// When the engine fails or returns a wrong answer. No results are written in that case.
 pub fn run_cell(spec: &str, out: &mut dyn Write) -> Result<()> {
-    let spec: CellSpec = serde_json::from_str(spec).context("reading what to do")?;
+    let spec: CellSpec = serde_json::from_str(spec).context("parsing the run specification")?;
     let engine = EngineKind::by_name(&spec.engine);
-    let engine = engine.with_context(|| format!("this build has no {}", spec.engine))?;
+    let engine = engine.with_context(|| format!("this build does not include {}", spec.engine))?;
     let measured = match &spec.work {
         Work::Group(name) => {
-            let group = Group::by_name(name).with_context(|| format!("there is no {name}"))?;
+            let group =
+                Group::by_name(name).with_context(|| format!("unknown workload group: {name}"))?;
             group.run(&spec.cell(engine, group.name))?
         }
         Work::Puts { count, threads } => {
@@ -95,10 +96,10 @@ impl CellSpec {
 
 /// Checks the user's settings before anything runs.
 pub(super) fn check(keys: u64, seconds: f64) -> Result<()> {
-    ensure!(keys >= KEYS_MIN, "at least {KEYS_MIN} keys");
+    ensure!(keys >= KEYS_MIN, "--keys must be at least {KEYS_MIN}");
     ensure!(
         (0.01..=3_600.0).contains(&seconds),
-        "seconds are between 0.01 and 3600"
+        "--seconds must be between 0.01 and 3600"
     );
     Ok(())
 }

@@ -45,11 +45,11 @@ struct Ratio {
 }
 
 const THROUGHPUT: Ratio = Ratio {
-    name: "times the throughput of others",
+    name: "throughput relative to other engines",
     of: |ours, theirs| ours.per_second.median / theirs.per_second.median,
 };
 const CPU: Ratio = Ratio {
-    name: "others' processor time in times of its own",
+    name: "CPU efficiency relative to other engines",
     of: |ours, theirs| theirs.cpu_us.median / ours.cpu_us.median,
 };
 

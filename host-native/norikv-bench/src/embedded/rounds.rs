@@ -99,7 +99,7 @@ fn cell(
         sizes: settings.sizes,
         workloads: settings.workloads.clone(),
     };
-    let exe = std::env::current_exe().context("finding this program")?;
+    let exe = std::env::current_exe().context("locating the current executable")?;
     let mut command = match wrapper.split_first() {
         Some((program, arguments)) => {
             let mut command = Command::new(program);
@@ -125,22 +125,25 @@ fn cell(
         bail!("{error}: {}", error_output.trim());
     }
     let answer = fs::read_to_string(&output)?;
-    serde_json::from_str(&answer).context("reading a cell's answer")
+    serde_json::from_str(&answer).context("reading a benchmark process's output")
 }
 
 /// Waits for `command` and kills it after `limit`.
 fn wait(mut command: Command, limit: Duration) -> Result<()> {
-    let mut child = command.spawn().context("starting a cell")?;
+    let mut child = command.spawn().context("starting a benchmark process")?;
     let start = Instant::now();
     loop {
         if let Some(status) = child.try_wait()? {
-            ensure!(status.success(), "a cell failed ({status})");
+            ensure!(status.success(), "a benchmark process failed ({status})");
             return Ok(());
         }
         if start.elapsed() > limit {
             child.kill()?;
             child.wait()?;
-            bail!("a cell was killed after {:.0} s", limit.as_secs_f64());
+            bail!(
+                "a benchmark process was killed after {:.0} s",
+                limit.as_secs_f64()
+            );
         }
         std::thread::sleep(POLL_INTERVAL);
     }

@@ -113,11 +113,11 @@ impl<'a> Session<'a> {
             })?;
         ensure!(
             found == (version > 0),
-            "key {index} has version {version}, and found is {found}"
+            "key {index} should have version {version}, but the get returned found={found}"
         );
         ensure!(
             good,
-            "key {index} has a value that is not its version {version}"
+            "the value of key {index} does not match version {version}"
         );
         Ok(())
     }
@@ -151,8 +151,8 @@ impl<'a> Session<'a> {
             good &= *key == text(word) && self.holds(word, value);
             count += 1;
         })?;
-        ensure!(count == expected.len(), "a scan gave {count} keys");
-        ensure!(good, "a scan gave a wrong key or value");
+        ensure!(count == expected.len(), "a scan returned {count} keys");
+        ensure!(good, "a scan returned a wrong key or value");
         Ok(())
     }
 
@@ -171,8 +171,8 @@ impl<'a> Session<'a> {
             before = Some(word);
             count += 1;
         })?;
-        ensure!(good, "a scan gave a wrong key or value");
-        ensure!(count <= limit, "a scan gave {count} keys");
+        ensure!(good, "a scan returned a wrong key or value");
+        ensure!(count <= limit, "a scan returned {count} keys");
         Ok(())
     }
 

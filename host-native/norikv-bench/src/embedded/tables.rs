@@ -21,7 +21,7 @@ impl Report {
             }
         };
         section(
-            "Operations a second (and how far the rounds lie apart)",
+            "Operations per second (spread between rounds)",
             self.by_engine(|row| {
                 let spread = row.per_second;
                 let spread_percent = (spread.max - spread.min) / spread.median / 2.0 * 100.0;
@@ -29,12 +29,13 @@ impl Report {
             }),
         );
         section(
-            "CPU µs an operation, background work during it included",
+            "CPU µs per operation, including concurrent background work",
             self.by_engine(|row| short(row.cpu_us.median)),
         );
         section(
             &format!(
-                "{} against the others: × throughput / × CPU an operation (above 1 / below 1 is better)",
+                "{} relative to other engines: × throughput / × CPU per operation (above 1 / \
+                 below 1 is better)",
                 self.ours()
             ),
             self.ratios(),
@@ -55,7 +56,8 @@ impl Report {
             }),
         );
         section(
-            "Bytes written for each byte put / bytes on disk for each byte stored / CPU µs a put, all until settled",
+            "Write amplification / space amplification / CPU µs per put, all measured until the \
+             store settles",
             self.by_engine(|row| {
                 row.load.as_ref().map_or_else(String::new, |load| {
                     format!(
@@ -67,12 +69,13 @@ impl Report {
                 })
             }),
         );
-        section("Syncs a commit", self.sync_table());
+        section("Syncs per commit", self.sync_table());
         section(
-            "A synced put of one thread / a bare overwrite of 4 KiB and fdatasync in the same process, p50 µs",
+            "Single-threaded synced put / raw 4 KiB overwrite and fdatasync in the same process, \
+             p50 µs",
             self.against_disk(),
         );
-        section("Peak memory of the process, MiB", self.memory_table());
+        section("Peak process memory, MiB", self.memory_table());
         if !self.failures.is_empty() {
             text.push_str("\nFailures\n\n");
             for failure in &self.failures {
@@ -96,10 +99,9 @@ impl Report {
             .map(|(name, version)| format!("{name} {version}"))
             .collect();
         let mut text = format!(
-            "{machine}, data on {}{load}\n\
-             {}\n\
-             {} rounds, {} keys of {} B, half-compressible values of {} B, {} s a timed workload\n\
-             memtable {} MiB, cache {} MiB, tables {} MiB, blocks 4 KiB, LZ4, filters of 10 bits\n",
+            "{machine}, data on {}{load}\n{}\n{} rounds, {} keys of {} B, half-compressible \
+             values of {} B, {} s per timed workload\nmemtable {} MiB, cache {} MiB, tables {} \
+             MiB, blocks 4 KiB, LZ4, 10-bit filters\n",
             machine.file_system,
             engines.join(", "),
             self.rounds,
@@ -112,7 +114,7 @@ impl Report {
             self.sizes.table_bytes >> 20,
         );
         if machine.debug_build {
-            text.push_str("A DEBUG BUILD: none of these figures means anything; use --release\n");
+            text.push_str("DEBUG BUILD: these results are not meaningful; use --release\n");
         }
         text
     }

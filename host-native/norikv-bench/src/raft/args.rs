@@ -12,10 +12,10 @@ use super::{RaftSettings, profile, run};
 /// Measures the consensus core, and compares it with raft-rs if this build includes it.
 #[derive(Debug, Clone, Args)]
 pub struct RaftArgs {
-    /// How often each library is measured; the tables show medians.
+    /// How many times each library is measured; the tables show medians.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
-    /// Processor seconds for each batch size.
+    /// CPU seconds per batch size.
     #[arg(long, default_value_t = 0.5)]
     seconds: f64,
     /// Number of groups that are built to measure the cost of an idle group.
@@ -30,7 +30,7 @@ pub struct RaftArgs {
     /// Print JSON instead of tables.
     #[arg(long)]
     json: bool,
-    /// Also write raft.json and raft.md to this folder.
+    /// Also write raft.json and raft.md to this directory.
     #[arg(long)]
     out: Option<PathBuf>,
 }
@@ -43,13 +43,13 @@ impl RaftArgs {
     pub fn run(&self, out: &mut dyn Write) -> Result<()> {
         ensure!(
             (0.001..=600.0).contains(&self.seconds),
-            "--seconds is between 0.001 and 600"
+            "--seconds must be between 0.001 and 600"
         );
         if let Some(library) = &self.profile {
             let cpu_us = profile(library, self.batch as usize, self.seconds)?;
             writeln!(
                 out,
-                "{library}, {} at once: {cpu_us:.3} µs a proposal",
+                "{library}, batches of {}: {cpu_us:.3} µs per proposal",
                 self.batch
             )?;
             return Ok(());

@@ -67,13 +67,12 @@ impl RaftReport {
     pub fn text(&self) -> String {
         let machine = &self.machine;
         let mut text = format!(
-            "{machine}; load by others {:.1}\n\
-             one thread, three replicas in memory, payloads of {} B copied into and out of each log; \
-             medians of {} rounds of {} s\n\n",
+            "{machine}; background load {:.1}\none thread, three replicas in memory, payloads of \
+             {} B copied into and out of each log; medians of {} rounds of {} s\n\n",
             machine.load, self.payload_bytes, self.rounds, self.seconds,
         );
         if machine.debug_build {
-            text.push_str("A DEBUG BUILD: none of these figures means anything; use --release\n\n");
+            text.push_str("DEBUG BUILD: these results are not meaningful; use --release\n\n");
         }
         let _written = write!(text, "{}\n\n{}\n", self.speed(), self.idle());
         text

@@ -85,7 +85,7 @@ fn row(library: &Library, rounds: &[Round]) -> Option<RaftRow> {
 /// When this build has no such library, or its replicas applied different payloads.
 pub fn profile(library: &str, batch: usize, seconds: f64) -> Result<f64> {
     let found = LIBRARIES.iter().find(|known| known.name == library);
-    let library = found.with_context(|| format!("this build has no {library}"))?;
+    let library = found.with_context(|| format!("this build does not include {library}"))?;
     let [cpu_us, ..] = speed(library, seconds, batch)?;
     Ok(cpu_us)
 }
@@ -181,7 +181,7 @@ fn check(trio: &dyn Trio) -> Result<()> {
     let [one, two, three] = trio.applied();
     ensure!(
         one == two && two == three,
-        "the replicas applied different things: {one:?}, {two:?}, {three:?}"
+        "the replicas applied different entries: {one:?}, {two:?}, {three:?}"
     );
     Ok(())
 }

@@ -62,7 +62,7 @@ pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
     let (json, text) = (report.json()?, tables::markdown(&report, args.threads));
     write!(out, "{}", if args.json { &json } else { &text })?;
     if let Some(folder) = &args.out {
-        let page = format!("# Figures of the cluster\n\n{text}");
+        let page = format!("# Cluster benchmarks\n\n{text}");
         let mut files = vec![("cluster.json", json), ("cluster.md", page)];
         files.extend(plot::svg(&report)?.map(|svg| ("cluster.svg", svg)));
         for (name, content) in files {
@@ -71,7 +71,10 @@ pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
         }
     }
     let failures = report.failures.join("\n");
-    ensure!(failures.is_empty(), "turns gave no figures:\n{failures}");
+    ensure!(
+        failures.is_empty(),
+        "some runs produced no results:\n{failures}"
+    );
     Ok(())
 }
 
@@ -93,7 +96,8 @@ pub(crate) async fn unless_interrupted<T>(work: impl Future<Output = T>) -> Resu
 async fn rounds(mut plan: Plan, scratch: &Path) -> Report {
     if plan.counts_syncs && !SyncCounter::works().await {
         plan.counts_syncs = false;
-        let note = "Syncs were not counted: that needs `perf` and the right to trace system calls.";
+        let note =
+            "Syncs were not counted: this requires `perf` and permission to trace system calls.";
         plan.notes.push(note.to_owned());
     }
     let mut report = Report::new(&plan, Machine::of(scratch));
@@ -246,7 +250,7 @@ async fn idle_turn(
     cluster.processes.check()?;
     let idle = idle?;
     let cpu = short(usage::total(&idle.by_thread).cpu_us);
-    progress(turn, &format!("{cpu} µs a second"));
+    progress(turn, &format!("{cpu} µs per second"));
     report.build(&build.name).idle.push(idle);
     Ok(())
 }

@@ -21,29 +21,29 @@ use crate::cluster::{self, Asked, lockstep};
 /// The options of `compare`.
 #[derive(Debug, Args)]
 pub(crate) struct CompareArgs {
-    /// The norikv binary to compare with.
+    /// The baseline norikv binary.
     before: PathBuf,
-    /// The norikv binary that is compared. Name the same one twice to see the noise.
+    /// The candidate norikv binary. Pass the same binary twice to measure the noise.
     after: PathBuf,
     /// What to measure [default: both].
     #[arg(long)]
     only: Option<Subject>,
-    /// How often both builds are measured. Four times the rounds halve the uncertainty.
+    /// How many times both builds are measured. Four times the rounds halve the uncertainty.
     #[arg(long, default_value_t = 8, value_parser = value_parser!(u32).range(2..=1_000))]
     rounds: u32,
     /// Duration of each measurement in seconds. A warm-up of a fifth of that time precedes it.
     #[arg(long, default_value_t = 3.0, value_parser = cluster::seconds)]
     seconds: f64,
-    /// Clients of each cluster.
+    /// Clients per cluster.
     #[arg(long, default_value_t = 64, value_parser = value_parser!(u16).range(1..=4_096))]
     clients: u16,
-    /// Raft groups of each cluster [default: as `norikv init` chooses].
+    /// Raft groups per cluster [default: as `norikv init` chooses].
     #[arg(long)]
     groups: Option<u32>,
-    /// Raft groups of the cluster that is compared, if they differ from --groups.
+    /// Raft groups in the candidate cluster, if different from --groups.
     #[arg(long, value_name = "GROUPS")]
     groups_after: Option<u32>,
-    /// The nodes at which the clients ask.
+    /// The nodes that clients send requests to.
     #[arg(long, default_value = "any")]
     at: Asked,
     /// Keys in each embedded store.
@@ -52,8 +52,8 @@ pub(crate) struct CompareArgs {
     /// Print one line of JSON instead of a table.
     #[arg(long)]
     json: bool,
-    /// Parent of the data folder, which is created for the run and removed at the end [default: the
-    /// folder for temporary files].
+    /// Where to create the data directory, which is removed after the run [default: the system's
+    /// temporary directory].
     #[arg(long)]
     dir: Option<PathBuf>,
 }
@@ -143,7 +143,7 @@ impl Report {
     fn write_table(&self, out: &mut dyn Write) -> std::io::Result<()> {
         writeln!(
             out,
-            "Processor time per operation. ± is the 95 % confidence interval.\n"
+            "CPU time per operation. ± is the 95 % confidence interval.\n"
         )?;
         writeln!(
             out,

@@ -29,7 +29,7 @@ pub(crate) struct LimitArgs {
     /// The addresses of the three nodes: TCP for the leader, UDP for the followers.
     #[arg(long, value_delimiter = ',', required = true)]
     nodes: Vec<SocketAddr>,
-    /// The folder that holds the certificate and the log files.
+    /// The directory that holds the certificate and the log files.
     #[arg(long)]
     dir: PathBuf,
 }
@@ -38,7 +38,7 @@ impl LimitArgs {
     /// Serves until the process is killed or something fails.
     pub(crate) fn run(&self) -> Result<()> {
         let [own, first, second] = self.nodes[..] else {
-            bail!("--nodes has {} addresses; name three", self.nodes.len());
+            bail!("--nodes has {} addresses; expected three", self.nodes.len());
         };
         let path = self.dir.join(format!("node-{}.wal", self.node));
         let mut log = Log::create(&path).with_context(|| format!("creating {}", path.display()))?;

@@ -38,15 +38,16 @@ enum What {
     /// Compares a three-process NoriKV cluster with etcd, Redis and the limit, a minimal replicated
     /// log that serves as an upper bound.
     Cluster(ClusterArgs),
-    /// Plots goodput and latency against offered load, up to ten times capacity, beside etcd.
+    /// Plots goodput and latency against offered load, up to ten times capacity, compared with
+    /// etcd.
     Overload(OverloadArgs),
-    /// Measures what more nodes, more watches and more data than memory cost.
+    /// Measures the cost of more nodes, more watches, and data sets larger than memory.
     Scale(ScaleArgs),
-    /// Runs two builds of norikv at the same time, and compares their processor time per operation.
+    /// Runs two builds of norikv at the same time, and compares their CPU time per operation.
     Compare(CompareArgs),
-    /// Counts the heap allocations of a cluster for each put and each get.
+    /// Counts a cluster's heap allocations per put and per get.
     Allocations(AllocationsArgs),
-    /// A cluster of four nodes in this process while replicas move.
+    /// Measures an in-process four-node cluster while replicas move.
     Moves(MovesArgs),
     /// The embedded store, compared with other embedded engines.
     Embedded(EmbeddedArgs),
@@ -54,7 +55,7 @@ enum What {
     Raft(RaftArgs),
     /// The cost of recording a metric while the meter is being read.
     Meters,
-    /// A part of `embedded`, in a process of its own.
+    /// A part of `embedded`, in a separate process.
     #[command(hide = true)]
     Cell {
         /// The specification of the work, as JSON.
@@ -73,14 +74,14 @@ struct MovesArgs {
     /// Print one line of JSON instead of tables.
     #[arg(long)]
     json: bool,
-    /// Parent of the data folder, which is created for the run and removed at the end [default: the
-    /// folder for temporary files].
+    /// Where to create the data directory, which is removed after the run [default: the system's
+    /// temporary directory].
     #[arg(long)]
     dir: Option<PathBuf>,
-    /// Clients, each with one call in flight.
+    /// Clients, each with one request in flight.
     #[arg(long, default_value_t = 16)]
     clients: u32,
-    /// How often the cluster is measured at rest and while replicas move.
+    /// How many times the cluster is measured at rest and while replicas move.
     #[arg(long, default_value_t = 3)]
     rounds: u32,
     /// MiB of data to store before the first round.

@@ -29,8 +29,8 @@ pub(crate) struct AllocationsArgs {
     /// Number of Raft groups.
     #[arg(long, default_value_t = 64)]
     groups: u32,
-    /// Parent of the data folder, which is created for the run and removed at the end [default: the
-    /// folder for temporary files].
+    /// Where to create the data directory, which is removed after the run [default: the system's
+    /// temporary directory].
     #[arg(long)]
     dir: Option<PathBuf>,
 }

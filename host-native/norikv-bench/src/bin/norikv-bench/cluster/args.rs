@@ -14,10 +14,10 @@ use super::systems::{Asked, Kind, Program, System};
 /// The options of `cluster`.
 #[derive(Debug, Args)]
 pub(crate) struct ClusterArgs {
-    /// The norikv binary [default: the one beside this program].
+    /// The norikv binary [default: the one next to this program].
     #[arg(long, value_name = "PATH")]
     norikv: Option<PathBuf>,
-    /// Another norikv binary, which takes turns with the first; may be repeated.
+    /// Another norikv binary, measured alternately with the first; may be repeated.
     #[arg(long, value_name = "NAME=PATH", value_parser = program)]
     also: Vec<Program>,
     /// Systems, separated by commas [default: all that are installed].
@@ -33,7 +33,7 @@ pub(crate) struct ClusterArgs {
     /// [default: 1.5].
     #[arg(long, value_parser = seconds)]
     seconds: Option<f64>,
-    /// How often each system is measured; the tables show medians [default: 3].
+    /// How many times each system is measured; the tables show medians [default: 3].
     #[arg(long, value_parser = value_parser!(u32).range(1..=1_000))]
     rounds: Option<u32>,
     /// Keys to store before the first measurement; the gets and scans read these [default: 2000].
@@ -45,7 +45,7 @@ pub(crate) struct ClusterArgs {
     /// Number of NoriKV Raft groups, except in `idle` [default: as `norikv init` chooses].
     #[arg(long)]
     groups: Option<u32>,
-    /// The nodes of NoriKV and etcd at which the clients ask.
+    /// The nodes that clients send requests to.
     #[arg(long, default_value = "any")]
     at: Asked,
     /// Do not count syncs, which saves a sixth of the time.
@@ -55,7 +55,7 @@ pub(crate) struct ClusterArgs {
     /// round of 0.1 seconds, 1 and 16 clients, 100 keys and one kill.
     #[arg(long)]
     quick: bool,
-    /// Also print processor time and context switches by thread name.
+    /// Also print CPU time and context switches by thread name.
     #[arg(long)]
     pub(super) threads: bool,
     /// Print one line of JSON instead of tables.
@@ -64,8 +64,8 @@ pub(crate) struct ClusterArgs {
     /// Also write cluster.md, cluster.json and cluster.svg to this directory.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
-    /// Parent of the data folder, which is created for the run and removed at the end [default: the
-    /// folder for temporary files].
+    /// Where to create the data directory, which is removed after the run [default: the system's
+    /// temporary directory].
     #[arg(long)]
     pub(super) dir: Option<PathBuf>,
 }
@@ -92,11 +92,11 @@ pub(super) enum Workload {
     #[value(name = "transfer-2")]
     #[serde(rename = "transfer-2")]
     Transfer2,
-    /// Puts while one backup follows another; NoriKV over HTTP only.
+    /// Puts during back-to-back backups; NoriKV over HTTP only.
     Backup,
     /// How long writes stall after `kill -9` of a leader; NoriKV only.
     Failover,
-    /// The cost of 1,024 groups without requests; NoriKV only.
+    /// The cost of 1,024 idle groups; NoriKV only.
     Idle,
 }
 
@@ -199,7 +199,7 @@ impl ClusterArgs {
             at: self.at,
             notes: Vec::new(),
         };
-        let harness = env::current_exe().context("looking for this program")?;
+        let harness = env::current_exe().context("locating the current executable")?;
         let mut default_kinds = Kind::value_variants().to_vec();
         default_kinds.retain(|kind| *kind != Kind::EtcdUnshared);
         let kinds = distinct_or_default(&self.systems, &default_kinds);
@@ -301,7 +301,7 @@ fn program(text: &str) -> Result<Program, &'static str> {
             name: name.to_owned(),
             path: path.into(),
         }),
-        _ => Err("write a name of letters and digits, `=` and a path: old=target/old/norikv"),
+        _ => Err("expected an alphanumeric name, `=` and a path, such as old=target/old/norikv"),
     }
 }
 
@@ -309,5 +309,5 @@ fn program(text: &str) -> Result<Program, &'static str> {
 pub(crate) fn seconds(text: &str) -> Result<f64, &'static str> {
     let seconds = text.parse().ok();
     let seconds = seconds.filter(|seconds| (0.01..=3_600.0).contains(seconds));
-    seconds.ok_or("write a number between 0.01 and 3600")
+    seconds.ok_or("expected a number between 0.01 and 3600")
 }

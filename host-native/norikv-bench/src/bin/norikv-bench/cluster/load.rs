@@ -95,7 +95,7 @@ impl Load {
             clients.spawn(async move {
                 for index in (first..count).step_by(step) {
                     let put = timeout(RESPONSE_TIMEOUT, put(&mut connection, index)).await;
-                    if let Err(why) = put.context("a put got no answer")?? {
+                    if let Err(why) = put.context("a put got no response")?? {
                         bail!("a put failed: {why}");
                     }
                 }
@@ -104,7 +104,7 @@ impl Load {
         }
         join_clients(&mut clients)
             .await
-            .context("storing the first keys")?;
+            .context("loading the initial keys")?;
         self.note_stored(count);
         Ok(())
     }
@@ -119,7 +119,7 @@ impl Load {
                 Write::put(key, value)
             }));
             for result in client.batch(writes).await? {
-                result.context("storing the first keys")?;
+                result.context("loading the initial keys")?;
             }
         }
         self.note_stored(count);
@@ -205,7 +205,7 @@ impl Load {
         };
         self.tally.lock().should_stop = true;
         let ended = timeout(RESPONSE_TIMEOUT, join_clients(&mut clients)).await;
-        ended.context("a call got no answer")??;
+        ended.context("a request got no response")??;
         let mut tally = self.tally.lock();
         tally.should_stop = false;
         tally.by_client.clear();
@@ -279,9 +279,9 @@ impl Load {
         while self.tally.lock().latencies.count() == 0 {
             if begin.elapsed() > RESPONSE_TIMEOUT {
                 let why = self.tally.lock().failure.take();
-                let why = why.as_deref().unwrap_or("no answer");
+                let why = why.as_deref().unwrap_or("no response");
                 bail!(
-                    "no call succeeded in {} s: {why}",
+                    "no request succeeded in {} s: {why}",
                     RESPONSE_TIMEOUT.as_secs()
                 );
             }
@@ -387,7 +387,7 @@ pub(super) async fn put(connection: &mut Connection, index: u64) -> Result<Outco
     match connection.call(Call::Put { key, value }).await? {
         Answer::Stored => Ok(Ok(())),
         Answer::Failed(why) => Ok(Err(why)),
-        other => bail!("the put of key {index} was answered with {other:?}"),
+        other => bail!("the put of key {index} returned {other:?}"),
     }
 }
 
@@ -397,10 +397,10 @@ pub(super) async fn get(connection: &mut Connection, index: u64) -> Result<Outco
     match connection.call(Call::Get { key }).await? {
         Answer::Value(value) => ensure!(
             is_value_of(index, 0, &value, VALUE_BYTES),
-            "key {index} has a value that nobody wrote"
+            "key {index} has a value that was never written"
         ),
         Answer::Failed(why) => return Ok(Err(why)),
-        _ => bail!("key {index} was stored and is not found"),
+        _ => bail!("key {index} was stored but was not found"),
     }
     Ok(Ok(()))
 }

@@ -105,7 +105,7 @@ async fn run(
             let mut calls = 0;
             while calls == 0 || !is_done(&client) {
                 let call = timeout(RESPONSE_TIMEOUT, client.call(workload, calls % 2 == 1));
-                call.await.context("a call got no answer")??;
+                call.await.context("a request got no response")??;
                 calls += 1;
             }
             anyhow::Ok((client, calls))
@@ -139,7 +139,7 @@ impl Client {
             tokio::try_join!(put(first, key), put(second, key))?
         };
         // A refused call costs less, so it would falsify the ratio.
-        (outcomes.0.and(outcomes.1)).map_err(|why| anyhow!("a call was refused: {why}"))
+        (outcomes.0.and(outcomes.1)).map_err(|why| anyhow!("a request was rejected: {why}"))
     }
 }
 

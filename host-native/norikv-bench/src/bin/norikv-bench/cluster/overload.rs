@@ -29,22 +29,23 @@ pub(crate) struct OverloadArgs {
     /// The systems to measure. etcd must be in the PATH.
     #[arg(long, value_delimiter = ',', default_value = "norikv,etcd")]
     systems: Vec<System>,
-    /// What the clients send.
+    /// The workloads to run.
     #[arg(long, value_delimiter = ',', default_value = "256B,200kB,transfers")]
     workloads: Vec<Workload>,
-    /// What limits the cluster.
+    /// The resource that limits the cluster.
     #[arg(long, value_delimiter = ',', default_value = "cpu,link")]
     limits: Vec<Limit>,
-    /// The offered loads, in percent of the capacity.
+    /// The offered loads, as percentages of capacity.
     #[arg(long, value_delimiter = ',', default_value = "50,100,1000", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     loads: Vec<u32>,
-    /// The clients that reach the capacity [default: the fewest that get 90 % of the peak].
+    /// Number of clients needed to reach capacity [default: the fewest that reach 90 % of peak
+    /// throughput].
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_024))]
     clients: Option<u32>,
     /// Duration of each point in seconds. A warm-up of a tenth of that time precedes it.
     #[arg(long, default_value_t = 30.0, value_parser = seconds)]
     seconds: f64,
-    /// The build to measure [default: norikv beside this program].
+    /// The build to measure [default: norikv next to this program].
     #[arg(long)]
     norikv: Option<PathBuf>,
     /// Also write overload.svg to this directory.
@@ -77,7 +78,7 @@ enum Workload {
 enum Limit {
     /// The machine. The load is a number of clients, which honour Retry-After.
     Cpu,
-    /// Each node can send 50 Mbit/s to its peers. The load is a rate of requests.
+    /// Each node can send 50 Mbit/s to its peers. The load is a request rate.
     Link,
 }
 

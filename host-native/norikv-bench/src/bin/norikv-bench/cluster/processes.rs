@@ -89,7 +89,7 @@ impl Processes {
                 let output = String::from_utf8_lossy(&output);
                 let lines: Vec<&str> = output.lines().collect();
                 let last = lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n");
-                bail!("node {number} ended ({status}); its last output:\n{last}");
+                bail!("node {number} exited ({status}); its last output:\n{last}");
             }
         }
         Ok(())

@@ -108,7 +108,7 @@ impl Report {
         if let Some(why) = &cell.failure {
             let failed = cell.failed;
             let note =
-                format!("{system} at {clients}: {failed} calls failed, the last with: {why}");
+                format!("{system} at {clients}: {failed} requests failed; last error: {why}");
             self.notes.push(note);
         }
         let mut rows = self.rows.iter_mut();

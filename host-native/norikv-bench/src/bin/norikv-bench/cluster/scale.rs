@@ -23,7 +23,7 @@ pub(crate) struct ScaleArgs {
     /// The measurements to take [default: all].
     #[arg(long, value_delimiter = ',')]
     only: Vec<Part>,
-    /// The sizes of the clusters for `operations`.
+    /// Cluster sizes for `operations`.
     #[arg(long, value_delimiter = ',', default_value = "3,9,15", value_parser = clap::value_parser!(u8).range(1..=99))]
     nodes: Vec<u8>,
     /// Duration of each load in seconds. Idle watches stay open 30 times as long.
@@ -32,7 +32,7 @@ pub(crate) struct ScaleArgs {
     /// Scales the data of `large-values`, `small-keys` and `absence`.
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     percent: u64,
-    /// The build to measure [default: norikv beside this program].
+    /// The build to measure [default: norikv next to this program].
     #[arg(long)]
     norikv: Option<PathBuf>,
     /// Also write capacity.svg to this directory.
@@ -44,7 +44,8 @@ pub(crate) struct ScaleArgs {
 enum Part {
     /// CPU time and packets per put, get and scan, by the number of nodes.
     Operations,
-    /// The share of each operation that runs on the node's one thread, with client threads on.
+    /// The share of each operation that runs on the single node thread, with client threads
+    /// enabled.
     Thread,
     /// The peer traffic of 10 and of 10,000 idle watches on nine nodes.
     Watches,
@@ -54,7 +55,8 @@ enum Part {
     LargeValues,
     /// The same with 50 million small keys.
     SmallKeys,
-    /// A node restarts with nearly 1 GiB of log for an absent one, which then catches up.
+    /// A node restarts with nearly 1 GiB of log retained for an offline node, which then catches
+    /// up.
     Absence,
 }
 

@@ -59,7 +59,7 @@ async fn scan(
     {
         Answer::Items(items) => items,
         Answer::Failed(why) => return Ok(Err(why)),
-        other => bail!("a scan was answered with {other:?}"),
+        other => bail!("a scan returned {other:?}"),
     };
     let (count, expected) = (items.len(), matching.len().min(limit));
     ensure!(
@@ -71,7 +71,7 @@ async fn scan(
         write_key(index, expected);
         ensure!(
             **key == *expected && is_value_of(index, 0, value, VALUE_BYTES),
-            "a scan returned something else in the place of key {index}"
+            "a scan returned an unexpected entry instead of key {index}"
         );
     }
     Ok(Ok(()))

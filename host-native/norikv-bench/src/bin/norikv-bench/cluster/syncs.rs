@@ -59,12 +59,12 @@ impl SyncCounter {
             .0
             .id()
             .and_then(|id| Pid::from_raw(id.try_into().ok()?));
-        kill_process(id.context("perf has ended")?, Signal::INT)?;
+        kill_process(id.context("perf has exited")?, Signal::INT)?;
         // perf misses a signal that arrives just before it waits. Closing its stdin wakes it.
         drop(self.0.stdin.take());
         let output = self.0.wait_with_output().await?;
         let text = String::from_utf8_lossy(&output.stderr);
-        sum(&text).with_context(|| format!("perf gave no counts: {text}"))
+        sum(&text).with_context(|| format!("perf returned no counts: {text}"))
     }
 
     async fn control(&mut self, control: &[u8]) -> Result<()> {
@@ -73,9 +73,12 @@ impl SyncCounter {
         commands
             .write_all(control)
             .await
-            .context("perf has ended")?;
+            .context("perf has exited")?;
         let read = acks.read(&mut [0; 16]).await?;
-        ensure!(read > 0, "perf has ended; use --no-syncs to run without it");
+        ensure!(
+            read > 0,
+            "perf has exited; use --no-syncs to run without it"
+        );
         Ok(())
     }
 }

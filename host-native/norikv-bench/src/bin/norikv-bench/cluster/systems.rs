@@ -28,13 +28,13 @@ use norikv::Norikv;
 pub(super) enum Kind {
     /// NoriKV over HTTP/1.1: one connection per client.
     Http,
-    /// NoriKV over gRPC: one bidirectional stream to each node that is asked.
+    /// NoriKV over gRPC: one bidirectional stream to each target node.
     Grpc,
     /// NoriKV through one `norikv_client::Client`.
     Client,
     /// Like http, but with TLS and a token.
     Tls,
-    /// etcd over gRPC: one connection to each member that is asked.
+    /// etcd over gRPC: one connection to each target member.
     Etcd,
     /// Like etcd, but with one connection per client; runs only if named.
     EtcdUnshared,
@@ -47,13 +47,13 @@ pub(super) enum Kind {
     LimitShared,
 }
 
-/// The nodes at which the clients ask. Redis and the limit are always asked at their leader.
+/// The nodes that clients send requests to. Requests to Redis and `limit` always go to the leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Asked {
     /// The clients are spread over all three nodes.
     Any,
-    /// All clients ask the leader. One node of NoriKV then leads every group.
+    /// All clients send requests to the leader. One NoriKV node then leads every group.
     Leader,
 }
 

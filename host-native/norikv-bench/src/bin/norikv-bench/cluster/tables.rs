@@ -31,20 +31,19 @@ pub(super) fn markdown(report: &Report, with_threads: bool) -> String {
         };
         add(format!("{operation}s/s (slowest–fastest round)"), rate);
         add(format!("{operation}: p50 / p99 ms"), latency);
-        let title = format!("{operation}: processor µs of all nodes (of the load generator)");
+        let title = format!("{operation}: CPU µs, all nodes (load generator)");
         add(title, processor_time);
         if report.at == Asked::Any {
-            let title =
-                format!("{operation}: µs of one node's own thread (the rate that fills it)");
+            let title = format!("{operation}: CPU µs per node thread (saturation rate)");
             add(title, node_thread);
         }
         add(
             format!("{operation}: context switches (voluntary)"),
             switches,
         );
-        add(format!("{operation}: syncs of all nodes"), syncs);
+        add(format!("{operation}: syncs, all nodes"), syncs);
         add(
-            format!("{operation}s of the slowest client (of the mean client)"),
+            format!("{operation}s by the slowest client (mean per client)"),
             fewest,
         );
         if report
@@ -53,7 +52,7 @@ pub(super) fn markdown(report: &Report, with_threads: bool) -> String {
             .any(|row| row.workload == Workload::Backup)
             && matches!(workload, Workload::Put | Workload::Backup)
         {
-            add(format!("{operation}: p99.9 / longest ms"), tail);
+            add(format!("{operation}: p99.9 / max ms"), tail);
         }
         add(format!("{operation}: backups in all rounds"), backups);
     }
@@ -77,13 +76,13 @@ fn head(report: &Report) -> String {
     versions.extend_from_slice(&report.peers);
     let asked = match report.at {
         Asked::Any => "any node",
-        Asked::Leader => "their leader",
+        Asked::Leader => "the leader",
     };
     let mut text = format!(
-        "{}. {machine}, {}, load {:.1} before the run.\n\
-         Three processes a system and the load generator share the machine. NoriKV and etcd are asked at {asked}.\n\
-         Keys of {KEY_BYTES} B, values of {VALUE_BYTES} B. Reads are linearizable, among {} keys.\n\
-         Rounds: {}, of which the tables show medians. Each figure takes {} s after {} s of warm-up.\n",
+        "{}. {machine}, {}, load {:.1} before the run.\nThree processes per system and the load \
+         generator share the machine. Requests to NoriKV and etcd go to {asked}.\nKeys of \
+         {KEY_BYTES} B, values of {VALUE_BYTES} B. Reads are linearizable, over {} keys.\nRounds: \
+         {}. The tables show medians. Each measurement takes {} s after {} s of warm-up.\n",
         versions.join(", "),
         machine.file_system,
         machine.load,
@@ -201,7 +200,7 @@ fn failover(report: &Report) -> String {
             ];
             (build.name.clone(), cells)
         });
-    let title = "ms until a group takes writes after `kill -9` of its leader";
+    let title = "ms until a group accepts writes after `kill -9` of its leader";
     table(title, &["kills", "groups", "p50", "p99", "max"], lines)
 }
 
@@ -228,12 +227,12 @@ fn threads(report: &Report) -> String {
         Some((name.to_lowercase(), &row.median_round()?.by_thread))
     });
     let idle = report.builds.iter().filter_map(|build| {
-        let name = format!("{}, an idle second", build.name);
+        let name = format!("{}, per idle second", build.name);
         Some((name, &build.idle.last()?.by_thread))
     });
     let lines = loaded.chain(idle);
     let lines = lines.map(|(name, threads)| (name, vec![Some(busiest_first(threads))]));
-    let column = "processor µs / voluntary / involuntary switches";
+    let column = "CPU µs / voluntary / involuntary switches";
     table("by thread", &[column], lines)
 }
 

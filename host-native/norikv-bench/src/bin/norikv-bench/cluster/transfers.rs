@@ -62,7 +62,7 @@ impl Accounts {
         match client.call(Call::Transfer { from, to, amount }).await? {
             Answer::Stored => Ok(Ok(())),
             Answer::Failed(why) => Ok(Err(why)),
-            other => bail!("a transfer that the balance covers was answered with {other:?}"),
+            other => bail!("a transfer with sufficient funds returned {other:?}"),
         }
     }
 
@@ -95,7 +95,7 @@ impl Accounts {
                     match timeout(RESPONSE_TIMEOUT, connection.call(call)).await?? {
                         Answer::Stored => {}
                         Answer::Value(value) => sum += parse_balance(&value)?,
-                        other => bail!("{name} was answered with {other:?}"),
+                        other => bail!("{name} returned {other:?}"),
                     }
                 }
                 Ok(sum)

@@ -52,7 +52,7 @@ impl Sample {
         let stat = fs::read_to_string(format!("/proc/{process}/stat"))?;
         self.ticks.push(ticks(&stat).context("stat has no times")?);
         let status = fs::read_to_string(format!("/proc/{process}/status"))?;
-        self.resident_bytes += number(&status, "VmRSS").context("the process has ended")? << 10;
+        self.resident_bytes += number(&status, "VmRSS").context("the process has exited")? << 10;
         for task in fs::read_dir(format!("/proc/{process}/task"))? {
             let task = task?;
             let read = |name| fs::read_to_string(task.path().join(name));

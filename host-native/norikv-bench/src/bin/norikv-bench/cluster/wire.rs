@@ -138,7 +138,7 @@ pub(super) fn parse_balance(value: &[u8]) -> Result<i64> {
     let balance = str::from_utf8(value)
         .ok()
         .and_then(|text| text.parse().ok());
-    balance.context("an account holds something else than a number")
+    balance.context("an account balance is not a number")
 }
 
 async fn connect(address: SocketAddr) -> Result<TcpStream> {

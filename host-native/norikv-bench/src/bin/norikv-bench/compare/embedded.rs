@@ -69,7 +69,7 @@ async fn run(build: &Path, scratch: &Path, keys: u64, seconds: f64) -> Result<Ve
                 .unwrap_or(row)
         });
         let cpu_us = row.and_then(|row| row["cpu_us"]["median"].as_f64());
-        cpu_us.with_context(|| format!("{name} has no figure for {workload}"))
+        cpu_us.with_context(|| format!("{name} has no result for {workload}"))
     });
     cpu_us.collect()
 }

@@ -51,7 +51,7 @@ pub(super) async fn lead(address: SocketAddr, log: Log, followers: Vec<Link>) ->
     tasks.spawn(answer(due));
     tasks.spawn(accept(listener, events));
     tasks.spawn(commit(inbox, nodes, answers));
-    tasks.join_next().await.context("no task runs")??
+    tasks.join_next().await.context("no task is running")??
 }
 
 async fn commit(
@@ -89,7 +89,10 @@ async fn replicate(mut batches: UnboundedReceiver<Bytes>, mut stream: SendStream
 
 async fn read_acks(node: usize, mut acks: RecvStream, to: UnboundedSender<Event>) -> Result<()> {
     loop {
-        let count = acks.read_u64_le().await.context("a follower is gone")?;
+        let count = acks
+            .read_u64_le()
+            .await
+            .context("a follower disconnected")?;
         to.send(Event::Synced { node, count })?;
     }
 }

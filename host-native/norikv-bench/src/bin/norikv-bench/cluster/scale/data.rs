@@ -49,7 +49,7 @@ pub(super) async fn beyond_memory(
     let report: serde_json::Value = serde_json::from_str(&nodes.back_up().await?)?;
     ensure!(
         report["keys"] == records.count,
-        "the backup lacks keys: {report}"
+        "the backup is missing keys: {report}"
     );
     phases.end(&nodes, "backup", "")?;
     kill_and_restart(&mut nodes).await?;

@@ -68,7 +68,7 @@ pub(super) async fn on_node_thread(setup: &Setup, out: &mut dyn Write) -> Result
         let cpu_us = cost
             .threads
             .get("norikv-node")
-            .context("the node's thread has another name")?
+            .context("the node thread was not found by name")?
             .cpu_us;
         writeln!(out, "| {name} | {cpu_us:.0} | {:.0} |", 3e6 / cpu_us)?;
     }
@@ -99,7 +99,7 @@ fn udp_sends() -> Result<f64> {
     let counters = fs::read_to_string("/proc/self/net/snmp")?;
     let mut lines = counters.lines();
     let sends = lines.find_map(|line| line.strip_prefix("Udp: ")?.split(' ').nth(3)?.parse().ok());
-    sends.context("the kernel counts no UDP datagrams")
+    sends.context("the kernel reports no UDP datagram count")
 }
 
 fn plot(path: &Path, curves: &[Vec<(i32, f64)>]) -> Result<()> {

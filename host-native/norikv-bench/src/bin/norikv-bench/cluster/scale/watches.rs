@@ -120,7 +120,7 @@ async fn follow(mut lines: Lines<BufReader<TcpStream>>) -> Result<Infallible> {
         let line = timeout(Duration::from_secs(10), lines.next_line()).await??;
         ensure!(
             line.context("the connection was closed")? != "0",
-            "the last chunk has come"
+            "the response stream ended"
         );
     }
 }

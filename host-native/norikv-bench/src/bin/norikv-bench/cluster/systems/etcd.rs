@@ -47,5 +47,5 @@ async fn leader(members: [SocketAddr; 3]) -> Result<SocketAddr> {
             leader = Some(member);
         }
     }
-    leader.context("no member leads")
+    leader.context("etcd has no leader")
 }

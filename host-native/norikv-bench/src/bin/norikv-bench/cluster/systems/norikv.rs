@@ -46,7 +46,8 @@ impl Norikv {
             let authority = read(&cluster_dir.join("authority/ca.crt"))?;
             let token = read(&cluster_dir.join("token"))?;
             cluster.credentials = Some(Credentials::new(&authority, token.trim())?);
-            let token = BearerToken::parse(&token).map_err(|why| anyhow!("the token: {why}"))?;
+            let token =
+                BearerToken::parse(&token).map_err(|why| anyhow!("invalid token: {why}"))?;
             cluster.security = Security::trusting(&authority)?.with_token(token);
         }
         for number in 1..=nodes.len() {
@@ -74,7 +75,7 @@ impl Norikv {
             let [_, second, third] = agreed_leaders(&client).await?;
             ensure!(
                 second.is_empty() && third.is_empty(),
-                "other nodes still lead"
+                "other nodes still lead some groups"
             );
             Ok(())
         };
@@ -137,13 +138,13 @@ async fn agreed_leaders(client: &Client) -> Result<[Vec<u32>; 3]> {
         for group in client.status_of(node).await?.groups {
             let index = group.leader.and_then(|leader| leader.checked_sub(1));
             let leader = index.and_then(|index| led.get_mut(usize::try_from(index).ok()?));
-            let missing = || format!("{node} knows no leader of group {}", group.group);
+            let missing = || format!("{node} does not know the leader of group {}", group.group);
             leader.with_context(missing)?.push(group.group);
         }
         views.push(led);
     }
     views.dedup();
-    ensure!(views.len() == 1, "the nodes name different leaders");
+    ensure!(views.len() == 1, "the nodes report different leaders");
     Ok(views.remove(0))
 }
 

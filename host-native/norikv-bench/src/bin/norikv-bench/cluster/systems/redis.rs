@@ -48,11 +48,11 @@ async fn replicates(servers: [SocketAddr; 3]) -> Result<()> {
             0 => info.matches("state=online").count() == 2,
             _ => info.contains("master_link_status:up"),
         };
-        ensure!(follows, "{server} does not replicate yet");
+        ensure!(follows, "{server} is not replicating yet");
         let settled = ["aof_rewrite_in_progress:0", "aof_rewrite_scheduled:0"];
         ensure!(
             settled.iter().all(|line| info.contains(line)),
-            "{server} still writes its append-only file"
+            "{server} is still writing its append-only file"
         );
     }
     Ok(())

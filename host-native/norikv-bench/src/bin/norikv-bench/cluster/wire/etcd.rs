@@ -209,7 +209,7 @@ impl Etcd {
             let mut responses = response.responses.into_iter();
             for change in [-amount, amount] {
                 let found = responses.next().and_then(|it| it.range?.found.pop());
-                let found = found.context("etcd does not find an account")?;
+                let found = found.context("an account is missing from etcd")?;
                 let balance = parse_balance(&found.value)? + change;
                 if balance < 0 {
                     return Ok(Ok(Answer::Declined));

@@ -65,7 +65,7 @@ impl Channel {
         let response = messages.next().await?;
         ensure!(
             messages.next::<R>().await?.is_none(),
-            "{method} gave two responses"
+            "{method} returned two responses"
         );
         // A call that fails at once has its status in the headers.
         let trailers = messages.body.trailers().await?.unwrap_or(head.headers);

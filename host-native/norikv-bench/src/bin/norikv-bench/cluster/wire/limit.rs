@@ -44,7 +44,7 @@ impl Dedicated {
         encode(self.id, call, &mut self.request)?;
         self.socket.write_all(&self.request).await?;
         let id = self.socket.read_u64_le().await?;
-        ensure!(id == self.id, "put {} was answered as {id}", self.id);
+        ensure!(id == self.id, "put {} got a response with id {id}", self.id);
         Ok(Answer::Stored)
     }
 }
@@ -70,7 +70,7 @@ impl Shared {
 
 fn encode(id: u64, call: Call<'_>, out: &mut BytesMut) -> Result<()> {
     let Call::Put { key, value } = call else {
-        bail!("the limit has no gets");
+        bail!("`limit` does not support gets");
     };
     frame::write(out, &[&id.to_le_bytes(), key, value])
 }

@@ -62,7 +62,7 @@ impl Multiplexer {
     /// Hands an answer to its client.
     pub(super) fn answer(&self, id: u64, answer: Answer) -> Result<()> {
         let client = self.state.lock().waiting.remove(&id);
-        let client = client.with_context(|| format!("no request with the id {id} waits"))?;
+        let client = client.with_context(|| format!("no pending request has id {id}"))?;
         let _client_left = client.send(answer);
         Ok(())
     }

@@ -39,7 +39,7 @@ impl Redis {
         self.send(&[&[b"INFO"]]).await?;
         match self.reply().await? {
             Reply::Bulk(text) => Ok(String::from_utf8(text)?),
-            other => bail!("INFO was answered with {other:?}"),
+            other => bail!("INFO returned {other:?}"),
         }
     }
 
@@ -64,7 +64,7 @@ impl Redis {
                     Reply::Bulk(value) => Answer::Value(value.into()),
                     Reply::Null => Answer::Absent,
                     Reply::Error(why) => Answer::Failed(why),
-                    other => bail!("GET was answered with {other:?}"),
+                    other => bail!("GET returned {other:?}"),
                 })
             }
         }
@@ -98,7 +98,7 @@ impl Redis {
                 self.socket.read_exact(&mut [0; 2]).await?;
                 Reply::Bulk(bulk)
             }
-            _ => bail!("Redis answered {:?}", self.line),
+            _ => bail!("Redis returned {:?}", self.line),
         })
     }
 }

@@ -75,9 +75,9 @@ async fn read(calls: &Multiplexer, response: ResponseFuture) -> Result<()> {
             Some(outcome::Answer::Get(got)) if got.found => Answer::Value(got.value),
             Some(outcome::Answer::Get(_)) => Answer::Absent,
             Some(outcome::Answer::Error(error)) => Answer::Failed(error.message),
-            other => bail!("the node answered a put or a get with {other:?}"),
+            other => bail!("unexpected response to a put or get: {other:?}"),
         };
         calls.answer(id, answer)?;
     }
-    bail!("the node ended the stream")
+    bail!("the node closed the stream")
 }
