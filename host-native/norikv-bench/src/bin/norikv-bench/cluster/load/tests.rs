@@ -35,11 +35,11 @@ async fn wrong_or_missing_value_fails_measurement() {
     let cases = [
         (
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nno",
-            "nobody wrote",
+            "never written",
         ),
         (
             "HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n",
-            "is not found",
+            "was not found",
         ),
         ("HTTP/1.1 200 OK\r\n\r\n", "no Content-Length"),
     ];
