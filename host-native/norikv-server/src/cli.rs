@@ -242,9 +242,6 @@ Exit code 1: corruption was found; each finding gives the file and the byte rang
         /// The directory to check: a node's, a whole `norikv dev` cluster's, a store or its
         /// backups.
         dir: PathBuf,
-        /// The same as --output json.
-        #[arg(long)]
-        json: bool,
     },
     /// Recover a stopped node that has lost its Raft log, using only its SSTables. Without --yes,
     /// only explains what would be lost.
@@ -484,9 +481,6 @@ pub(crate) struct InspectFile {
     /// Also show each record or entry.
     #[arg(long)]
     pub(crate) all: bool,
-    /// The same as --output json.
-    #[arg(long)]
-    pub(crate) json: bool,
 }
 
 #[derive(Debug, Subcommand)]

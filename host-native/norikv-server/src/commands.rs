@@ -135,7 +135,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             shard::moves::transfer(&client(&target)?, args.group, args.node, output).await
         }
         Command::Inspect(what) => inspect::run(&what, output),
-        Command::Verify { dir, json } => verify::run(&dir, output.or_json(json)),
+        Command::Verify { dir } => verify::run(&dir, output),
         Command::DiscardLog { dir, yes } => discard_log::run(&dir, yes),
         Command::Compact { node } => compact::run(&client(&target)?, node, output).await,
         Command::Doctor(args) => doctor::run(target, &args, output).await,

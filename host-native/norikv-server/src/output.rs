@@ -18,7 +18,7 @@ pub(crate) use streams::{FlushGuard, check_stdout, queue_stderr, queue_stdout, w
 /// How results are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum Output {
-    /// For people.
+    /// Human-readable text and tables.
     #[default]
     Table,
     /// One JSON value per line.

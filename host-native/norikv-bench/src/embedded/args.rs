@@ -26,10 +26,10 @@ pub struct EmbeddedArgs {
     /// Number of keys in a store.
     #[arg(long, default_value_t = 300_000)]
     keys: u64,
-    /// Seconds for which each timed workload is measured.
+    /// The duration of each timed workload, in seconds.
     #[arg(long, default_value_t = 0.6)]
     seconds: f64,
-    /// MiB of writes held in memory.
+    /// The memtable size in MiB.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u64).range(1..4096))]
     memtable_mib: u64,
     /// Size of the block or page cache in MiB.

@@ -8,9 +8,6 @@ pub(crate) struct Doctor {
     /// directory is private.
     #[arg(long, value_name = "STORE", env = "NORIKV_BACKUPS")]
     pub(crate) backups: Option<String>,
-    /// The same as --output json.
-    #[arg(long)]
-    pub(crate) json: bool,
 }
 
 pub(super) const DOCTOR_HELP: &str = "Examples:

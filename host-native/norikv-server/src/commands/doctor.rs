@@ -96,5 +96,5 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
     {
         output::note("files and stores cannot be checked remotely; also run `doctor` on each node");
     }
-    report::print(findings, &outages, output.or_json(args.json))
+    report::print(findings, &outages, output)
 }

@@ -22,19 +22,19 @@ pub(super) fn run(what: &Inspect, output: Output) -> Result<ExitCode> {
     let sound = match what {
         Inspect::Wal(file) => {
             let (store, id) = open(file, ObjectKind::Log)?;
-            wal::show(&*store, id, file.all, output.or_json(file.json))
+            wal::show(&*store, id, file.all, output)
         }
         Inspect::Sst(file) => {
             let (store, id) = open(file, ObjectKind::Table)?;
-            sst::show(&store.open(id)?, file.all, output.or_json(file.json))
+            sst::show(&store.open(id)?, file.all, output)
         }
         Inspect::Values(file) => {
             let (store, id) = open(file, ObjectKind::Values)?;
-            values::show(&store.open(id)?, file.all, output.or_json(file.json))
+            values::show(&store.open(id)?, file.all, output)
         }
         Inspect::Manifest(file) => {
             let (store, id) = open(file, ObjectKind::Manifest)?;
-            manifest::show(&*store.open(id)?, file.all, output.or_json(file.json))
+            manifest::show(&*store.open(id)?, file.all, output)
         }
     }?;
     Ok(if sound {

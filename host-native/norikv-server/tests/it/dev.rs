@@ -60,7 +60,7 @@ fn printed_commands_work_in_another_terminal() {
     assert!(done.status.success(), "{}", output_text(&done));
 
     signal(pid, "KILL");
-    let death = dev.line("ended");
+    let death = dev.line("exited");
     let (_, again) = death.split_once("bring it back with: ").unwrap();
     let _again = Started(typed(again).spawn().unwrap());
     let done = typed(&put.replace("put hello world", "get hello")).output();
@@ -80,7 +80,7 @@ fn a_node_that_ended_is_reported_with_its_last_error() {
         .unwrap();
     let output_text = output_text(&refused);
     assert_eq!(refused.status.code(), Some(1), "{output_text}");
-    assert!(output_text.contains("node 1 ended: "), "{output_text}");
+    assert!(output_text.contains("node 1 exited: "), "{output_text}");
     assert!(
         output_text.contains(identity.to_str().unwrap()),
         "{output_text}"
