@@ -1,4 +1,4 @@
-# Alerts of Prometheus for NoriKV: name this file under `rule_files`, and scrape the nodes as the job `norikv`.
+# Prometheus alerting rules for NoriKV. List this file under `rule_files`, and scrape the nodes as the job `norikv`.
 groups:
   - name: norikv
     rules:
@@ -7,55 +7,55 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "Start it again. Its log/norikv.log says why it ended; `norikv doctor` says what its cluster lacks."
+          summary: "{{ $labels.instance }} is unreachable"
+          description: "Restart the node. Check its log/norikv.log for the cause, and run `norikv doctor` to see the impact on the cluster."
 
       - alert: NorikvNodeLost
         expr: norikv_members{state="faulty"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} misses nodes of its cluster: {{ $value }}"
-          description: "Groups go on as long as a majority of their replicas is there. Bring the nodes back before another one goes."
+          summary: "{{ $labels.instance }} has marked {{ $value }} of its peers as dead"
+          description: "Groups stay available as long as a majority of their replicas are up. Bring the nodes back before another one fails."
 
       - alert: NorikvNodeNotReady
         expr: norikv_ready == 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} runs, but cannot serve"
-          description: "Its /readyz says why. Stop no other node."
+          summary: "{{ $labels.instance }} is running but not ready"
+          description: "Check its /readyz for the reason. Do not stop any other node."
 
       - alert: NorikvNodeHalted
-        # The node ends after the one scrape that shows this.
+        # The node exits after the first scrape that shows this.
         expr: max_over_time(norikv_halted[15m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} stopped after a disk failure"
-          description: "Its standard error names the cause. If the disk is full, make room. If it is broken, start the node on an empty one."
+          description: "Check its standard error for the cause. If the disk is full, free up space. If it has failed, start the node on an empty disk."
 
       - alert: NorikvDiskFull
-        # Compactions move a full node back and forth across its reserve.
+        # Compactions make a full node's free space fluctuate around its reserve.
         expr: max_over_time(norikv_disk_full[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full, so its groups refuse new data"
-          description: "Delete keys, or enlarge the disk. Writes resume when there is room."
+          summary: "The disk on {{ $labels.instance }} is full, so its groups reject new data"
+          description: "Delete keys, or enlarge the disk. Writes resume when space is available."
 
       - alert: NorikvDiskAlmostFull
         expr: (norikv_disk_free_bytes - norikv_disk_reserve_bytes) / norikv_disk_size_bytes < 0.1
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is left for data"
-          description: "A full node's groups refuse new data. Enlarge the disk, or add nodes."
+          summary: "{{ $value | humanizePercentage }} of the disk on {{ $labels.instance }} is left for data"
+          description: "Once the disk is full, the node's groups will reject new data. Enlarge the disk, or add nodes."
 
       - alert: NorikvStoreOutgrowsDisk
         expr: deriv(norikv_store_bytes[6h]) * 86400 > norikv_disk_free_bytes
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "At this rate the store of {{ $labels.instance }} fills its disk within a day"
+          summary: "At this rate the store on {{ $labels.instance }} will fill its disk within a day"
           description: "Look for a client that writes more than usual, or enlarge the disk."
 
       - alert: NorikvKeysVanished
@@ -64,7 +64,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "More than half of the keys were deleted or expired within an hour"
-          description: "If nobody meant that, stop `norikv backup prune` before it removes the backups that have them."
+          description: "If this was unintended, stop `norikv backup prune` before it removes the backups that contain them."
 
       - alert: NorikvCertificateEndsSoon
         expr: norikv_certificate_expiry_timestamp_seconds - time() < 30 * 86400
@@ -72,22 +72,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Replace it in the node's folder tls. If the alert stays, the node's log says why it refused the new one."
+          description: "Replace it in the node's tls directory. If the alert persists, check the node's log for why the new certificate was rejected."
 
       - alert: NorikvClockWrong
         expr: norikv_clock_ahead_seconds != 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} differs from the majority's by {{ $value | humanizeDuration }}"
-          description: "Check its time service. If a majority of the clocks is wrong, values expire at the wrong time."
+          summary: "The clock on {{ $labels.instance }} differs from the majority by {{ $value | humanizeDuration }}"
+          description: "Check its time synchronisation. If a majority of the clocks are wrong, values expire at the wrong time."
 
       - alert: NorikvLogDamaged
         expr: increase(norikv_log_damaged_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} found damage in its log"
-          description: "It mends that from memory or from its peers, if norikv_log_repaired_total goes up. The disk may be failing."
+          summary: "{{ $labels.instance }} found corruption in its Raft log"
+          description: "If norikv_log_repaired_total increases, the node is repairing the log from memory or from its peers. The disk may be failing."
 
       - alert: NorikvRequestsFail
         expr: |-
@@ -96,8 +96,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests to {{ $labels.instance }} fail"
-          description: "`norikv doctor` names nodes that are away and groups without a majority."
+          summary: "{{ $value | humanizePercentage }} of requests to {{ $labels.instance }} are failing"
+          description: "Run `norikv doctor` to find unreachable nodes and groups without a majority."
 
       - alert: NorikvRequestsRejected
         expr: |-
@@ -106,8 +106,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} rejects {{ $value | humanizePercentage }} of its requests as {{ $labels.code }}"
-          description: "The audit log names clients without a valid token. For `overloaded`, run `norikv doctor`, and check the rate limit."
+          summary: "{{ $labels.instance }} is rejecting {{ $value | humanizePercentage }} of its requests as {{ $labels.code }}"
+          description: "The audit log lists clients without a valid token. For `overloaded`, run `norikv doctor`, and check the rate limit."
 
       - alert: NorikvRequestsQueue
         expr: rate(norikv_admission_wait_seconds_sum[5m]) / rate(norikv_admission_wait_seconds_count[5m]) > 0.5
@@ -115,15 +115,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests wait {{ $value | humanizeDuration }} for admission at {{ $labels.instance }}"
-          description: "Clients send more than the cluster can serve. `norikv doctor` names the saturated resource."
+          description: "Clients are sending more than the cluster can serve. `norikv doctor` identifies the saturated resource."
 
       - alert: NorikvLockHeldLong
         expr: norikv_lock_age_seconds > 10
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "A transaction has locked keys at {{ $labels.instance }} for {{ $value | humanizeDuration }}"
-          description: "Requests for these keys time out. `norikv doctor` names the group that decides the transaction; bring back its majority."
+          summary: "A transaction has locked keys on {{ $labels.instance }} for {{ $value | humanizeDuration }}"
+          description: "Requests for these keys time out. `norikv doctor` identifies the transaction's coordinator group; restore its majority."
 
       - alert: NorikvTransactionsConflict
         expr: |-
@@ -132,23 +132,23 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the attempts of transactions at {{ $labels.instance }} meet a locked key"
-          description: "Transactions across groups queue for a few hot keys. Spread their writes over more keys, or give these keys one tag."
+          summary: "{{ $value | humanizePercentage }} of transaction attempts on {{ $labels.instance }} encounter a locked key"
+          description: "Cross-group transactions are contending for a few hot keys. Spread their writes over more keys, or give these keys the same tag."
 
       - alert: NorikvSyncSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(norikv_log_sync_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "1 % of the syncs of {{ $labels.instance }} take longer than {{ $value | humanizeDuration }}"
-          description: "Every write waits for the disks of a majority. Look for others who write to this disk."
+          summary: "The p99 log sync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: "Every write waits for a disk sync on a majority of replicas. Look for other processes that write to this disk."
 
       - alert: NorikvStoreCorrupt
         expr: norikv_store_damaged > 0 or increase(norikv_store_corruptions_total[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found a corrupt file in its store"
-          description: "The node repairs itself if it can. Its log names the file. If this recurs, replace the disk."
+          description: "The node repairs itself if it can. Its log identifies the file. If this recurs, replace the disk."
 
       - alert: NorikvRepairStalled
         expr: norikv_repairs_stalled > 0
@@ -156,7 +156,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot repair its corrupt data"
-          description: "Some keys may be unreadable, and backups may fail. `norikv doctor` says what the repair needs."
+          description: "Some keys may be unreadable, and backups may fail. `norikv doctor` reports what the repair needs."
 
       - alert: NorikvScrubOverdue
         expr: norikv_store_scrub_age_seconds > 8 * 24 * 3600
@@ -164,14 +164,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not checked all of its tables for over eight days"
-          description: "Corruption may go unnoticed. Compactions leave the scrub no time, or the node keeps restarting."
+          description: "Corruption may go unnoticed. Either compactions are starving the scrub, or the node keeps restarting."
 
       - alert: NorikvDiskStalled
         expr: max_over_time(norikv_disk_stalled[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} hangs, or is much slower than those of its peers"
-          description: "The node hands over its leaderships if it can. `norikv doctor` says whether it may stop."
+          summary: "The disk on {{ $labels.instance }} is hanging, or is much slower than those of its peers"
+          description: "The node transfers leadership of its groups if it can. `norikv doctor` reports whether it is safe to stop."
 
       - alert: NorikvLinkCut
         expr: norikv_link_cut > 0
@@ -179,23 +179,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot reach a node that others can"
-          description: "Some replicas get no writes. `norikv doctor` names the two nodes; let UDP pass between them."
+          description: "Some replicas are not receiving writes. `norikv doctor` identifies the two nodes; allow UDP traffic between them."
 
       - alert: NorikvLeadersKeepChanging
         expr: increase(norikv_leader_changes_total[5m]) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} hears of new leaders all the time"
-          description: "Heartbeats come too late: the network or the processors are overloaded, or election_timeout_ms is too short for them."
+          summary: "{{ $labels.instance }} is seeing frequent leader changes"
+          description: "Heartbeats are arriving late: the network or the CPUs are overloaded, or election_timeout_ms is too short."
 
       - alert: NorikvNodesStrange
-        # A peer that is refused again for the same reason counts once.
+        # A peer that is rejected repeatedly for the same reason counts once.
         expr: |-
           sum by (instance) (increase(norikv_frames_refused_total[10m])) > 0
             or sum by (instance) (increase(norikv_peers_refused_total[1h])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses other nodes, or they refuse it"
-          description: "A node belongs to another cluster, or has a wrong certificate. log/norikv.log names it."
+          summary: "{{ $labels.instance }} is rejecting other nodes, or is being rejected by them"
+          description: "A node belongs to another cluster, or has the wrong certificate. log/norikv.log identifies it."

@@ -11,14 +11,14 @@ x-node: &node
     init: { condition: service_completed_successfully }
   restart: unless-stopped
   stop_grace_period: 30s
-  # Unlike the default driver, this one rotates.
+  # Unlike the default driver, this one rotates logs.
   logging: { driver: local }
   healthcheck:
     test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/7000; printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3; grep --quiet ' 200 ' <&3"]
     interval: 5s
     start_period: 1m
 
-# The volume also holds the authority's key and the admin token, so a node mounts only its own folder.
+# The volume also holds the CA key and the admin token, so a node mounts only its own directory.
 x-volume: &volume { type: volume, source: cluster, target: /var/lib/norikv }
 
 services:

@@ -1,4 +1,4 @@
-# Three nodes, whose folders come from the secret `norikv`. ../operate/containers.md has the commands.
+# Three nodes, whose data directories are initialised from the `norikv` secret. See ../operate/containers.md for the commands.
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,7 +14,7 @@ metadata:
   name: norikv
 spec:
   clusterIP: None
-  # The nodes find each other before they are ready.
+  # The nodes must find each other before they are ready.
   publishNotReadyAddresses: true
   selector: { app: norikv }
   ports:
@@ -49,7 +49,7 @@ spec:
         runAsUser: 10000
         runAsGroup: 10000
         fsGroup: 10000
-        # Otherwise each mount opens the node's key and data to the group.
+        # Otherwise each mount makes the node's key and data accessible to the group.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       affinity:
@@ -58,7 +58,7 @@ spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector: { matchLabels: { app: norikv } }
       initContainers:
-        # Takes a founder's folder out of the secret. norikv.toml comes last, and marks it as complete.
+        # Extracts an initial member's data directory from the secret. norikv.toml is written last, to mark it as complete.
         - name: folder
           image: &image registry.example/norikv:0.1.2
           command: ["sh", "-ec"]
@@ -68,7 +68,7 @@ spec:
               if test -e norikv.toml || test -e "/invitations/$POD"; then exit; fi
               node=node-$((${POD##*-} + 1))
               if ! tar --list --file /nodes/nodes.tar | grep --quiet "^$node/"; then
-                echo "$POD is no founder: put an invitation named $POD into the secret norikv-invitations" >&2
+                echo "$POD is not an initial member: add an invitation named $POD to the norikv-invitations secret" >&2
                 exit 1
               fi
               tar --extract --no-same-owner --file /nodes/nodes.tar --strip-components 1 --exclude norikv.toml "$node"
@@ -77,7 +77,7 @@ spec:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           resources: &resources
             requests: { cpu: "1", memory: 2Gi }
-            # No limit on the processor: a throttled leader misses its heartbeats.
+            # No CPU limit: a throttled leader misses its heartbeats.
             limits: { memory: 2Gi }
           securityContext: &restricted
             allowPrivilegeEscalation: false
@@ -107,7 +107,7 @@ spec:
           ports:
             - { containerPort: 7000, protocol: TCP }
             - { containerPort: 7000, protocol: UDP }
-          # A node answers only when it has read its log back.
+          # A node responds only after it has replayed its log.
           startupProbe:
             httpGet: { path: /livez, port: 7000 }
             periodSeconds: 5
@@ -120,7 +120,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 10
           lifecycle:
-            # Time for others to stop sending requests here.
+            # Gives clients time to stop sending requests here.
             preStop: { sleep: { seconds: 3 } }
           volumeMounts:
             - { name: data, mountPath: /var/lib/norikv }
