@@ -54,7 +54,7 @@ console.log(
 );
 await browser.close();
 
-console.log(`| a second | ${ENGINES.join(" | ")} | × the better |\n|---|--:|--:|--:|--:|`);
+console.log(`| per second | ${ENGINES.join(" | ")} | ratio to best |\n|---|--:|--:|--:|--:|`);
 for (const [name, row] of figures) {
   const [own = NaN, ...others] = row.map(median);
   const ratio = name === SIZE ? "" : (own / Math.max(...others)).toFixed(2);

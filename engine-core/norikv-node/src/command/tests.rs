@@ -228,7 +228,7 @@ fn the_documented_examples_are_what_is_written() {
     let page = include_str!("../../../../docs/formats/state.md");
     for (introduction, written) in [
         ("stamped 258", sample().encode()),
-        ("exists since 263", sample().encode_since(Some(263))),
+        ("`since` is 263", sample().encode_since(Some(263))),
     ] {
         let example = page.split(&format!("{introduction}:\n\n`")).nth(1).unwrap();
         let documented: Vec<u8> = example

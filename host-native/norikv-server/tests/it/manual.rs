@@ -170,18 +170,21 @@ fn every_command_of_the_manual_works() {
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();
     // The upgrade is that of the first three machines.
-    let (founding, changes) = CLUSTER.split_once("## Another machine").unwrap();
+    let (founding, changes) = CLUSTER.split_once("## Adding a node").unwrap();
     let page = format!("{founding}{UPGRADING}{changes}").replace("10.0.0.", &format!("{network}."));
     let mut world = World::new();
     let (steps, mut has_majority) = (steps(&page), true);
     assert!(steps.len() > 20, "{steps:?}");
     let mut summary = "every replica is where it belongs";
     for section in steps.chunk_by(|one, next| one.section == next.section) {
-        if section[0].section.starts_with("A machine that is lost") {
+        if section[0].section.starts_with("Removing a failed node") {
             world.assert_closed(&format!("{network}.4"), "node-4");
             world.running.remove(&format!("{network}.2")).unwrap();
         }
-        if section[0].section.starts_with("When a majority is lost") {
+        if section[0]
+            .section
+            .starts_with("Recovering from quorum loss")
+        {
             for host in [3, 4] {
                 world.running.remove(&format!("{network}.{host}")).unwrap();
             }

@@ -14,7 +14,7 @@ const PAGE: &str = include_str!("../../../../docs/reference/access.md");
 
 const BOTH: &str = "`http`, `operators`";
 const PLAIN: &str = "either without TLS";
-const BESIDE: &str = "`http` beside `operators`";
+const BESIDE: &str = "`http` with separate `operators`";
 
 /// A request, and one answer per column.
 type Row = (&'static str, Vec<&'static str>);

@@ -41,7 +41,7 @@ for (let round = 0; round <= ROUNDS; round++) {
 const machine = `${cpus().length} cores of ${cpus()[0]?.model ?? "an unknown processor"}`;
 console.log(`Node ${process.versions.node}, ${VERSIONS.join(", ")}, ${machine}`);
 console.log(`${digits(stored.length)} keys in ${tmpdir()}, medians of ${ROUNDS} rounds\n`);
-console.log(`| per second | ${Object.keys(ENGINES).join(" | ")} | norikv × the better peer |`);
+console.log(`| per second | ${Object.keys(ENGINES).join(" | ")} | ratio to best |`);
 console.log("|---|--:|--:|--:|--:|--:|");
 for (const { name, figures } of rows) {
   const medians = figures.map(median);

@@ -123,15 +123,15 @@ fn the_quic_socket_answers_as_the_manual_says() {
         let words = expected[1].trim_matches('`');
         let (gets, message) = match caller {
             "has no certificate" => peers.dial(None, id, 3),
-            "has a certificate of another authority" => {
+            "has a certificate from another CA" => {
                 let foreign = Authority::create(id).unwrap().issue(NodeId(3), &[]);
                 peers.dial(Some(foreign.unwrap()), id, 3)
             }
-            "names another node than its certificate" => peers.dial(own(2), id, 3),
-            "names another cluster" => peers.dial(own(3), !id, 3),
+            "claims a node ID that is not in its certificate" => peers.dial(own(2), id, 3),
+            "belongs to another cluster" => peers.dial(own(3), !id, 3),
             "was never invited" => peers.dial(own(9), id, 9),
             "was removed" => peers.join(2, 1, words),
-            "has other founding settings" => peers.join(3, 2, words),
+            "has different bootstrap settings" => peers.join(3, 2, words),
             "was invited" => peers.join(3, 1, words),
             other => panic!("there is no test of a caller that {other}"),
         };
