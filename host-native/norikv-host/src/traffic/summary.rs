@@ -21,6 +21,8 @@ pub(crate) struct Summary {
     pub(super) missing: Vec<u64>,
     /// The oldest first. An interval that no node has counted has none.
     pub(super) points: Vec<Point>,
+    /// Each member's share of the last point, in the order of node ids.
+    pub(super) by_node: Vec<NodeTraffic>,
     /// The errors of the last minute, the most frequent first.
     pub(super) errors: Vec<ErrorCount>,
     /// The groups with the most requests in the last minute.
@@ -45,6 +47,14 @@ pub(super) struct Point {
     queue_delay_ms: u64,
     pub(super) keys: Option<u64>,
     pub(super) bytes: Option<u64>,
+}
+
+/// The requests that one node received from its own clients in one interval.
+#[derive(Debug, Serialize)]
+pub(super) struct NodeTraffic {
+    pub(super) node: u64,
+    /// `None` if the node sent no report, or has no sample for the interval.
+    pub(super) point: Option<Point>,
 }
 
 #[derive(Debug, PartialEq, Eq, Serialize)]
@@ -90,6 +100,7 @@ impl Summary {
         busiest.sort_by_key(|busy| Reverse(busy.requests));
         busiest.truncate(BUSIEST_MAX);
         let missing = reports.iter().filter(|(_, report)| report.is_none());
+        let last_ms = intervals.keys().next_back().copied();
         Self {
             node,
             now_ms,
@@ -100,6 +111,9 @@ impl Summary {
             points: (intervals.iter())
                 .map(|(at_ms, samples)| Point::of(*at_ms, samples))
                 .collect(),
+            by_node: (reports.iter())
+                .map(|(node, report)| NodeTraffic::of(*node, report.as_ref(), last_ms))
+                .collect(),
             errors: count_errors(
                 intervals
                     .range(now_ms.saturating_sub(RECENT_MS)..)
@@ -108,6 +122,17 @@ impl Summary {
             busiest,
             group_requests,
             events: merge_events(&answers),
+        }
+    }
+}
+
+impl NodeTraffic {
+    fn of(node: u64, report: Option<&Report>, at_ms: Option<u64>) -> Self {
+        let mut samples = report.into_iter().flat_map(|report| &report.samples);
+        let sample = samples.find(|sample| Some(sample.at_ms) == at_ms);
+        Self {
+            node,
+            point: sample.map(|sample| Point::of(sample.at_ms, &[sample])),
         }
     }
 }

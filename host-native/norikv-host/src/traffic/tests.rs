@@ -145,6 +145,27 @@ fn a_point_says_how_many_nodes_it_counts() {
 }
 
 #[test]
+fn per_node_traffic_covers_the_same_interval_as_the_last_point() {
+    let sample = |at_ms, writes| Sample {
+        at_ms,
+        writes,
+        ..Sample::default()
+    };
+    let reports = [
+        // The second sample is too recent for every node to have reported it.
+        (1, Some(report_of([sample(10_000, 1), sample(15_000, 2)]))),
+        (2, Some(report_of([sample(5_000, 4), sample(10_000, 8)]))),
+        (3, Some(report_of([sample(5_000, 16)]))),
+        (4, None),
+    ];
+    let summary = Summary::of(1, 15_010, &reports.into());
+    assert_eq!(summary.points[1].writes, 9);
+    let rows = summary.by_node.into_iter();
+    let writes = Vec::from_iter(rows.map(|row| (row.node, row.point.map(|point| point.writes))));
+    assert_eq!(writes, [(1, Some(1)), (2, Some(8)), (3, None), (4, None)]);
+}
+
+#[test]
 fn nodes_share_an_event_but_a_repetition_is_one_of_its_own() {
     let report = |times: &[u64]| {
         let event = |at_ms: &u64| Event {
