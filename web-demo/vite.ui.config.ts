@@ -1,4 +1,4 @@
-/** Builds the live page into the server's sources, which include it in the binary. */
+/** Builds the console into the server's sources, which include it in the binary. */
 
 import { join } from "node:path";
 

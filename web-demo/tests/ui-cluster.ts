@@ -1,4 +1,4 @@
-/** Real nodes on loopback, for the tests of the live page. */
+/** Real nodes on loopback, for the tests of the console. */
 
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { randomInt } from "node:crypto";

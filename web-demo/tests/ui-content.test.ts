@@ -1,4 +1,4 @@
-/** How the live page converts keys and values, on seeded random bytes. */
+/** How the console converts keys and values, on seeded random bytes. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,4 +1,4 @@
-/** The live page stops following a prefix that changes faster than a visitor can read. */
+/** The console stops following a prefix that changes faster than a visitor can read. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -21,7 +21,7 @@ async function follow(t: TestContext, count: number, size: number, pauseMs: numb
   return [seen, follower.error];
 }
 
-const STOPPED = "The keys change too fast; open a longer prefix.";
+const STOPPED = "Keys are changing too quickly to display; watch a more specific prefix.";
 
 test("it stops after 10,000 changes in 5 s", async (t) =>
   assert.deepEqual(await follow(t, 12_000, 1, 0.4), [10_000, STOPPED]));

@@ -1,4 +1,4 @@
-/** The live page's view of the keys, on a cluster that `norikv init` made. */
+/** The console's view of the keys, on a cluster that `norikv init` made. */
 
 import assert from "node:assert/strict";
 
@@ -35,9 +35,9 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
 
   await t.test("a monitor's token sees the health and no key", async () => {
     await visit(await cluster.token("watcher", "--scope", "monitor"));
-    await shows(page, "h1", "All 8 groups serve");
+    await shows(page, "h1", "All 8 groups are available");
     await page.getByRole("link", { name: "Keys" }).click();
-    await shows(page, "h1", "This token may not see keys.");
+    await shows(page, "h1", "This token cannot view keys.");
     await inspect(page, "ui-forbidden");
   });
 
@@ -45,32 +45,32 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await visit(await cluster.token("<b>shop", "--scope", "write", "--prefix", "cart:"));
     await shows(page, "#range", "Rows 1 to 3");
     assert.equal(await rows(), "7 8 old:");
-    await shows(page, ".caption", "The token <b>shop has the scope write.");
+    await shows(page, ".caption", "The token <b>shop has write scope.");
     await page.evaluate(() => (location.hash = "keys?prefix=user&key=zebra"));
     await shows(page, "#value [role=alert]", "is limited to keys that begin with");
     assert.equal(await rows(), "cart:");
     await page.getByRole("link", { name: "Traffic" }).click();
-    await shows(page, "h1", "This token may not see the traffic.");
+    await shows(page, "h1", "This token cannot view cluster traffic.");
   });
 
   await t.test("a token that reads two prefixes gets both, and no way to write", async () => {
     await visit(
       await cluster.token("audit", "--scope", "read", "--prefix", "cart:", "--prefix", "user/"),
     );
-    await shows(page, "h1", "You may read the keys of 2 prefixes.");
+    await shows(page, "h1", "You can read keys under 2 prefixes.");
     await page.getByRole("link", { name: "user/" }).click();
     await page.locator("#tree .key").click();
     await shows(page, "pre", "v");
     assert.equal(await page.getByRole("button", { name: /Edit|Delete|New key/ }).count(), 0);
-    await press(page, "Forget the token");
-    await shows(page, "h1", "This cluster needs a token.");
+    await press(page, "Sign out");
+    await shows(page, "h1", "This cluster requires a token.");
   });
 
   await t.test("an admin browses the tree, and JSON keeps its numbers", async () => {
     await visit(admin, "#keys");
     await shows(page, "#range", "Rows 1 to 3");
     assert.equal(await rows(), "cart: user/1 zebra");
-    await page.getByLabel("Folders end with").selectOption("/");
+    await page.getByLabel("Delimiter").selectOption("/");
     await shows(page, "#range", "Rows 1 to 5");
     await page.goBack();
     await page.getByRole("link", { name: "cart: folder" }).click();
@@ -117,7 +117,7 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     assert.equal(await page.getByRole("button", { name: "Text" }).count(), 0);
     await edit(() => "ff 0 42");
     await press(page, "Save");
-    await shows(page, "#value [role=status]", "Line 1 has “0”");
+    await shows(page, "#value [role=status]", "Invalid hex “0” on line 1");
     await editor.fill("ff 00 42");
     await save();
     assert.deepEqual(await other.get("binary"), Buffer.of(0xff, 0, 0x42));
@@ -162,9 +162,9 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await edit(() => "mine");
     await other.put("parts", `${head}their tail`);
     await press(page, "Save");
-    await shows(page, "#elsewhere", "could undo changes in parts that are not shown");
+    await shows(page, "#elsewhere", "could overwrite changes in parts of the value that are not shown");
     assert.equal(await page.getByRole("button", { name: "Replace" }).count(), 0);
-    await press(page, "Discard the edit");
+    await press(page, "Discard changes");
   });
 
   await t.test(
@@ -174,7 +174,7 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
       await edit(() => "same");
       await other.put("zebra", "same");
       await press(page, "Save");
-      await shows(page, "#value [role=status]", "The key already holds your value");
+      await shows(page, "#value [role=status]", "The key already has this value");
       await other.put("zebra", "v");
       await page.locator("#tree [aria-current=true]").click();
       await shows(page, "pre", "v");
@@ -197,7 +197,7 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await page.getByLabel("Key", { exact: true }).fill("zebra");
     await editor.fill(MARKUP);
     await press(page, "Create");
-    await shows(page, "#value [role=alert]", "This key exists.");
+    await shows(page, "#value [role=alert]", "This key already exists.");
     assert.equal((await other.get("zebra"))?.toString(), "v");
     await inspect(page, "ui-new-key");
     await page.getByLabel("Key", { exact: true }).fill(MARKUP);
@@ -212,7 +212,7 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
   await t.test("a key of any bytes opens", async () => {
     await other.put(Buffer.from("odd:\xff&key=%41#\n ", "latin1"), "first");
     await other.put("odd:\u202etxt.exe", "second");
-    await page.getByLabel("Rows that begin with").fill("odd:");
+    await page.getByLabel("Filter by prefix").fill("odd:");
     await page.keyboard.press("Enter");
     await shows(page, "#range", "Rows 1 to 2");
     assert.equal(await rows(), "\\xe2\\x80\\xaetxt.exe \\xff&key=%41#\\x0a\\x20");
@@ -225,12 +225,12 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await press(page, "Delete…");
     await shows(page, "#question", /at version \d+-\d+/);
     await other.put("zebra", "newer");
-    await press(page, "Delete it");
+    await press(page, "Delete key");
     await shows(page, "#value [role=status]", "Nothing was deleted.");
     await shows(page, "pre", "newer");
     await press(page, "Delete…");
-    await press(page, "Delete it");
-    await shows(page, "#absent", "There is no such key.");
+    await press(page, "Delete key");
+    await shows(page, "#absent", "Key not found.");
     assert.equal(await other.get("zebra"), undefined);
   });
 
@@ -273,13 +273,13 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await press(page, "List");
     await shows(page, "[role=alert]", "it may have expired or been revoked");
     await enter(page, admin);
-    await shows(page, "h1", "You may read and write all keys.");
+    await shows(page, "h1", "You can read and write all keys.");
   });
 
   await t.test("it follows changes, also while a node is killed", async () => {
     await page.evaluate(() => (location.hash = "keys?prefix=cart:&key=cart:8"));
-    await press(page, "Follow changes");
-    await shows(page, "#changes", "Following.");
+    await press(page, "Watch changes");
+    await shows(page, "#changes", "Watching.");
     cluster.signal(3, "SIGKILL");
     await cluster.run("put", "cart:8", "changed");
     await cluster.run("put", "cart:9", "brief", "--ttl", "1s");
@@ -289,6 +289,6 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await shows(page, "#changes li", /cart:9\s+expired/);
     await inspect(page, "ui-follow");
     cluster.signal(1, "SIGSTOP");
-    await shows(page, "#changes [role=alert]", "The page no longer follows.");
+    await shows(page, "#changes [role=alert]", "The watch has stopped.");
   });
 });

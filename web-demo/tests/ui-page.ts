@@ -1,4 +1,4 @@
-/** A tab and a cluster for each test of the live page. */
+/** A tab and a cluster for each test of the console. */
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

@@ -1,4 +1,4 @@
-/** The live page's view of the traffic, on a cluster that `norikv init` made. */
+/** The console's view of the traffic, on a cluster that `norikv init` made. */
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -69,19 +69,19 @@ withNodes("the traffic of a cluster", async (page, cluster, t) => {
       }
     });
     try {
-      await shows(page, ".caption", /requests a second, and none fails.\s*99 % end within/);
+      await shows(page, ".caption", /requests per second, with no errors.\s*99% of requests completed within/);
       assert.notEqual(await page.locator("#requests .area").getAttribute("d"), "");
       cluster.signal(3, "SIGKILL");
-      await shows(page, ".caption", "Node 3 sent no report");
+      await shows(page, ".caption", "Node 3 did not report");
       await shows(page, "#events li", "Nodes 1 and 2 took node 3 for dead.");
-      await shows(page, "#partial", "A dotted line counts fewer than 3 nodes.");
+      await shows(page, "#partial", "Dotted lines show data from fewer than 3 nodes.");
       await page.locator("#requests .partial:not([d=''])").waitFor({ state: "attached" });
       assert.notEqual(await page.locator("#requests .line:not(.partial)").getAttribute("d"), "");
-      await shows(page, "h1", "requests a second, and none fails.");
+      await shows(page, "h1", "requests per second, with no errors.");
       await inspect(page, "ui-traffic");
 
       cluster.signal(2, "SIGKILL");
-      await shows(page, "h1", "100 % fail.");
+      await shows(page, "h1", "100% failed.");
     } finally {
       stop.abort();
       await Promise.all(writers);
@@ -90,6 +90,6 @@ withNodes("the traffic of a cluster", async (page, cluster, t) => {
 
   await t.test("it says when its own node is gone", async () => {
     cluster.signal(1, "SIGKILL");
-    await shows(page, "h1", "Node 1, which serves this page, does not answer.");
+    await shows(page, "h1", "Node 1, which serves this console, is not responding.");
   });
 });

@@ -1,4 +1,4 @@
-/** The live page's files and its view of the health, as real nodes serve them. */
+/** The console's files and its view of the health, as real nodes serve them. */
 
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
@@ -50,19 +50,19 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     const policy = response?.headers()["content-security-policy"] ?? "";
     assert.match(policy, /^default-src 'self';.*frame-src 'none';.*frame-ancestors 'none';/);
     assert.doesNotMatch(policy, /unsafe/);
-    await shows(page, "h1", "This cluster needs a token.");
+    await shows(page, "h1", "This cluster requires a token.");
   });
 
   await t.test("a token opens the health, and is stored nowhere", async () => {
     await enter(page, "norikv_…");
-    await shows(page, "[role=alert]", "That is not a token");
+    await shows(page, "[role=alert]", "Invalid token");
     await enter(page, "norikv_short");
-    await shows(page, "[role=alert]", "a token has 59 characters");
+    await shows(page, "[role=alert]", "a token is 59 characters long");
     await enter(page, `norikv_00000000_${"A".repeat(43)}`);
     await shows(page, "[role=alert]", "The cluster does not know this token");
     await inspect(page, "ui-locked");
     await enter(page, token);
-    await shows(page, "h1", "All 8 groups serve");
+    await shows(page, "h1", "All 8 groups are available");
     assert.deepEqual(await page.context().storageState(), { cookies: [], origins: [] });
     assert.equal(await page.evaluate(() => sessionStorage.length), 0);
     assert.doesNotMatch(page.url(), /norikv_/);
@@ -86,7 +86,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     await shows(page, "#logs h2", `Group ${group}`);
     await shows(page, "#logs li", /committed \d+/);
     await shows(page, "#ring", /leader · term \d/);
-    await shows(page, "#lanes", /leads term \d/);
+    await shows(page, "#lanes", /leader, term \d/);
     await cluster.run("put", "hello", "world");
     await page.locator("#lanes .commits").first().waitFor({ state: "attached" });
   });
@@ -95,8 +95,8 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     const change = (line: string) => cluster.run("cluster", ...line.split(" "));
     // While the moves are paused, they stay outstanding.
     for (const line of ["pause", "set replication 1", "drain 3"]) await change(line);
-    await shows(page, "#nodes li", /draining.*gives up 8/s);
-    await shows(page, "#ring", "leaves the group");
+    await shows(page, "#nodes li", /draining.*8 replicas moving out/s);
+    await shows(page, "#ring", "leaving the group");
     await shows(page, "#findings code", "norikv cluster resume");
     await shows(page, "#findings li", "Cluster: nothing moves: paused.");
     for (const line of ["restore 3", "set replication 3", "resume"]) await change(line);
@@ -105,9 +105,9 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
   await t.test("a killed node is named within 5 s, and its lag grows", async () => {
     cluster.signal(3, "SIGKILL");
     const start = Date.now();
-    await shows(page, ".caption", "Node 3 does not answer.", 5000);
+    await shows(page, ".caption", "Node 3 is not responding.", 5000);
     t.diagnostic(`named after ${Date.now() - start} ms`);
-    await shows(page, "h1", "Node 3 does not answer. All 8 groups serve.");
+    await shows(page, "h1", "Node 3 is not responding. All 8 groups are available.");
     await shows(page, "#findings code", "norikv cluster remove 3");
     await shows(page, "#nodes li", /gossip: (suspect|faulty)/);
     // Only a leader that has reached node 3 before knows its lag, so write to many groups.
@@ -122,8 +122,8 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
 
   await t.test("without a majority it names the groups, in doctor's words", async () => {
     cluster.signal(2, "SIGKILL");
-    await shows(page, "h1", "Groups 0-7 and the map cannot serve.");
-    await shows(page, ".caption", "Nodes 2 and 3 do not answer.");
+    await shows(page, "h1", "Groups 0-7 and the map cannot serve requests.");
+    await shows(page, ".caption", "Nodes 2 and 3 are not responding.");
     const { output } = await cluster.attempt("doctor", "--output", "json");
     const findings = output
       .trim()
@@ -138,9 +138,9 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
 
   await t.test("it says when its own node is gone, and goes on when that is back", async () => {
     cluster.signal(1, "SIGKILL");
-    await shows(page, "h1", "Node 1, which serves this page, does not answer.");
+    await shows(page, "h1", "Node 1, which serves this console, is not responding.");
     for (const node of [1, 2, 3]) cluster.start(node);
-    await shows(page, "h1", "All 8 groups serve");
+    await shows(page, "h1", "All 8 groups are available");
   });
 });
 
@@ -148,7 +148,7 @@ withNodes("the address that `norikv dev` prints", async (page, cluster, t) => {
   await page.goto(`${await cluster.dev()}#group=%zz`);
 
   await t.test("it needs no token, and says that a group is unknown", async () => {
-    await shows(page, "h1", "groups serve");
+    await shows(page, "h1", "groups are available");
     await shows(page, "[role=alert]", "This cluster has no group “%zz”.");
   });
 
@@ -165,7 +165,7 @@ withNodes("the address that `norikv dev` prints", async (page, cluster, t) => {
     json.groups[500] = { ...group, id: "500", condition: "degraded" };
     json.groups[900] = { ...group, id: "900", condition: "no_majority" };
     await page.route("**/ui/overview", (route) => route.fulfill({ json }));
-    await shows(page, "#tally", "1 group short of a voter · 1,022 groups serving");
+    await shows(page, "#tally", "1 group missing a voter · 1,022 groups healthy");
     const heads = await page.locator(".matrix button > svg > text").allTextContents();
     assert.deepEqual(heads.slice(0, 3), ["900", "500", "0"]);
     await page.getByLabel("Previous groups").click();

@@ -102,7 +102,7 @@ export class App extends LitElement {
         <span class="state muted">${this.#shown?.status?.()}</span>
         ${
           this.#session?.token &&
-          html`<button @click=${() => this.#lock("")}>Forget the token</button>`
+          html`<button @click=${() => this.#lock("")}>Sign out</button>`
         }
       </header>
       ${this.#body()}`;
@@ -123,12 +123,12 @@ function wanted(): Name {
 }
 
 function forbidden({ name, scope }: Identity) {
-  const [what, needed] = wanted() === "keys" ? ["keys", "read"] : [`the ${wanted()}`, "monitor"];
+  const [what, needed] = wanted() === "keys" ? ["keys", "read"] : [`cluster ${wanted()}`, "monitor"];
   return html`<main class="alone">
     ${caption(
-      `This token may not see ${what}.`,
-      html`The token <bdi>${name}</bdi> has the scope ${scope}.
-        ${prose(`\`norikv token create NAME --scope ${needed}\` makes one that may`)}`,
+      `This token cannot view ${what}.`,
+      html`The token <bdi>${name}</bdi> has ${scope} scope.
+        ${prose(`to create a token for this view, run \`norikv token create NAME --scope ${needed}\``)}`,
     )}
   </main>`;
 }

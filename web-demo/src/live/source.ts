@@ -35,7 +35,7 @@ async function ask<T>(path: string, token: string): Promise<Answer<T>> {
   if (!/^(norikv_[!-~]{52})?$/.test(token)) {
     return {
       kind: "locked",
-      message: "that is not a token; a token has 59 characters, and begins with `norikv_`",
+      message: "invalid token: a token is 59 characters long and starts with `norikv_`",
     };
   }
   try {
@@ -45,7 +45,7 @@ async function ask<T>(path: string, token: string): Promise<Answer<T>> {
       signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     if (response.ok) return { kind: "data", data: (await response.json()) as T };
-    const { message = `status ${response.status}` } = (await response.json()) as {
+    const { message = `HTTP status ${response.status}` } = (await response.json()) as {
       message?: string;
     };
     // Without a token, 403 asks for TLS or another host name. No token would help.

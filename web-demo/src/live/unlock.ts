@@ -14,9 +14,9 @@ export function unlock(refusal: string, use: (token: string) => void) {
   };
   return html`<main class="alone">
     ${caption(
-      "This cluster needs a token.",
+      "This cluster requires a token.",
       prose(
-        "the page shows what the token allows; the file `token` that `norikv init` wrote allows everything. The page forgets the token when you leave or reload it",
+        "your token determines what you can see and change. For full access, use the `token` file created by `norikv init`. The token is kept in memory until you close or reload this tab",
       ),
     )}
     <form class="row" @submit=${submit}>
@@ -28,7 +28,7 @@ export function unlock(refusal: string, use: (token: string) => void) {
         required
         autofocus
       />
-      <button class="main">Show the cluster</button>
+      <button class="main">Sign in</button>
     </form>
     <p class="harm" role="alert">${refusal && prose(refusal)}</p>
   </main>`;

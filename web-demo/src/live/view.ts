@@ -38,21 +38,21 @@ export interface View {
 /** Says whose picture a view shows. `at` is when it came, by `performance.now()`. */
 export function seenBy(node: number, at: number, freshMs: number) {
   const ago = performance.now() - at;
-  return html`as node ${node} ${ago < freshMs ? "sees it now" : `saw it ${age(ago)} ago`}`;
+  return html`Reported by node ${node} ${ago < freshMs ? "just now" : `${age(ago)} ago`}`;
 }
 
 /** The page's own node gives no data. `node` is its number if an earlier answer is still shown. */
 export function cutOff(failure: Failure, node?: number, others: string[] = []) {
   const who = harm(node === undefined ? "this node" : `node ${node}`);
   if (failure.kind !== "silent")
-    return caption(html`${who} cannot show the cluster.`, prose(failure.message));
+    return caption(html`${who} cannot report the cluster's status.`, prose(failure.message));
   return caption(
-    html`${who}, which serves this page, does not answer.`,
-    html`${node === undefined ? "" : "Below is what it last saw."} The page keeps asking.
-    ${others.length ? `The cluster may still serve: try ${others.slice(0, 2).join(" or ")}.` : ""}`,
+    html`${who}, which serves this console, is not responding.`,
+    html`${node === undefined ? "" : "The data below is from its last response."} The console will keep retrying.
+    ${others.length ? `The cluster may still be available: try ${others.slice(0, 2).join(" or ")}.` : ""}`,
   );
 }
 
 /** All that a view shows until its first answer. */
 export const waiting = (failure: Failure | undefined) =>
-  html`<main class="alone">${failure ? cutOff(failure) : caption("Asking the nodes…", "")}</main>`;
+  html`<main class="alone">${failure ? cutOff(failure) : caption("Loading…", "")}</main>`;

@@ -17,9 +17,9 @@ export function findings(all: Finding[]) {
       ${
         problems.length
           ? `${count(problems.length, "finding needs", "findings need")} attention`
-          : html`<span class="good">✓ All is well</span>`
+          : html`<span class="good">✓ No problems found</span>`
       }
-      <small>as <code>norikv doctor</code> says it</small>
+      <small>from <code>norikv doctor</code></small>
     </h2>
     <ul>
       ${problems.map(

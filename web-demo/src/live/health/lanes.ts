@@ -28,14 +28,14 @@ export function lanes(group: Group, { spans, commits }: Past, now: number) {
   return html`<footer>
     <div class="bar">
       <span
-        ><b>${capital(nameOf(group))}</b> <span class="wide">as this page has seen it</span></span
+        ><b>${capital(nameOf(group))}</b> <span class="wide">as observed by this tab</span></span
       >
-      <span class="gap">entries committed a second: ${number(Math.ceil(current))}</span>
+      <span class="gap">Entries committed per second: ${number(Math.ceil(current))}</span>
     </div>
     <div
       id="lanes"
       role="img"
-      aria-label="The roles in ${nameOf(group)} over the last ${window / 1000} s"
+      aria-label="Replica roles in ${nameOf(group)} over the last ${window / 1000} s"
     >
       <svg width="68" height=${height}>
         ${[...nodes.map((node) => `Node ${node}`), "Commits"].map(
@@ -66,7 +66,7 @@ function stretch({ role, term }: Span, pixels: number) {
   switch (role) {
     case "leader":
       return svg`<rect class="solid" width="100%" height="16" rx="4" />
-        ${pixels > 125 ? svg`<text class="id leader start" x="8" y="12">leads term ${term}</text>` : nothing}`;
+        ${pixels > 125 ? svg`<text class="id leader start" x="8" y="12">leader, term ${term}</text>` : nothing}`;
     case "candidate":
     case "pre_candidate":
       return svg`<rect class="body ${role}" y="3" width="100%" height="10" rx="3" />`;

@@ -73,7 +73,7 @@ const label = (node: Member, row: number) =>
 
 function column(group: Group, nodes: Member[], { selected, select }: Choice) {
   const log = replicaOn(group, group.leader)?.log;
-  const leader = log ? `; node ${group.leader ?? ""} leads term ${log.term}` : "";
+  const leader = log ? `; node ${group.leader ?? ""} is the leader in term ${log.term}` : "";
   const name = `${capital(nameOf(group))}: ${CONDITIONS[group.condition]}${leader}`;
   return html`<button
     title=${name}
@@ -91,8 +91,8 @@ function column(group: Group, nodes: Member[], { selected, select }: Choice) {
 function cell(group: Group, node: number) {
   const own = replicaOn(group, node);
   let note = own?.lag ? `−${SHORT.format(own.lag)}` : "";
-  if (group.arriving.includes(node)) note = "joins";
-  if (group.leaving.includes(node)) note = "goes";
+  if (group.arriving.includes(node)) note = "in";
+  if (group.leaving.includes(node)) note = "out";
   return svg`${own ? svg`<g class=${hueOf(own)}>${replica(own.role, 10)}</g>` : svg`<circle class="none" r="1.5" />`}
     <text class="note" y="21">${note}</text>`;
 }
@@ -115,7 +115,7 @@ function pager(groups: Group[], page: number, pages: number, { select, turn, col
     const wanted = field.value.trim();
     const nth = byTrouble(groups).findIndex(({ id }) => id === wanted);
     field.setCustomValidity(
-      nth < 0 && wanted ? "There is no such group. Type its number, or map." : "",
+      nth < 0 && wanted ? "Group not found. Enter a group number or “map”." : "",
     );
     if (!field.reportValidity() || nth < 0) return;
     select(wanted);

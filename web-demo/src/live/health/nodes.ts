@@ -40,15 +40,15 @@ function row(node: Member, groups: Group[]) {
     <p class="small">
       ${dotted([
         `Leads ${number(led)} of ${count(held, "group")}`,
-        gets > 0 && `gets ${number(gets)}`,
-        gives > 0 && `gives up ${number(gives)}`,
+        gets > 0 && `${count(gets, "replica")} moving in`,
+        gives > 0 && `${count(gives, "replica")} moving out`,
         beliefs.length > 0 && `gossip: ${beliefs.join("; ")}`,
       ])}
     </p>
     ${
       disk &&
       html`<p class="small split">
-        Disk: ${node.stored_bytes ? `${bytes(node.stored_bytes)} of replicas ·` : ""}
+        Disk: ${node.stored_bytes ? `${bytes(node.stored_bytes)} used by replicas ·` : ""}
         ${bytes(disk.free_bytes)} of ${bytes(disk.total_bytes)} free
         <svg width="64" height="6" aria-hidden="true">
           <rect class="track" width="100%" height="6" rx="3" />

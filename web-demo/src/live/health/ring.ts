@@ -57,8 +57,8 @@ function seat(group: Group, { own, x, y }: Seat, radius: number) {
 }
 
 function note(group: Group, { node, flow, log }: Replica) {
-  if (log && flow === "snapshot") return "receives a snapshot";
-  if (group.arriving.includes(node)) return "joins the group";
-  if (group.leaving.includes(node)) return "leaves the group";
-  return log && flow === "probe" ? "the leader probes its log" : "";
+  if (log && flow === "snapshot") return "receiving a snapshot";
+  if (group.arriving.includes(node)) return "joining the group";
+  if (group.leaving.includes(node)) return "leaving the group";
+  return log && flow === "probe" ? "log being probed" : "";
 }

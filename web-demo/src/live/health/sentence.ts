@@ -10,12 +10,12 @@ import type { History } from "./history";
 import { isMoving, type Outage, type Overview } from "./overview";
 
 const OUTAGES: Record<Outage["condition"], [verdict: string, why: string]> = {
-  no_majority: ["cannot serve", "Without a majority, nothing there can be read or written."],
-  unknown: ["may not serve", "Too few replicas can be reached from this node to tell."],
-  no_leader: ["must elect a leader", "A majority is there. Requests wait for the election."],
-  stalled: ["cannot take writes", "No majority has disks that answer."],
-  times_out: ["may time out", "A node or a link is too slow for the requests."],
-  full: ["cannot take new data", "A disk is full. Reads and deletions still work."],
+  no_majority: ["cannot serve requests", "Reads and writes require a majority of a group's replicas."],
+  unknown: ["may be unavailable", "This node cannot reach enough replicas to determine the status."],
+  no_leader: ["must elect a leader", "A majority is reachable. Requests wait until the election completes."],
+  stalled: ["cannot accept writes", "Too many replicas have stalled disks to form a majority."],
+  times_out: ["may time out", "A node or network link is too slow to keep up with requests."],
+  full: ["cannot accept new data", "A disk is full. Reads and deletes still work."],
 };
 
 export function sentence(
@@ -25,7 +25,7 @@ export function sentence(
 ) {
   const silent = nodes.filter(({ state }) => state === "silent").map(({ id }) => id);
   const who = capital(named("node", silent));
-  const verb = silent.length === 1 ? "does not answer" : "do not answer";
+  const verb = silent.length === 1 ? "is not responding" : "are not responding";
   const [outage] = outages;
   if (outage) {
     const [verdict, why] = OUTAGES[outage.condition];
@@ -36,13 +36,13 @@ export function sentence(
   }
 
   const size = groups.filter(({ id }) => id !== "map").length;
-  const allServe = size === 1 ? "The group serves" : `All ${count(size, "group")} serve`;
+  const allServe = size === 1 ? "The group is available" : `All ${count(size, "group")} are available`;
   if (silent.length) {
     const heard = Math.max(...silent.map((id) => history.heard.get(id) ?? 0));
-    const since = heard ? `for ${age(now - heard)}` : "since this page was opened";
+    const since = heard ? `for ${age(now - heard)}` : "since you opened this view";
     return caption(
       html`${harm(who)} ${verb}. ${allServe}.`,
-      `There has been no answer ${since}. Every group still has a majority and a leader.`,
+      `No response ${since}. Every group still has a majority and a leader.`,
     );
   }
 
@@ -56,7 +56,7 @@ export function sentence(
   }
   const moves = findings.find(({ check }) => check === "moves");
   return caption(
-    groups.some(isMoving) ? `${allServe} while replicas move.` : `${allServe}.`,
-    html`Every node answers. ${moves && prose(moves.found)}`,
+    groups.some(isMoving) ? `${allServe} while replicas are being moved.` : `${allServe}.`,
+    html`All nodes are responding. ${moves && prose(moves.found)}`,
   );
 }

@@ -6,17 +6,17 @@ import type { Condition, Group, Member, Replica } from "./overview";
 /** The worst first. */
 export const CONDITIONS: Record<Condition, string> = {
   no_majority: "without a majority",
-  unknown: "out of reach",
+  unknown: "unreachable",
   no_leader: "without a leader",
-  degraded: "short of a voter",
-  serves: "serving",
+  degraded: "missing a voter",
+  serves: "healthy",
 };
 
 export const STATES: Record<Member["state"], string> = {
-  ready: "serves",
-  not_ready: "cannot serve",
+  ready: "is ready",
+  not_ready: "is not ready",
   halted: "has a failed disk",
-  silent: "does not answer",
+  silent: "is not responding",
   invited: "has not joined yet",
 };
 

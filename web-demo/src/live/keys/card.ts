@@ -28,13 +28,13 @@ export function card(open: OpenKey, mayWrite: boolean, now: number) {
         ${notice?.text ?? (open.isWriting ? "Writing…" : "")}
       </p>
       ${readError && html`<p class="harm" role="alert">${readError}</p>`}
-      ${edit && editor(open, edit)} ${edit?.conflict ? html`<h3>What the key holds now</h3>` : ""}
-      ${found === undefined && !readError ? html`<p>Reading…</p>` : ""}
-      ${found === null && showsValue ? html`<p id="absent">There is no such key.</p>` : ""}
+      ${edit && editor(open, edit)} ${edit?.conflict ? html`<h3>Current value</h3>` : ""}
+      ${found === undefined && !readError ? html`<p>Loading…</p>` : ""}
+      ${found === null && showsValue ? html`<p id="absent">Key not found.</p>` : ""}
       ${found && showsValue ? [facts(found.entry, now), value(open, found.content)] : ""}
       ${mayWrite && found && !edit ? actions(open) : ""}
       ${edit?.conflict === "shown_whole" ? replace(open, found?.entry ?? null) : ""}
-      ${edit?.conflict === "shown_in_parts" ? html`<p id="elsewhere" class="row">Your value could undo changes in parts that are not shown. Copy your text, discard the edit, and begin again.</p>` : ""}
+      ${edit?.conflict === "shown_in_parts" ? html`<p id="elsewhere" class="row">Saving could overwrite changes in parts of the value that are not shown. Copy your text, discard your changes, and edit the key again.</p>` : ""}
     </section>`,
   );
 }
@@ -59,7 +59,7 @@ function value(open: OpenKey, content: Content) {
             ${TITLES[own]}
           </button>`,
       )}
-      ${content.formats.length === 1 ? html`<span class="small muted">The value is not UTF-8.</span>` : ""}
+      ${content.formats.length === 1 ? html`<span class="small muted">The value is not valid UTF-8.</span>` : ""}
       ${
         parts > 1
           ? html`<label class="pager"
@@ -82,19 +82,19 @@ function actions(open: OpenKey) {
     </div>`;
   }
   return html`<div class="row" role="alertdialog" aria-labelledby="question">
-    <span id="question">Delete this key at version ${doomed.version}? That cannot be undone.</span>
-    <button ?disabled=${isWriting} @click=${() => open.cancel()} ${ref(focus)}>Keep it</button>
+    <span id="question">Delete this key at version ${doomed.version}? This cannot be undone.</span>
+    <button ?disabled=${isWriting} @click=${() => open.cancel()} ${ref(focus)}>Cancel</button>
     <button class="harm" ?disabled=${isWriting} @click=${() => void open.delete()}>
-      Delete it
+      Delete key
     </button>
   </div>`;
 }
 
 function editor(open: OpenKey, { base, draft, conflict }: NonNullable<OpenKey["edit"]>) {
   const notes = [
-    `You edit version ${base.version} as ${draft.format}.`,
-    draft.hasReturns && "␍ stands for a carriage return.",
-    base.expiresAtMs !== undefined && "The expiry stays.",
+    `Editing version ${base.version} as ${draft.format}.`,
+    draft.hasReturns && "␍ represents a carriage return.",
+    base.expiresAtMs !== undefined && "Saving does not change the expiry time.",
   ];
   return html`<p class="small">${notes.filter(Boolean).join(" ")}</p>
     <textarea
@@ -114,7 +114,7 @@ function editor(open: OpenKey, { base, draft, conflict }: NonNullable<OpenKey["e
       >
         Save
       </button>
-      <button ?disabled=${open.isWriting} @click=${() => open.cancel()}>Discard the edit</button>
+      <button ?disabled=${open.isWriting} @click=${() => open.cancel()}>Discard changes</button>
     </div>`;
 }
 
@@ -122,6 +122,6 @@ function editor(open: OpenKey, { base, draft, conflict }: NonNullable<OpenKey["e
 const replace = (open: OpenKey, seen: Entry | null) =>
   html`<div class="row">
     <button ?disabled=${open.isWriting} @click=${() => void open.save(seen)}>
-      ${seen ? `Replace version ${seen.version} with my value` : "Create it again, without expiry"}
+      ${seen ? `Replace version ${seen.version} with my value` : "Recreate the key without a TTL"}
     </button>
   </div>`;

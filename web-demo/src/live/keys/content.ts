@@ -83,7 +83,7 @@ export function fromHex(text: string): Bytes {
     const wrong = line.split(/\s+/).find((word) => word.length % 2 || /[^\da-f]/i.test(word));
     if (wrong)
       throw new Error(
-        `line ${nth + 1} has “${wrong.slice(0, 12)}”; write each byte as two hex digits`,
+        `invalid hex “${wrong.slice(0, 12)}” on line ${nth + 1}; write each byte as two hex digits`,
       );
   }
   return Uint8Array.from(text.match(/\S\S/g) ?? [], (pair) => parseInt(pair, 16));

@@ -47,7 +47,7 @@ export class Follower {
       if (now - load.since > WINDOW.ms) load = { since: now, changes: 0, bytes: 0 };
       load.bytes += event.value?.length ?? 0;
       if (++load.changes > WINDOW.changes || load.bytes > WINDOW.bytes)
-        throw new Error("the keys change too fast; open a longer prefix");
+        throw new Error("keys are changing too quickly to display; watch a more specific prefix");
       const what =
         event.type === "put"
           ? `put, ${bytes(event.value.length)}`
@@ -62,16 +62,16 @@ export class Follower {
 
   render(place: Place) {
     const state = this.#watch
-      ? `Following. No change has arrived since ${this.#since}.`
-      : "Starting to follow…";
+      ? `Watching. No changes since ${this.#since}.`
+      : "Starting the watch…";
     return html`<section class="card" id="changes">
       <h2>
-        Changes ${this.prefix.length ? html`under ${name(this.prefix)}` : "of all keys"}
-        <small>the latest first</small>
+        Changes ${this.prefix.length ? html`under ${name(this.prefix)}` : "to all keys"}
+        <small>newest first</small>
       </h2>
       ${
         this.error
-          ? html`<p class="harm" role="alert">The page no longer follows. ${this.error}</p>`
+          ? html`<p class="harm" role="alert">The watch has stopped. ${this.error}</p>`
           : this.#changes.length === 0
             ? html`<p>${state}</p>`
             : ""

@@ -35,7 +35,7 @@ export class NewKey {
       void this.#create(concat([folder, encode(fields.key)]));
     };
     return html`<form class="card" id="value" aria-label="New key" @submit=${submit}>
-      <h2>A new key</h2>
+      <h2>New key</h2>
       <p class="harm" role="alert">${this.#error}</p>
       <div class="row">
         ${folder.length > 0 ? name(folder) : ""}
@@ -58,7 +58,7 @@ export class NewKey {
         @input=${keep("value")}
       ></textarea>
       <div class="row">
-        <select aria-label="Format of the value" @change=${keep("format")}>
+        <select aria-label="Value format" @change=${keep("format")}>
           ${["text", "hex"].map((own) => html`<option value=${own} .selected=${own === fields.format}>as ${own}</option>`)}
         </select>
         <label class="pager"
@@ -93,7 +93,7 @@ export class NewKey {
       this.on.done(key);
     } catch (error) {
       this.#error = isConflict(error)
-        ? "This key exists. Nothing was overwritten."
+        ? "This key already exists. Nothing was overwritten."
         : whyNotWritten(error);
     }
     this.#isWriting = false;

@@ -62,7 +62,7 @@ export class OpenKey {
     const draft = this.found.content.draft(this.format === "hex" ? "hex" : "text");
     this.edit = draft && { base: this.found.entry, draft };
     this.#tell(
-      draft ? "" : "This text has carriage returns, and also the sign ␍. Edit it as hex.",
+      draft ? "" : "This value contains both carriage returns and the ␍ symbol, which the text editor cannot distinguish. Edit it as hex.",
       true,
     );
   }
@@ -94,7 +94,7 @@ export class OpenKey {
     if (conflicts && theirs && equal(theirs.value, valueOf(edit.draft))) {
       // An earlier attempt may have written it, and lost its answer.
       this.edit = undefined;
-      this.#tell(`The key already holds your value, as version ${theirs.version}.`);
+      this.#tell(`The key already has this value, at version ${theirs.version}.`);
     } else if (conflicts) {
       const parts = this.found?.content.parts(this.format) ?? 1;
       edit.conflict = parts === 1 ? "shown_whole" : "shown_in_parts";
@@ -108,7 +108,7 @@ export class OpenKey {
     await this.#write(async () => {
       await this.client.delete(this.key, { ifVersion: doomed.version });
       return `Deleted version ${doomed.version}.`;
-    }, `The key no longer has version ${doomed.version}. Nothing was deleted.`);
+    }, `The key is no longer at version ${doomed.version}. Nothing was deleted.`);
     this.doomed = undefined;
     this.on.update();
   }
@@ -146,7 +146,7 @@ export class OpenKey {
       return true;
     } catch (error) {
       if (load !== this.#loads) return false;
-      this.readError = `The key cannot be read now. ${whyNot(error)}`;
+      this.readError = `Could not read the key. ${whyNot(error)}`;
       this.on.update();
       return false;
     }

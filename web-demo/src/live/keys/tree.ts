@@ -14,7 +14,7 @@ import { addressOf, DELIMITERS, split, type Place } from "./place";
 /** The token's prefixes, in place of a folder that it may not list. */
 export const rootList = (place: Place, roots: Bytes[]) =>
   html`<section class="card" id="tree">
-    <h2>The token's prefixes</h2>
+    <h2>Prefixes this token can access</h2>
     <ul class="rows">
       ${roots.map((key) => row({ key, folder: true }, place, 0))}
     </ul>
@@ -56,18 +56,18 @@ export function tree(place: Place, root: Bytes, listing: Listing, view: View) {
       ${keyed(
         toPercent(place.prefix),
         html`<input
-          aria-label="Rows that begin with"
-          placeholder="begins with…"
+          aria-label="Filter by prefix"
+          placeholder="Prefix…"
           spellcheck="false"
           .value=${rest}
         />`,
       )}
       <button>List</button>
-      <select aria-label="Folders end with" @change=${regroup}>
+      <select aria-label="Delimiter" @change=${regroup}>
         ${DELIMITERS.map(
           (own) =>
             html`<option value=${own} .selected=${own === place.delimiter}>
-              ${own ? `by ${own}` : "flat"}
+              ${own ? `Split on ${own}` : "Flat list"}
             </option>`,
         )}
       </select>
@@ -107,12 +107,12 @@ function pager(listing: Listing) {
   const first = starts.length * PAGE_ROWS;
   const range = rows?.length
     ? `Rows ${number(first + 1)} to ${number(first + rows.length)}`
-    : `No ${first ? "further " : ""}key begins so.`;
+    : `No ${first ? "more " : ""}keys with this prefix.`;
   return html`<div class="split">
     ${
       error
         ? html`<p class="harm" role="alert">${error}</p>`
-        : html`<p id="range">${rows ? range : "Listing…"}</p>`
+        : html`<p id="range">${rows ? range : "Loading…"}</p>`
     }
     <div class="pager">
       <button

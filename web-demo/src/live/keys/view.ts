@@ -76,7 +76,7 @@ export class Keys implements View {
     // With a draft the refusal shows beside it, so that the visitor can copy the text.
     if (status === 401 && this.#listing && !this.hasDraft())
       this.session.lock(
-        "the cluster does not know this token; it may have expired or been revoked",
+        "the token was rejected; it may have expired or been revoked",
       );
   }
 
@@ -154,15 +154,15 @@ export class Keys implements View {
             root &&
             html`<div class="do">
               <button aria-pressed=${isFollowing} @click=${() => this.#follow(!isFollowing)}>
-                Follow changes
+                Watch changes
               </button>
               ${mayWrite ? html`<button class="main" @click=${() => this.#beginNewKey(root)}>New key</button>` : ""}
             </div>`
           }
         </div>
         ${root && listing ? tree(place, root, listing, { now, reload }) : rootList(place, this.#roots)}
-        <aside aria-label="The open key">
-          ${newKey ?? (this.#open ? card(this.#open, mayWrite, now) : html`<p class="card muted">Choose a key to see its value.</p>`)}
+        <aside aria-label="Selected key">
+          ${newKey ?? (this.#open ? card(this.#open, mayWrite, now) : html`<p class="card muted">Select a key to view its value.</p>`)}
           ${this.#follower?.render(place)}
         </aside>
       </main>
@@ -172,12 +172,12 @@ export class Keys implements View {
   #caption(mayWrite: boolean) {
     const { name, scope } = this.session.identity;
     const roots = this.#roots.length;
-    const keys = roots ? `the keys of ${count(roots, "prefix", "prefixes")}` : "all keys";
+    const keys = roots ? `keys under ${count(roots, "prefix", "prefixes")}` : "all keys";
     return caption(
-      `You may ${mayWrite ? "read and write" : "read"} ${keys}.`,
+      `You can ${mayWrite ? "read and write" : "read"} ${keys}.`,
       name === null
-        ? "This cluster needs no token."
-        : html`The token <bdi>${name}</bdi> has the scope ${scope}.`,
+        ? "This cluster does not require a token."
+        : html`The token <bdi>${name}</bdi> has ${scope} scope.`,
     );
   }
 }

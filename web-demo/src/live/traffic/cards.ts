@@ -26,8 +26,8 @@ export function errorCodes({ errors }: Summary) {
 export function busiest({ busiest: groups, group_requests }: Summary) {
   const most = groups[0]?.requests ?? 1;
   return html`<section class="card" id="busiest">
-    <h2>The busiest groups <small>in the last minute, without scans</small></h2>
-    ${groups.length === 0 ? html`<p>No request named a key.</p>` : ""}
+    <h2>Busiest groups <small>in the last minute, excluding scans</small></h2>
+    ${groups.length === 0 ? html`<p>No requests for individual keys.</p>` : ""}
     <ul>
       ${groups.map(
         ({ group, requests }) =>
@@ -52,7 +52,7 @@ export function events({ events: all, now_ms }: Summary) {
   const when = (at: number) =>
     now_ms - at < 12 * 3600_000 ? clock(at) : `${age(now_ms - at)} ago`;
   return html`<section class="card list" id="events">
-    <h2>Events <small>the latest first</small></h2>
+    <h2>Events <small>newest first</small></h2>
     <ul>
       ${all.map(
         ({ at_ms, nodes, text, is_fault }) =>

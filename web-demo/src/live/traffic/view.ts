@@ -63,7 +63,7 @@ export class Traffic implements View {
         <div class="stage" role="group" aria-label="Charts" tabindex="0">
           ${seriesOf(summary).map((series) => chart(summary, series, pointer))}
           <p class="small muted" id="partial">
-            ${isPartial ? `A dotted line counts fewer than ${count(summary.members, "node")}. A node's history begins when it starts.` : ""}
+            ${isPartial ? `Dotted lines show data from fewer than ${count(summary.members, "node")}. A node's history is reset when it restarts.` : ""}
           </p>
         </div>
         <aside aria-label="Errors, groups and events" tabindex="0">
@@ -79,13 +79,13 @@ function seriesOf({ interval_ms }: Summary): Series[] {
   return [
     {
       id: "requests",
-      title: "Requests a second",
+      title: "Requests per second",
       value: ({ reads, writes }) => reads + writes,
       format,
-      part: { name: "writes, shaded", value: ({ writes }) => writes },
+      part: { name: "writes (shaded)", value: ({ writes }) => writes },
     },
-    { id: "errors", title: "Errors a second", value: ({ errors }) => errors, format, isHarm: true },
-    { id: "latency", title: "Latency, p99", value: ({ p99_us }) => p99_us, format: latency },
+    { id: "errors", title: "Errors per second", value: ({ errors }) => errors, format, isHarm: true },
+    { id: "latency", title: "Latency (p99)", value: ({ p99_us }) => p99_us, format: latency },
     {
       id: "queueing",
       title: "Queueing delay",
@@ -94,11 +94,11 @@ function seriesOf({ interval_ms }: Summary): Series[] {
     },
     {
       id: "count",
-      title: "Keys, estimated",
+      title: "Keys (estimated)",
       value: ({ keys }) => keys,
       format: number,
       isWhole: true,
     },
-    { id: "bytes", title: "Bytes on all disks", value: (point) => point.bytes, format: bytes },
+    { id: "bytes", title: "Disk usage (all nodes)", value: (point) => point.bytes, format: bytes },
   ];
 }

@@ -15,26 +15,26 @@ export function latency(us: number) {
 }
 
 export const share = (part: number, whole: number) =>
-  part * 100 < whole ? "under 1 %" : `${Math.floor((100 * part) / whole)} %`;
+  part * 100 < whole ? "under 1%" : `${Math.floor((100 * part) / whole)}%`;
 
 export function sentence(summary: Summary) {
   const { missing, interval_ms } = summary;
   const seconds = interval_ms / 1000;
   const lacking =
     missing.length > 0
-      ? html`${harm(named("node", missing))} sent no report, so the requests there are not counted.`
+      ? html`${harm(named("node", missing))} did not report, so ${missing.length === 1 ? "its" : "their"} requests are not included.`
       : "";
   const point = latest(summary);
   if (!point)
-    return caption("Counting requests…", html`An interval takes ${seconds} s. ${lacking}`);
+    return caption("Counting requests…", html`Traffic is sampled every ${seconds} s. ${lacking}`);
   const requests = point.reads + point.writes;
-  if (requests === 0) return caption(`No requests in ${seconds} s.`, lacking);
+  if (requests === 0) return caption(`No requests in the last ${seconds} s.`, lacking);
   const perSecond = rate(requests / seconds);
-  const total = `${perSecond} ${perSecond === "1" ? "request" : "requests"} a second`;
+  const total = `${perSecond} ${perSecond === "1" ? "request" : "requests"} per second`;
   return caption(
     point.errors > 0
-      ? html`${capital(total)}. ${harm(`${share(point.errors, requests)} fail`)}.`
-      : `${total}, and none fails.`,
-    html`${point.p99_us === null ? "" : `99 % end within ${latency(point.p99_us)}.`} ${lacking}`,
+      ? html`${capital(total)}. ${harm(`${share(point.errors, requests)} failed`)}.`
+      : `${total}, with no errors.`,
+    html`${point.p99_us === null ? "" : `99% of requests completed within ${latency(point.p99_us)}.`} ${lacking}`,
   );
 }
