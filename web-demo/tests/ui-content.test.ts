@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { decode, encode, fromPercent, toPercent } from "../src/live/keys/bytes";
-import { Content, valueOf } from "../src/live/keys/content";
+import { brokenJson, Content, valueOf } from "../src/live/keys/content";
 
 /** Picks `count` of `items`, the same for each `seed`. */
 function pick<T>(seed: number, count: number, items: readonly T[]) {
@@ -70,6 +70,18 @@ test("deeply nested JSON grows by a bounded factor", () => {
   const content = new Content(encode("[".repeat(32_000) + "]".repeat(32_000)));
   assert.ok(content.formats.includes("json"));
   assert.ok(content.parts("json") < 40);
+});
+
+test("only an edit that turns JSON into invalid JSON causes a warning", () => {
+  const warns = (before: string, text: string, format: "text" | "hex" = "text") =>
+    brokenJson(encode(before), { format, text, hasReturns: true }) !== undefined;
+  for (const text of ["", "{", "[1,]"]) assert.ok(warns("{}", text), text);
+  for (const text of ["null", "[1,␍\n2]"]) assert.ok(!warns("{}", text), text);
+  for (const before of ["{", "42", "text"]) assert.ok(!warns(before, "{{"), before);
+  assert.deepEqual(
+    ["7b", "ff", "5b 5d", "7"].map((text) => warns("{}", text, "hex")),
+    [true, true, false, false],
+  );
 });
 
 test("an address holds any key", () => {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 
 import type { Overview } from "../src/live/health/overview";
-import type { Summary } from "../src/live/traffic/summary";
+import type { Point, Summary } from "../src/live/traffic/summary";
 
 type Fields<T> = T extends string
   ? "string"
@@ -54,6 +54,18 @@ export const OVERVIEW: Fields<Overview> = {
   findings: [{ check: "string", place: "string", found: "string", remedy: "string" }],
 };
 
+const POINT: Fields<Point> = {
+  at_ms: "number",
+  nodes: "number",
+  reads: "number",
+  writes: "number",
+  errors: "number",
+  p99_us: "number",
+  queue_delay_ms: "number",
+  keys: "number",
+  bytes: "number",
+};
+
 export const SUMMARY: Fields<Summary> = {
   node: "number",
   now_ms: "number",
@@ -61,19 +73,8 @@ export const SUMMARY: Fields<Summary> = {
   history_ms: "number",
   members: "number",
   missing: ["number"],
-  points: [
-    {
-      at_ms: "number",
-      nodes: "number",
-      reads: "number",
-      writes: "number",
-      errors: "number",
-      p99_us: "number",
-      queue_delay_ms: "number",
-      keys: "number",
-      bytes: "number",
-    },
-  ],
+  points: [POINT],
+  by_node: [{ node: "number", point: POINT }],
   errors: [{ code: "string", requests: "number" }],
   busiest: [{ group: "number", requests: "number" }],
   group_requests: "number",

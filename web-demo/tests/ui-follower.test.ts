@@ -15,7 +15,8 @@ async function follow(t: TestContext, count: number, size: number, pauseMs: numb
   function* puts() {
     for (let nth = 0; nth < count; nth++, now += pauseMs) yield put;
   }
-  const client = { watch: () => Promise.resolve(puts()) } as unknown as Client;
+  const watch = Object.assign(puts(), { close: () => undefined });
+  const client = { watch: () => Promise.resolve(watch) } as unknown as Client;
   const follower = new Follower(client, new Uint8Array(), (key) => (seen += key ? 1 : 0));
   await setImmediate();
   return [seen, follower.error];

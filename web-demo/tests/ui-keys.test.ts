@@ -61,9 +61,24 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await page.getByRole("link", { name: "user/" }).click();
     await page.locator("#tree .key").click();
     await shows(page, "pre", "v");
-    assert.equal(await page.getByRole("button", { name: /Edit|Delete|New key/ }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: /Edit|TTL|Delete|New key/ }).count(), 0);
     await press(page, "Sign out");
     await shows(page, "h1", "This cluster requires a token.");
+  });
+
+  await t.test("every view names the cluster, even for a token limited to a prefix", async () => {
+    const response = await other.send("GET", "/ui/overview");
+    const { cluster: id } = (await response.json()) as { cluster: string };
+    await visit(await cluster.token("narrow", "--scope", "read", "--prefix", "cart:"));
+    for (const name of ["Health", "Traffic", "Keys"]) {
+      await page.getByRole("link", { name, exact: true }).click();
+      await shows(page, "nav [aria-current=page]", name);
+      await shows(page, "#cluster", `Cluster ${id}`);
+      assert.equal(await page.title(), `${name} · ${id} · NoriKV`);
+    }
+    await press(page, "Sign out");
+    await page.locator("#cluster").waitFor({ state: "detached" });
+    assert.equal(await page.title(), "NoriKV");
   });
 
   await t.test("an admin browses the tree, and JSON keeps its numbers", async () => {
@@ -96,6 +111,22 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     assert.equal((await other.get("cart:7"))?.toString(), `${json.replace("apple", "pear")} `);
     assert.ok(expiry);
     assert.equal(await other.expiry("cart:7"), expiry);
+  });
+
+  await t.test("an edit that breaks JSON is saved only after confirmation", async () => {
+    await other.put("config", '{"on":true}');
+    await open("config");
+    await edit(() => '{"on":true,}');
+    await page.getByRole("button", { name: "Save", exact: true }).dblclick();
+    await shows(page, "#json-warning", "no longer valid JSON");
+    await inspect(page, "ui-json-warning");
+    assert.equal((await other.get("config"))?.toString(), '{"on":true}');
+    await editor.fill("{");
+    await page.locator("#json-warning").waitFor({ state: "detached" });
+    await press(page, "Save");
+    await press(page, "Save anyway");
+    await shows(page, "#value [role=status]", "Saved as version");
+    assert.equal((await other.get("config"))?.toString(), "{");
   });
 
   await t.test("an edit keeps every other byte, also while the visitor is away", async () => {
@@ -162,7 +193,11 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await edit(() => "mine");
     await other.put("parts", `${head}their tail`);
     await press(page, "Save");
-    await shows(page, "#elsewhere", "could overwrite changes in parts of the value that are not shown");
+    await shows(
+      page,
+      "#elsewhere",
+      "could overwrite changes in parts of the value that are not shown",
+    );
     assert.equal(await page.getByRole("button", { name: "Replace" }).count(), 0);
     await press(page, "Discard changes");
   });

@@ -35,9 +35,10 @@ export function withNodes(
     page.on("dialog", (dialog) => errors.push(dialog.message()));
     page.on("console", (message) => {
       // The browser logs each request of the API that is refused or cut off.
-      const isOfApi = /\/(ui\/overview|ui\/traffic|meta\/token|kv\/?|get|watch)(\?|$)/.test(
-        message.location().url,
-      );
+      const isOfApi =
+        /\/(ui\/overview|ui\/traffic|meta\/(token|cluster)|(kv|ttl)\/?|get|watch)(\?|$)/.test(
+          message.location().url,
+        );
       if (message.type() === "error" && !isOfApi) errors.push(message.text());
     });
     try {

@@ -69,9 +69,17 @@ withNodes("the traffic of a cluster", async (page, cluster, t) => {
       }
     });
     try {
-      await shows(page, ".caption", /requests per second, with no errors.\s*99% of requests completed within/);
+      await shows(
+        page,
+        ".caption",
+        /requests per second, with no errors.\s*99% of requests completed within/,
+      );
       assert.notEqual(await page.locator("#requests .area").getAttribute("d"), "");
+      // All writers use node 1. The columns are node, reads, writes, errors and p99.
+      await shows(page, "#by-node tr", /^\s*1\s+0\s+(?!0\s)[\d.]+\s+0\s+[\d.]+ m?s\s*$/);
+      await shows(page, "#by-node tr", /^\s*2\s+0\s+0\s+0\s+–\s*$/);
       cluster.signal(3, "SIGKILL");
+      await shows(page, "#by-node tr", /3\s+did not report/);
       await shows(page, ".caption", "Node 3 did not report");
       await shows(page, "#events li", "Nodes 1 and 2 took node 3 for dead.");
       await shows(page, "#partial", "Dotted lines show data from fewer than 3 nodes.");

@@ -77,6 +77,14 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     assertFields(await nextOverview(page), OVERVIEW);
   });
 
+  await t.test("a legend explains the symbols in the matrix", async () => {
+    for (const role of ["leader", "follower", "candidate", "learner"])
+      await shows(page, `#legend li:has(.body.${role})`, role);
+    await shows(page, "#legend li:has(.body.down)", "missing");
+    await shows(page, "#legend li:has(.t0)", "Raft term");
+    await shows(page, "#legend", "entries behind the leader");
+  });
+
   await t.test("a group opens its ring, its logs and its lanes", async () => {
     const located = await cluster.run("shard", "locate", "hello", "--output", "json");
     const { group } = JSON.parse(located) as { group: number };

@@ -20,6 +20,8 @@ const TITLES = { health: "Health", traffic: "Traffic", keys: "Keys" };
 type Name = keyof typeof TITLES;
 
 const PAUSE_MS = 1000;
+/** The id changes only if another cluster takes over the address. */
+const CLUSTER_PAUSE_MS = 15_000;
 
 export class App extends LitElement {
   /** Why there is no session. */
@@ -28,6 +30,9 @@ export class App extends LitElement {
   /** The views that the token allows. They keep their state while another one shows. */
   #views: Partial<Record<Name, View>> = {};
   #shown: View | undefined;
+  /** The cluster's id, which is its only name. */
+  #cluster: string | undefined;
+  #stopClusterPoll: (() => void) | undefined;
 
   protected override createRenderRoot() {
     return this;
@@ -75,11 +80,22 @@ export class App extends LitElement {
     };
     if (!seesHealth && location.hash === "") location.replace("#keys");
     this.#route();
+    this.#pollCluster(token);
+  }
+
+  /** Uses `/meta/cluster` because tokens of every scope can read it. The views report failures. */
+  #pollCluster(token: string) {
+    const source = { path: "meta/cluster", token, pauseMs: CLUSTER_PAUSE_MS };
+    this.#stopClusterPoll = poll<{ cluster: string }>(source, (answer) => {
+      if (answer?.kind === "data") this.#cluster = answer.data.cluster;
+      this.requestUpdate();
+    });
   }
 
   #lock(message: string) {
     this.#failure = { kind: "locked", message };
-    this.#session = undefined;
+    this.#stopClusterPoll?.();
+    this.#session = this.#cluster = undefined;
     this.#views = {};
     this.#route();
   }
@@ -92,6 +108,11 @@ export class App extends LitElement {
     this.requestUpdate();
   }
 
+  protected override updated() {
+    const title = this.#cluster ? `${TITLES[wanted()]} · ${this.#cluster} · NoriKV` : "NoriKV";
+    if (document.title !== title) document.title = title;
+  }
+
   protected override render() {
     const identity = this.#session?.identity;
     const link = ([name, title]: [string, string]) =>
@@ -99,11 +120,11 @@ export class App extends LitElement {
     return html`<header>
         ${logo}
         ${identity && html`<nav aria-label="Views">${Object.entries(TITLES).map(link)}</nav>`}
-        <span class="state muted">${this.#shown?.status?.()}</span>
-        ${
-          this.#session?.token &&
-          html`<button @click=${() => this.#lock("")}>Sign out</button>`
-        }
+        <div class="state muted">
+          ${this.#cluster && html`<span id="cluster">Cluster <b>${this.#cluster}</b></span>`}
+          <span>${this.#shown?.status?.()}</span>
+        </div>
+        ${this.#session?.token && html`<button @click=${() => this.#lock("")}>Sign out</button>`}
       </header>
       ${this.#body()}`;
   }
@@ -123,7 +144,8 @@ function wanted(): Name {
 }
 
 function forbidden({ name, scope }: Identity) {
-  const [what, needed] = wanted() === "keys" ? ["keys", "read"] : [`cluster ${wanted()}`, "monitor"];
+  const [what, needed] =
+    wanted() === "keys" ? ["keys", "read"] : [`cluster ${wanted()}`, "monitor"];
   return html`<main class="alone">
     ${caption(
       `This token cannot view ${what}.`,

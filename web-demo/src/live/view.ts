@@ -48,7 +48,8 @@ export function cutOff(failure: Failure, node?: number, others: string[] = []) {
     return caption(html`${who} cannot report the cluster's status.`, prose(failure.message));
   return caption(
     html`${who}, which serves this console, is not responding.`,
-    html`${node === undefined ? "" : "The data below is from its last response."} The console will keep retrying.
+    html`${node === undefined ? "" : "The data below is from its last response."} The console will
+    keep retrying.
     ${others.length ? `The cluster may still be available: try ${others.slice(0, 2).join(" or ")}.` : ""}`,
   );
 }

@@ -10,9 +10,18 @@ import type { History } from "./history";
 import { isMoving, type Outage, type Overview } from "./overview";
 
 const OUTAGES: Record<Outage["condition"], [verdict: string, why: string]> = {
-  no_majority: ["cannot serve requests", "Reads and writes require a majority of a group's replicas."],
-  unknown: ["may be unavailable", "This node cannot reach enough replicas to determine the status."],
-  no_leader: ["must elect a leader", "A majority is reachable. Requests wait until the election completes."],
+  no_majority: [
+    "cannot serve requests",
+    "Reads and writes require a majority of a group's replicas.",
+  ],
+  unknown: [
+    "may be unavailable",
+    "This node cannot reach enough replicas to determine the status.",
+  ],
+  no_leader: [
+    "must elect a leader",
+    "A majority is reachable. Requests wait until the election completes.",
+  ],
   stalled: ["cannot accept writes", "Too many replicas have stalled disks to form a majority."],
   times_out: ["may time out", "A node or network link is too slow to keep up with requests."],
   full: ["cannot accept new data", "A disk is full. Reads and deletes still work."],
@@ -36,7 +45,8 @@ export function sentence(
   }
 
   const size = groups.filter(({ id }) => id !== "map").length;
-  const allServe = size === 1 ? "The group is available" : `All ${count(size, "group")} are available`;
+  const allServe =
+    size === 1 ? "The group is available" : `All ${count(size, "group")} are available`;
   if (silent.length) {
     const heard = Math.max(...silent.map((id) => history.heard.get(id) ?? 0));
     const since = heard ? `for ${age(now - heard)}` : "since you opened this view";

@@ -8,6 +8,7 @@ import { cutOff, seenBy, waiting, type Session, type View } from "../view";
 import { findings } from "./findings";
 import { History } from "./history";
 import { lanes } from "./lanes";
+import { legend } from "./legend";
 import { logs } from "./logs";
 import { byTrouble, columnsIn, matrix } from "./matrix";
 import { nodes } from "./nodes";
@@ -66,8 +67,7 @@ export class Health implements View {
   status() {
     if (!this.#last) return undefined;
     const { overview, at } = this.#last;
-    return html`<span class="wide">Cluster <code>${overview.cluster}</code>, </span
-      >${seenBy(overview.node, at, 3 * PAUSE_MS)}`;
+    return seenBy(overview.node, at, 3 * PAUSE_MS);
   }
 
   render() {
@@ -104,6 +104,7 @@ export class Health implements View {
     // Without a choice of the visitor, the groups in trouble show.
     const page = this.#page ?? (location.hash === `#group=${selected.id}` ? undefined : 0);
     return html`${matrix(overview, { selected, select, columns: this.#columns, page, turn })}
+      ${legend}
       <div class="group">${ring(selected)} ${logs(selected)}</div>`;
   }
 }

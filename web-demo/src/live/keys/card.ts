@@ -11,6 +11,8 @@ import type { Content } from "./content";
 import { name } from "./name";
 import type { OpenKey } from "./open-key";
 
+export const TTL_SECONDS_MAX = 4_000_000_000;
+
 const TITLES = { text: "Text", json: "JSON", hex: "Hex" };
 
 /** Lit calls this before the element is in the document. */
@@ -30,9 +32,9 @@ export function card(open: OpenKey, mayWrite: boolean, now: number) {
       ${readError && html`<p class="harm" role="alert">${readError}</p>`}
       ${edit && editor(open, edit)} ${edit?.conflict ? html`<h3>Current value</h3>` : ""}
       ${found === undefined && !readError ? html`<p>Loading…</p>` : ""}
-      ${found === null && showsValue ? html`<p id="absent">Key not found.</p>` : ""}
+      ${found === null && showsValue ? html`<p id="absent">${open.hadTtl ? "The key has expired or was deleted." : "Key not found."}</p>` : ""}
       ${found && showsValue ? [facts(found.entry, now), value(open, found.content)] : ""}
-      ${mayWrite && found && !edit ? actions(open) : ""}
+      ${mayWrite && found && !edit ? actions(open, found.entry) : ""}
       ${edit?.conflict === "shown_whole" ? replace(open, found?.entry ?? null) : ""}
       ${edit?.conflict === "shown_in_parts" ? html`<p id="elsewhere" class="row">Saving could overwrite changes in parts of the value that are not shown. Copy your text, discard your changes, and edit the key again.</p>` : ""}
     </section>`,
@@ -40,7 +42,7 @@ export function card(open: OpenKey, mayWrite: boolean, now: number) {
 }
 
 function facts({ version, value: { length }, expiresAtMs }: Entry, now: number) {
-  const expiry = (at: number) => (at > now ? `expires in ${age(at - now)}` : "has expired");
+  const expiry = (at: number) => (at > now ? `expires in ${age(at - now)}` : "may have expired");
   return html`<p id="facts">
     Version <b>${version}</b> · ${bytes(length)} ·
     ${expiresAtMs === undefined ? "does not expire" : expiry(expiresAtMs)}
@@ -73,11 +75,13 @@ function value(open: OpenKey, content: Content) {
     <pre class=${format} role="group" aria-label="Value" tabindex="0">${open.shown}</pre>`;
 }
 
-function actions(open: OpenKey) {
+function actions(open: OpenKey, entry: Entry) {
+  if (open.ttlForm) return ttlForm(open, entry, open.ttlForm);
   const { doomed, isWriting } = open;
   if (!doomed) {
     return html`<div class="row">
       <button @click=${() => open.beginEdit()}>Edit</button>
+      <button @click=${() => open.beginTtlChange()}>Change TTL…</button>
       <button @click=${() => open.askToDelete()}>Delete…</button>
     </div>`;
   }
@@ -90,7 +94,47 @@ function actions(open: OpenKey) {
   </div>`;
 }
 
-function editor(open: OpenKey, { base, draft, conflict }: NonNullable<OpenKey["edit"]>) {
+function ttlForm(open: OpenKey, entry: Entry, form: { seconds: string }) {
+  const { isWriting } = open;
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    void open.changeTtl(entry, 1000 * Number(form.seconds));
+  };
+  const remove = () => void open.changeTtl(entry, undefined);
+  return html`<form aria-label="Change TTL" @submit=${submit}>
+    <div class="row">
+      <label
+        >Expires after
+        <input
+          type="number"
+          min="1"
+          max=${TTL_SECONDS_MAX}
+          required
+          .value=${form.seconds}
+          @input=${(event: Event) => (form.seconds = (event.target as HTMLInputElement).value)}
+          ${ref(focus)}
+        />
+        seconds</label
+      >
+    </div>
+    <div class="row">
+      <button class="main" ?disabled=${isWriting}>Set TTL</button>
+      <button
+        type="button"
+        ?disabled=${isWriting || entry.expiresAtMs === undefined}
+        @click=${remove}
+      >
+        Remove TTL
+      </button>
+      <button type="button" ?disabled=${isWriting} @click=${() => open.cancel()}>Cancel</button>
+    </div>
+  </form>`;
+}
+
+function editor(
+  open: OpenKey,
+  { base, draft, conflict, jsonWarning }: NonNullable<OpenKey["edit"]>,
+) {
   const notes = [
     `Editing version ${base.version} as ${draft.format}.`,
     draft.hasReturns && "␍ represents a carriage return.",
@@ -103,25 +147,34 @@ function editor(open: OpenKey, { base, draft, conflict }: NonNullable<OpenKey["e
       autocomplete="off"
       ?readonly=${open.isWriting}
       .value=${draft.text}
-      @input=${(event: Event) => (draft.text = (event.target as HTMLTextAreaElement).value)}
+      @input=${(event: Event) => open.setDraft((event.target as HTMLTextAreaElement).value)}
       ${ref(focus)}
     ></textarea>
     <div class="row">
       <button
         class="main"
         ?disabled=${open.isWriting || conflict !== undefined}
-        @click=${() => void open.save(base)}
+        @click=${() => void open.checkAndSave(base)}
       >
         Save
       </button>
       <button ?disabled=${open.isWriting} @click=${() => open.cancel()}>Discard changes</button>
-    </div>`;
+    </div>
+    ${
+      jsonWarning &&
+      html`<div class="row" id="json-warning">
+        <p class="harm" role="alert">
+          Not saved: the value is no longer valid JSON. ${jsonWarning.error}.
+        </p>
+        <button @click=${() => void open.save(jsonWarning.seen)}>Save anyway</button>
+      </div>`
+    }`;
 }
 
 /** The way out of a conflict. It is a compare-and-set too, on what now shows. */
 const replace = (open: OpenKey, seen: Entry | null) =>
   html`<div class="row">
-    <button ?disabled=${open.isWriting} @click=${() => void open.save(seen)}>
+    <button ?disabled=${open.isWriting} @click=${() => void open.checkAndSave(seen)}>
       ${seen ? `Replace version ${seen.version} with my value` : "Recreate the key without a TTL"}
     </button>
   </div>`;

@@ -39,7 +39,8 @@ export const isConflict = (error: unknown) =>
 export function whyNot(error: unknown) {
   if (!(error instanceof NoriKVError)) return `${capital(reason(error))}.`;
   if (error.code === "unreachable") return "The node that serves this console is not responding.";
-  if (error.code === "no_leader") return "A Raft group has no leader. See the Health view for details.";
+  if (error.code === "no_leader")
+    return "A Raft group has no leader. See the Health view for details.";
   return `${capital(error.reason)}.`;
 }
 

@@ -5,6 +5,7 @@
  * **Invariant: a draft that nobody changed gives back the same bytes.**
  */
 
+import { reason } from "../../kit/format";
 import { decode, encode } from "./bytes";
 import { hex, type Bytes } from "./client";
 
@@ -87,6 +88,20 @@ export function fromHex(text: string): Bytes {
       );
   }
   return Uint8Array.from(text.match(/\S\S/g) ?? [], (pair) => parseInt(pair, 16));
+}
+
+/** The parse error, if `before` is a JSON object or array and the draft is not valid JSON. */
+export function brokenJson(before: Bytes, draft: Draft) {
+  if (!isJson(decode(before) ?? "")) return undefined;
+  try {
+    const text = decode(valueOf(draft));
+    if (text === undefined) return "The value is not valid UTF-8";
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    // Malformed hex cannot be saved at all, and is reported by the write.
+    return error instanceof SyntaxError ? reason(error) : undefined;
+  }
 }
 
 function isJson(text: string) {

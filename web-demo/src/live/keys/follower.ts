@@ -26,9 +26,15 @@ export class Follower {
     private readonly changed: (key?: Bytes) => void,
   ) {
     this.#follow(client).catch((error: unknown) => {
-      this.error = whyNot(error);
-      if (!this.#isClosed) changed();
+      if (!this.#isClosed) this.stop(whyNot(error));
     });
+  }
+
+  /** Ends the watch, and shows `reason` above the changes received so far. */
+  stop(reason: string) {
+    this.error = reason;
+    this.close();
+    this.changed();
   }
 
   close() {

@@ -11,6 +11,8 @@ export class Listing {
   /** The first key of each page after the first, up to the one that shows. */
   readonly starts: Bytes[] = [];
   next: Bytes | undefined;
+  /** The earliest expiry among the rows. It survives a failed load, so that the load is retried. */
+  firstExpiryMs = Infinity;
   #loads = 0;
 
   constructor(
@@ -47,6 +49,8 @@ export class Listing {
     if (load !== this.#loads) return;
     this.rows = error ? undefined : rows.slice(0, PAGE_ROWS);
     this.next = rows[PAGE_ROWS]?.key;
+    if (this.rows)
+      this.firstExpiryMs = Math.min(...this.rows.map((row) => row.expiresAtMs ?? Infinity));
     this.error = error;
     this.update();
   }

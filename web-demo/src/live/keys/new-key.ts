@@ -4,7 +4,7 @@ import { html } from "lit";
 import { ref } from "lit/directives/ref.js";
 
 import { encode } from "./bytes";
-import { focus } from "./card";
+import { focus, TTL_SECONDS_MAX } from "./card";
 import { concat, isConflict, whyNotWritten, type Bytes, type Client } from "./client";
 import { fromHex } from "./content";
 import { name } from "./name";
@@ -66,7 +66,7 @@ export class NewKey {
           <input
             type="number"
             min="1"
-            max="4000000000"
+            max=${TTL_SECONDS_MAX}
             placeholder="never"
             .value=${fields.seconds}
             @input=${keep("seconds")}

@@ -7,13 +7,22 @@
 import { equal } from "./bytes";
 import { isConflict, whyNot, whyNotWritten } from "./client";
 import type { Bytes, Client, Entry } from "./client";
-import { Content, valueOf, type Draft, type Format } from "./content";
+import { brokenJson, Content, valueOf, type Draft, type Format } from "./content";
 
 /**
  * The key changed during an edit. The draft may replace the new value only if that value is shown
  * whole. Otherwise the user could undo a change without having seen it.
  */
 type Conflict = "shown_whole" | "shown_in_parts";
+
+interface Edit {
+  /** The entry that the draft was made from. */
+  base: Entry;
+  draft: Draft;
+  conflict?: Conflict;
+  /** A save over `seen` that needs confirmation, because the draft is no longer valid JSON. */
+  jsonWarning?: { error: string; seen: Entry | null } | undefined;
+}
 
 export class OpenKey {
   /** `null` if the key is absent, and `undefined` until the node has said. */
@@ -22,8 +31,11 @@ export class OpenKey {
   part = 0;
   /** The part that shows. */
   shown = "";
-  /** `base` is the entry that the draft was made from. */
-  edit: { base: Entry; draft: Draft; conflict?: Conflict } | undefined;
+  edit: Edit | undefined;
+  /** The contents of the TTL form, while it is open. */
+  ttlForm: { seconds: string } | undefined;
+  /** Whether the key had a TTL when it was last found. */
+  hadTtl = false;
   /** The entry whose deletion the visitor has yet to confirm. */
   doomed: Entry | undefined;
   notice: { text: string; isHarm: boolean } | undefined;
@@ -39,7 +51,7 @@ export class OpenKey {
 
   /** Reads the key again, unless the visitor is deciding about what shows. */
   async refresh() {
-    if (this.edit || this.doomed || this.isWriting) return;
+    if (this.edit || this.doomed || this.ttlForm || this.isWriting) return;
     const before = this.found;
     // The notice is about a version that no longer shows.
     if ((await this.#load()) && this.found !== before) this.#tell("");
@@ -62,9 +74,24 @@ export class OpenKey {
     const draft = this.found.content.draft(this.format === "hex" ? "hex" : "text");
     this.edit = draft && { base: this.found.entry, draft };
     this.#tell(
-      draft ? "" : "This value contains both carriage returns and the ␍ symbol, which the text editor cannot distinguish. Edit it as hex.",
+      draft
+        ? ""
+        : "This value contains both carriage returns and the ␍ symbol, which the text editor cannot distinguish. Edit it as hex.",
       true,
     );
+  }
+
+  setDraft(text: string) {
+    if (!this.edit) return;
+    this.edit.draft.text = text;
+    if (!this.edit.jsonWarning) return;
+    this.edit.jsonWarning = undefined;
+    this.on.update();
+  }
+
+  beginTtlChange() {
+    this.ttlForm = { seconds: "" };
+    this.#tell("");
   }
 
   askToDelete() {
@@ -73,15 +100,26 @@ export class OpenKey {
   }
 
   cancel() {
-    this.edit = this.doomed = undefined;
+    this.edit = this.doomed = this.ttlForm = undefined;
     this.#tell("");
     void this.#load();
+  }
+
+  /** Saves the draft, or asks for confirmation if the edit has broken a JSON value. */
+  async checkAndSave(seen: Entry | null) {
+    const { edit } = this;
+    if (!edit) return;
+    const error = brokenJson(edit.base.value, edit.draft);
+    if (error === undefined) return this.save(seen);
+    edit.jsonWarning = { error, seen };
+    this.on.update();
   }
 
   /** Writes the draft over `seen` and keeps its expiry. With `null`, the key must be absent. */
   async save(seen: Entry | null) {
     const { edit } = this;
     if (!edit) return;
+    edit.jsonWarning = undefined;
     const options = seen
       ? { ifVersion: seen.version, expiresAtMs: seen.expiresAtMs }
       : { ifAbsent: true };
@@ -102,11 +140,29 @@ export class OpenKey {
     this.on.update();
   }
 
+  /** Sets the TTL of `seen`, or removes it if `ttlMs` is `undefined`. */
+  async changeTtl(seen: Entry, ttlMs: number | undefined) {
+    const condition = { ifVersion: seen.version };
+    await this.#write(async () => {
+      const exists = await (ttlMs === undefined
+        ? this.client.persist(this.key, condition)
+        : this.client.expire(this.key, { ...condition, ttlMs }));
+      this.ttlForm = undefined;
+      if (!exists) {
+        this.found = null;
+        throw new Error("the key no longer exists");
+      }
+      return ttlMs === undefined ? "TTL removed." : "TTL updated.";
+    }, "The key has been modified since you read it. The TTL was not changed.");
+    this.on.update();
+  }
+
   async delete() {
     const { doomed } = this;
     if (!doomed) return;
     await this.#write(async () => {
       await this.client.delete(this.key, { ifVersion: doomed.version });
+      this.hadTtl = false;
       return `Deleted version ${doomed.version}.`;
     }, `The key is no longer at version ${doomed.version}. Nothing was deleted.`);
     this.doomed = undefined;
@@ -141,6 +197,8 @@ export class OpenKey {
       if (!entry) this.found = null;
       else if (entry.version !== this.found?.entry.version)
         this.found = { entry, content: new Content(entry.value) };
+      if (entry) this.hadTtl = entry.expiresAtMs !== undefined;
+      else this.ttlForm = undefined;
       this.readError = "";
       this.show(isFirst ? "json" : this.format, this.part);
       return true;

@@ -88,7 +88,7 @@ function row({ key, folder, expiresAtMs }: Row, place: Place, hidden: number, vi
   const target = folder ? folderAt(place, key) : addressOf({ ...place, key });
   const isOpen = !folder && place.key !== undefined && equal(key, place.key);
   const left = expiresAtMs === undefined || !view ? undefined : expiresAtMs - view.now;
-  const note = left === undefined ? "" : left > 0 ? `${age(left)} left` : "expired";
+  const note = left === undefined ? "" : left > 0 ? `${age(left)} left` : "may have expired";
   return html`<li>
     <a
       href=${target}

@@ -14,9 +14,11 @@ import { NewKey } from "./new-key";
 import { OpenKey } from "./open-key";
 import { addressOf, here, rootOf, split, type Place } from "./place";
 import { rootList, tree } from "./tree";
+import { claimWatchSlot, WATCHING_TABS_MAX } from "./watch-slot";
 
 /** The least time between two readings of what has changed. */
 const REFRESH_MS = 500;
+const EXPIRY_CHECK_MS = 1000;
 const TIMEOUT_MS = 15_000;
 /** Until a watch gives up, it looks like one of keys that do not change. */
 const WATCH_TIMEOUT_MS = 3000;
@@ -36,6 +38,8 @@ export class Keys implements View {
   #showsNewKey = false;
   #follows = false;
   #follower: Follower | undefined;
+  #releaseWatchSlot: (() => void) | undefined;
+  #expiryTimer: ReturnType<typeof setInterval> | undefined;
   #stale = { listing: false, key: false };
   #isRefreshing = false;
 
@@ -57,9 +61,12 @@ export class Keys implements View {
       this.#follow(this.#follows);
     }
     if (!key || !this.#open || !equal(key, this.#open.key)) this.#openKey(key);
+    this.#expiryTimer ??= setInterval(() => this.#rereadExpiring(), EXPIRY_CHECK_MS);
   }
 
   close() {
+    clearInterval(this.#expiryTimer);
+    this.#expiryTimer = undefined;
     this.#listing = undefined;
     this.#follow(this.#follows);
     this.#openKey(undefined);
@@ -75,9 +82,7 @@ export class Keys implements View {
     this.#skewMs = Math.abs(skewMs) > 2000 ? skewMs : 0;
     // With a draft the refusal shows beside it, so that the visitor can copy the text.
     if (status === 401 && this.#listing && !this.hasDraft())
-      this.session.lock(
-        "the token was rejected; it may have expired or been revoked",
-      );
+      this.session.lock("the token was rejected; it may have expired or been revoked");
   }
 
   #openKey(key: Bytes | undefined) {
@@ -97,17 +102,42 @@ export class Keys implements View {
   #follow(follows: boolean) {
     this.#follows = follows;
     this.#follower?.close();
-    this.#follower =
-      follows && this.#listing
-        ? new Follower(this.#watcher, this.#listing.prefix, (key) => void this.#changed(key))
-        : undefined;
+    this.#releaseWatchSlot?.();
+    this.#follower = follows && this.#listing ? this.#watch(this.#listing.prefix) : undefined;
     this.session.update();
   }
 
-  /** Reads again what shows, one round at a time however many keys change. */
-  async #changed(key: Bytes | undefined) {
+  #watch(prefix: Bytes) {
+    const follower = new Follower(this.#watcher, prefix, (key) => {
+      if (follower.error) this.#releaseWatchSlot?.();
+      void this.#changed(key);
+    });
+    this.#releaseWatchSlot = claimWatchSlot(() =>
+      follower.stop(
+        `Only ${WATCHING_TABS_MAX} tabs can watch this node at a time, because browsers limit HTTP/1.1 connections. Select “Watch changes” to restart it in this tab.`,
+      ),
+    );
+    return follower;
+  }
+
+  /** A TTL may have been renewed since it was read, so only the node knows whether a key expired. */
+  #rereadExpiring() {
+    if (document.hidden || this.#isRefreshing) return;
+    // Read ahead of the expiry, so that the countdown of a renewed key does not reach zero.
+    const soon = Date.now() + this.#skewMs + 2 * EXPIRY_CHECK_MS;
+    const isKeyDue = (this.#open?.found?.entry.expiresAtMs ?? Infinity) <= soon;
+    const isListingDue = (this.#listing?.firstExpiryMs ?? Infinity) <= soon;
+    if (isKeyDue || isListingDue) void this.#reread({ key: isKeyDue });
+  }
+
+  #changed(key: Bytes | undefined) {
+    return this.#reread({ key: !key || (this.#open !== undefined && equal(key, this.#open.key)) });
+  }
+
+  /** Reloads the listing, and the open key if `key` is set. Concurrent calls share one round. */
+  async #reread({ key }: { key: boolean }) {
     this.#stale.listing = true;
-    this.#stale.key ||= !key || (this.#open !== undefined && equal(key, this.#open.key));
+    this.#stale.key ||= key;
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
     while (this.#stale.listing) {

@@ -8,10 +8,16 @@ export interface Summary {
   members: number;
   missing: number[];
   points: Point[];
+  by_node: NodeTraffic[];
   errors: { code: string; requests: number }[];
   busiest: { group: number; requests: number }[];
   group_requests: number;
   events: { at_ms: number; nodes: number[]; text: string; is_fault: boolean }[];
+}
+
+export interface NodeTraffic {
+  node: number;
+  point: Point | null;
 }
 
 export interface Point {

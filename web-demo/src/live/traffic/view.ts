@@ -8,6 +8,7 @@ import { cutOff, seenBy, waiting, type Session, type View } from "../view";
 import { bytes } from "../words";
 import { busiest, errorCodes, events } from "./cards";
 import { chart, type Series } from "./chart";
+import { byNode } from "./nodes";
 import { withEarlier, type Summary } from "./summary";
 import { latency, rate, sentence } from "./words";
 
@@ -66,8 +67,8 @@ export class Traffic implements View {
             ${isPartial ? `Dotted lines show data from fewer than ${count(summary.members, "node")}. A node's history is reset when it restarts.` : ""}
           </p>
         </div>
-        <aside aria-label="Errors, groups and events" tabindex="0">
-          ${errorCodes(summary)} ${busiest(summary)} ${events(summary)}
+        <aside aria-label="Nodes, errors, groups and events" tabindex="0">
+          ${byNode(summary)} ${errorCodes(summary)} ${busiest(summary)} ${events(summary)}
         </aside>
       </main>
     </div>`;
@@ -84,7 +85,13 @@ function seriesOf({ interval_ms }: Summary): Series[] {
       format,
       part: { name: "writes (shaded)", value: ({ writes }) => writes },
     },
-    { id: "errors", title: "Errors per second", value: ({ errors }) => errors, format, isHarm: true },
+    {
+      id: "errors",
+      title: "Errors per second",
+      value: ({ errors }) => errors,
+      format,
+      isHarm: true,
+    },
     { id: "latency", title: "Latency (p99)", value: ({ p99_us }) => p99_us, format: latency },
     {
       id: "queueing",

@@ -22,7 +22,8 @@ export function sentence(summary: Summary) {
   const seconds = interval_ms / 1000;
   const lacking =
     missing.length > 0
-      ? html`${harm(named("node", missing))} did not report, so ${missing.length === 1 ? "its" : "their"} requests are not included.`
+      ? html`${harm(named("node", missing))} did not report, so
+        ${missing.length === 1 ? "its" : "their"} requests are not included.`
       : "";
   const point = latest(summary);
   if (!point)
@@ -35,6 +36,7 @@ export function sentence(summary: Summary) {
     point.errors > 0
       ? html`${capital(total)}. ${harm(`${share(point.errors, requests)} failed`)}.`
       : `${total}, with no errors.`,
-    html`${point.p99_us === null ? "" : `99% of requests completed within ${latency(point.p99_us)}.`} ${lacking}`,
+    html`${point.p99_us === null ? "" : `99% of requests completed within ${latency(point.p99_us)}.`}
+    ${lacking}`,
   );
 }
