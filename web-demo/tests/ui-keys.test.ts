@@ -45,7 +45,7 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     await visit(await cluster.token("<b>shop", "--scope", "write", "--prefix", "cart:"));
     await shows(page, "#range", "Rows 1 to 3");
     assert.equal(await rows(), "7 8 old:");
-    await shows(page, ".caption", "The token <b>shop has write scope.");
+    await shows(page, ".caption", "The token “<b>shop” has write scope.");
     await page.evaluate(() => (location.hash = "keys?prefix=user&key=zebra"));
     await shows(page, "#value [role=alert]", "is limited to keys that begin with");
     assert.equal(await rows(), "cart:");

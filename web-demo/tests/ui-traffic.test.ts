@@ -96,6 +96,14 @@ withNodes("the traffic of a cluster", async (page, cluster, t) => {
     }
   });
 
+  await t.test("every chart is drawn on a phone", async () => {
+    await page.setViewportSize({ width: 390, height: 844 });
+    const heights = await page
+      .locator(".chart svg")
+      .evaluateAll((all) => all.map((svg) => svg.clientHeight));
+    assert.ok(heights.length > 0 && heights.every((height) => height > 20), heights.join());
+  });
+
   await t.test("it says when its own node is gone", async () => {
     cluster.signal(1, "SIGKILL");
     await shows(page, "h1", "Node 1, which serves this console, is not responding.");

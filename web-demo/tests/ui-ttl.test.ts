@@ -6,7 +6,7 @@ import { inspect } from "./support/browser";
 import { enter, otherClient, press, shows, withNodes } from "./ui-page";
 
 withNodes("keys with a TTL", async (page, cluster, t) => {
-  const admin = await cluster.init(1, 1);
+  const admin = await cluster.init(3, 1);
   const other = otherClient(page, cluster, admin);
   await page.goto(`https://${cluster.address(1)}/ui#keys`);
   await enter(page, admin);

@@ -15,7 +15,7 @@ const [cluster, browser] = [await Cluster.create(binary), await launch()];
 try {
   const start = Date.now();
   const token = (await cluster.init(3, 8)).trim();
-  const viewport = { width: 1280, height: 780 };
+  const viewport = { width: 1440, height: 900 };
   const page = await browser.newPage({ viewport, ignoreHTTPSErrors: true });
   await page.goto(`https://${cluster.address(1)}/ui#traffic`);
   await page.getByLabel("Token").fill(token);

@@ -149,8 +149,8 @@ function forbidden({ name, scope }: Identity) {
   return html`<main class="alone">
     ${caption(
       `This token cannot view ${what}.`,
-      html`The token <bdi>${name}</bdi> has ${scope} scope.
-        ${prose(`to create a token for this view, run \`norikv token create NAME --scope ${needed}\``)}`,
+      html`The token “<bdi>${name}</bdi>” has ${scope} scope.
+      ${prose(`to create a token for this view, run \`norikv token create NAME --scope ${needed}\``)}`,
     )}
   </main>`;
 }

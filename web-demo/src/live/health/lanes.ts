@@ -66,7 +66,7 @@ function stretch({ role, term }: Span, pixels: number) {
   switch (role) {
     case "leader":
       return svg`<rect class="solid" width="100%" height="16" rx="4" />
-        ${pixels > 125 ? svg`<text class="id leader start" x="8" y="12">leader, term ${term}</text>` : nothing}`;
+        ${pixels > 145 ? svg`<text class="id leader start" x="8" y="12">leader, term ${term}</text>` : nothing}`;
     case "candidate":
     case "pre_candidate":
       return svg`<rect class="body ${role}" y="3" width="100%" height="10" rx="3" />`;

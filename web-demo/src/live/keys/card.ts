@@ -150,6 +150,7 @@ function editor(
       @input=${(event: Event) => open.setDraft((event.target as HTMLTextAreaElement).value)}
       ${ref(focus)}
     ></textarea>
+    ${jsonWarning && html`<p class="row harm" id="json-warning" role="alert">Not saved: the value is no longer valid JSON. ${jsonWarning.error}.</p>`}
     <div class="row">
       <button
         class="main"
@@ -159,16 +160,8 @@ function editor(
         Save
       </button>
       <button ?disabled=${open.isWriting} @click=${() => open.cancel()}>Discard changes</button>
-    </div>
-    ${
-      jsonWarning &&
-      html`<div class="row" id="json-warning">
-        <p class="harm" role="alert">
-          Not saved: the value is no longer valid JSON. ${jsonWarning.error}.
-        </p>
-        <button @click=${() => void open.save(jsonWarning.seen)}>Save anyway</button>
-      </div>`
-    }`;
+      ${jsonWarning && html`<button class="harm" @click=${() => void open.save(jsonWarning.seen)}>Save anyway</button>`}
+    </div>`;
 }
 
 /** The way out of a conflict. It is a compare-and-set too, on what now shows. */

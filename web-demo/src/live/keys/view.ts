@@ -207,7 +207,7 @@ export class Keys implements View {
       `You can ${mayWrite ? "read and write" : "read"} ${keys}.`,
       name === null
         ? "This cluster does not require a token."
-        : html`The token <bdi>${name}</bdi> has ${scope} scope.`,
+        : html`The token “<bdi>${name}</bdi>” has ${scope} scope.`,
     );
   }
 }

@@ -98,7 +98,7 @@ return D}update(e,[t]){let n=t!==this.G;return n&&this.rt(void 0),(n||this.lt!==
       </svg>
     </div>
   </footer>`}function qt({role:e,term:t},n){switch(e){case`leader`:return T`<rect class="solid" width="100%" height="16" rx="4" />
-        ${n>125?T`<text class="id leader start" x="8" y="12">leader, term ${t}</text>`:D}`;case`candidate`:case`pre_candidate`:return T`<rect class="body ${e}" y="3" width="100%" height="10" rx="3" />`;case`follower`:case`learner`:return T`<rect class="solid" opacity="0.45" y="6.5" width="100%" height="3" rx="1.5" />`;case`down`:return T`<line class="body down" x2="100%" y1="8" y2="8" />`}}var Jt=e=>w`<svg width="16" height="16" viewBox="-8 -8 16 16" aria-hidden="true">${e}</svg>`,Yt=[0,1,2,3].map(e=>T`<rect class="solid ${Re(e)}" x=${4*e-8} y="-6" width="4" height="12" />`),Xt=w`<ul id="legend" class="small muted" aria-label="Legend">
+        ${n>145?T`<text class="id leader start" x="8" y="12">leader, term ${t}</text>`:D}`;case`candidate`:case`pre_candidate`:return T`<rect class="body ${e}" y="3" width="100%" height="10" rx="3" />`;case`follower`:case`learner`:return T`<rect class="solid" opacity="0.45" y="6.5" width="100%" height="3" rx="1.5" />`;case`down`:return T`<line class="body down" x2="100%" y1="8" y2="8" />`}}var Jt=e=>w`<svg width="16" height="16" viewBox="-8 -8 16 16" aria-hidden="true">${e}</svg>`,Yt=[0,1,2,3].map(e=>T`<rect class="solid ${Re(e)}" x=${4*e-8} y="-6" width="4" height="12" />`),Xt=w`<ul id="legend" class="small muted" aria-label="Legend">
   ${Object.entries(Bt).map(([e,t])=>w`<li>${Jt(ze(e,6.5))} ${t}</li>`)}
   <li>${Jt(T`<circle class="solid" r="1.5" />`)} no replica</li>
   <li>${Jt(Yt)} colour changes with the Raft term</li>
@@ -310,6 +310,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       @input=${t=>e.setDraft(t.target.value)}
       ${ft(ra)}
     ></textarea>
+    ${i&&w`<p class="row harm" id="json-warning" role="alert">Not saved: the value is no longer valid JSON. ${i.error}.</p>`}
     <div class="row">
       <button
         class="main"
@@ -319,13 +320,8 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
         Save
       </button>
       <button ?disabled=${e.isWriting} @click=${()=>e.cancel()}>Discard changes</button>
-    </div>
-    ${i&&w`<div class="row" id="json-warning">
-        <p class="harm" role="alert">
-          Not saved: the value is no longer valid JSON. ${i.error}.
-        </p>
-        <button @click=${()=>void e.save(i.seen)}>Save anyway</button>
-      </div>`}`}var ua=(e,t)=>w`<div class="row">
+      ${i&&w`<button class="harm" @click=${()=>void e.save(i.seen)}>Save anyway</button>`}
+    </div>`}var ua=(e,t)=>w`<div class="row">
     <button ?disabled=${e.isWriting} @click=${()=>void e.checkAndSave(t)}>
       ${t?`Replace version ${t.version} with my value`:`Recreate the key without a TTL`}
     </button>
@@ -467,7 +463,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
           ${this.#d?.render(e)}
         </aside>
       </main>
-    </div>`}#w(e){let{name:t,scope:n}=this.session.identity,r=this.#r.length,i=r?`keys under ${M(r,`prefix`,`prefixes`)}`:`all keys`;return A(`You can ${e?`read and write`:`read`} ${i}.`,t===null?`This cluster does not require a token.`:w`The token <bdi>${t}</bdi> has ${n} scope.`)}};function qa(e,t){let{now_ms:n,history_ms:r}=e,i=new Map(e.points.map(e=>[e.at_ms,e]));for(let e of t?.points??[])e.at_ms>=n-r&&e.at_ms<n&&e.nodes>(i.get(e.at_ms)?.nodes??0)&&i.set(e.at_ms,e);return{...e,points:[...i.values()].sort((e,t)=>e.at_ms-t.at_ms)}}function Ja({points:e,now_ms:t,interval_ms:n}){let r=e.at(-1);return r&&t-r.at_ms<=2*n?r:void 0}var Ya=e=>j(e<10?+e.toFixed(1):Math.round(e));function Xa(e){let[t,n]=e<1e6?[e/1e3,`ms`]:[e/1e6,`s`];return`${j(+t.toPrecision(2))} ${n}`}var Za=(e,t)=>e*100<t?`under 1%`:`${Math.floor(100*e/t)}%`;function Qa(e){let{missing:t,interval_ms:n}=e,r=n/1e3,i=t.length>0?w`${Ct(vt(`node`,t))} did not report, so
+    </div>`}#w(e){let{name:t,scope:n}=this.session.identity,r=this.#r.length,i=r?`keys under ${M(r,`prefix`,`prefixes`)}`:`all keys`;return A(`You can ${e?`read and write`:`read`} ${i}.`,t===null?`This cluster does not require a token.`:w`The token “<bdi>${t}</bdi>” has ${n} scope.`)}};function qa(e,t){let{now_ms:n,history_ms:r}=e,i=new Map(e.points.map(e=>[e.at_ms,e]));for(let e of t?.points??[])e.at_ms>=n-r&&e.at_ms<n&&e.nodes>(i.get(e.at_ms)?.nodes??0)&&i.set(e.at_ms,e);return{...e,points:[...i.values()].sort((e,t)=>e.at_ms-t.at_ms)}}function Ja({points:e,now_ms:t,interval_ms:n}){let r=e.at(-1);return r&&t-r.at_ms<=2*n?r:void 0}var Ya=e=>j(e<10?+e.toFixed(1):Math.round(e));function Xa(e){let[t,n]=e<1e6?[e/1e3,`ms`]:[e/1e6,`s`];return`${j(+t.toPrecision(2))} ${n}`}var Za=(e,t)=>e*100<t?`under 1%`:`${Math.floor(100*e/t)}%`;function Qa(e){let{missing:t,interval_ms:n}=e,r=n/1e3,i=t.length>0?w`${Ct(vt(`node`,t))} did not report, so
         ${t.length===1?`its`:`their`} requests are not included.`:``,a=Ja(e);if(!a)return A(`Counting requests…`,w`Traffic is sampled every ${r} s. ${i}`);let o=a.reads+a.writes;if(o===0)return A(`No requests in the last ${r} s.`,i);let s=Ya(o/r),c=`${s} ${s===`1`?`request`:`requests`} per second`;return A(a.errors>0?w`${N(c)}. ${Ct(`${Za(a.errors,o)} failed`)}.`:`${c}, with no errors.`,w`${a.p99_us===null?``:`99% of requests completed within ${Xa(a.p99_us)}.`}
     ${i}`)}function $a({errors:e}){return e.length===0?``:w`<section class="card list" id="codes">
     <h2>Errors <small>in the last minute</small></h2>
@@ -584,6 +580,6 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
         ${this.#t?.token&&w`<button @click=${()=>this.#l(``)}>Sign out</button>`}
       </header>
       ${this.#d()}`}#d(){return this.#t?this.#r?.render()??vo(this.#t.identity):this.#e?.kind===`locked`?fo(this.#e.message,e=>this.#o(e)):Dt(this.#e)}};function _o(){let[e]=location.hash.slice(1).split(`?`);return e===`traffic`||e===`keys`?e:`health`}function vo({name:e,scope:t}){let[n,r]=_o()===`keys`?[`keys`,`read`]:[`cluster ${_o()}`,`monitor`];return w`<main class="alone">
-    ${A(`This token cannot view ${n}.`,w`The token <bdi>${e}</bdi> has ${t} scope.
-        ${P(`to create a token for this view, run \`norikv token create NAME --scope ${r}\``)}`)}
+    ${A(`This token cannot view ${n}.`,w`The token “<bdi>${e}</bdi>” has ${t} scope.
+      ${P(`to create a token for this view, run \`norikv token create NAME --scope ${r}\``)}`)}
   </main>`}customElements.define(`nori-live`,go);
