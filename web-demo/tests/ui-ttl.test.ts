@@ -48,11 +48,22 @@ withNodes("keys with a TTL", async (page, cluster, t) => {
     await shows(page, "#facts", /expires in (29|30) min/);
     await shows(page, "#tree .key", /(29|30) min left/);
     await press(page, "Change TTL…");
+    await shows(page, "#lock-warning", "changing its TTL revokes it");
     await inspect(page, "ui-ttl");
     await press(page, "Remove TTL");
     await shows(page, "#facts", "does not expire");
     assert.equal(await other.expiry("cart"), undefined);
     assert.equal((await other.get("cart"))?.toString(), "v");
+  });
+
+  await t.test("the TTL of a busy key can be changed unconditionally", async () => {
+    await open("busy");
+    await press(page, "Change TTL…");
+    await page.getByLabel("Even if the key has changed").check();
+    await other.put("busy", "theirs");
+    await setTtl("1800");
+    await shows(page, "#facts", /expires in (29|30) min/);
+    assert.equal((await other.get("busy"))?.toString(), "theirs");
   });
 
   await t.test("a TTL change applies only to the version shown", async () => {

@@ -9,9 +9,13 @@ import { age, bytes } from "../words";
 import type { Entry } from "./client";
 import type { Content } from "./content";
 import { name } from "./name";
-import type { OpenKey } from "./open-key";
+import type { OpenKey, TtlForm } from "./open-key";
 
 export const TTL_SECONDS_MAX = 4_000_000_000;
+
+/** A lock is an ordinary key with a TTL, so the console cannot recognise one. */
+const LOCK_WARNING =
+  "If this key is a lock, changing its TTL revokes it. No client can then acquire the lock until the key expires or is deleted.";
 
 const TITLES = { text: "Text", json: "JSON", hex: "Hex" };
 
@@ -94,7 +98,7 @@ function actions(open: OpenKey, entry: Entry) {
   </div>`;
 }
 
-function ttlForm(open: OpenKey, entry: Entry, form: { seconds: string }) {
+function ttlForm(open: OpenKey, entry: Entry, form: TtlForm) {
   const { isWriting } = open;
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
@@ -116,7 +120,15 @@ function ttlForm(open: OpenKey, entry: Entry, form: { seconds: string }) {
         />
         seconds</label
       >
+      <label
+        ><input
+          type="checkbox"
+          @change=${(event: Event) => (form.isUnconditional = (event.target as HTMLInputElement).checked)}
+        />
+        Even if the key has changed</label
+      >
     </div>
+    ${entry.expiresAtMs === undefined ? "" : html`<p id="lock-warning" class="row">${LOCK_WARNING}</p>`}
     <div class="row">
       <button class="main" ?disabled=${isWriting}>Set TTL</button>
       <button

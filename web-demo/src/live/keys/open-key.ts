@@ -1,7 +1,8 @@
 /**
  * A key that the visitor reads, edits or deletes.
  *
- * **Invariant: every write names the version that the visitor has seen.**
+ * **Invariant: every write of a value names the version that the visitor has seen.** So does a TTL
+ * change, unless the visitor opts out.
  */
 
 import { equal } from "./bytes";
@@ -24,6 +25,12 @@ interface Edit {
   jsonWarning?: { error: string; seen: Entry | null } | undefined;
 }
 
+export interface TtlForm {
+  seconds: string;
+  /** A busy key changes faster than anyone can submit the form. */
+  isUnconditional: boolean;
+}
+
 export class OpenKey {
   /** `null` if the key is absent, and `undefined` until the node has said. */
   found: { entry: Entry; content: Content } | null | undefined;
@@ -33,7 +40,7 @@ export class OpenKey {
   shown = "";
   edit: Edit | undefined;
   /** The contents of the TTL form, while it is open. */
-  ttlForm: { seconds: string } | undefined;
+  ttlForm: TtlForm | undefined;
   /** Whether the key had a TTL when it was last found. */
   hadTtl = false;
   /** The entry whose deletion the visitor has yet to confirm. */
@@ -90,7 +97,7 @@ export class OpenKey {
   }
 
   beginTtlChange() {
-    this.ttlForm = { seconds: "" };
+    this.ttlForm = { seconds: "", isUnconditional: false };
     this.#tell("");
   }
 
@@ -142,7 +149,7 @@ export class OpenKey {
 
   /** Sets the TTL of `seen`, or removes it if `ttlMs` is `undefined`. */
   async changeTtl(seen: Entry, ttlMs: number | undefined) {
-    const condition = { ifVersion: seen.version };
+    const condition = this.ttlForm?.isUnconditional ? {} : { ifVersion: seen.version };
     await this.#write(async () => {
       const exists = await (ttlMs === undefined
         ? this.client.persist(this.key, condition)

@@ -67,7 +67,7 @@ export function chart(summary: Summary, series: Series, pointer: Pointer) {
     <p class="split">
       <span
         ><strong class=${tone(now)}>${now == null ? "–" : format(now)}</strong>
-        ${ofPart == null ? "" : `including ${format(ofPart)} ${part?.name ?? ""}`}</span
+        ${ofPart == null ? "" : `total, ${format(ofPart)} ${part?.name ?? ""}`}</span
       >
       <span class="small">${peak > 0 ? `peak ${format(peak)}` : ""}</span>
     </p>

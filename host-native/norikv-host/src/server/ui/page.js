@@ -236,25 +236,25 @@ var en=(e,t,n)=>{let r=new Map;for(let i=t;i<=n;i++)r.set(e[i],i);return r},tn=n
 */
 super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){return t!==this.key&&(Qe(e),this.key=t),n}}),Qi=/((?:[\p{C}\p{Default_Ignorable_Code_Point}]|[^\S ]|^ | $)+)/u,$i=/((?:[^ -~]|^ | $)+)/;function ea(e){let t=$(e),n=t?.split(Qi)??or(e).split($i),r=e=>{let n=t===void 0?Array.from(e,e=>e.charCodeAt(0)):Q(e);return w`<span class="escape"
       >${Array.from(n,e=>`\\x${ar(e)}`).join(``)}</span
-    >`};return w`<bdi class="name">${n.map((e,t)=>t%2?r(e):e)}</bdi>`}var ta=4e9,na={text:`Text`,json:`JSON`,hex:`Hex`},ra=e=>queueMicrotask(()=>e?.focus());function ia(e,t,n){let{found:r,edit:i,notice:a,readError:o}=e,s=!i||i.conflict!==void 0;return Zi(e,w`<section class="card" id="value">
+    >`};return w`<bdi class="name">${n.map((e,t)=>t%2?r(e):e)}</bdi>`}var ta=4e9,na=`If this key is a lock, changing its TTL revokes it. No client can then acquire the lock until the key expires or is deleted.`,ra={text:`Text`,json:`JSON`,hex:`Hex`},ia=e=>queueMicrotask(()=>e?.focus());function aa(e,t,n){let{found:r,edit:i,notice:a,readError:o}=e,s=!i||i.conflict!==void 0;return Zi(e,w`<section class="card" id="value">
       <h2>${ea(e.key)}</h2>
       <p role="status" class=${a?a.isHarm?`harm`:`good`:``}>
         ${a?.text??(e.isWriting?`Writing…`:``)}
       </p>
       ${o&&w`<p class="harm" role="alert">${o}</p>`}
-      ${i&&la(e,i)} ${i?.conflict?w`<h3>Current value</h3>`:``}
+      ${i&&ua(e,i)} ${i?.conflict?w`<h3>Current value</h3>`:``}
       ${r===void 0&&!o?w`<p>Loading…</p>`:``}
       ${r===null&&s?w`<p id="absent">${e.hadTtl?`The key has expired or was deleted.`:`Key not found.`}</p>`:``}
-      ${r&&s?[aa(r.entry,n),oa(e,r.content)]:``}
-      ${t&&r&&!i?sa(e,r.entry):``}
-      ${i?.conflict===`shown_whole`?ua(e,r?.entry??null):``}
+      ${r&&s?[oa(r.entry,n),sa(e,r.content)]:``}
+      ${t&&r&&!i?ca(e,r.entry):``}
+      ${i?.conflict===`shown_whole`?da(e,r?.entry??null):``}
       ${i?.conflict===`shown_in_parts`?w`<p id="elsewhere" class="row">Saving could overwrite changes in parts of the value that are not shown. Copy your text, discard your changes, and edit the key again.</p>`:``}
-    </section>`)}function aa({version:e,value:{length:t},expiresAtMs:n},r){return w`<p id="facts">
+    </section>`)}function oa({version:e,value:{length:t},expiresAtMs:n},r){return w`<p id="facts">
     Version <b>${e}</b> · ${xt(t)} ·
     ${n===void 0?`does not expire`:(e=>e>r?`expires in ${St(e-r)}`:`may have expired`)(n)}
-  </p>`}function oa(e,t){let{format:n,part:r}=e,i=t.parts(n);return w`<div class="row">
+  </p>`}function sa(e,t){let{format:n,part:r}=e,i=t.parts(n);return w`<div class="row">
       ${t.formats.map(t=>w`<button aria-pressed=${t===n} @click=${()=>e.show(t,0)}>
-            ${na[t]}
+            ${ra[t]}
           </button>`)}
       ${t.formats.length===1?w`<span class="small muted">The value is not valid UTF-8.</span>`:``}
       ${i>1?w`<label class="pager"
@@ -263,9 +263,9 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
               of ${j(i)}</label
             >`:``}
     </div>
-    <pre class=${n} role="group" aria-label="Value" tabindex="0">${e.shown}</pre>`}function sa(e,t){if(e.ttlForm)return ca(e,t,e.ttlForm);let{doomed:n,isWriting:r}=e;return n?w`<div class="row" role="alertdialog" aria-labelledby="question">
+    <pre class=${n} role="group" aria-label="Value" tabindex="0">${e.shown}</pre>`}function ca(e,t){if(e.ttlForm)return la(e,t,e.ttlForm);let{doomed:n,isWriting:r}=e;return n?w`<div class="row" role="alertdialog" aria-labelledby="question">
     <span id="question">Delete this key at version ${n.version}? This cannot be undone.</span>
-    <button ?disabled=${r} @click=${()=>e.cancel()} ${ft(ra)}>Cancel</button>
+    <button ?disabled=${r} @click=${()=>e.cancel()} ${ft(ia)}>Cancel</button>
     <button class="harm" ?disabled=${r} @click=${()=>void e.delete()}>
       Delete key
     </button>
@@ -273,7 +273,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       <button @click=${()=>e.beginEdit()}>Edit</button>
       <button @click=${()=>e.beginTtlChange()}>Change TTL…</button>
       <button @click=${()=>e.askToDelete()}>Delete…</button>
-    </div>`}function ca(e,t,n){let{isWriting:r}=e;return w`<form aria-label="Change TTL" @submit=${r=>{r.preventDefault(),e.changeTtl(t,1e3*Number(n.seconds))}}>
+    </div>`}function la(e,t,n){let{isWriting:r}=e;return w`<form aria-label="Change TTL" @submit=${r=>{r.preventDefault(),e.changeTtl(t,1e3*Number(n.seconds))}}>
     <div class="row">
       <label
         >Expires after
@@ -284,11 +284,19 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
           required
           .value=${n.seconds}
           @input=${e=>n.seconds=e.target.value}
-          ${ft(ra)}
+          ${ft(ia)}
         />
         seconds</label
       >
+      <label
+        ><input
+          type="checkbox"
+          @change=${e=>n.isUnconditional=e.target.checked}
+        />
+        Even if the key has changed</label
+      >
     </div>
+    ${t.expiresAtMs===void 0?``:w`<p id="lock-warning" class="row">${na}</p>`}
     <div class="row">
       <button class="main" ?disabled=${r}>Set TTL</button>
       <button
@@ -300,7 +308,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       </button>
       <button type="button" ?disabled=${r} @click=${()=>e.cancel()}>Cancel</button>
     </div>
-  </form>`}function la(e,{base:t,draft:n,conflict:r,jsonWarning:i}){return w`<p class="small">${[`Editing version ${t.version} as ${n.format}.`,n.hasReturns&&`␍ represents a carriage return.`,t.expiresAtMs!==void 0&&`Saving does not change the expiry time.`].filter(Boolean).join(` `)}</p>
+  </form>`}function ua(e,{base:t,draft:n,conflict:r,jsonWarning:i}){return w`<p class="small">${[`Editing version ${t.version} as ${n.format}.`,n.hasReturns&&`␍ represents a carriage return.`,t.expiresAtMs!==void 0&&`Saving does not change the expiry time.`].filter(Boolean).join(` `)}</p>
     <textarea
       aria-label="New value"
       spellcheck="false"
@@ -308,7 +316,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       ?readonly=${e.isWriting}
       .value=${n.text}
       @input=${t=>e.setDraft(t.target.value)}
-      ${ft(ra)}
+      ${ft(ia)}
     ></textarea>
     ${i&&w`<p class="row harm" id="json-warning" role="alert">Not saved: the value is no longer valid JSON. ${i.error}.</p>`}
     <div class="row">
@@ -321,11 +329,11 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       </button>
       <button ?disabled=${e.isWriting} @click=${()=>e.cancel()}>Discard changes</button>
       ${i&&w`<button class="harm" @click=${()=>void e.save(i.seen)}>Save anyway</button>`}
-    </div>`}var ua=(e,t)=>w`<div class="row">
+    </div>`}var da=(e,t)=>w`<div class="row">
     <button ?disabled=${e.isWriting} @click=${()=>void e.checkAndSave(t)}>
       ${t?`Replace version ${t.version} with my value`:`Recreate the key without a TTL`}
     </button>
-  </div>`,da=[`:`,`/`,`.`,``],fa=1025;function pa(e){let t=e=>{let t=RegExp(`[?&]${e}=([^&]*)`).exec(location.hash)?.[1];return t===void 0?void 0:Xi(t).slice(0,fa)},[n]=e,r=t(`by`),i=da.find(e=>e&&n?.at(-1)===e.charCodeAt(0));return{prefix:t(`prefix`)??(n&&e.length===1?n:Q(``)),delimiter:da.find(e=>r&&e===$(r))??i??`:`,key:t(`key`)}}var ma=({prefix:e,delimiter:t,key:n})=>`#keys?prefix=${Yi(e)}&by=${t}${n?`&key=${Yi(n)}`:``}`,ha=(e,t)=>t.length===0?Q(``):t.find(t=>qi(e,t));function ga({prefix:e,delimiter:t},n){let r=[n.length];for(let i=n.length;i<e.length;i++)e[i]===t.charCodeAt(0)&&r.push(i+1);let i=$(e.subarray(r.at(-1)));return i===void 0||/[\r\n]/.test(i)?{ends:[...r,e.length],rest:``}:{ends:r,rest:i}}var _a=50,va={ms:5e3,changes:1e4,bytes:32<<20},ya=class{prefix;changed;error=``;#e=[];#t;#n=!1;#r=wt(Date.now());constructor(e,t,n){this.prefix=t,this.changed=n,this.#i(e).catch(e=>{this.#n||this.stop(Ui(e))})}stop(e){this.error=e,this.close(),this.changed()}close(){this.#n=!0,this.#t?.close()}async#i(e){let t=this.#t=await e.watch(this.prefix,{expiries:!0});this.#n?t.close():this.changed();let n={since:0,changes:0,bytes:0};for await(let e of t){let t=performance.now();if(t-n.since>va.ms&&(n={since:t,changes:0,bytes:0}),n.bytes+=e.value?.length??0,++n.changes>va.changes||n.bytes>va.bytes)throw Error(`keys are changing too quickly to display; watch a more specific prefix`);let r=e.type===`put`?`put, ${xt(e.value.length)}`:e.expired?`expired`:`deleted`;this.#e.unshift({key:e.key,what:`${r} · ${e.version}`}),this.#e.length=Math.min(this.#e.length,_a),this.changed(e.key)}}render(e){let t=this.#t?`Watching. No changes since ${this.#r}.`:`Starting the watch…`;return w`<section class="card" id="changes">
+  </div>`,fa=[`:`,`/`,`.`,``],pa=1025;function ma(e){let t=e=>{let t=RegExp(`[?&]${e}=([^&]*)`).exec(location.hash)?.[1];return t===void 0?void 0:Xi(t).slice(0,pa)},[n]=e,r=t(`by`),i=fa.find(e=>e&&n?.at(-1)===e.charCodeAt(0));return{prefix:t(`prefix`)??(n&&e.length===1?n:Q(``)),delimiter:fa.find(e=>r&&e===$(r))??i??`:`,key:t(`key`)}}var ha=({prefix:e,delimiter:t,key:n})=>`#keys?prefix=${Yi(e)}&by=${t}${n?`&key=${Yi(n)}`:``}`,ga=(e,t)=>t.length===0?Q(``):t.find(t=>qi(e,t));function _a({prefix:e,delimiter:t},n){let r=[n.length];for(let i=n.length;i<e.length;i++)e[i]===t.charCodeAt(0)&&r.push(i+1);let i=$(e.subarray(r.at(-1)));return i===void 0||/[\r\n]/.test(i)?{ends:[...r,e.length],rest:``}:{ends:r,rest:i}}var va=50,ya={ms:5e3,changes:1e4,bytes:32<<20},ba=class{prefix;changed;error=``;#e=[];#t;#n=!1;#r=wt(Date.now());constructor(e,t,n){this.prefix=t,this.changed=n,this.#i(e).catch(e=>{this.#n||this.stop(Ui(e))})}stop(e){this.error=e,this.close(),this.changed()}close(){this.#n=!0,this.#t?.close()}async#i(e){let t=this.#t=await e.watch(this.prefix,{expiries:!0});this.#n?t.close():this.changed();let n={since:0,changes:0,bytes:0};for await(let e of t){let t=performance.now();if(t-n.since>ya.ms&&(n={since:t,changes:0,bytes:0}),n.bytes+=e.value?.length??0,++n.changes>ya.changes||n.bytes>ya.bytes)throw Error(`keys are changing too quickly to display; watch a more specific prefix`);let r=e.type===`put`?`put, ${xt(e.value.length)}`:e.expired?`expired`:`deleted`;this.#e.unshift({key:e.key,what:`${r} · ${e.version}`}),this.#e.length=Math.min(this.#e.length,va),this.changed(e.key)}}render(e){let t=this.#t?`Watching. No changes since ${this.#r}.`:`Starting the watch…`;return w`<section class="card" id="changes">
       <h2>
         Changes ${this.prefix.length?w`under ${ea(this.prefix)}`:`to all keys`}
         <small>newest first</small>
@@ -333,14 +341,14 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       ${this.error?w`<p class="harm" role="alert">The watch has stopped. ${this.error}</p>`:this.#e.length===0?w`<p>${t}</p>`:``}
       <ul class="rows">
         ${this.#e.map(({key:t,what:n})=>w`<li>
-              <a href=${ma({...e,key:t})}
+              <a href=${ha({...e,key:t})}
                 >${ea(t)} <span class="small muted">${n}</span></a
               >
             </li>`)}
       </ul>
-    </section>`}},ba=class{client;prefix;delimiter;update;rows;error=``;starts=[];next;firstExpiryMs=1/0;#e=0;constructor(e,t,n,r){this.client=e,this.prefix=t,this.delimiter=n,this.update=r}turn(e){e<0?this.starts.pop():this.next&&this.starts.push(this.next),this.rows=this.next=void 0,this.update(),this.load()}async load(){let e=++this.#e,t=[],n=``;try{let e=this.client.scan({prefix:this.prefix,start:this.starts.at(-1),delimiter:this.delimiter||void 0,keysOnly:!0,limit:101});for await(let n of e)t.push(n)}catch(e){n=Ui(e)}e===this.#e&&(this.rows=n?void 0:t.slice(0,100),this.next=t[100]?.key,this.rows&&(this.firstExpiryMs=Math.min(...this.rows.map(e=>e.expiresAtMs??1/0))),this.error=n,this.update())}},xa={text:65536,json:65536,hex:16384},Sa=16,Ca=16,wa=class{value;formats;#e;constructor(e){this.value=e;let t=$(e);this.formats=t===void 0?[`hex`]:Oa(t)?[`text`,`json`,`hex`]:[`text`,`hex`]}parts(e){return Math.max(1,Math.ceil(this.#t(e).length/xa[e]))}show(e,t){let[n,r]=this.#n(e,t),i=this.#t(e).subarray(n,r);return e===`hex`?Ma(i,(e,t)=>{let r=String.fromCharCode(...e).replace(/[^ -~]/g,`.`);return`${(n+t).toString(16).padStart(6,`0`)}  ${ja(e).padEnd(48)} ${r}`}):($(i)??``).replace(/[^\t\n -~\u0080-\uffff]/g,Aa)}draft(e){let t=e===`hex`?Ma(this.value,ja):$(this.value);if(!(t===void 0||t.includes(`\r`)&&t.includes(`␍`)))return{format:e,text:t.replaceAll(`\r`,`␍`),hasReturns:t.includes(`\r`)}}#t(e){return e===`json`?this.#e??=Q(ka($(this.value)??``)):this.value}#n(e,t){let n=this.#t(e),r=t=>{let r=Math.min(n.length,t*xa[e]);for(;e!==`hex`&&(n[r]??0)>>6==2;)r--;return r};return[r(t),r(t+1)]}};function Ta({format:e,text:t,hasReturns:n}){return e===`hex`?Ea(t):Q(n?t.replaceAll(`␍`,`\r`):t)}function Ea(e){for(let[t,n]of e.split(`
-`).entries()){let e=n.split(/\s+/).find(e=>e.length%2||/[^\da-f]/i.test(e));if(e)throw Error(`invalid hex “${e.slice(0,12)}” on line ${t+1}; write each byte as two hex digits`)}return Uint8Array.from(e.match(/\S\S/g)??[],e=>parseInt(e,16))}function Da(e,t){if(Oa($(e)??``))try{let e=$(Ta(t));if(e===void 0)return`The value is not valid UTF-8`;JSON.parse(e);return}catch(e){return e instanceof SyntaxError?yt(e):void 0}}function Oa(e){try{return/^\s*[[{]/.test(e)&&JSON.parse(e)!==void 0}catch{return!1}}function ka(e){let t=0,n=()=>`\n${`  `.repeat(Math.min(t,Ca))}`;return e.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[[{]\s*[\]}]|[[\]{},:]|\s+/g,e=>{if(e.startsWith(`"`))return e;if(e===`[`||e===`{`)t++;else if(e===`]`||e===`}`)return t--,n()+e;else if(e!==`,`)return e===`:`?`: `:e.replace(/\s/g,``);return e+n()})}var Aa=e=>e===``?`␡`:String.fromCharCode(9216+e.charCodeAt(0)),ja=e=>Array.from(e,ar).join(` `);function Ma(e,t){let n=[];for(let r=0;r<e.length;r+=Sa)n.push(t(e.subarray(r,r+Sa),r));return n.join(`
-`)}var Na=class{client;folder;on;#e={key:``,value:``,format:`text`,seconds:``};#t=``;#n=!1;constructor(e,t,n){this.client=e,this.folder=t,this.on=n}hasText(){return this.#e.key!==``||this.#e.value!==``}render(){let[e,t]=[this.#e,this.folder],n=t=>n=>e[t]=n.target.value;return w`<form class="card" id="value" aria-label="New key" @submit=${n=>{n.preventDefault(),this.#r(Jn([t,Q(e.key)]))}}>
+    </section>`}},xa=class{client;prefix;delimiter;update;rows;error=``;starts=[];next;firstExpiryMs=1/0;#e=0;constructor(e,t,n,r){this.client=e,this.prefix=t,this.delimiter=n,this.update=r}turn(e){e<0?this.starts.pop():this.next&&this.starts.push(this.next),this.rows=this.next=void 0,this.update(),this.load()}async load(){let e=++this.#e,t=[],n=``;try{let e=this.client.scan({prefix:this.prefix,start:this.starts.at(-1),delimiter:this.delimiter||void 0,keysOnly:!0,limit:101});for await(let n of e)t.push(n)}catch(e){n=Ui(e)}e===this.#e&&(this.rows=n?void 0:t.slice(0,100),this.next=t[100]?.key,this.rows&&(this.firstExpiryMs=Math.min(...this.rows.map(e=>e.expiresAtMs??1/0))),this.error=n,this.update())}},Sa={text:65536,json:65536,hex:16384},Ca=16,wa=16,Ta=class{value;formats;#e;constructor(e){this.value=e;let t=$(e);this.formats=t===void 0?[`hex`]:ka(t)?[`text`,`json`,`hex`]:[`text`,`hex`]}parts(e){return Math.max(1,Math.ceil(this.#t(e).length/Sa[e]))}show(e,t){let[n,r]=this.#n(e,t),i=this.#t(e).subarray(n,r);return e===`hex`?Na(i,(e,t)=>{let r=String.fromCharCode(...e).replace(/[^ -~]/g,`.`);return`${(n+t).toString(16).padStart(6,`0`)}  ${Ma(e).padEnd(48)} ${r}`}):($(i)??``).replace(/[^\t\n -~\u0080-\uffff]/g,ja)}draft(e){let t=e===`hex`?Na(this.value,Ma):$(this.value);if(!(t===void 0||t.includes(`\r`)&&t.includes(`␍`)))return{format:e,text:t.replaceAll(`\r`,`␍`),hasReturns:t.includes(`\r`)}}#t(e){return e===`json`?this.#e??=Q(Aa($(this.value)??``)):this.value}#n(e,t){let n=this.#t(e),r=t=>{let r=Math.min(n.length,t*Sa[e]);for(;e!==`hex`&&(n[r]??0)>>6==2;)r--;return r};return[r(t),r(t+1)]}};function Ea({format:e,text:t,hasReturns:n}){return e===`hex`?Da(t):Q(n?t.replaceAll(`␍`,`\r`):t)}function Da(e){for(let[t,n]of e.split(`
+`).entries()){let e=n.split(/\s+/).find(e=>e.length%2||/[^\da-f]/i.test(e));if(e)throw Error(`invalid hex “${e.slice(0,12)}” on line ${t+1}; write each byte as two hex digits`)}return Uint8Array.from(e.match(/\S\S/g)??[],e=>parseInt(e,16))}function Oa(e,t){if(ka($(e)??``))try{let e=$(Ea(t));if(e===void 0)return`The value is not valid UTF-8`;JSON.parse(e);return}catch(e){return e instanceof SyntaxError?yt(e):void 0}}function ka(e){try{return/^\s*[[{]/.test(e)&&JSON.parse(e)!==void 0}catch{return!1}}function Aa(e){let t=0,n=()=>`\n${`  `.repeat(Math.min(t,wa))}`;return e.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[[{]\s*[\]}]|[[\]{},:]|\s+/g,e=>{if(e.startsWith(`"`))return e;if(e===`[`||e===`{`)t++;else if(e===`]`||e===`}`)return t--,n()+e;else if(e!==`,`)return e===`:`?`: `:e.replace(/\s/g,``);return e+n()})}var ja=e=>e===``?`␡`:String.fromCharCode(9216+e.charCodeAt(0)),Ma=e=>Array.from(e,ar).join(` `);function Na(e,t){let n=[];for(let r=0;r<e.length;r+=Ca)n.push(t(e.subarray(r,r+Ca),r));return n.join(`
+`)}var Pa=class{client;folder;on;#e={key:``,value:``,format:`text`,seconds:``};#t=``;#n=!1;constructor(e,t,n){this.client=e,this.folder=t,this.on=n}hasText(){return this.#e.key!==``||this.#e.value!==``}render(){let[e,t]=[this.#e,this.folder],n=t=>n=>e[t]=n.target.value;return w`<form class="card" id="value" aria-label="New key" @submit=${n=>{n.preventDefault(),this.#r(Jn([t,Q(e.key)]))}}>
       <h2>New key</h2>
       <p class="harm" role="alert">${this.#t}</p>
       <div class="row">
@@ -353,7 +361,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
           autocomplete="off"
           .value=${e.key}
           @input=${n(`key`)}
-          ${ft(ra)}
+          ${ft(ia)}
         />
       </div>
       <textarea
@@ -386,19 +394,19 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
           Discard
         </button>
       </div>
-    </form>`}async#r(e){let{value:t,format:n,seconds:r}=this.#e;[this.#n,this.#t]=[!0,``],this.on.update();try{let i={ifAbsent:!0,ttlMs:r?1e3*Number(r):void 0};await this.client.put(e,n===`hex`?Ea(t):Q(t),i),this.on.done(e)}catch(e){this.#t=Hi(e)?`This key already exists. Nothing was overwritten.`:Wi(e)}this.#n=!1,this.on.update()}},Pa=class{client;key;on;found;format=`text`;part=0;shown=``;edit;ttlForm;hadTtl=!1;doomed;notice;readError=``;isWriting=!1;#e=0;constructor(e,t,n){this.client=e,this.key=t,this.on=n}async refresh(){if(this.edit||this.doomed||this.ttlForm||this.isWriting)return;let e=this.found;await this.#n()&&this.found!==e&&this.#r(``)}show(e,t){let n=this.found?.content;n&&(this.format=n.formats.includes(e)?e:n.formats[0]??`hex`,this.part=Math.max(0,Math.min(t,n.parts(this.format)-1)),this.shown=n.show(this.format,this.part)),this.on.update()}beginEdit(){if(!this.found)return;this.format===`json`&&this.show(`text`,0);let e=this.found.content.draft(this.format===`hex`?`hex`:`text`);this.edit=e&&{base:this.found.entry,draft:e},this.#r(e?``:`This value contains both carriage returns and the ␍ symbol, which the text editor cannot distinguish. Edit it as hex.`,!0)}setDraft(e){this.edit&&(this.edit.draft.text=e,this.edit.jsonWarning&&(this.edit.jsonWarning=void 0,this.on.update()))}beginTtlChange(){this.ttlForm={seconds:``},this.#r(``)}askToDelete(){this.doomed=this.found?.entry,this.#r(``)}cancel(){this.edit=this.doomed=this.ttlForm=void 0,this.#r(``),this.#n()}async checkAndSave(e){let{edit:t}=this;if(!t)return;let n=Da(t.base.value,t.draft);if(n===void 0)return this.save(e);t.jsonWarning={error:n,seen:e},this.on.update()}async save(e){let{edit:t}=this;if(!t)return;t.jsonWarning=void 0;let n=e?{ifVersion:e.version,expiresAtMs:e.expiresAtMs}:{ifAbsent:!0},r=await this.#t(async()=>{let e=await this.client.put(this.key,Ta(t.draft),n);return this.edit=void 0,`Saved as version ${e}.`},`The key has changed since you read it. Nothing was overwritten.`),i=this.found?.entry;r&&i&&Ji(i.value,Ta(t.draft))?(this.edit=void 0,this.#r(`The key already has this value, at version ${i.version}.`)):r&&(t.conflict=(this.found?.content.parts(this.format)??1)===1?`shown_whole`:`shown_in_parts`),this.on.update()}async changeTtl(e,t){let n={ifVersion:e.version};await this.#t(async()=>{let e=await(t===void 0?this.client.persist(this.key,n):this.client.expire(this.key,{...n,ttlMs:t}));if(this.ttlForm=void 0,!e)throw this.found=null,Error(`the key no longer exists`);return t===void 0?`TTL removed.`:`TTL updated.`},`The key has been modified since you read it. The TTL was not changed.`),this.on.update()}async delete(){let{doomed:e}=this;e&&(await this.#t(async()=>(await this.client.delete(this.key,{ifVersion:e.version}),this.hadTtl=!1,`Deleted version ${e.version}.`),`The key is no longer at version ${e.version}. Nothing was deleted.`),this.doomed=void 0,this.on.update())}async#t(e,t){if(this.isWriting)return!1;this.isWriting=!0,this.#r(``);try{return this.#r(await e()),this.on.written(),await this.#n(),!1}catch(e){return this.#r(Hi(e)?t:Wi(e),!0),Hi(e)&&await this.#n()}finally{this.isWriting=!1}}async#n(){let e=++this.#e;try{let t=await this.client.getEntry(this.key);if(e!==this.#e)return!1;let n=!this.found;return t?t.version!==this.found?.entry.version&&(this.found={entry:t,content:new wa(t.value)}):this.found=null,t?this.hadTtl=t.expiresAtMs!==void 0:this.ttlForm=void 0,this.readError=``,this.show(n?`json`:this.format,this.part),!0}catch(t){return e===this.#e&&(this.readError=`Could not read the key. ${Ui(t)}`,this.on.update()),!1}}#r(e,t=!1){this.notice=e?{text:e,isHarm:t}:void 0,this.on.update()}},Fa=(e,t)=>w`<section class="card" id="tree">
+    </form>`}async#r(e){let{value:t,format:n,seconds:r}=this.#e;[this.#n,this.#t]=[!0,``],this.on.update();try{let i={ifAbsent:!0,ttlMs:r?1e3*Number(r):void 0};await this.client.put(e,n===`hex`?Da(t):Q(t),i),this.on.done(e)}catch(e){this.#t=Hi(e)?`This key already exists. Nothing was overwritten.`:Wi(e)}this.#n=!1,this.on.update()}},Fa=class{client;key;on;found;format=`text`;part=0;shown=``;edit;ttlForm;hadTtl=!1;doomed;notice;readError=``;isWriting=!1;#e=0;constructor(e,t,n){this.client=e,this.key=t,this.on=n}async refresh(){if(this.edit||this.doomed||this.ttlForm||this.isWriting)return;let e=this.found;await this.#n()&&this.found!==e&&this.#r(``)}show(e,t){let n=this.found?.content;n&&(this.format=n.formats.includes(e)?e:n.formats[0]??`hex`,this.part=Math.max(0,Math.min(t,n.parts(this.format)-1)),this.shown=n.show(this.format,this.part)),this.on.update()}beginEdit(){if(!this.found)return;this.format===`json`&&this.show(`text`,0);let e=this.found.content.draft(this.format===`hex`?`hex`:`text`);this.edit=e&&{base:this.found.entry,draft:e},this.#r(e?``:`This value contains both carriage returns and the ␍ symbol, which the text editor cannot distinguish. Edit it as hex.`,!0)}setDraft(e){this.edit&&(this.edit.draft.text=e,this.edit.jsonWarning&&(this.edit.jsonWarning=void 0,this.on.update()))}beginTtlChange(){this.ttlForm={seconds:``,isUnconditional:!1},this.#r(``)}askToDelete(){this.doomed=this.found?.entry,this.#r(``)}cancel(){this.edit=this.doomed=this.ttlForm=void 0,this.#r(``),this.#n()}async checkAndSave(e){let{edit:t}=this;if(!t)return;let n=Oa(t.base.value,t.draft);if(n===void 0)return this.save(e);t.jsonWarning={error:n,seen:e},this.on.update()}async save(e){let{edit:t}=this;if(!t)return;t.jsonWarning=void 0;let n=e?{ifVersion:e.version,expiresAtMs:e.expiresAtMs}:{ifAbsent:!0},r=await this.#t(async()=>{let e=await this.client.put(this.key,Ea(t.draft),n);return this.edit=void 0,`Saved as version ${e}.`},`The key has changed since you read it. Nothing was overwritten.`),i=this.found?.entry;r&&i&&Ji(i.value,Ea(t.draft))?(this.edit=void 0,this.#r(`The key already has this value, at version ${i.version}.`)):r&&(t.conflict=(this.found?.content.parts(this.format)??1)===1?`shown_whole`:`shown_in_parts`),this.on.update()}async changeTtl(e,t){let n=this.ttlForm?.isUnconditional?{}:{ifVersion:e.version};await this.#t(async()=>{let e=await(t===void 0?this.client.persist(this.key,n):this.client.expire(this.key,{...n,ttlMs:t}));if(this.ttlForm=void 0,!e)throw this.found=null,Error(`the key no longer exists`);return t===void 0?`TTL removed.`:`TTL updated.`},`The key has been modified since you read it. The TTL was not changed.`),this.on.update()}async delete(){let{doomed:e}=this;e&&(await this.#t(async()=>(await this.client.delete(this.key,{ifVersion:e.version}),this.hadTtl=!1,`Deleted version ${e.version}.`),`The key is no longer at version ${e.version}. Nothing was deleted.`),this.doomed=void 0,this.on.update())}async#t(e,t){if(this.isWriting)return!1;this.isWriting=!0,this.#r(``);try{return this.#r(await e()),this.on.written(),await this.#n(),!1}catch(e){return this.#r(Hi(e)?t:Wi(e),!0),Hi(e)&&await this.#n()}finally{this.isWriting=!1}}async#n(){let e=++this.#e;try{let t=await this.client.getEntry(this.key);if(e!==this.#e)return!1;let n=!this.found;return t?t.version!==this.found?.entry.version&&(this.found={entry:t,content:new Ta(t.value)}):this.found=null,t?this.hadTtl=t.expiresAtMs!==void 0:this.ttlForm=void 0,this.readError=``,this.show(n?`json`:this.format,this.part),!0}catch(t){return e===this.#e&&(this.readError=`Could not read the key. ${Ui(t)}`,this.on.update()),!1}}#r(e,t=!1){this.notice=e?{text:e,isHarm:t}:void 0,this.on.update()}},Ia=(e,t)=>w`<section class="card" id="tree">
     <h2>Prefixes this token can access</h2>
     <ul class="rows">
-      ${t.map(t=>Ra({key:t,folder:!0},e,0))}
+      ${t.map(t=>za({key:t,folder:!0},e,0))}
     </ul>
-  </section>`,Ia=(e,t)=>ma({...e,prefix:t,key:void 0});function La(e,t,n,r){let{ends:i,rest:a}=ga(e,t),o=e.prefix.slice(0,i.at(-1));return w`<section class="card" id="tree">
+  </section>`,La=(e,t)=>ha({...e,prefix:t,key:void 0});function Ra(e,t,n,r){let{ends:i,rest:a}=_a(e,t),o=e.prefix.slice(0,i.at(-1));return w`<section class="card" id="tree">
     <div class="crumbs">
-      <a href=${Ia(e,Q(``))}>${t.length?`Prefixes`:`All keys`}</a>
-      ${i.map((t,n)=>t===0?``:w`<a href=${Ia(e,e.prefix.slice(0,t))}
+      <a href=${La(e,Q(``))}>${t.length?`Prefixes`:`All keys`}</a>
+      ${i.map((t,n)=>t===0?``:w`<a href=${La(e,e.prefix.slice(0,t))}
           >${ea(e.prefix.subarray(i[n-1]??0,t))}</a
         >`)}
     </div>
-    <form class="row" @submit=${t=>{t.preventDefault();let n=t.target.querySelector(`input`)?.value??``,i=Jn([o,Q(n)]);Ji(i,e.prefix)?r.reload():location.hash=Ia(e,i)}}>
+    <form class="row" @submit=${t=>{t.preventDefault();let n=t.target.querySelector(`input`)?.value??``,i=Jn([o,Q(n)]);Ji(i,e.prefix)?r.reload():location.hash=La(e,i)}}>
       ${Zi(Yi(e.prefix),w`<input
           aria-label="Filter by prefix"
           placeholder="Prefix…"
@@ -406,17 +414,17 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
           .value=${a}
         />`)}
       <button>List</button>
-      <select aria-label="Delimiter" @change=${t=>location.hash=ma({...e,delimiter:t.target.value})}>
-        ${da.map(t=>w`<option value=${t} .selected=${t===e.delimiter}>
+      <select aria-label="Delimiter" @change=${t=>location.hash=ha({...e,delimiter:t.target.value})}>
+        ${fa.map(t=>w`<option value=${t} .selected=${t===e.delimiter}>
               ${t?`Split on ${t}`:`Flat list`}
             </option>`)}
       </select>
     </form>
     ${Zi(`${Yi(e.prefix)} ${n.starts.length}`,w`<ul class="rows">
-        ${n.rows?.map(t=>Ra(t,e,o.length,r))}
+        ${n.rows?.map(t=>za(t,e,o.length,r))}
       </ul>`)}
-    ${za(n)}
-  </section>`}function Ra({key:e,folder:t,expiresAtMs:n},r,i,a){let o=t?Ia(r,e):ma({...r,key:e}),s=!t&&r.key!==void 0&&Ji(e,r.key),c=n===void 0||!a?void 0:n-a.now,l=c===void 0?``:c>0?`${St(c)} left`:`may have expired`;return w`<li>
+    ${Ba(n)}
+  </section>`}function za({key:e,folder:t,expiresAtMs:n},r,i,a){let o=t?La(r,e):ha({...r,key:e}),s=!t&&r.key!==void 0&&Ji(e,r.key),c=n===void 0||!a?void 0:n-a.now,l=c===void 0?``:c>0?`${St(c)} left`:`may have expired`;return w`<li>
     <a
       href=${o}
       class=${t?`folder`:`key`}
@@ -426,7 +434,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       ${ea(e.length>i?e.subarray(i):e)}
       <span class="small muted">${t?`folder ›`:l}</span>
     </a>
-  </li>`}function za(e){let{rows:t,error:n,starts:r,next:i}=e,a=r.length*100,o=t?.length?`Rows ${j(a+1)} to ${j(a+t.length)}`:`No ${a?`more `:``}keys with this prefix.`;return w`<div class="split">
+  </li>`}function Ba(e){let{rows:t,error:n,starts:r,next:i}=e,a=r.length*100,o=t?.length?`Rows ${j(a+1)} to ${j(a+t.length)}`:`No ${a?`more `:``}keys with this prefix.`;return w`<div class="split">
     ${n?w`<p class="harm" role="alert">${n}</p>`:w`<p id="range">${t?o:`Loading…`}</p>`}
     <div class="pager">
       <button
@@ -446,7 +454,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
         ›
       </button>
     </div>
-  </div>`}function Ba(e){if(Va())return;let t=Math.random(),n=new BroadcastChannel(`norikv-watches`),r=new Set;n.onmessage=({data:t})=>{t.isWatching?r.add(t.id):r.delete(t.id),r.size>=3&&e()};let i=e=>n.postMessage({id:t,isWatching:e}),a=new AbortController,{signal:o}=a;return addEventListener(`pagehide`,()=>i(!1),{signal:o}),addEventListener(`pageshow`,()=>i(!0),{signal:o}),o.addEventListener(`abort`,()=>{i(!1),n.close()}),i(!0),()=>a.abort()}function Va(){let[e]=performance.getEntriesByType(`navigation`);return e?.nextHopProtocol===`h2`||e?.nextHopProtocol===`h3`}var Ha=500,Ua=1e3,Wa=15e3,Ga=3e3,Ka=class{session;#e;#t;#n=0;#r;#i;#a;#o;#s=new Map;#c;#l=!1;#u=!1;#d;#f;#p;#m={listing:!1,key:!1};#h=!1;constructor(e){this.session=e,this.#e=new Vi(e.token,Wa,e=>this.#g(e)),this.#t=new Vi(e.token,Ga,e=>this.#g(e)),this.#r=e.identity.prefixes.map(Xi),this.#i=pa(this.#r)}open(){let{prefix:e,delimiter:t,key:n}=this.#i=pa(this.#r),r=this.#a;r&&Ji(r.prefix,e)&&r.delimiter===t||(this.#a=ha(e,this.#r)&&new ba(this.#e,e,t,this.session.update),this.#a?.load(),this.#v(this.#u)),n&&this.#o&&Ji(n,this.#o.key)||this.#_(n),this.#p??=setInterval(()=>this.#b(),Ua)}close(){clearInterval(this.#p),this.#p=void 0,this.#a=void 0,this.#v(this.#u),this.#_(void 0)}hasDraft(){return!!this.#o?.edit||this.#s.size>0||!!this.#c?.hasText()}#g({status:e,headers:t}){let n=Date.parse(t.get(`date`)??``)-Date.now();this.#n=Math.abs(n)>2e3?n:0,e===401&&this.#a&&!this.hasDraft()&&this.session.lock(`the token was rejected; it may have expired or been revoked`)}#_(e){if(this.#o?.edit&&this.#s.set(Yi(this.#o.key),this.#o),this.#o=void 0,!e)return;let t={update:this.session.update,written:()=>void this.#a?.load()};this.#o=this.#s.get(Yi(e))??new Pa(this.#e,e,t),this.#s.delete(Yi(e)),this.#l=!1,this.#o.refresh().then(()=>document.querySelector(`#value`)?.scrollIntoView({block:`nearest`}))}#v(e){this.#u=e,this.#d?.close(),this.#f?.(),this.#d=e&&this.#a?this.#y(this.#a.prefix):void 0,this.session.update()}#y(e){let t=new ya(this.#t,e,e=>{t.error&&this.#f?.(),this.#x(e)});return this.#f=Ba(()=>t.stop(`Only 3 tabs can watch this node at a time, because browsers limit HTTP/1.1 connections. Select “Watch changes” to restart it in this tab.`)),t}#b(){if(document.hidden||this.#h)return;let e=Date.now()+this.#n+2*Ua,t=(this.#o?.found?.entry.expiresAtMs??1/0)<=e,n=(this.#a?.firstExpiryMs??1/0)<=e;(t||n)&&this.#S({key:t})}#x(e){return this.#S({key:!e||this.#o!==void 0&&Ji(e,this.#o.key)})}async#S({key:e}){if(this.#m.listing=!0,this.#m.key||=e,!this.#h){for(this.#h=!0;this.#m.listing;){let e=this.#m;this.#m={listing:!1,key:!1},this.session.update(),await Promise.all([this.#a?.load(),e.key&&this.#o?.refresh()]),await new Promise(e=>setTimeout(e,Ha))}this.#h=!1}}#C(e){let{update:t}=this.session,n=e=>{[this.#c,this.#l]=[void 0,!1],e&&(location.hash=ma({...this.#i,key:e})),this.#a?.load(),t()},r=this.#i.prefix.slice(0,ga(this.#i,e).ends.at(-1));this.#c?.hasText()||(this.#c=new Na(this.#e,r,{update:t,done:n})),this.#l=!0,location.hash=ma({...this.#i,key:void 0}),t()}render(){let[e,t,n]=[this.#i,this.#a,ha(this.#i.prefix,this.#r)],r=this.session.identity.scope!==`read`,i=Date.now()+this.#n,a=this.#u&&!this.#d?.error,o=this.#l?this.#c?.render():void 0;return w`<div class="view keys">
+  </div>`}function Va(e){if(Ha())return;let t=Math.random(),n=new BroadcastChannel(`norikv-watches`),r=new Set;n.onmessage=({data:t})=>{t.isWatching?r.add(t.id):r.delete(t.id),r.size>=3&&e()};let i=e=>n.postMessage({id:t,isWatching:e}),a=new AbortController,{signal:o}=a;return addEventListener(`pagehide`,()=>i(!1),{signal:o}),addEventListener(`pageshow`,()=>i(!0),{signal:o}),o.addEventListener(`abort`,()=>{i(!1),n.close()}),i(!0),()=>a.abort()}function Ha(){let[e]=performance.getEntriesByType(`navigation`);return e?.nextHopProtocol===`h2`||e?.nextHopProtocol===`h3`}var Ua=500,Wa=1e3,Ga=15e3,Ka=3e3,qa=class{session;#e;#t;#n=0;#r;#i;#a;#o;#s=new Map;#c;#l=!1;#u=!1;#d;#f;#p;#m={listing:!1,key:!1};#h=!1;constructor(e){this.session=e,this.#e=new Vi(e.token,Ga,e=>this.#g(e)),this.#t=new Vi(e.token,Ka,e=>this.#g(e)),this.#r=e.identity.prefixes.map(Xi),this.#i=ma(this.#r)}open(){let{prefix:e,delimiter:t,key:n}=this.#i=ma(this.#r),r=this.#a;r&&Ji(r.prefix,e)&&r.delimiter===t||(this.#a=ga(e,this.#r)&&new xa(this.#e,e,t,this.session.update),this.#a?.load(),this.#v(this.#u)),n&&this.#o&&Ji(n,this.#o.key)||this.#_(n),this.#p??=setInterval(()=>this.#b(),Wa)}close(){clearInterval(this.#p),this.#p=void 0,this.#a=void 0,this.#v(this.#u),this.#_(void 0)}hasDraft(){return!!this.#o?.edit||this.#s.size>0||!!this.#c?.hasText()}#g({status:e,headers:t}){let n=Date.parse(t.get(`date`)??``)-Date.now();this.#n=Math.abs(n)>2e3?n:0,e===401&&this.#a&&!this.hasDraft()&&this.session.lock(`the token was rejected; it may have expired or been revoked`)}#_(e){if(this.#o?.edit&&this.#s.set(Yi(this.#o.key),this.#o),this.#o=void 0,!e)return;let t={update:this.session.update,written:()=>void this.#a?.load()};this.#o=this.#s.get(Yi(e))??new Fa(this.#e,e,t),this.#s.delete(Yi(e)),this.#l=!1,this.#o.refresh().then(()=>document.querySelector(`#value`)?.scrollIntoView({block:`nearest`}))}#v(e){this.#u=e,this.#d?.close(),this.#f?.(),this.#d=e&&this.#a?this.#y(this.#a.prefix):void 0,this.session.update()}#y(e){let t=new ba(this.#t,e,e=>{t.error&&this.#f?.(),this.#x(e)});return this.#f=Va(()=>t.stop(`Only 3 tabs can watch this node at a time, because browsers limit HTTP/1.1 connections. Select “Watch changes” to restart it in this tab.`)),t}#b(){if(document.hidden||this.#h)return;let e=Date.now()+this.#n+2*Wa,t=(this.#o?.found?.entry.expiresAtMs??1/0)<=e,n=(this.#a?.firstExpiryMs??1/0)<=e;(t||n)&&this.#S({key:t})}#x(e){return this.#S({key:!e||this.#o!==void 0&&Ji(e,this.#o.key)})}async#S({key:e}){if(this.#m.listing=!0,this.#m.key||=e,!this.#h){for(this.#h=!0;this.#m.listing;){let e=this.#m;this.#m={listing:!1,key:!1},this.session.update(),await Promise.all([this.#a?.load(),e.key&&this.#o?.refresh()]),await new Promise(e=>setTimeout(e,Ua))}this.#h=!1}}#C(e){let{update:t}=this.session,n=e=>{[this.#c,this.#l]=[void 0,!1],e&&(location.hash=ha({...this.#i,key:e})),this.#a?.load(),t()},r=this.#i.prefix.slice(0,_a(this.#i,e).ends.at(-1));this.#c?.hasText()||(this.#c=new Pa(this.#e,r,{update:t,done:n})),this.#l=!0,location.hash=ha({...this.#i,key:void 0}),t()}render(){let[e,t,n]=[this.#i,this.#a,ga(this.#i.prefix,this.#r)],r=this.session.identity.scope!==`read`,i=Date.now()+this.#n,a=this.#u&&!this.#d?.error,o=this.#l?this.#c?.render():void 0;return w`<div class="view keys">
       <main>
         <div class="top">
           ${this.#w(r)}
@@ -457,15 +465,15 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
               ${r?w`<button class="main" @click=${()=>this.#C(n)}>New key</button>`:``}
             </div>`}
         </div>
-        ${n&&t?La(e,n,t,{now:i,reload:()=>void this.#x(void 0)}):Fa(e,this.#r)}
+        ${n&&t?Ra(e,n,t,{now:i,reload:()=>void this.#x(void 0)}):Ia(e,this.#r)}
         <aside aria-label="Selected key">
-          ${o??(this.#o?ia(this.#o,r,i):w`<p class="card muted">Select a key to view its value.</p>`)}
+          ${o??(this.#o?aa(this.#o,r,i):w`<p class="card muted">Select a key to view its value.</p>`)}
           ${this.#d?.render(e)}
         </aside>
       </main>
-    </div>`}#w(e){let{name:t,scope:n}=this.session.identity,r=this.#r.length,i=r?`keys under ${M(r,`prefix`,`prefixes`)}`:`all keys`;return A(`You can ${e?`read and write`:`read`} ${i}.`,t===null?`This cluster does not require a token.`:w`The token “<bdi>${t}</bdi>” has ${n} scope.`)}};function qa(e,t){let{now_ms:n,history_ms:r}=e,i=new Map(e.points.map(e=>[e.at_ms,e]));for(let e of t?.points??[])e.at_ms>=n-r&&e.at_ms<n&&e.nodes>(i.get(e.at_ms)?.nodes??0)&&i.set(e.at_ms,e);return{...e,points:[...i.values()].sort((e,t)=>e.at_ms-t.at_ms)}}function Ja({points:e,now_ms:t,interval_ms:n}){let r=e.at(-1);return r&&t-r.at_ms<=2*n?r:void 0}var Ya=e=>j(e<10?+e.toFixed(1):Math.round(e));function Xa(e){let[t,n]=e<1e6?[e/1e3,`ms`]:[e/1e6,`s`];return`${j(+t.toPrecision(2))} ${n}`}var Za=(e,t)=>e*100<t?`under 1%`:`${Math.floor(100*e/t)}%`;function Qa(e){let{missing:t,interval_ms:n}=e,r=n/1e3,i=t.length>0?w`${Ct(vt(`node`,t))} did not report, so
-        ${t.length===1?`its`:`their`} requests are not included.`:``,a=Ja(e);if(!a)return A(`Counting requests…`,w`Traffic is sampled every ${r} s. ${i}`);let o=a.reads+a.writes;if(o===0)return A(`No requests in the last ${r} s.`,i);let s=Ya(o/r),c=`${s} ${s===`1`?`request`:`requests`} per second`;return A(a.errors>0?w`${N(c)}. ${Ct(`${Za(a.errors,o)} failed`)}.`:`${c}, with no errors.`,w`${a.p99_us===null?``:`99% of requests completed within ${Xa(a.p99_us)}.`}
-    ${i}`)}function $a({errors:e}){return e.length===0?``:w`<section class="card list" id="codes">
+    </div>`}#w(e){let{name:t,scope:n}=this.session.identity,r=this.#r.length,i=r?`keys under ${M(r,`prefix`,`prefixes`)}`:`all keys`;return A(`You can ${e?`read and write`:`read`} ${i}.`,t===null?`This cluster does not require a token.`:w`The token “<bdi>${t}</bdi>” has ${n} scope.`)}};function Ja(e,t){let{now_ms:n,history_ms:r}=e,i=new Map(e.points.map(e=>[e.at_ms,e]));for(let e of t?.points??[])e.at_ms>=n-r&&e.at_ms<n&&e.nodes>(i.get(e.at_ms)?.nodes??0)&&i.set(e.at_ms,e);return{...e,points:[...i.values()].sort((e,t)=>e.at_ms-t.at_ms)}}function Ya({points:e,now_ms:t,interval_ms:n}){let r=e.at(-1);return r&&t-r.at_ms<=2*n?r:void 0}var Xa=e=>j(e<10?+e.toFixed(1):Math.round(e));function Za(e){let[t,n]=e<1e6?[e/1e3,`ms`]:[e/1e6,`s`];return`${j(+t.toPrecision(2))} ${n}`}var Qa=(e,t)=>e*100<t?`under 1%`:`${Math.floor(100*e/t)}%`;function $a(e){let{missing:t,interval_ms:n}=e,r=n/1e3,i=t.length>0?w`${Ct(vt(`node`,t))} did not report, so
+        ${t.length===1?`its`:`their`} requests are not included.`:``,a=Ya(e);if(!a)return A(`Counting requests…`,w`Traffic is sampled every ${r} s. ${i}`);let o=a.reads+a.writes;if(o===0)return A(`No requests in the last ${r} s.`,i);let s=Xa(o/r),c=`${s} ${s===`1`?`request`:`requests`} per second`;return A(a.errors>0?w`${N(c)}. ${Ct(`${Qa(a.errors,o)} failed`)}.`:`${c}, with no errors.`,w`${a.p99_us===null?``:`99% of requests completed within ${Za(a.p99_us)}.`}
+    ${i}`)}function eo({errors:e}){return e.length===0?``:w`<section class="card list" id="codes">
     <h2>Errors <small>in the last minute</small></h2>
     <ul>
       ${e.map(({code:e,requests:t})=>w`<li>
@@ -473,7 +481,7 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
             <span class="small muted">${M(t,`request`)}</span>
           </li>`)}
     </ul>
-  </section>`}function eo({busiest:e,group_requests:t}){let n=e[0]?.requests??1;return w`<section class="card" id="busiest">
+  </section>`}function to({busiest:e,group_requests:t}){let n=e[0]?.requests??1;return w`<section class="card" id="busiest">
     <h2>Busiest groups <small>in the last minute, excluding scans</small></h2>
     ${e.length===0?w`<p>No requests for individual keys.</p>`:``}
     <ul>
@@ -483,11 +491,11 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
               <rect class="solid" width="${100*r/n}%" height="6" rx="3" />
             </svg>
             <span class="small muted"
-              >${M(r,`request`)} · ${Za(r,t)}</span
+              >${M(r,`request`)} · ${Qa(r,t)}</span
             >
           </li>`)}
     </ul>
-  </section>`}function to({events:e,now_ms:t}){let n=e=>N(e.length>4?M(e.length,`node`):vt(`node`,e)),r=e=>t-e<432e5?wt(e):`${St(t-e)} ago`;return w`<section class="card list" id="events">
+  </section>`}function no({events:e,now_ms:t}){let n=e=>N(e.length>4?M(e.length,`node`):vt(`node`,e)),r=e=>t-e<432e5?wt(e):`${St(t-e)} ago`;return w`<section class="card list" id="events">
     <h2>Events <small>newest first</small></h2>
     <ul>
       ${e.map(({at_ms:e,nodes:t,text:i,is_fault:a})=>w`<li>
@@ -495,68 +503,68 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
             <span class=${a?`harm`:``}>${n(t)} ${i}.</span>
           </li>`)}
     </ul>
-  </section>`}var[no,ro]=[900,100];function io(e,t,n){let{points:r,now_ms:i,history_ms:a,interval_ms:o,members:s}=e,{id:c,title:l,value:u,format:d,part:f}=t,p=Math.ceil((i-(r[0]?.at_ms??i)+o)/6e4),m=Math.min(a,p*6e4),h=Math.max(0,...r.map(e=>u(e)??0)),g=e=>Math.max(0,no*(1-(i-e)/m)).toFixed(1),_=e=>(ro*(1-e/(h||1))).toFixed(1),v=e=>r.map((t,n)=>{let[i,a,s]=[u(t),r[n-1],t.at_ms-o];return i===null||!e(t)?``:`${a?.at_ms===s&&u(a)!==null&&e(a)?`V`:`M${g(s)} `}${_(i)}H${g(t.at_ms)}`}),ee=r.map(e=>{let t=f?.value(e);return t?`M${g(e.at_ms-o)} ${ro}V${_(t)}H${g(e.at_ms)}V${ro}`:``}),te=e=>t.isWhole??e.nodes>=s,{at:y}=n,b=y===void 0?Ja(e):r.find(({at_ms:e})=>e-o<y&&y<=e),[ne,re]=[b&&u(b),b&&f?.value(b)],ie=({clientX:e,currentTarget:t})=>{let{left:r,width:a}=t.getBoundingClientRect();n.move(i-m*(1-(e-r)/a))},ae=e=>t.isHarm&&e?`harm`:``;return w`<section class="card chart" id=${c}>
+  </section>`}var[ro,io]=[900,100];function ao(e,t,n){let{points:r,now_ms:i,history_ms:a,interval_ms:o,members:s}=e,{id:c,title:l,value:u,format:d,part:f}=t,p=Math.ceil((i-(r[0]?.at_ms??i)+o)/6e4),m=Math.min(a,p*6e4),h=Math.max(0,...r.map(e=>u(e)??0)),g=e=>Math.max(0,ro*(1-(i-e)/m)).toFixed(1),_=e=>(io*(1-e/(h||1))).toFixed(1),v=e=>r.map((t,n)=>{let[i,a,s]=[u(t),r[n-1],t.at_ms-o];return i===null||!e(t)?``:`${a?.at_ms===s&&u(a)!==null&&e(a)?`V`:`M${g(s)} `}${_(i)}H${g(t.at_ms)}`}),ee=r.map(e=>{let t=f?.value(e);return t?`M${g(e.at_ms-o)} ${io}V${_(t)}H${g(e.at_ms)}V${io}`:``}),te=e=>t.isWhole??e.nodes>=s,{at:y}=n,b=y===void 0?Ya(e):r.find(({at_ms:e})=>e-o<y&&y<=e),[ne,re]=[b&&u(b),b&&f?.value(b)],ie=({clientX:e,currentTarget:t})=>{let{left:r,width:a}=t.getBoundingClientRect();n.move(i-m*(1-(e-r)/a))},ae=e=>t.isHarm&&e?`harm`:``;return w`<section class="card chart" id=${c}>
     <h2>${l}</h2>
     <p class="split">
       <span
         ><strong class=${ae(ne)}>${ne==null?`–`:d(ne)}</strong>
-        ${re==null?``:`including ${d(re)} ${f?.name??``}`}</span
+        ${re==null?``:`total, ${d(re)} ${f?.name??``}`}</span
       >
       <span class="small">${h>0?`peak ${d(h)}`:``}</span>
     </p>
     <svg
-      viewBox="0 0 ${no} ${ro}"
+      viewBox="0 0 ${ro} ${io}"
       preserveAspectRatio="none"
       aria-hidden="true"
       class=${ae(h)}
       @pointermove=${ie}
       @pointerleave=${()=>n.move(void 0)}
     >
-      <path class="grid" d="M0 0H${no}M0 ${ro}H${no}" />
+      <path class="grid" d="M0 0H${ro}M0 ${io}H${ro}" />
       <path class="area" d=${ee.join(``)} />
       <path class="line" d=${v(te).join(``)} />
       <path class="line partial" d=${v(e=>!te(e)).join(``)} />
-      ${y===void 0?``:T`<path class="pointer" d="M${g(y)} 0V${ro}" />`}
+      ${y===void 0?``:T`<path class="pointer" d="M${g(y)} 0V${io}" />`}
     </svg>
     <p class="split small">
       <span>${m/6e4} min ago</span>
       <span>${y===void 0?``:wt(y)}</span>
       <span>${wt(i)}</span>
     </p>
-  </section>`}var ao=[`Node`,`Reads/s`,`Writes/s`,`Errors/s`,`p99`],oo=e=>w`<section class="card" id="by-node">
+  </section>`}var oo=[`Node`,`Reads/s`,`Writes/s`,`Errors/s`,`p99`],so=e=>w`<section class="card" id="by-node">
     <h2>
       Traffic by node <small>client requests in the last ${e.interval_ms/1e3} s</small>
     </h2>
     <table>
       <thead>
         <tr class="small muted">
-          ${ao.map(e=>w`<th scope="col">${e}</th>`)}
+          ${oo.map(e=>w`<th scope="col">${e}</th>`)}
         </tr>
       </thead>
       <tbody>
         ${e.by_node.map(t=>w`<tr>
               <th scope="row">${t.node}</th>
-              ${so(t,e)}
+              ${co(t,e)}
             </tr>`)}
       </tbody>
     </table>
-  </section>`;function so({node:e,point:t},n){if(n.missing.includes(e))return w`<td colspan="4" class="harm">did not report</td>`;if(!t||!Ja(n))return w`<td colspan="4" class="muted">no recent data</td>`;let r=e=>Ya(1e3*e/n.interval_ms);return w`<td>${r(t.reads)}</td>
+  </section>`;function co({node:e,point:t},n){if(n.missing.includes(e))return w`<td colspan="4" class="harm">did not report</td>`;if(!t||!Ya(n))return w`<td colspan="4" class="muted">no recent data</td>`;let r=e=>Xa(1e3*e/n.interval_ms);return w`<td>${r(t.reads)}</td>
     <td>${r(t.writes)}</td>
     <td class=${t.errors>0?`harm`:``}>${r(t.errors)}</td>
-    <td>${t.p99_us===null?`–`:Xa(t.p99_us)}</td>`}var co=2500,lo=class{session;#e;#t;#n;#r;#i;constructor(e){this.session=e}open(){let e={path:`ui/traffic`,token:this.session.token,pauseMs:co};this.#e??=mt(e,e=>this.#a(e))}close(){this.#e?.(),this.#e=this.#r=this.#t=this.#i=void 0}#a(e){e?.kind===`locked`?this.session.lock(e.message):e?.kind===`data`?(this.#n=qa(e.data,this.#n),this.#r=performance.now(),this.#t=void 0):this.#t=e??this.#t,this.session.update()}status(){if(this.#n&&this.#r!==void 0)return Tt(this.#n.node,this.#r,3*co)}render(){let[e,t]=[this.#n,this.#t];if(!e||this.#r===void 0)return Dt(t);let n={at:this.#i,move:e=>{this.#i=e,this.session.update()}},r=e.points.some(({nodes:t})=>t<e.members);return w`<div class="view traffic ${t?`stale`:``}">
+    <td>${t.p99_us===null?`–`:Za(t.p99_us)}</td>`}var lo=2500,uo=class{session;#e;#t;#n;#r;#i;constructor(e){this.session=e}open(){let e={path:`ui/traffic`,token:this.session.token,pauseMs:lo};this.#e??=mt(e,e=>this.#a(e))}close(){this.#e?.(),this.#e=this.#r=this.#t=this.#i=void 0}#a(e){e?.kind===`locked`?this.session.lock(e.message):e?.kind===`data`?(this.#n=Ja(e.data,this.#n),this.#r=performance.now(),this.#t=void 0):this.#t=e??this.#t,this.session.update()}status(){if(this.#n&&this.#r!==void 0)return Tt(this.#n.node,this.#r,3*lo)}render(){let[e,t]=[this.#n,this.#t];if(!e||this.#r===void 0)return Dt(t);let n={at:this.#i,move:e=>{this.#i=e,this.session.update()}},r=e.points.some(({nodes:t})=>t<e.members);return w`<div class="view traffic ${t?`stale`:``}">
       <main>
-        ${t?Et(t,e.node):Qa(e)}
+        ${t?Et(t,e.node):$a(e)}
         <div class="stage" role="group" aria-label="Charts" tabindex="0">
-          ${uo(e).map(t=>io(e,t,n))}
+          ${fo(e).map(t=>ao(e,t,n))}
           <p class="small muted" id="partial">
             ${r?`Dotted lines show data from fewer than ${M(e.members,`node`)}. A node's history is reset when it restarts.`:``}
           </p>
         </div>
         <aside aria-label="Nodes, errors, groups and events" tabindex="0">
-          ${oo(e)} ${$a(e)} ${eo(e)} ${to(e)}
+          ${so(e)} ${eo(e)} ${to(e)} ${no(e)}
         </aside>
       </main>
-    </div>`}};function uo({interval_ms:e}){let t=t=>Ya(1e3*t/e);return[{id:`requests`,title:`Requests per second`,value:({reads:e,writes:t})=>e+t,format:t,part:{name:`writes (shaded)`,value:({writes:e})=>e}},{id:`errors`,title:`Errors per second`,value:({errors:e})=>e,format:t,isHarm:!0},{id:`latency`,title:`Latency (p99)`,value:({p99_us:e})=>e,format:Xa},{id:`queueing`,title:`Queueing delay`,value:({queue_delay_ms:e})=>1e3*e,format:Xa},{id:`count`,title:`Keys (estimated)`,value:({keys:e})=>e,format:j,isWhole:!0},{id:`bytes`,title:`Disk usage (all nodes)`,value:e=>e.bytes,format:xt}]}function fo(e,t){return w`<main class="alone">
+    </div>`}};function fo({interval_ms:e}){let t=t=>Xa(1e3*t/e);return[{id:`requests`,title:`Requests per second`,value:({reads:e,writes:t})=>e+t,format:t,part:{name:`writes (shaded)`,value:({writes:e})=>e}},{id:`errors`,title:`Errors per second`,value:({errors:e})=>e,format:t,isHarm:!0},{id:`latency`,title:`Latency (p99)`,value:({p99_us:e})=>e,format:Za},{id:`queueing`,title:`Queueing delay`,value:({queue_delay_ms:e})=>1e3*e,format:Za},{id:`count`,title:`Keys (estimated)`,value:({keys:e})=>e,format:j,isWhole:!0},{id:`bytes`,title:`Disk usage (all nodes)`,value:e=>e.bytes,format:xt}]}function po(e,t){return w`<main class="alone">
     ${A(`This cluster requires a token.`,P("your token determines what you can see and change. For full access, use the `token` file created by `norikv init`. The token is kept in memory until you close or reload this tab"))}
     <form class="row" @submit=${e=>{e.preventDefault();let n=e.target;t(n.querySelector(`input`)?.value.trim()??``),n.reset()}}>
       <input
@@ -570,16 +578,16 @@ super(...arguments),this.key=D}render(e,t){return this.key=e,t}update(e,[t,n]){r
       <button class="main">Sign in</button>
     </form>
     <p class="harm" role="alert">${e&&P(e)}</p>
-  </main>`}var po={health:`Health`,traffic:`Traffic`,keys:`Keys`},mo=1e3,ho=15e3,go=class extends Ie{#e;#t;#n={};#r;#i;#a;createRenderRoot(){return this}firstUpdated(){addEventListener(`hashchange`,()=>this.#u()),addEventListener(`beforeunload`,e=>{this.#n.keys?.hasDraft?.()&&e.preventDefault()}),setInterval(()=>this.requestUpdate(),mo),this.#o(``)}#o(e){this.#e=void 0;let t=mt({path:`meta/token`,token:e,pauseMs:mo},n=>{n?.kind===`data`?(t(),this.#s(e,n.data)):n?.kind===`locked`?(t(),this.#l(e&&n.message)):(this.#e=n,this.requestUpdate())});this.requestUpdate()}#s(e,t){let n={token:e,identity:t,update:()=>this.requestUpdate(),lock:t=>this.#l(e&&t)},r=t.scope===`admin`||t.scope===`monitor`;this.#t=n,this.#n={...r&&{health:new Dn(n),traffic:new lo(n)},...t.scope!==`monitor`&&{keys:new Ka(n)}},!r&&location.hash===``&&location.replace(`#keys`),this.#u(),this.#c(e)}#c(e){let t={path:`meta/cluster`,token:e,pauseMs:ho};this.#a=mt(t,e=>{e?.kind===`data`&&(this.#i=e.data.cluster),this.requestUpdate()})}#l(e){this.#e={kind:`locked`,message:e},this.#a?.(),this.#t=this.#i=void 0,this.#n={},this.#u()}#u(){let e=this.#n[_o()];e!==this.#r&&this.#r?.close(),this.#r=e,e?.open(),this.requestUpdate()}updated(){let e=this.#i?`${po[_o()]} · ${this.#i} · NoriKV`:`NoriKV`;document.title!==e&&(document.title=e)}render(){return w`<header>
+  </main>`}var mo={health:`Health`,traffic:`Traffic`,keys:`Keys`},ho=1e3,go=15e3,_o=class extends Ie{#e;#t;#n={};#r;#i;#a;createRenderRoot(){return this}firstUpdated(){addEventListener(`hashchange`,()=>this.#u()),addEventListener(`beforeunload`,e=>{this.#n.keys?.hasDraft?.()&&e.preventDefault()}),setInterval(()=>this.requestUpdate(),ho),this.#o(``)}#o(e){this.#e=void 0;let t=mt({path:`meta/token`,token:e,pauseMs:ho},n=>{n?.kind===`data`?(t(),this.#s(e,n.data)):n?.kind===`locked`?(t(),this.#l(e&&n.message)):(this.#e=n,this.requestUpdate())});this.requestUpdate()}#s(e,t){let n={token:e,identity:t,update:()=>this.requestUpdate(),lock:t=>this.#l(e&&t)},r=t.scope===`admin`||t.scope===`monitor`;this.#t=n,this.#n={...r&&{health:new Dn(n),traffic:new uo(n)},...t.scope!==`monitor`&&{keys:new qa(n)}},!r&&location.hash===``&&location.replace(`#keys`),this.#u(),this.#c(e)}#c(e){let t={path:`meta/cluster`,token:e,pauseMs:go};this.#a=mt(t,e=>{e?.kind===`data`&&(this.#i=e.data.cluster),this.requestUpdate()})}#l(e){this.#e={kind:`locked`,message:e},this.#a?.(),this.#t=this.#i=void 0,this.#n={},this.#u()}#u(){let e=this.#n[vo()];e!==this.#r&&this.#r?.close(),this.#r=e,e?.open(),this.requestUpdate()}updated(){let e=this.#i?`${mo[vo()]} · ${this.#i} · NoriKV`:`NoriKV`;document.title!==e&&(document.title=e)}render(){return w`<header>
         ${Ve}
-        ${this.#t?.identity&&w`<nav aria-label="Views">${Object.entries(po).map(([e,t])=>w`<a href="#${e}" aria-current=${e===_o()?`page`:`false`}>${t}</a>`)}</nav>`}
+        ${this.#t?.identity&&w`<nav aria-label="Views">${Object.entries(mo).map(([e,t])=>w`<a href="#${e}" aria-current=${e===vo()?`page`:`false`}>${t}</a>`)}</nav>`}
         <div class="state muted">
           ${this.#i&&w`<span id="cluster">Cluster <b>${this.#i}</b></span>`}
           <span>${this.#r?.status?.()}</span>
         </div>
         ${this.#t?.token&&w`<button @click=${()=>this.#l(``)}>Sign out</button>`}
       </header>
-      ${this.#d()}`}#d(){return this.#t?this.#r?.render()??vo(this.#t.identity):this.#e?.kind===`locked`?fo(this.#e.message,e=>this.#o(e)):Dt(this.#e)}};function _o(){let[e]=location.hash.slice(1).split(`?`);return e===`traffic`||e===`keys`?e:`health`}function vo({name:e,scope:t}){let[n,r]=_o()===`keys`?[`keys`,`read`]:[`cluster ${_o()}`,`monitor`];return w`<main class="alone">
+      ${this.#d()}`}#d(){return this.#t?this.#r?.render()??yo(this.#t.identity):this.#e?.kind===`locked`?po(this.#e.message,e=>this.#o(e)):Dt(this.#e)}};function vo(){let[e]=location.hash.slice(1).split(`?`);return e===`traffic`||e===`keys`?e:`health`}function yo({name:e,scope:t}){let[n,r]=vo()===`keys`?[`keys`,`read`]:[`cluster ${vo()}`,`monitor`];return w`<main class="alone">
     ${A(`This token cannot view ${n}.`,w`The token “<bdi>${e}</bdi>” has ${t} scope.
       ${P(`to create a token for this view, run \`norikv token create NAME --scope ${r}\``)}`)}
-  </main>`}customElements.define(`nori-live`,go);
+  </main>`}customElements.define(`nori-live`,_o);
