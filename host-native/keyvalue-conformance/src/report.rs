@@ -120,7 +120,7 @@ pub fn markdown(providers: &[(&str, &Report)]) -> String {
             }
         } + 1;
     }
-    let mut table = "| | what is expected, or asked |".to_owned();
+    let mut table = "| | requirement or question |".to_owned();
     for (name, _, draft) in &columns {
         table += &format!(" {name}, `{draft}` |");
     }

@@ -13,7 +13,7 @@ pub(crate) fn answer(command: Constant) -> Reply {
         Constant::Ping => Reply::Simple("PONG"),
         Constant::Echo(text) => Reply::Bulk(text),
         Constant::Select(index) if index == "0" => Reply::OK,
-        Constant::Select(_) => Reply::error("DB index is out of range; there is only 0"),
+        Constant::Select(_) => Reply::error("DB index is out of range; only database 0 exists"),
         Constant::Info(sections) => info::without_statistics(&sections),
         Constant::Config(words) => config(&words).unwrap_or_else(|error| error),
         Constant::Commands(words) => commands(&words).unwrap_or_else(|error| error),

@@ -412,7 +412,7 @@ impl<S: Service> Session<S> {
                 Ok(())
             }
             Err(Reply::Error(ErrorKind::Unauthenticated, _)) => {
-                let why = "WRONGPASS the cluster does not know this token: it is misspelt, has expired or was revoked; \
+                let why = "WRONGPASS invalid, expired or revoked token; \
                            create one with `norikv token create`";
                 Err(Reply::Error(ErrorKind::Unauthenticated, why.to_owned()))
             }

@@ -174,7 +174,7 @@ async fn malformed_command_gets_the_redis_error_message() {
         SCAN x → -ERR invalid cursor
         SCAN 1024 → -ERR invalid cursor
         SCAN 0 COUNT 0 → -ERR syntax error
-        SELECT 1 → -ERR DB index is out of range; there is only 0
+        SELECT 1 → -ERR DB index is out of range; only database 0 exists
         EXEC → -ERR EXEC without MULTI
         HELLO 4 → -NOPROTO unsupported protocol version",
     )

@@ -62,7 +62,7 @@ async fn a_proposal_on_a_broken_connection_does_not_wait_for_its_timeout() {
         (error.kind, error.applied),
         (ErrorKind::Unavailable, Applied::Unknown)
     );
-    assert!(error.to_string().starts_with("a connection"), "{error}");
+    assert!(error.to_string().starts_with("the connection"), "{error}");
     follower.propose("b".into()).await.unwrap();
     assert_eq!(text(follower).await, "ab");
 }

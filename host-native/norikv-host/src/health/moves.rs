@@ -48,7 +48,7 @@ pub fn progress(survey: &Survey) -> Option<String> {
     let moves = outstanding(map, &survey.groups);
     let is_degraded = survey.groups.iter().any(|group| survey.lacks_voters(group));
     if moves.is_empty() && is_degraded && stall_reason(map).is_none() {
-        return Some("no replica has to move, but some are missing".to_owned());
+        return Some("no moves are needed, but replicas are missing".to_owned());
     }
     // Nobody knows how long a move waits for space.
     let seconds = seconds_left(&moves, &survey.views).filter(|_| survey.waiting_moves.is_empty());

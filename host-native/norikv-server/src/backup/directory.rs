@@ -27,7 +27,7 @@ pub(super) fn open(path: &Path, make: bool) -> Result<LocalFileSystem> {
     }
     ensure!(
         path.is_dir(),
-        "{}: this is a file, not a directory",
+        "{}: this is a file, not a directory; to load a dump from another store, use `norikv import`",
         path.display()
     );
     let files = LocalFileSystem::new_with_prefix(path).with_context(opening)?;

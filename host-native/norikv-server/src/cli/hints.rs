@@ -37,6 +37,14 @@ struct Match {
 /// Returns a hint for `words`, which start with the program name and have failed to parse.
 pub(super) fn find(program: &str, words: &[OsString]) -> Option<String> {
     let line = Line::new(words.get(1..)?)?;
+    if line
+        .matches("put $1")
+        .is_some_and(|found| found.rest.is_empty())
+    {
+        return Some(
+            "Pass the value after the key, or read standard input with `--file -`.".to_owned(),
+        );
+    }
     let command = COMMANDS
         .iter()
         .find_map(|(pattern, template)| line.translate(pattern, template))
@@ -57,6 +65,16 @@ pub(super) fn find(program: &str, words: &[OsString]) -> Option<String> {
     hint.extend(explanation.map(|(_, text)| (*text).to_owned()));
     hint.extend(command.map(|command| format!("Did you mean:\n  {program} {command}")));
     (!hint.is_empty()).then(|| hint.join("\n"))
+}
+
+/// Whether `words` use `-h` for a host, as redis-cli does. Here it prints the help, and succeeds.
+pub(super) fn has_host_option(words: &[OsString]) -> bool {
+    let is_host = |word: &OsString| {
+        !is_option(word.as_bytes()) && Cli::command().find_subcommand(word).is_none()
+    };
+    words
+        .windows(2)
+        .any(|pair| pair[0] == "-h" && is_host(&pair[1]))
 }
 
 impl Line {

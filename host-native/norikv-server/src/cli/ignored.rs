@@ -141,7 +141,7 @@ impl Warnings<'_> {
         };
         match &cli.command {
             Command::Export(_) => {
-                self.add(json_options, "--format selects the format of an export")
+                self.add(json_options, "--format selects the format of an export");
             }
             Command::Init(_)
             | Command::Start(_)
@@ -150,10 +150,10 @@ impl Warnings<'_> {
             | Command::DiscardLog { .. }
             | Command::Cluster(Cluster::Invite(_))
             | Command::Completion { .. } => {
-                self.add(json_options, "this command has no JSON output")
+                self.add(json_options, "this command has no JSON output");
             }
             Command::Bench(_) if is_json => {
-                self.add(&["output"], "--json prints the results as JSON")
+                self.add(&["output"], "--json prints the results as JSON");
             }
             _ if cli.json && !is_json => self.add(&["output"], "--json overrides it"),
             _ => {}

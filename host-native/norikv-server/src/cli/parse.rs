@@ -60,6 +60,14 @@ fn exit(error: clap::Error, words: &[OsString]) -> ! {
         output::note(format!("{summary}\n\n{hint}"));
         process::exit(error.exit_code());
     }
+    if error.kind() == ErrorKind::DisplayHelp && hints::has_host_option(words) {
+        // The note goes last, where the help cannot scroll it away.
+        let _closed_pipe = error.print();
+        output::note(
+            "no command was run: -h prints this help. Select a node with --endpoint HOST:PORT",
+        );
+        process::exit(error.exit_code());
+    }
     error.exit()
 }
 

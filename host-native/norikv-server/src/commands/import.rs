@@ -142,7 +142,7 @@ fn show(preview: Preview, output: Output) -> Result<ExitCode> {
     }
     preview.notes.iter().for_each(output::note);
     let some_refused = preview.records.iter().any(|(_, record)| record.is_err());
-    let mut table = output::table(["LINE", "KEY", "VALUE", "ENDS AT (MS)"]);
+    let mut table = output::table(["LINE", "KEY", "VALUE", "EXPIRES AT (MS)"]);
     for (line, record) in preview.records {
         match (output, record) {
             (Output::Json, record) => output::json(&Shown::of(line, record))?,

@@ -42,7 +42,7 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
         // The folder was created above, and would be in the way of the corrected command.
         let _stays = std::fs::remove_dir_all(out);
     })?;
-    let mut table = output::table(["MACHINE", "FOLDER", "START IT THERE WITH"]);
+    let mut table = output::table(["MACHINE", "DIRECTORY", "START COMMAND"]);
     for (number, node) in (1..).zip(nodes) {
         table.add_row([
             node.to_string(),

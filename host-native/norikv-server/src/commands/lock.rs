@@ -93,7 +93,7 @@ async fn supervise(lock: &mut Lock, name: &str, args: &cli::Lock) -> Result<Ende
             }
             () = lock.changed() => match lock.expires_at() {
                 Some(renewed) => expiry = renewed,
-                None => break "it has expired or was removed",
+                None => break "it has expired, or another client changed or removed it",
             },
             () = sleep_until((expiry - ttl / 3).into()) => break "no renewal succeeded in time",
         }

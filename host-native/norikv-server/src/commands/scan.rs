@@ -22,6 +22,9 @@ pub(super) async fn run(
     keys: KeySyntax,
     output: Output,
 ) -> Result<ExitCode> {
+    if args.limit == 0 && !args.count {
+        output::note("--limit 0 lists no keys: raise the limit, or use `export` for all keys");
+    }
     if args.snapshot {
         snapshot(client, args, keys, output).await?;
     } else if args.count {
@@ -100,6 +103,9 @@ async fn list(client: &Client, args: Scan, keys: KeySyntax, output: Output) -> R
     printer.finish(args.cursor.then(|| scan.cursor()))?;
     if last.is_none() {
         pattern::note_wildcards(prefix);
+        if prefix == b"0" {
+            output::note("`scan` takes a prefix, not a cursor: omit the 0 to list all keys");
+        }
     }
     if let Some(last) = last.filter(|_| scan.has_more()) {
         output::note(next_page(last, keys));

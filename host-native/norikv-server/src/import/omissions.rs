@@ -39,8 +39,8 @@ impl Omissions {
     pub(super) fn totals(&self) -> impl Iterator<Item = String> {
         let totals = [
             ("keys whose expires_at_ms overrides their ttl_ms", self.ttls),
-            ("keys that lose their lease or session", self.leases),
-            ("keys that lose their flags", self.flags),
+            ("keys imported without their lease or session", self.leases),
+            ("keys imported without their flags", self.flags),
         ];
         let totals = totals.into_iter().filter(|(_, count)| *count > 0);
         totals.map(|(what, count)| format!("{what}: {count}"))

@@ -46,6 +46,14 @@ impl Dump {
         }
     }
 
+    /// The command that writes such a dump.
+    const fn command(self) -> &'static str {
+        match self {
+            Self::Consul => "consul kv export",
+            Self::Etcd => "etcdctl get -w json",
+        }
+    }
+
     /// The key of a record that begins with `head`, if the key is its first field.
     pub(crate) fn key_in_head(self, head: &[u8]) -> Option<Bytes> {
         let mut rest = head;
@@ -64,8 +72,9 @@ impl Dump {
     }
 
     pub(super) fn read(self, text: &[u8]) -> Result<Parsed, String> {
-        let pair: Pair = serde_json::from_slice(text)
-            .map_err(|why| format!("not a record of {}: {why}", self.format()))?;
+        let pair: Pair = serde_json::from_slice(text).map_err(|error| {
+            format!("expected the JSON output of `{}`: {error}", self.command())
+        })?;
         let record = Record {
             key: self.decode_key(pair.key)?,
             value: decode("value", &pair.value.unwrap_or_default())?,

@@ -60,7 +60,7 @@ fn wrong_guess_changes_nothing_and_prints_a_command_that_works() {
     for (line, expected) in [
         ("status", "GROUPS LED"),
         ("get 'guess $hint/' --prefix", "found"),
-        ("del 'guess $hint/a' 'guess $hint/b'", "removed 1 key"),
+        ("del 'guess $hint/a' 'guess $hint/b'", "would remove 1 key"),
     ] {
         let [stdout, stderr] = run(&cluster, line, 2);
         assert!(stdout.is_empty() && !stderr.contains("tip:"), "{stderr}");
@@ -89,6 +89,21 @@ fn pattern_that_matches_nothing_is_explained_on_standard_error() {
     }
     assert!(run(&cluster, "watch guess-none/* --limit 0", 0)[1].contains("not patterns"));
     assert!(run(&cluster, "get guess-none/*", 1)[1].contains("not patterns"));
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn valid_command_with_another_meaning_elsewhere_gets_a_note() {
+    let cluster = Cluster::shared();
+    for (line, expected) in [
+        ("-h localhost set guess-host v", "no command was run"),
+        ("scan --limit 0", "lists no keys"),
+        ("scan 0", "not a cursor"),
+    ] {
+        let [_, stderr] = run(&cluster, line, 0);
+        assert!(stderr.contains(expected), "{line}: {stderr}");
+    }
+    assert_eq!(run(&cluster, "-h get", 0)[1], "");
 }
 
 #[test]

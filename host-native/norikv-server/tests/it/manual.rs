@@ -190,7 +190,7 @@ fn every_command_of_the_manual_works() {
             }
             world.wait_until_missed("3,4");
             has_majority = false;
-            summary = "no replica has to move, but some are missing";
+            summary = "no moves are needed, but replicas are missing";
         }
         for block in section.chunk_by(|one, next| one.block == next.block) {
             for step in block {

@@ -32,7 +32,7 @@ pub(super) const MONITORING: Page = Page {
                 Eventually,
                 Exits(&[1]),
                 OtherNumbers,
-                Except("a process may open"),
+                Except("the open file limit"),
                 Except("are free"),
                 Except("a sync takes"),
             ],

@@ -47,12 +47,12 @@ fn diagnose(
         ),
         // It may have stopped a moment ago, or only this machine cannot reach it.
         None if is_alive => (
-            "it does not respond; other nodes see it as alive",
+            "it is not responding; other nodes see it as alive",
             "try again in a few seconds; if this persists, check the network path to its client address",
         ),
         None => {
             let found = format!(
-                "it does not respond; other nodes see it as {}",
+                "it is not responding; other nodes see it as {}",
                 member.state
             );
             return Some((found, remedy_for_missing(survey, member.node)));

@@ -29,7 +29,9 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("watch --prefix", "watch"),
     ("del --prefix $1", "del --prefix $1"),
     ("del --from-key $1", "del --from $1"),
-    ("del $1 $2", "del --from $1 --to $2"),
+    // A Redis user means two keys, so the pasted command must not delete the range between them.
+    ("del --dry-run $1 $2", "del --from $1 --to $2 --dry-run"),
+    ("del $1 $2", "del --from $1 --to $2 --dry-run"),
     ("status|health|members|info|ping", "cluster status"),
     ("cluster health|info|list|members|nodes", "cluster status"),
     ("endpoint status|health --cluster", "cluster status"),
@@ -37,7 +39,6 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
     ("member list", "cluster status"),
     ("member remove", "cluster remove"),
     ("snapshot save", "backup create"),
-    ("snapshot restore", "backup restore"),
     ("snapshot status", "backup list"),
     ("alarm list", "doctor"),
     ("defrag --cluster", "compact"),
@@ -79,15 +80,18 @@ pub(super) const EXPLANATIONS: &[(&str, &str)] = &[
     ("lease", LEASES),
     ("put --lease", LEASES),
     ("get|watch --rev", REVISIONS),
-    ("compaction", REVISIONS),
+    (
+        "compaction",
+        "Old values are removed automatically. `norikv compact` reclaims their disk space now.",
+    ),
     (
         "get --prefix|--from-key",
         "`get` reads individual keys. Use `scan` for a prefix or a range.",
     ),
     (
-        "del $1 $2",
+        "del|unlink $1 $2",
         "`del` takes one key. To delete several keys, as in Redis, run it once per key.\n\
-         To delete a whole range, as in etcdctl, use --from and --to; --dry-run counts its keys.",
+         To delete a whole range, as in etcdctl, use --from and --to. Check it with --dry-run first.",
     ),
     (
         "keys",
@@ -95,8 +99,38 @@ pub(super) const EXPLANATIONS: &[(&str, &str)] = &[
     ),
     ("exists", "`get` fails if a key does not exist."),
     (
-        "member|endpoint",
-        "See `norikv cluster --help`. To add a node, start with `norikv cluster invite`.",
+        "member add|promote",
+        "To add a node, start with `norikv cluster invite`.",
+    ),
+    (
+        "endpoint health",
+        "In scripts, use `norikv doctor`: `cluster status` exits with 0 even if a node is down.",
+    ),
+    ("member|endpoint", "See `norikv cluster --help`."),
+    (
+        "watch $1 $2",
+        "`watch` takes one prefix. Ranges are not supported.",
+    ),
+    (
+        "put $1 $2 xx",
+        "Use a transaction: `norikv txn --if 'KEY exists' --then 'put KEY VALUE'`.",
+    ),
+    (
+        "expireat|pexpireat",
+        "`expire` takes a duration, such as 30m, instead of a timestamp.",
+    ),
+    (
+        "put $1 $2 keepttl",
+        "`put` replaces the TTL. Read it with `norikv ttl KEY`, and pass it with --ttl.",
+    ),
+    (
+        "decrby",
+        "`incr --by` accepts positive and negative amounts.",
+    ),
+    (
+        "snapshot restore",
+        "Create a cluster with --after-backup, start it, and run `norikv backup restore`.\n\
+         etcd snapshots cannot be restored. Import a JSON dump with `norikv import --format etcd`.",
     ),
     (
         "move-leader",
@@ -123,7 +157,7 @@ pub(super) const EXPLANATIONS: &[(&str, &str)] = &[
         "Pub/sub is not supported. To stream changes to keys, use `norikv watch PREFIX`.",
     ),
     (
-        "hset|hget|hgetall|lpush|rpush|lrange|sadd|smembers|zadd|zrange|xadd",
+        "type|hset|hget|hgetall|lpush|rpush|lrange|sadd|smembers|zadd|zrange|xadd",
         "Values are byte strings. Hashes, lists, sets and streams are not supported.",
     ),
 ];
@@ -134,4 +168,4 @@ const LEASES: &str = "NoriKV uses per-key TTLs instead of leases. Set one with \
                       `norikv put KEY VALUE --ttl 30s`, renew it with `norikv expire KEY 30s`, \
                       and read it with `norikv ttl KEY`.";
 const REVISIONS: &str = "NoriKV has no global revision, and old values cannot be read. Resume a \
-                         watch with --cursor, and reclaim disk space with `norikv compact`.";
+                         watch with --cursor.";

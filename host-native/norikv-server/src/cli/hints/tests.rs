@@ -25,10 +25,13 @@ fn guesses_are_translated_with_their_arguments_and_options() {
         ("--json get --prefix -- -w", "scan --json -- -w"),
         ("watch p --prefix", "watch p"),
         ("rm p --prefix --dry-run", "del --prefix p --dry-run"),
-        ("del 'a b' \"it's\"", "del --from 'a b' --to \"it's\""),
+        (
+            "del 'a b' \"it's\"",
+            "del --from 'a b' --to \"it's\" --dry-run",
+        ),
         (
             "--endpoints h:1 del a b",
-            "del --from a --to b --endpoints h:1",
+            "del --from a --to b --dry-run --endpoints h:1",
         ),
         ("--data-dir status GET k", "get k --data-dir status"),
         ("SET k -5 EX 10", "put k -5 --ttl 10"),
@@ -62,6 +65,11 @@ fn guesses_without_an_equivalent_are_only_explained() {
     for (typed, expected) in [
         ("del a b c", "once per key"),
         ("keys 'a*b*'", "Patterns are not supported"),
+        ("unlink a b", "once per key"),
+        ("put k", "--file -"),
+        ("set k v XX", "KEY exists"),
+        ("watch a c", "one prefix"),
+        ("snapshot restore s.db", "--after-backup"),
         ("lease grant 60", "--ttl"),
         ("get p --prefix --rev=4", "no global revision"),
         ("member add n4", "cluster invite"),
@@ -77,7 +85,7 @@ fn other_mistakes_are_left_to_clap() {
     for typed in [
         "",
         "scna",
-        "put k",
+        "put",
         "set k v EX soon",
         "del a --prefix b",
         "del a --prefix=false",

@@ -8,8 +8,8 @@ pub(super) fn check() -> Finding {
     // A node raises the soft limit by itself.
     let limit = getrlimit(Resource::Nofile).maximum;
     let found = match limit {
-        Some(limit) => format!("a process may open {limit} files"),
-        None => "a process may open any number of files".to_owned(),
+        Some(limit) => format!("the open file limit is {limit}"),
+        None => "the open file limit is not set".to_owned(),
     };
     if limit.is_some_and(|limit| limit < OPEN_FILES_MIN) {
         Finding::problem(

@@ -25,9 +25,9 @@ pub(super) fn framing(text: &[u8]) -> Option<Framing> {
 /// The advice for a dump that is imported in another format.
 pub(super) fn advice(dump: Dump) -> String {
     let store = match dump {
-        Dump::Consul => "Consul",
-        Dump::Etcd => "etcd",
+        Dump::Consul => "a Consul",
+        Dump::Etcd => "an etcd",
     };
     let format = dump.format();
-    format!("this looks like a dump of {store} with values in base64; use --format {format}")
+    format!("this looks like {store} dump with base64 values; use --format {format}")
 }

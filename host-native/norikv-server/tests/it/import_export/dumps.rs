@@ -50,9 +50,9 @@ fn dumps_are_decoded_and_their_losses_counted() {
     let cluster = one_node();
     let recursed = r#"[{"Key":"app/","Flags":0,"Value":null},{"Key":"app/name","Flags":0,"Value":"c2hvcA==","Session":"adf4"}]"#;
     let reordered = format!(r#"{{"count":2,"kvs":{ETCD_RECORDS},"header":{{}}}}"#);
-    let lease = "lose their lease or session: 1";
+    let lease = "without their lease or session: 1";
     for (format, text, loss) in [
-        ("consul", CONSUL, "lose their flags: 1"),
+        ("consul", CONSUL, "without their flags: 1"),
         ("consul", recursed, lease),
         ("etcd", &etcd(r#""count":2}"#), lease),
         ("etcd", ETCD_RECORDS, lease),
