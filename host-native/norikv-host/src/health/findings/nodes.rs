@@ -37,9 +37,8 @@ fn diagnose(
     member: &MemberBody,
     view: Option<&ClusterBody>,
 ) -> Option<(String, String)> {
-    // The first node's link to it may be cut.
-    let mut beliefs = survey.views.iter().flat_map(|view| &view.members);
-    let is_alive = beliefs.any(|belief| belief.node == member.node && belief.state == "alive");
+    let state = gossip_state(&survey.views, member);
+    let is_alive = state == "alive";
     let (found, remedy) = match view {
         None if is_alive && member.http.is_none() => (
             "it does not advertise a client address",
@@ -51,10 +50,7 @@ fn diagnose(
             "try again in a few seconds; if this persists, check the network path to its client address",
         ),
         None => {
-            let found = format!(
-                "it is not responding; other nodes see it as {}",
-                member.state
-            );
+            let found = format!("it is not responding; other nodes see it as {state}");
             return Some((found, remedy_for_missing(survey, member.node)));
         }
         Some(view) if view.halted => (
@@ -69,6 +65,15 @@ fn diagnose(
         Some(_) => return None,
     };
     Some((found.to_owned(), remedy.to_owned()))
+}
+
+/// The state of `member` according to `views`. The first node's record in `member` is only a
+/// fallback: it is older than the views, and that node's link to the member may be cut.
+fn gossip_state<'a>(views: &'a [ClusterBody], member: &'a MemberBody) -> &'a str {
+    let beliefs = views.iter().flat_map(|view| &view.members);
+    let mut beliefs = beliefs.filter(|belief| belief.node == member.node);
+    let alive = beliefs.clone().find(|belief| belief.state == "alive");
+    &alive.or_else(|| beliefs.next()).unwrap_or(member).state
 }
 
 /// `cluster remove` needs a majority, and enough nodes that take the replicas.
@@ -88,3 +93,6 @@ fn remedy_for_missing(survey: &Survey, node: u64) -> String {
         format!("start it, or remove it with `norikv cluster remove {node}`")
     }
 }
+
+#[cfg(test)]
+mod tests;
