@@ -182,7 +182,7 @@ fn expiring_token_and_majority_in_one_zone_are_noted_without_a_remedy() {
     }
     let found = wait_for("the zone", || {
         Some(findings(&cluster).0)
-            .filter(|found| format!("{found:?}").contains("the majority of 8 groups"))
+            .filter(|found| format!("{found:?}").contains("the majority of voters in 8 groups"))
     });
     let tokens = Vec::from_iter(
         found

@@ -83,7 +83,7 @@ fn watchers_over_the_open_file_limit_are_refused_while_writes_continue() {
     assert_eq!(refused.header("retry-after"), Some("1"));
     let message = refused.json()["message"].to_string();
     assert!(
-        message.contains("128 connections") && message.contains("256 open files"),
+        message.contains("128 concurrent connections") && message.contains("256 open files"),
         "{message}"
     );
 

@@ -350,7 +350,7 @@ fn a_lock_whose_home_is_away_raises_an_alert_and_is_named_until_the_home_returns
     for command in ["cluster status", "doctor"] {
         let line = format!("--endpoint {} {command}", nodes.addresses[0]);
         let said = output_text(&nodes.command(&line).output().unwrap());
-        assert!(said.contains("that group 0 decides"), "{said}");
+        assert!(said.contains("coordinated by group 0"), "{said}");
     }
     signal(third.0.id(), "CONT");
     nodes.scrape_when(1, AGE, |seconds| seconds < 1.0);
