@@ -13,12 +13,12 @@ test("the visitor's calls get a lane, and a place in the checker's order", () =>
   withRun("#cluster?at=3000", async (page) => {
     const before = await hash(page);
     await page.getByRole("link", { name: "Clients" }).click();
-    await says(page, "One order explains every answer");
+    await says(page, "One order explains every response");
     assert.equal(await hash(page), before);
     await click(page, "Put");
     await skipTo(page, /Your write is safe/);
     await page.getByLabel("Node", { exact: true }).selectOption("3");
-    await page.getByLabel("Kind of read").selectOption("follow");
+    await page.getByLabel("Read consistency").selectOption("follow");
     await click(page, "Get");
     await says(page, "follower read to node 3");
     await skipTo(page, /Your read returned \d+/);
@@ -57,6 +57,6 @@ test("a rule that is off is caught, and the same runs with the rules on are clea
     assert.deepEqual(Object.keys(found.mutants), Object.keys(RULES));
     for (const [name, query] of Object.entries(found.mutants)) {
       await go(page, `clients?${query.replace(/at=\d+/, "at=10000")}&rule=${name}`);
-      assert.match(await page.locator(".verdict").innerText(), /No promise broken/, name);
+      assert.match(await page.locator(".verdict").innerText(), /No violations/, name);
     }
   }));

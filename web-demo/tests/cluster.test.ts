@@ -38,7 +38,7 @@ test("home plays by itself, and a killed leader gets a successor", () =>
     await click(page, "Kill the leader");
     await button(page, /: leader, term/).waitFor();
     await click(page, /^Restart node/);
-    await button(page, "Cut the leader off").waitFor();
+    await button(page, "Isolate the leader").waitFor();
     await click(page, "Pause");
     await assertNative(page);
   }));
@@ -63,25 +63,25 @@ test("the visitor's write avoids a dead node, and is marked in the logs", () =>
     await page.getByText("yours").waitFor();
     await skipTo(page, /Your write is safe on nodes [2-5]/);
     assert.ok((await page.locator(".cell.own").count()) >= 3);
-    await page.getByLabel("Group").selectOption("The map’s group");
+    await page.getByLabel("Group").selectOption("Cluster map group");
     await page.locator(".cell.own").first().waitFor({ state: "detached" });
   }));
 
 test("a node is killed, unplugged, restarted, paused and skewed", () =>
   withRun(HOME, async (page) => {
-    for (const action of ["Kill", "Pull its plug"]) {
+    for (const action of ["Kill", "Cut power"]) {
       await actOn(page, FOLLOWER, action);
       await labelled(page, FOLLOWER, "down");
       await click(page, "Restart");
       await labelled(page, FOLLOWER, "follower");
     }
-    await actOn(page, LEADER, "Skew its clock");
+    await actOn(page, LEADER, "Skew clock");
     await later(page, 2_310);
-    await actOn(page, FOLLOWER, "Pause it");
+    await actOn(page, FOLLOWER, "Pause node");
     await labelled(page, FOLLOWER, "paused");
     await actOn(page, LEADER, "Write here");
     await skipTo(page, /Your write is safe/);
-    await actOn(page, LEADER, "Skew its clock");
+    await actOn(page, LEADER, "Skew clock");
     await says(page, `clock of node ${LEADER} a minute ahead`);
     await assertNative(page);
   }));
@@ -99,7 +99,7 @@ test("a partition parts the sides, and a cut link is barred", () =>
   withRun(HOME, async (page) => {
     await node(page, LEADER).locator(".id").dragTo(page.locator("h1"));
     await page.getByText("1 of 5: cannot commit").waitFor();
-    await actOn(page, FOLLOWER, "Cut it off");
+    await actOn(page, FOLLOWER, "Disconnect");
     await page.getByText("2 of 5: cannot commit").waitFor();
     await click(page, "Write here");
     await later(page, 3_500);
@@ -110,7 +110,7 @@ test("a partition parts the sides, and a cut link is barred", () =>
     await button(page, "Link between nodes 1 and 2").press("Enter");
     await click(page, "Cut 1 → 2");
     assert.equal(await page.locator(".barred").count(), 1);
-    await click(page, "Mend");
+    await click(page, "Restore link");
     assert.equal(await page.locator(".barred, .severed").count(), 0);
     await assertNative(page);
   }));
@@ -124,7 +124,7 @@ test("a message is sent twice, dropped and held", () =>
       ["Drop", 0],
       ["Hold", 0],
     ] as const) {
-      await button(page, /^(ok|I still lead|store this),/).press("Enter");
+      await button(page, /^(ok|heartbeat|store this),/).press("Enter");
       await click(page, action);
       assert.equal(await messages.count(), before + change, action);
     }
@@ -187,7 +187,7 @@ test("a probe, an indirect probe, a suspicion and its refutation can be followed
     await later(page, inFlight("ping_req"));
     await button(page, /^probe \d for me/).waitFor();
     await skipTo(page, /suspects node/);
-    await page.getByText("suspect to").first().waitFor();
+    await page.getByText("suspected by").first().waitFor();
     await later(page, 5_500);
     await skipTo(page, /learns that node \d is alive/);
   });
@@ -217,7 +217,7 @@ test("a bad address is refused with its reason", () =>
     await says(page, "There is no such node");
     for (const [query, reason] of [
       ["acts=1.<b>", "`1.<b>` in `acts`"],
-      ["at=soon", "`at` is a number"],
+      ["at=soon", "`at` must be a number"],
       ["nodes=0", "from 1 to 9"],
       ["group=5", "no group 5"],
       ["scenario=none", "l0-storm"],

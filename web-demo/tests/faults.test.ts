@@ -44,7 +44,7 @@ async function assertFaultInSight(page: Page) {
       frame,
     }));
   assert.ok(broken && frame);
-  assert.match(await page.locator(".verdict").innerText(), /A promise was broken/);
+  assert.match(await page.locator(".verdict").innerText(), /Invariant violated/);
   assert.equal(await page.locator(`nori-${broken.view}`).count(), 1);
   assert.equal(await page.locator(".fault pre").textContent(), broken.text);
   assert.ok(Math.abs(frame.at - broken.seen_at / 1e6) <= 1, broken.text);
@@ -78,9 +78,9 @@ test("a run that plays into a fault in the map's group goes there", () =>
     await page.locator("nori-cluster[aria-busy=false] .fault").waitFor();
     assert.equal((await assertFaultInSight(page)).group, 1024);
     await inspect(page, "fault");
-    await click(page, "Look 100 steps back");
+    await click(page, "Go back 100 steps");
     assert.equal(await page.locator(".fault").count(), 0);
-    await click(page, "To the fault");
+    await click(page, "Go to violation");
     await assertFaultInSight(page);
     // The visitor may look elsewhere.
     await page.getByRole("link", { name: "Clients" }).click();
@@ -134,7 +134,7 @@ test("a verdict says in words what the picture cannot show", () =>
       /was in term 2 with a vote for node 3. It came back in term 1 with a vote for node 3/,
     );
     await go(page, swarm("GetIgnoresLock", 14));
-    await says(page, /“get e\/a\{top\}”. The answer was that the key is absent.*none is marked/);
+    await says(page, /“get e\/a\{top\}”. The response was that the key is absent.*none is marked/);
     await go(page, swarm("NeverStepsBack"));
     await says(page, /no leader commits[^]*Node 3 leads term 8, but has committed nothing/);
   }));

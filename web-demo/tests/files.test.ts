@@ -12,7 +12,7 @@ import { root } from "./serve.js";
 import { inspect } from "./support/browser";
 import { assertNative, button, click, go, hash, says, sim, warns, withRun } from "./support/run";
 
-const OVER = "The run is over, and no promise was broken.";
+const OVER = "The run finished with no violations.";
 const fixture = (name: string) => join(root, "tests/fixtures", name);
 const choose = (page: Page, name: string, buffer: Buffer) =>
   page
@@ -31,7 +31,7 @@ test("a seed ends with its native hash, and can be rewound within its final chec
     await assertNative(page);
     assert.ok((await steps(page)) < last);
     await click(page, "Fork from here");
-    await warns(page, "The final checks take no actions");
+    await warns(page, "Actions are disabled during the final checks");
   }));
 
 test("a released address opens its cluster at its step", () =>
@@ -55,7 +55,7 @@ test("a dropped scenario ends with its native hash, and a bad file leaves the ru
       return files;
     }, text);
     await page.dispatchEvent("body", "drop", { dataTransfer });
-    await click(page, "To the end");
+    await click(page, "Go to end");
     await says(page, OVER);
     assert.equal(await hash(page), sim("--scenario", fixture("kill.toml"))[0]?.trace_hash);
   }));
@@ -65,7 +65,7 @@ test("the menu starts a seed, and opens each scenario that it offers", () =>
     await click(page, "seed 42");
     await inspect(page, "menu");
     const names = await page.locator(".scenarios a").allInnerTexts();
-    await page.getByLabel("Kind of run").selectOption("Eight groups");
+    await page.getByLabel("Run type").selectOption("Eight groups");
     await button(page, "Start").click();
     await page.getByLabel("Group").filter({ hasText: "Group 7" }).waitFor();
     for (const name of names.filter((name) => !name.includes("gossip"))) {
@@ -98,9 +98,9 @@ test("the address and the trace of a failing seed open at the event that broke",
     assert.equal(await steps(page), report.steps);
     assert.equal(await page.locator(".node .severed").count(), 1);
     await page.screenshot({ path: join(root, "test-output/broken.png") });
-    await click(page, "Look 100 steps back");
+    await click(page, "Go back 100 steps");
     assert.equal(await steps(page), report.steps - 100);
-    await page.getByText("No promise broken").waitFor();
+    await page.getByText("No violations").waitFor();
     await choose(page, "broken.trace", readFileSync(trace));
     await warns(page, "The replay matches");
     await says(page, violation);

@@ -12,7 +12,7 @@ const LOW_PHONE = { viewport: { width: 390, height: 664 } };
 
 test("the map's group has a leader", () =>
   withRun(HOME, async (page) => {
-    await page.getByLabel("Group", { exact: true }).selectOption({ label: "The map’s group" });
+    await page.getByLabel("Group", { exact: true }).selectOption({ label: "Cluster map group" });
     await idle(page);
     await button(page, /^Node \d: leader/).waitFor();
   }));
@@ -38,7 +38,7 @@ test("later acts can be reached, and a second fork keeps them", () =>
 test("the page names a rule that is off, a refused act and a follower behind a cut link", () =>
   withRun("#cluster?mutant=FollowerDoesNotAsk&at=100", async (page) => {
     await click(page, "Switch it on");
-    await page.getByText("A rule of the engine is off").waitFor({ state: "detached" });
+    await page.getByText("A safety rule is off").waitFor({ state: "detached" });
     await idle(page);
     await go(page, "cluster?acts=2000.kill.9_2000.cut.1.2&at=3000");
     await warns(page, "The action at 2000 ms had no effect");
@@ -64,7 +64,7 @@ test("a low window shows the main button, and a card keeps the focus and closes"
       const bar = await page.locator(".bar").boundingBox();
       assert.ok(main && bar && main.y + main.height <= bar.y && bar.y < 664);
       await page.keyboard.press("1");
-      await button(page, "Pull its plug").press("Enter");
+      await button(page, "Cut power").press("Enter");
       await button(page, "Restart node 1").waitFor();
       assert.equal(await page.locator("aside:focus-within").count(), 1);
       await click(page, "Close the card");

@@ -61,10 +61,10 @@ const colour = async (page: Page, member: number) =>
 
 test("the news of a death reaches every member, and so does that of a restart", () =>
   withRun("at=1000", async (page) => {
-    await shows(page, "#tally", "50 trusted by all");
+    await shows(page, "#tally", "50 considered alive");
     await click(page, "Kill a member");
     await shows(page, "h1", "Member 24 is dead, and nobody knows yet.");
-    await shows(page, "#member", "1 belief of 49 differs");
+    await shows(page, "#member", "1 of 49 entries is wrong");
     for (const title of [
       "A rumour spreads",
       "Everyone suspects",
@@ -75,7 +75,7 @@ test("the news of a death reaches every member, and so does that of a restart", 
       await shows(page, "h1", title);
     }
     await shows(page, "#tally", "49 say faulty");
-    await shows(page, "#member", "0 beliefs of 49 differ");
+    await shows(page, "#member", "0 of 49 entries are wrong");
     await shows(page, "#curves li", /all knew in \d/);
     assert.equal(await colour(page, 1), "22,32,28,255");
     assert.ok((await page.locator(".packet").count()) > 0);
@@ -86,18 +86,18 @@ test("the news of a death reaches every member, and so does that of a restart", 
     await click(page, "Restart it");
     await shows(page, "#tally", "49 wrongly say faulty");
     await click(page, "Next event");
-    await shows(page, "h1", "Everyone takes member 24 for alive.");
+    await shows(page, "h1", "Everyone considers member 24 alive.");
   }));
 
 test("a member can be selected and killed by pointer and by keyboard", () =>
   withRun("at=0", async (page) => {
     const canvas = page.locator("canvas");
     await canvas.click({ position: await cell(page, 13) });
-    await shows(page, "#member", "What member 13 believes");
-    await click(page, "Who knows about it?");
+    await shows(page, "#member", "Member 13’s view");
+    await click(page, "How others see it");
     await shows(page, "#tally", "49 say alive");
     await click(page, "Show all members");
-    await shows(page, "#tally", "50 trusted by all");
+    await shows(page, "#tally", "50 considered alive");
     await canvas.click({ position: await cell(page, 13) });
     await shows(page, ".tag", "13 is dead");
     await canvas.press("ArrowRight");
@@ -106,9 +106,9 @@ test("a member can be selected and killed by pointer and by keyboard", () =>
     await canvas.press("r");
     await shows(page, ".tag", "14 is running");
     await click(page, "Kill it");
-    await shows(page, "#member", "The truth: 2 dead");
+    await shows(page, "#member", "Actual state: 2 dead");
     await click(page, "Start over");
-    await shows(page, "#member", "The truth: 0 dead");
+    await shows(page, "#member", "Actual state: 0 dead");
   }));
 
 test("stalled members call healthy ones faulty only without Lifeguard", () =>
@@ -118,18 +118,18 @@ test("stalled members call healthy ones faulty only without Lifeguard", () =>
     assert.equal(await page.locator(".stalled").count(), 10);
     await click(page, "Next event");
     await shows(page, "h1", "With Lifeguard, no healthy member");
-    await click(page, "Again without Lifeguard");
+    await click(page, "Rerun without Lifeguard");
     await shows(page, "h1", "Without Lifeguard, healthy members");
     await click(page, "Pause");
     await shows(page, "#curves li", /Lifeguard off\s+[1-9]/);
     await shows(page, "#curves li", /Lifeguard on\s+0 in 16.0 s/);
     await click(page, "End the stalls");
-    await shows(page, "h1", "50 members keep watch");
+    await shows(page, "h1", "50 members are running");
   }));
 
 test("the settings change the run, and its curve stays for comparison", () =>
   withRun("acts=0.kill.4&at=15000&about=0", async (page) => {
-    await slide(page, "Lost packets", 30);
+    await slide(page, "Packet loss", 30);
     await shows(page, ".sliders", "30 %");
     await slide(page, "Stalled", 2);
     await shows(page, "h1", "2 members stall");
@@ -165,7 +165,7 @@ test("a rewind and an action in the past give the same moment as their addresses
     await shows(page, "h1", "Member 7 is dead");
     await timeline.press("ArrowRight");
     await idle(page);
-    await slide(page, "Lost packets", 10);
+    await slide(page, "Packet loss", 10);
     await timeline.press(" ");
     await click(page, "Pause");
     assert.match((await reopens()).address, /acts=500.kill.4_\d+.kill.7_\d+.loss.10&/);
@@ -182,7 +182,7 @@ test("an address plays until its event", () =>
 
 test("a mangled address gets a message", () =>
   withRun("at=100&hash=0", async (page) => {
-    await page.getByText("computes another hash").waitFor();
+    await page.getByText("computes a different hash").waitFor();
     for (const [query, message] of [
       ["members=5000", "from 10 to 2000"],
       ["acts=boom", "is not an action"],
@@ -195,7 +195,7 @@ test("a mangled address gets a message", () =>
       await shows(page, ".caption", message);
     }
     await click(page, "Start a new run");
-    await shows(page, "h1", "200 members keep watch");
+    await shows(page, "h1", "200 members are running");
   }));
 
 test("the hash equals that of a native run", async (context) => {

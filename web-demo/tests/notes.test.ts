@@ -7,7 +7,7 @@ test("a note is there when the visitor comes back", () =>
   withPage("#notes", async (page) => {
     const [address, notes] = [page.url(), page.locator(".notes li span")];
     await page.getByRole("textbox", { name: "Note" }).fill("<b>3 apples</b>");
-    await page.getByRole("button", { name: "Keep it" }).click();
+    await page.getByRole("button", { name: "Save" }).click();
     await notes.waitFor();
     await page.goto("about:blank");
     await page.goto(address);

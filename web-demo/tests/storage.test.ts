@@ -46,19 +46,19 @@ test("recovery cuts a torn record, and says why", () =>
     await watchVerdicts(page);
     await part(page, ".record.written").last().click();
     await click(page, "Tear this write");
-    await shows(page, "h1", /Recovery cut \d+ bytes that nobody was promised/);
-    await shows(page, "#recovery", /Record \d+ does not verify.*Nothing lost/s);
+    await shows(page, "h1", /Recovery truncated \d+ bytes of unacknowledged data/);
+    await shows(page, "#recovery", /Record \d+ fails verification.*Nothing lost/s);
     assert.equal(await part(page, ".record.torn.dropped").count(), 1);
     await judged(page, "kept");
     await inspect(page, "storage");
     await click(page, "Previous event");
-    await shows(page, ".stage", "gone with the power");
+    await shows(page, ".stage", "lost in the power cut");
     await judged(page, "undecided");
   }));
 
 test("an address plays until its event, and waits there", () =>
   withPage("#storage?acts=1500.tear&until=recovered", async (page) => {
-    await shows(page, "h1", "Recovery cut");
+    await shows(page, "h1", "Recovery truncated");
     await part(page, "[aria-label=Play]").waitFor();
     await moved(page, () => page.keyboard.press("Space"));
   }));
@@ -66,11 +66,11 @@ test("an address plays until its event, and waits there", () =>
 test("a lying sync loses acknowledged writes, and the verdict says so", () =>
   withPage(PAUSED, async (page) => {
     await watchVerdicts(page);
-    await click(page, "Let the next sync lie");
+    await click(page, "Fake the next sync");
     await shows(page, ".caption", "No store can survive");
     await shows(page, "h1", `${await part(page, ".record.lost").count()} acknowledged write`);
     await judged(page, "broken");
-    await click(page, "Undo the harm");
+    await click(page, "Undo the fault");
     await judged(page, "kept");
   }));
 
@@ -82,7 +82,7 @@ test("a store with a flipped bit in its synced log does not open", () =>
       await drag(page, at);
     await part(page, ".record.durable").first().click();
     await click(page, "Flip a bit");
-    await shows(page, "h1", "nobody knows");
+    await shows(page, "h1", "so far undetected");
     await click(page, "Pull the plug");
     await shows(page, "#recovery", /Refuse to open.*do not verify/s);
   }));
@@ -95,10 +95,10 @@ test("a read shows its path, and fails at a flipped bit", () =>
     await part(page, ".do input").fill("melon");
     await page.keyboard.press("Enter");
     await shows(page, "h1", "There is no key melon");
-    await shows(page, "#path", "its filter says no");
+    await shows(page, "#path", "its filter rules out the key");
     await part(page, "select").press("ArrowDown");
     await click(page, "Flip a bit");
-    await shows(page, "h1", "fails instead of lying");
+    await shows(page, "h1", "fails with a checksum error");
     await shows(page, ".stop.damaged", "bad checksum");
   }));
 
@@ -116,7 +116,7 @@ test("a compaction replaces the tables that it outlines", () =>
 test("a rewind, a shared address and a native run give the same hash", (context) =>
   withPage(`${PAUSED}&acts=500.get.fig-03_9000.lie`, async (page) => {
     await click(page, "Tear a write");
-    await shows(page, "h1", "Recovery cut");
+    await shows(page, "h1", "Recovery truncated");
     await drag(page, 15_000);
     const [expected, shared] = [await hash(page), await address(page)];
     const acts = "500.get.fig-03_1600.tear";
@@ -141,7 +141,7 @@ test("a mangled address gets a message", async () => {
   for (const [query, message] of Object.entries({
     "acts=5.melt": "is not an action",
     "at=-1": "whole milliseconds",
-    "at=0&hash=0": "another hash",
+    "at=0&hash=0": "a different hash",
   })) {
     await withPage(`#storage?${query}`, (page) => page.getByText(message).waitFor());
   }
@@ -149,7 +149,7 @@ test("a mangled address gets a message", async () => {
 
 test("writes that stop for a damaged table name it, and the end of a run takes no action", () =>
   withPage("#storage?seed=1&acts=15000.flip-table.76&at=599950", async (page) => {
-    await shows(page, "h1", "because table 76 is damaged");
+    await shows(page, "h1", "because table 76 is corrupt");
     await drag(page, 600_000);
     await click(page, "Get a key");
     await page.locator("[role=alert]", { hasText: "The run has ended" }).waitFor();

@@ -26,10 +26,10 @@ test("a rewind, a fork and a shared address repeat natively", () =>
       await timeline.click({ position: { x: 1000, y: 60 } });
       await assertNative(page);
       await page.keyboard.press("Escape");
-      await click(page, "Compare the futures");
+      await click(page, "Compare branches");
       await page.locator("[inert] [aria-label='Node 1: down']").waitFor();
       await inspect(page, "fork");
-      await click(page, "Show one future");
+      await click(page, "Show one branch");
 
       await page.keyboard.type("3");
       await click(page, "Share this moment");
@@ -39,7 +39,7 @@ test("a rewind, a fork and a shared address repeat natively", () =>
         assert.equal(await hash(friend), forked);
         await friend.locator(".selection", { hasText: "Node 3" }).waitFor();
         assert.equal(await friend.getByRole("alert").count(), 0);
-        await click(friend, "Other future");
+        await click(friend, "Other branch");
         await friend.getByLabel("Playhead").fill("7000");
         await idle(friend);
         assert.equal(await hash(friend), first);

@@ -11,7 +11,7 @@ const ENDINGS = [
   /has won term/,
   /compete for term/,
   /drops its entries/,
-  /Recovery cut/,
+  /Recovery truncated/,
   /The compaction turned/,
   /Everyone knows/,
 ];
@@ -19,7 +19,7 @@ const ENDINGS = [
 test("the tour reaches the event of each step, and can be left", () =>
   withPage("#cluster?at=2000", async (page) => {
     for (const [nth, sentence] of ENDINGS.entries()) {
-      await button(page, nth === 0 ? "Show me" : "Next").click();
+      await button(page, nth === 0 ? "Take a tour" : "Next").click();
       await page
         .locator(".tour[data-reached]", {
           has: page.locator(`option:nth-child(${nth + 1}):checked`),
@@ -28,8 +28,8 @@ test("the tour reaches the event of each step, and can be left", () =>
       await says(page, sentence);
       if (nth === 3) await inspect(page, "tour");
     }
-    await page.getByLabel("Step of the tour").selectOption({ index: 2 });
-    await page.getByText("Without a leader the timers run out").waitFor();
+    await page.getByLabel("Tour step").selectOption({ index: 2 });
+    await page.getByText("Without a leader, the timers expire").waitFor();
     await button(page, "Back").click();
     await says(page, "Your write is safe");
     await button(page, "Leave").click();

@@ -101,7 +101,7 @@ test("the cards have the paper's names, with the engine's values", () =>
       `lastApplied ${leader.applied}`,
       `nextIndex ${leader.peers.map(([id, next]) => `${id}→${next}`).join(", ")}`,
     ]);
-    await button(page, /^(ok|I still lead|store this),/).press("Enter");
+    await button(page, /^(ok|heartbeat|store this),/).press("Enter");
     await page
       .locator(".selection", {
         hasText: new RegExp(`AppendEntries( reply)?\\(term: ${leader.term}`),
@@ -118,8 +118,8 @@ test("the list of events filters, and jumps to an event", () =>
       );
     await click(page, "Events");
     await inspect(page, "events");
-    await page.getByLabel("Kind of event").selectOption("Elections");
-    await page.getByLabel("Words in an event").fill("has won");
+    await page.getByLabel("Event type").selectOption("Elections");
+    await page.getByLabel("Filter events").fill("has won");
     await page.getByText(new RegExp(`^\\s*${won.length} events? up to`)).waitFor();
     await page.locator("#events li button").last().click();
     await says(page, `Node ${won.at(-1)?.node ?? 0} has won`);

@@ -26,7 +26,7 @@ for (const [from, to] of [
   show(
     `speed up to ${to / 60_000} min`,
     (to - from) / (await timed(() => frameAt(to))),
-    "times life",
+    "times real time",
   );
   show("memory", machine.memory.buffer.byteLength / 1e6, "MB");
 }
@@ -76,11 +76,11 @@ try {
         await new Promise(requestAnimationFrame);
       return frames;
     });
-    show(`${view}, frames`, frames / 5, "a second");
+    show(`${view}, frames`, frames / 5, "per second");
     show(
       `${view}, main thread`,
       (((await metric("TaskDuration")) - busy) * 1_000) / frames,
-      "ms a frame",
+      "ms per frame",
     );
   };
   await watch("home");
@@ -93,7 +93,7 @@ try {
     const now = async () => Number(await page.locator("#timeline").getAttribute("aria-valuenow"));
     const from = await now();
     const ms = await timed(() => watch(`${members} members`));
-    show(`${members} members, speed`, ((await now()) - from) / ms, "times life");
+    show(`${members} members, speed`, ((await now()) - from) / ms, "times real time");
   }
 } finally {
   await browser.close();

@@ -47,7 +47,7 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
         : history.linearizable === false
           ? "muted aside"
           : "";
-    const words = `${it.words}${it.refused ? ": refused" : it.returned === null ? " …" : ""}${it.unexplained ? " ✕" : ""}`;
+    const words = `${it.words}${it.refused ? ": rejected" : it.returned === null ? " …" : ""}${it.unexplained ? " ✕" : ""}`;
     const fits = it.conflicts || it.client === 0 || to - from > words.length * 5;
     return svg`<g class="operation ${style} ${it.returned === null ? "open" : ""}"><title>${words}</title>
       <rect x=${from} y="-7" width=${Math.max(3, to - from)} height="14" rx="4" />
@@ -60,12 +60,7 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
       effect !== null && axis.has(effect) ? [[axis.x(effect), 56 + nth * lane] as const] : [],
     ),
   );
-  return html`<svg
-    class="chart"
-    height=${bottom + 36}
-    role="group"
-    aria-label="The operations of the clients"
-  >
+  return html`<svg class="chart" height=${bottom + 36} role="group" aria-label="Client operations">
     ${axis.grid(bottom + 8)}
     <polyline class="order" points=${order.sort((a, b) => a[0] - b[0]).join(" ")} />
     ${rows.map(

@@ -3,23 +3,23 @@
 /** `view` is the one that shows the fault. */
 export const RULES = {
   FollowerDoesNotAsk: {
-    name: "Followers do not ask",
-    rule: "Before a follower answers a read, it asks the leader what is committed.",
+    name: "Followers skip ReadIndex",
+    rule: "Before a follower serves a read, it asks the leader for the commit index.",
     view: "clients",
   },
   ReadWithoutARound: {
-    name: "Leaders trust themselves",
-    rule: "Before a leader answers a read, a majority confirms that it still leads.",
+    name: "Reads skip the quorum check",
+    rule: "Before a leader serves a read, a majority confirms that it is still the leader.",
     view: "clients",
   },
   VotesTwice: {
     name: "Nodes vote twice",
-    rule: "A node gives one vote in a term.",
+    rule: "A node votes at most once per term.",
     view: "cluster",
   },
   NoLogCheck: {
-    name: "Any log wins a vote",
-    rule: "A node votes only for a candidate whose log is not behind its own.",
+    name: "Votes skip the log check",
+    rule: "A node votes only for a candidate whose log is at least as up to date as its own.",
     view: "cluster",
   },
   LeaderCountsTwice: {
@@ -28,7 +28,7 @@ export const RULES = {
     view: "cluster",
   },
   SessionsIgnored: {
-    name: "Retries apply again",
+    name: "Retries are applied twice",
     rule: "A write that is retried with its idempotency key takes effect once.",
     view: "cluster",
   },

@@ -64,7 +64,7 @@ export default class extends RunView {
   protected override verdict(frame: ClusterFrame): Verdict {
     const answer = frame.history?.linearizable;
     if (answer === false && !frame.broken)
-      return { kind: "broken", title: "A promise was broken:", detail: "not linearizable" };
+      return { kind: "broken", title: "Invariant violated:", detail: "not linearizable" };
     return super.verdict({ ...frame, undecided: frame.undecided || answer === null });
   }
 
@@ -97,15 +97,15 @@ export default class extends RunView {
         ${history?.linearizable === false ? contradiction(history) : nothing}
         ${broken ? faultCard(broken) : nothing}
         <section class="card">
-          <h2>Your calls</h2>
-          <p>A bar lasts from a call to its answer. Each put writes a new number.</p>
+          <h2>Your requests</h2>
+          <p>Each bar runs from a request to its response. Each put writes a new number.</p>
           <div class="row">
             <select aria-label="Node" @change=${chooseNode}>
               <option value="0">To the leader</option>
               ${frame.nodes.map(({ id }) => html`<option value=${id}>To node ${id}</option>`)}
             </select>
             <select
-              aria-label="Kind of read"
+              aria-label="Read consistency"
               @change=${(event: Event) => (this.#read = value(event))}
             >
               <option value="get">Linearizable read</option>
@@ -140,7 +140,7 @@ export default class extends RunView {
         ${off ? "This rule is off" : chosen ? "The same run with the rule on" : "Break the code"}
       </h2>
       <p>
-        ${chosen ? RULES[chosen].rule : (off ?? "Switch one rule of the engine off, and see a check catch it.")}
+        ${chosen ? RULES[chosen].rule : (off ?? "Switch off one of the engine’s safety rules and watch a check catch the bug.")}
       </p>
       <div class="row">
         <select
@@ -168,7 +168,7 @@ const conflicting = ({ operations }: ClientHistory) => operations.filter((it) =>
 
 const contradiction = (history: ClientHistory) =>
   html`<section class="card contradiction" tabindex="0">
-    <h2>The contradiction<small>${history.name}, in group ${history.group}</small></h2>
+    <h2>Conflicting operations<small>${history.name}, in group ${history.group}</small></h2>
     <ol>
       ${conflicting(history).map(
         ({ client, words, version, invoked, returned, unexplained }) =>
@@ -176,7 +176,7 @@ const contradiction = (history: ClientHistory) =>
             <b class=${unexplained ? "harm" : ""}>${words}</b>
             <p>
               ${caller(client)}, from ${seconds(invoked)}
-              ${returned === null ? "on" : `to ${seconds(returned)}`}${version === null ? "" : `, version ${version}`}
+              ${returned === null ? "onwards" : `to ${seconds(returned)}`}${version === null ? "" : `, version ${version}`}
             </p>
           </li>`,
       )}
@@ -197,7 +197,7 @@ function sentence(frame: ClusterFrame, past: readonly RunEvent[]): Sentence {
         : "";
     return [
       `No order explains “${wrong.words}”.`,
-      `${held}It contradicts ${others.join(" and ") || "the earlier answers"}. A single copy could not have answered so.`,
+      `${held}It contradicts ${others.join(" and ") || "the earlier responses"}. A single copy of the data could not have returned this.`,
     ];
   }
   const news = ending(frame) ?? latest(recent(frame, past), isOfVisitor);
@@ -206,11 +206,11 @@ function sentence(frame: ClusterFrame, past: readonly RunEvent[]): Sentence {
     return ["This run records no history.", "Set `judged = true` for the clients of its scenario."];
   if (history.linearizable === null)
     return [
-      "The checker is undecided.",
-      "It reached its limit before it found an order. That is not a pass.",
+      "The check is inconclusive.",
+      "The checker reached its search limit before finding an order. This does not count as a pass.",
     ];
   return [
-    "One order explains every answer.",
-    `The checker has put ${count(history.checked, "operation")} in line, as if the key had one copy. The dots show that order.`,
+    "One order explains every response.",
+    `The checker ordered ${count(history.checked, "operation")} as if they ran on a single copy of the key. The dots show that order.`,
   ];
 }

@@ -13,13 +13,13 @@ import { chief, wording } from "./wording";
 export type Button = (label: string, act: string, style?: string) => unknown;
 
 const DUTIES: Record<NodeRole, string> = {
-  down: "No process runs on it.",
+  down: "The node is not running.",
   spare: "It holds no replica of this group.",
   learner: "It holds a replica, but is not a voter.",
-  follower: "It campaigns if its timer runs out before it hears a leader.",
-  pre_candidate: "Its timer ran out. It asks whether it could win.",
-  candidate: "It leads once a majority has voted for it.",
-  leader: "It orders the writes, and commits what a majority has on disk.",
+  follower: "It starts an election if its timer expires before it hears from a leader.",
+  pre_candidate: "Its timer expired. It is checking whether it could win an election.",
+  candidate: "It becomes leader once a majority has voted for it.",
+  leader: "It orders writes, and commits them once a majority has them on disk.",
 };
 
 /** Returns nothing if `selected` names nothing in this frame. */
@@ -50,7 +50,7 @@ export function nodeFacts(node: ClusterNode) {
   };
   const known = role === "down" || role === "spare" ? [] : Object.entries(state);
   return html`<h2>Node ${id}: ${ROLES[role]} <span class="harm">${troubles.join(", ")}</span></h2>
-    <p>${node.asleep ? "It sleeps until there is work." : isSound ? DUTIES[role] : ""}</p>
+    <p>${node.asleep ? "It is quiesced until the next request." : isSound ? DUTIES[role] : ""}</p>
     <p class="facts">
       ${known.map(([name, value]) => (value === undefined ? nothing : html`<span data-fact=${name}><code>${name}</code> <b>${value}</b></span>`))}
     </p>`;
@@ -64,8 +64,8 @@ function nodeCard(frame: ClusterFrame, node: ClusterNode, key: number, button: B
   return html`${nodeFacts(node)}
     <div class="row">
       ${isDown ? button("Restart", `restart.${id}`) : button("Kill", `kill.${id}`, "harm")}
-      ${isDown ? nothing : [button("Pull its plug", `unplug.${id}`, "harm"), button("Pause it", `pause.${id}`), button("Skew its clock", `skew.${id}`)]}
-      ${button(cutOff(frame).includes(id) ? "Reconnect" : "Cut it off", crossOver(frame, id))}
+      ${isDown ? nothing : [button("Cut power", `unplug.${id}`, "harm"), button("Pause node", `pause.${id}`), button("Skew clock", `skew.${id}`)]}
+      ${button(cutOff(frame).includes(id) ? "Reconnect" : "Disconnect", crossOver(frame, id))}
       ${draining ? button("Restore", `restore.${id}`) : html`<span title=${hasRoom ? "" : "To drain it, add a node first."}>${button("Drain", hasRoom ? `drain.${id}` : "")}</span>`}
       ${button("Replace", `replace.${id}`)}
       ${isDown || key < 0 ? nothing : button("Write here", `put.${id}.${key}`)}
@@ -75,10 +75,10 @@ function nodeCard(frame: ClusterFrame, node: ClusterNode, key: number, button: B
 function linkCard(frame: ClusterFrame, one: number, two: number, button: Button) {
   const cut = (from: number, to: number) =>
     isCut(frame, from, to)
-      ? button("Mend", `mend.${from}.${to}`)
+      ? button("Restore link", `mend.${from}.${to}`)
       : button(`Cut ${from} → ${to}`, `cut.${from}.${to}`, "harm");
-  return html`<h2>The link between nodes ${one} and ${two}</h2>
-    <p>A cut loses every message in its direction.</p>
+  return html`<h2>Link between nodes ${one} and ${two}</h2>
+    <p>Cutting a link drops all messages in that direction.</p>
     <div class="row">${cut(one, two)} ${cut(two, one)}</div>`;
 }
 
@@ -111,7 +111,7 @@ function messageCard(message: PeerMessage, now: number, button: Button) {
       ${button("Hold", `hold.${id}`)} ${button("Drop", `drop.${id}`, "harm")}
       ${button("Send twice", `double.${id}`)}
       <details>
-        <summary>Its ${length} bytes</summary>
+        <summary>Show ${length} bytes</summary>
         <code
           >${bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(" ")}${length > bytes.length ? " …" : ""}</code
         >

@@ -44,7 +44,7 @@ export function explanation(
     broken.view === "cluster" && broken.nodes.length + (frame.broken?.entries.length ?? 0) === 0;
   const more =
     idleLeader(frame, broken) ??
-    (isUnmarked ? "The check names no node and no entry, so none is marked." : "");
+    (isUnmarked ? "The violation identifies no node or entry, so none is marked." : "");
   return [title, loss ?? `${why} ${more}`.trim()];
 }
 
@@ -68,7 +68,7 @@ function lostState({ nodes }: ClusterFrame, broken: Broken, past: readonly RunEv
     node.role === "spare" || node.role === "down"
       ? "without a replica"
       : `in ${ballot(node.term, node.voted_for)}`;
-  return `Node ${node.id}’s log is no shorter, but its disk is not as it left it. Before it stopped, it ${lastState(node.id, past)}. It came back ${now}.`;
+  return `Node ${node.id}’s log is no shorter, but its persisted state has changed. Before it stopped, it ${lastState(node.id, past)}. It came back ${now}.`;
 }
 
 const ballot = (term: number, vote: number | null) =>
@@ -86,7 +86,7 @@ function lastState(id: number, past: readonly RunEvent[]) {
     if (what.kind === "begun") [term, vote, isRemoved] = [0, null, false];
     if (what.kind === "removed") isRemoved = true;
   }
-  return `${isRemoved ? "gave up its replica" : "was"} in ${ballot(term, vote)}`;
+  return `${isRemoved ? "removed its replica" : "was"} in ${ballot(term, vote)}`;
 }
 
 function idleLeader({ nodes }: ClusterFrame, { invariant }: Broken) {

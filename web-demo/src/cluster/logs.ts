@@ -38,7 +38,7 @@ export function logs(frame: ClusterFrame, past: readonly RunEvent[]) {
   const label = ([, term]: LogEntry) => svg`<text y="4.3">${term}</text>`;
   const indexes = columns(frame);
   return html`<section class="card logs">
-    <h2>The logs<small>A square is an entry, with its term.</small></h2>
+    <h2>Logs<small>Each square is an entry and shows its term.</small></h2>
     ${table(frame, { indexes, widths: indexes.map(() => ROW), label, own })}
   </section>`;
 }
@@ -80,7 +80,7 @@ export function table(frame: ClusterFrame, { indexes, widths, label, own, hidesC
   return html`<svg
     viewBox="0 0 438 ${bottom + (hidesCommits ? 0 : 24)}"
     role="img"
-    aria-label=${hidesCommits ? "The entries" : `The logs are committed up to entry ${commit}`}
+    aria-label=${hidesCommits ? "Log entries" : `The logs are committed up to entry ${commit}`}
   >
     ${nodes.map(
       (node, row) => svg`<g transform="translate(0 ${TOP + row * ROW})" data-log=${node.id}>
@@ -113,7 +113,7 @@ function key(frame: ClusterFrame, indexes: readonly number[], y: number) {
     ${
       harm
         ? svg`<g transform="translate(206 0)">${kind === "misapplied" ? svg`<rect x="-7" y="-7" width="14" height="14" rx="3" class="badge" />` : cross(6)}</g><text x="218" y="4" class="start bad">${harm}</text>`
-        : svg`<text x="396" y="4" class="end note">the rest: not yet promised</text>`
+        : svg`<text x="396" y="4" class="end note">the rest: uncommitted</text>`
     }
   </g>`;
 }

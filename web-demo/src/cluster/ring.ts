@@ -145,7 +145,7 @@ function timeLeft({ timer, lease_until }: ClusterNode, now: number) {
 
 function remark(node: ClusterNode, now: number) {
   if (!isAwake(node)) return "";
-  if (node.asleep) return "asleep";
+  if (node.asleep) return "quiesced";
   if (node.draining) return node.role === "spare" ? "drained" : "draining";
   if (isCampaigning(node))
     return `${count(node.granted.length, "vote")}, needs ${majority(node.voters)}`;
@@ -159,8 +159,8 @@ export function doubts({ nodes }: ClusterFrame, id: number) {
   const by = (list: "suspects" | "faulty") =>
     nodes.filter((node) => node[list].includes(id)).map((node) => node.id);
   const who = (ids: number[]) => (ids.length > 1 ? count(ids.length, "node") : named("node", ids));
-  if (by("faulty").length > 0) return `faulty to ${who(by("faulty"))}`;
-  return by("suspects").length > 0 ? `suspect to ${who(by("suspects"))}` : "";
+  if (by("faulty").length > 0) return `marked faulty by ${who(by("faulty"))}`;
+  return by("suspects").length > 0 ? `suspected by ${who(by("suspects"))}` : "";
 }
 
 /** One pip for each voter, and a bar after the majority. */

@@ -88,7 +88,7 @@ export function suggestion(
   return (
     [
       ["Kill the leader", `kill.${leader.id}`],
-      ["Cut the leader off", `split.${leader.id}`],
+      ["Isolate the leader", `split.${leader.id}`],
       ["Pull the plug", `unplug.${leader.id}`],
     ] as const
   )[turn];

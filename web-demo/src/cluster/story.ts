@@ -45,12 +45,14 @@ export function ending({
   if (at !== end) return undefined;
   if (undecided)
     return [
-      "The run is over, and the checker is undecided.",
-      "It gave up on one key’s history. That is not a pass.",
+      "The run has finished, but the check is inconclusive.",
+      "The checker reached its search limit on one key’s history. This does not count as a pass.",
     ];
   return [
-    "The run is over, and no promise was broken.",
-    finished ? "The cluster healed, and passed the final checks." : "A run lasts an hour at most.",
+    "The run finished with no violations.",
+    finished
+      ? "The cluster recovered and passed the final checks."
+      : "A run lasts an hour at most.",
   ];
 }
 
@@ -83,7 +85,7 @@ function election(frame: ClusterFrame, past: readonly RunEvent[]): Sentence | un
   if (heir !== undefined)
     return [
       `Node ${heir} takes over from the leader.`,
-      "This is a handover: the leader tells it to campaign without waiting for its timer.",
+      "In a leadership transfer, the leader tells it to start an election without waiting for its timer.",
     ];
   if (frame.voters.length === 0)
     return [
@@ -92,37 +94,40 @@ function election(frame: ClusterFrame, past: readonly RunEvent[]): Sentence | un
     ];
   if (connected.length === 0)
     return [
-      "No majority is left, so writes wait.",
+      "No majority is available, so writes are blocked.",
       `${cause}It takes ${quorum(frame)} to elect a leader or to commit.`,
     ];
   if (leader && leader.term >= (first?.term ?? 0)) return undefined;
   if (!first)
     return connected.some(({ timer }) => timer)
       ? [
-          "No leader reaches a majority. The timers run down.",
-          `${cause}A node whose timer runs out may campaign.`,
+          "No leader can reach a majority. Timers are running.",
+          `${cause}A node can start an election when its timer expires.`,
         ]
-      : ["No leader reaches a majority.", `${cause}The group sleeps, so no timer runs.`];
+      : [
+          "No leader can reach a majority.",
+          `${cause}The group is quiesced, so no timers are running.`,
+        ];
   const rivals = candidates
     .filter(({ role, term }) => role === "candidate" && term === first.term)
     .map(({ id }) => id);
   if (rivals.length > 1)
     return [
       `${capital(named("node", rivals.sort()))} compete for term ${first.term}.`,
-      "Each node has one vote. If nobody gets a majority, random timers start the next term.",
+      "Each node has one vote. If no candidate gets a majority, a new election starts after a random timeout.",
     ];
   if (first.role === "pre_candidate")
     return [
       `Node ${first.id} asks whether it could win.`,
-      `${cause}Node ${first.id}’s timer ran out without a word from a leader.`,
+      `${cause}Node ${first.id}’s timer expired before it heard from a leader.`,
     ];
   const lacking = frame.voters.map(
     (set) => majority(set) - set.filter((id) => first.granted.includes(id)).length,
   );
   const missing = Math.max(1, ...lacking);
   return [
-    `Node ${first.id} needs ${missing === 1 ? "one more vote" : count(missing, "more vote")} to lead.`,
-    `${cause}A majority hears no leader, so node ${first.id} started term ${first.term}.`,
+    `Node ${first.id} needs ${missing === 1 ? "one more vote" : count(missing, "more vote")} to win.`,
+    `${cause}A majority has not heard from a leader, so node ${first.id} started term ${first.term}.`,
   ];
 }
 
@@ -149,12 +154,12 @@ function calm(frame: ClusterFrame): Sentence {
   const subject = `Node ${leader?.id ?? ""} leads`;
   if (frame.at > (frame.checks_at ?? Infinity))
     return [
-      `${subject}, and the final checks run.`,
-      `${troubles}They take no actions. Go back in time to act.`,
+      `${subject}. The final checks are running.`,
+      `${troubles}Actions are disabled during these checks. Rewind to make changes.`,
     ];
   if (away.length > 0) return [`${subject} without ${named("node", away)}.`, rule];
-  if (troubles) return [`${subject}, but not all is well.`, rule];
+  if (troubles) return [`${subject}, but the cluster is degraded.`, rule];
   if (leader?.asleep)
-    return [`${subject}, and the group sleeps.`, "It is idle, so it sends no heartbeats."];
+    return [`${subject}, and the group is quiesced.`, "It is idle, so it sends no heartbeats."];
   return [`${subject}. Try to lose a write.`, `This is Raft. ${rule}`];
 }

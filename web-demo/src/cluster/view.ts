@@ -101,9 +101,9 @@ export default class extends RunView {
     return html`<main class=${this.#twin ? "twins" : ""}>
       ${this.#narrator.tell(sentence, frame, this.isPlaying)}
       <div class="do">
-        ${frame.broken ? html`<button class="main" @click=${() => this.seek(at, Math.max(0, frame.steps - 100))}>Look 100 steps back</button>` : this.#button(label, act, "main")}
+        ${frame.broken ? html`<button class="main" @click=${() => this.seek(at, Math.max(0, frame.steps - 100))}>Go back 100 steps</button>` : this.#button(label, act, "main")}
         ${this.#button("Write", node && key >= 0 ? `put.${node.id}.${key}` : "")}
-        ${this.#twin ? html`<button @click=${this.#compare}>Show one future</button>` : html`<button @click=${() => (location.hash = "learn")}>Learn Raft</button>`}
+        ${this.#twin ? html`<button @click=${this.#compare}>Show one branch</button>` : html`<button @click=${() => (location.hash = "learn")}>Learn Raft</button>`}
       </div>
       <div
         class="stage"
@@ -116,7 +116,7 @@ export default class extends RunView {
       ${
         this.#twin
           ? html`<div class="stage" inert>
-              <h2>The other future</h2>
+              <h2>Other branch</h2>
               ${this.#twin.frame && ring(this.#twin.frame, "", this.#showsGossip)}
             </div>`
           : html`<aside>
@@ -138,22 +138,22 @@ export default class extends RunView {
       this.#showsGossip = !this.#showsGossip;
       this.requestUpdate();
     };
-    return html`<h2>The cluster<small>Press ? for the keys.</small></h2>
+    return html`<h2>Cluster<small>Press ? for keyboard shortcuts.</small></h2>
       <p>
-        ${manual("Raft")} keeps the logs equal, and ${manual("SWIM")} gossips about who is alive.
-        Click a node, a link or a message to act on it. Drag a node away to cut it off.
+        ${manual("Raft")} replicates the log, and ${manual("SWIM")} detects failed nodes. Click a
+        node, a link or a message to act on it. Drag a node away to disconnect it.
       </p>
       <div class="row">
-        <button @click=${() => (location.hash = "tour?step=1")}>Show me</button>
+        <button @click=${() => (location.hash = "tour?step=1")}>Take a tour</button>
         ${this.#button("Add a node", "add")}
         <button @click=${toggleGossip}>${this.#showsGossip ? "Hide" : "Show"} gossip</button>
         <select
           aria-label="Group"
           @change=${(event: Event) => this.#show(Number((event.target as HTMLSelectElement).value))}
         >
-          ${[...Array(groups).keys(), MAP_GROUP].map((group) => html`<option value=${group} .selected=${group === this.player.group}>${group === MAP_GROUP ? "The map’s group" : `Group ${group}`}</option>`)}
+          ${[...Array(groups).keys(), MAP_GROUP].map((group) => html`<option value=${group} .selected=${group === this.player.group}>${group === MAP_GROUP ? "Cluster map group" : `Group ${group}`}</option>`)}
         </select>
-        ${this.player.other && innerWidth >= 1200 ? html`<button @click=${this.#compare}>Compare the futures</button>` : nothing}
+        ${this.player.other && innerWidth >= 1200 ? html`<button @click=${this.#compare}>Compare branches</button>` : nothing}
       </div>`;
   }
 

@@ -22,16 +22,16 @@ export function wording(item: MessageItem): Wording {
       return request(
         "diamond",
         "would you vote?",
-        `The sender’s timer ran out. It asks before it starts term ${item.campaign}, so that a node with a bad link disturbs nobody.`,
+        `The sender’s timer expired. It checks for support before starting term ${item.campaign}, so a node with a bad link cannot disrupt the group.`,
       );
     case "pre_vote_reply":
       return item.granted
         ? answer(
             "diamond",
             "I would",
-            "The sender hears no leader either, and the asker’s log is not behind its own.",
+            "The sender has not heard from a leader either, and the requester’s log is at least as up to date as its own.",
           )
-        : refusal("diamond", "I would not", "The asker’s log or term is behind the sender’s.");
+        : refusal("diamond", "I would not", "The requester’s log or term is behind the sender’s.");
     case "vote":
       return request(
         "diamond",
@@ -43,30 +43,30 @@ export function wording(item: MessageItem): Wording {
         ? answer(
             "diamond",
             "yes",
-            "The sender has voted for no other node in this term, and the candidate’s log is not behind its own. It wrote the vote to disk before it answered.",
+            "The sender has not voted for another node in this term, and the candidate’s log is at least as up to date as its own. It saved the vote to disk before responding.",
           )
         : refusal(
             "diamond",
             "no",
-            "The sender has voted for another node, knows a leader, or has a newer log or term.",
+            "The sender has voted for another node, already has a leader, or has a newer log or term.",
           );
     case "take_over":
       return request(
         "diamond",
         "take over",
-        "The leader hands over. The receiver campaigns without waiting for its timer.",
+        "The leader is transferring leadership. The receiver starts an election without waiting for its timer.",
       );
     case "heartbeat":
       return request(
         "dot",
-        "I still lead",
-        `A heartbeat restarts the receiver’s timer, and says that entries up to ${item.commit} are committed.`,
+        "heartbeat",
+        `A heartbeat resets the receiver’s timer and reports that entries up to ${item.commit} are committed.`,
       );
     case "entries":
       return request(
         "square",
         "store this",
-        `The leader sends ${count(item.count, "entry", "entries")}, from number ${item.first} on.`,
+        `The leader sends ${count(item.count, "entry", "entries")}, starting at index ${item.first}.`,
       );
     case "accepted":
       return answer(
@@ -77,28 +77,32 @@ export function wording(item: MessageItem): Wording {
     case "rejected":
       return refusal(
         "square",
-        "does not fit",
-        `The sender lacks the leader’s entry ${item.index}. The leader will try further back.`,
+        "log mismatch",
+        `The sender lacks the leader’s entry ${item.index}. The leader will retry from an earlier entry.`,
       );
     case "outdated":
-      return refusal("dot", "your term is over", "The sender knows a newer term.");
+      return refusal("dot", "your term is over", "The sender has seen a newer term.");
     case "sleep":
-      return request("dot", "let us sleep", "The group is idle, so it stops its heartbeats.");
+      return request("dot", "quiesce", "The group is idle, so it stops sending heartbeats.");
     case "sleep_reply":
-      return answer("dot", "good night", "The sender stops its timer.");
+      return answer("dot", "quiesced", "The sender stops its timer.");
     case "read_index":
-      return request("dot", "what is committed?", "A follower asks before it answers a read.");
+      return request(
+        "dot",
+        "what is committed?",
+        "A follower requests the commit index before it serves a read.",
+      );
     case "read_index_reply":
       return answer(
         "dot",
         `up to ${item.index}`,
-        "The follower answers its read once it has applied this entry.",
+        "The follower serves the read once it has applied this entry.",
       );
     case "repair":
       return request(
         "square",
         "I lost entries",
-        "The sender’s disk is damaged, so it asks for copies.",
+        "The sender has corrupt entries on disk, so it requests copies.",
       );
     case "repair_reply":
       return answer("square", "here they are", "These entries repair the receiver’s log.");
@@ -106,50 +110,50 @@ export function wording(item: MessageItem): Wording {
       return request(
         "triangle",
         "for the leader",
-        "A request to this group: a client’s call that the sender passes on, or the sender’s own, such as a step of a transaction.",
+        "A request to this group: either a forwarded client request or an internal one, such as a transaction step.",
       );
     case "answer":
       return answer(
         "triangle",
-        "answer",
-        "The answer to the receiver’s request, to this group or another.",
+        "response",
+        "The response to a request that the receiver sent to this or another group.",
       );
     case "snapshot":
       return request(
         "bars",
         item.name,
-        "A step of copying the data of this group or another, instead of its log. The paper has InstallSnapshot for this.",
+        "Part of a snapshot transfer, which copies the data of this or another group instead of its log. The Raft paper calls this InstallSnapshot.",
       );
     case "notice":
-      return request("spark", item.name, "A notice between nodes, outside any group’s log.");
+      return request("spark", item.name, "A notification between nodes, outside any group’s log.");
     case "ping":
       return request(
         "spark",
         "are you there?",
-        "A probe: the sender’s own, or one that another node asked for.",
+        "A probe, sent either directly or on behalf of another node.",
       );
     case "ack":
-      return answer("spark", "here", "The answer to a probe, direct or passed on.");
+      return answer("spark", "here", "The response to a probe, either direct or relayed.");
     case "ping_req":
       return request(
         "spark",
         `probe ${item.target} for me`,
-        `An indirect probe: node ${item.target} has not answered the sender, but only their link may be at fault.`,
+        `An indirect probe: node ${item.target} has not responded to the sender, but the problem may just be the link between them.`,
       );
     case "nack":
-      return refusal("spark", "no answer", "The indirect probe got no answer either.");
+      return refusal("spark", "no response", "The indirect probe got no response either.");
     case "gossip":
-      return request("spark", "news", "This packet carries only rumours.");
+      return request("spark", "gossip", "This packet carries only membership updates.");
     case "exchange":
-      return request("spark", "member table", "Two nodes compare all that they believe.");
+      return request("spark", "member table", "Two nodes compare their full membership tables.");
     case "rumour":
       return request(
         "spark",
         `${item.member} is ${item.state}`,
-        `It holds for incarnation ${item.incarnation}.`,
+        `This applies to incarnation ${item.incarnation}.`,
       );
     case "unknown":
-      return refusal("spark", "unreadable", "These bytes do not decode.");
+      return refusal("spark", "unreadable", "These bytes cannot be decoded.");
   }
 }
 

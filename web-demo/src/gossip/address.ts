@@ -24,12 +24,12 @@ export function parse(query: URLSearchParams): Address {
     const text = query.get(name);
     if (text === null) return undefined;
     if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
-    throw new Error(`In the address, “${name}” must be a whole number from ${min} to ${max}.`);
+    throw new Error(`In the URL, “${name}” must be a whole number from ${min} to ${max}.`);
   };
   const choice = <T extends string>(name: string, choices: readonly T[]) => {
     const found = choices.find((each) => each === query.get(name));
     if (found || !query.has(name)) return found;
-    throw new Error(`In the address, “${name}” must be one of: ${choices.join(", ")}.`);
+    throw new Error(`In the URL, “${name}” must be one of: ${choices.join(", ")}.`);
   };
   const acts = (query.get("acts") ?? "").split("_").filter(Boolean).map(parseAct);
   const at = whole("at");
@@ -51,7 +51,7 @@ function parseAct(text: string): GossipAct {
   const [, at, name, value] = /^(\d{1,9})\.([a-z]+)\.(\d{1,9})$/.exec(text) ?? [];
   const kind = ACT_KINDS.find((each) => each === name);
   if (kind) return { at: Number(at), kind, value: Number(value) };
-  throw new Error(`In the address, “${text.slice(0, 40)}” is not an action like “1000.kill.4”.`);
+  throw new Error(`In the URL, “${text.slice(0, 40)}” is not an action like “1000.kill.4”.`);
 }
 
 export function format({ run, ...moment }: Address): URLSearchParams {

@@ -66,15 +66,13 @@ function news({ recording }: Scene, deaths: readonly DeathCurve[], width: number
       ${axes(across, start ? `after ${duration(start - (deaths[0]?.at ?? 0))}` : "0", `+${WAVE_MS} ms`)}
       <text class="start strong" y="12">${title}</text>
       <path class="formula" d=${path(formula)} />
-      <text class="note start" x=${(halfway / WAVE_MS) * across + 6} y=${(TOP + BOTTOM) / 2 + 16}>formula</text>
+      <text class="note start" x=${(halfway / WAVE_MS) * across + 6} y=${(TOP + BOTTOM) / 2 + 16}>model</text>
       ${strokes(deaths.map((death) => path(death[wave].points)))}
     </g>`;
   };
   const result = ({ at, verdict }: DeathCurve) =>
-    verdict.end ? `all knew in ${duration(verdict.end - at)}` : "not all know";
-  return html`<h2>
-      How the news spreads <small>In the formula, each tells ${fanout} more.</small>
-    </h2>
+    verdict.end ? `all knew in ${duration(verdict.end - at)}` : "still spreading";
+  return html`<h2>Gossip spread <small>The model uses a fanout of ${fanout}.</small></h2>
     <svg height=${HEIGHT} role="img" aria-label="The share of members that know, over time">
       ${scale("100 %")}${panel("suspicion", "“Suspect”", LEFT)}${panel("verdict", "“Faulty”", width - across)}
     </svg>
@@ -88,8 +86,8 @@ function mistakes({ recording }: Scene, stalls: readonly StallCurve[], width: nu
   const span = Math.ceil(Math.max(1, ...stalls.map((each) => end(each)[0])) / cycle_ms) * cycle_ms;
   const most = Math.max(10, ...stalls.map((each) => end(each)[1]));
   const result = ([after, total]: Point) => `${number(total)} in ${duration(after)}`;
-  return html`<h2>Wrong verdicts <small>A member calls a healthy one faulty.</small></h2>
-    <svg height=${HEIGHT} role="img" aria-label="Wrong verdicts since the stalls began">
+  return html`<h2>False positives <small>Healthy members marked faulty.</small></h2>
+    <svg height=${HEIGHT} role="img" aria-label="False positives since the stalls began">
       ${scale(number(most))}
       <g transform="translate(${LEFT})">
         ${axes(width - LEFT, "the stalls begin", `${span / 1000} s`)}

@@ -49,7 +49,7 @@ export function buttons(scene: Scene, controls: Controls) {
   if (scene.now.truth.stalled.length > 0) {
     const flip = () => controls.start(repeated(scene, { lifeguard: !run.lifeguard }));
     return html`<button class="main" @click=${flip}>
-        Again ${run.lifeguard ? "without" : "with"} Lifeguard
+        Rerun ${run.lifeguard ? "without" : "with"} Lifeguard
       </button>
       <button @click=${() => controls.act("stall", 0)}>End the stalls</button>`;
   }
@@ -104,7 +104,7 @@ export function sliders(scene: Scene, controls: Controls) {
   return html`<div class="sliders">
     ${slider("Members", sizes.indexOf(run.members), sizes.length - 1, (nth) => number(size(nth)), resize)}
     ${slider(
-      "Lost packets",
+      "Packet loss",
       loss_percent,
       setup.loss_percent_max,
       (loss) => `${loss} %`,

@@ -29,7 +29,7 @@ function describe(recording: Recording, at: number): Curve {
     stalled.length > 0
       ? `${stalled.length} of ${number(members)} stalled`
       : `${number(members)} members`,
-    loss_percent > 0 && `${loss_percent} % lost`,
+    loss_percent > 0 && `${loss_percent} % loss`,
     `Lifeguard ${lifeguard ? "on" : "off"}`,
   ];
   const label = parts.filter(Boolean).join(", ");

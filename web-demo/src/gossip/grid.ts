@@ -11,7 +11,7 @@ import type { Look, Scene } from "./scene";
 
 /** Each belief in words: as the cell's own, and as that of others about the cell. */
 const WORDS = [
-  ["alive", "say alive", "trusted by all"],
+  ["alive", "say alive", "considered alive"],
   ["suspect", "say suspect", "suspected"],
   ["faulty", "say faulty", "declared faulty"],
   ["wrong", "wrongly say faulty", "wrongly declared faulty"],
@@ -41,7 +41,9 @@ export function grid(scene: Scene, layout: Layout, looks: readonly Look[], contr
     event.stopPropagation();
   };
   return html`<div class="heading">
-      <h2>${about ? `Who knows about member ${about}` : "What the others say of each member"}</h2>
+      <h2>
+        ${about ? `Who knows about member ${about}` : "Status of each member, as seen by the others"}
+      </h2>
       <p id="tally">
         ${WORDS.map(([look, own, others]) => {
           const cells = looks.filter((each) => each === look).length;
@@ -55,7 +57,7 @@ export function grid(scene: Scene, layout: Layout, looks: readonly Look[], contr
       <canvas
         tabindex="0"
         role="application"
-        aria-label="Member ${member} is selected. Arrows select another; Enter kills or restarts it."
+        aria-label="Member ${member} is selected. Arrow keys select another; Enter kills or restarts it."
         @click=${click}
         @keydown=${press}
       ></canvas>

@@ -3,7 +3,7 @@
 import { html, svg } from "lit";
 import { guard } from "lit/directives/guard.js";
 
-import { count, number } from "../kit/format";
+import { number } from "../kit/format";
 import type { Controls } from "./controls";
 import { Layout } from "./layout";
 import type { Look, Scene } from "./scene";
@@ -38,7 +38,7 @@ export function memberCard(scene: Scene, controls: Controls) {
         type="button"
         @click=${(event: Event) => isValid(event) && controls.ask(about === member ? 0 : member)}
       >
-        ${about === member ? "Show all members" : "Who knows about it?"}
+        ${about === member ? "Show all members" : "How others see it"}
       </button>
     </form>
   </section>`;
@@ -49,11 +49,11 @@ function table(scene: Scene, member: number) {
   const truth = ids.map((id) => (scene.isDead(id) ? "faulty" : "alive"));
   const beliefs = ids.map((id) => (scene.isDead(member) ? "unknown" : scene.belief(member, id)));
   const wrong = beliefs.filter((belief, nth) => belief !== truth[nth]).length;
-  const words = `${count(wrong, "belief")} of ${number(ids.length - 1)} ${wrong === 1 ? "differs" : "differ"}`;
-  return html`<h2>What member ${member} believes <small>A second click kills a member.</small></h2>
+  const words = `${number(wrong)} of ${number(ids.length - 1)} entries ${wrong === 1 ? "is" : "are"} wrong`;
+  return html`<h2>Member ${member}’s view <small>Click a member again to kill it.</small></h2>
     <div class="pair">
-      ${dots(beliefs, scene.isDead(member) ? "Nothing: it is dead" : words)}
-      ${dots(truth, `The truth: ${number(scene.now.truth.dead.length)} dead`)}
+      ${dots(beliefs, scene.isDead(member) ? "None: it is dead" : words)}
+      ${dots(truth, `Actual state: ${number(scene.now.truth.dead.length)} dead`)}
     </div>`;
 }
 

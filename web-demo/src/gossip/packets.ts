@@ -15,7 +15,7 @@ const KINDS: Record<GossipPacketKind, { words: string; role: "request" | "answer
   ping: { words: "are you there?", role: "request" },
   ack: { words: "still here", role: "answer" },
   ping_req: { words: "ping it for me?", role: "request" },
-  nack: { words: "no answer either", role: "answer" },
+  nack: { words: "no response either", role: "answer" },
   gossip: { words: "have you heard?", role: "news" },
   join: { words: "may I join?", role: "request" },
   digest: { words: "same table?", role: "request" },

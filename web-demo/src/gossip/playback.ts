@@ -10,7 +10,7 @@ const SPEEDS = new Map([
   [0.2, "⅕×"],
   [1, "1×"],
   [4, "4×"],
-  [100, "Flat out"],
+  [100, "Maximum"],
 ]);
 
 export function playOrPause(player: Player) {
@@ -18,7 +18,8 @@ export function playOrPause(player: Player) {
   else void player.play();
 }
 
-export const replaying = (progress = 0) => `Running from the seed: ${Math.floor(progress * 100)} %`;
+export const replaying = (progress = 0) =>
+  `Replaying from the seed: ${Math.floor(progress * 100)} %`;
 
 export function playback(player: Player, scene: Scene, startOver: () => void) {
   const choose = (event: Event) => {

@@ -65,7 +65,7 @@ export class Player extends Session<Engine> {
       const acts = [...recording.run.acts.filter(({ at }) => at < now.at), act];
       const after = now.at + recording.setup.tick_ms;
       if (now !== recording.last) return this.replay({ ...recording.run, acts }, after);
-      if (recording.ended) throw new Error("This run has ended. Go back in time, or start over.");
+      if (recording.ended) throw new Error("This run has ended. Rewind or start over.");
       await this.engine.act(act);
       recording.run = { ...recording.run, acts };
       await this.record(recording, after, false);
@@ -150,7 +150,7 @@ export class Player extends Session<Engine> {
     this.progress = 0;
     const recording = new Recording(run, await this.engine.open(run));
     const { end_ms, tick_ms } = recording.setup;
-    if (to > end_ms) throw new Error(`A run ends at ${end_ms} ms, so it has no moment ${to}.`);
+    if (to > end_ms) throw new Error(`A run ends at ${end_ms} ms, so ${to} ms is out of range.`);
     while (recording.last.at + tick_ms <= to && !recording.ended && runs === this.runs) {
       await this.record(recording, to, false);
       this.progress = recording.last.at / to;

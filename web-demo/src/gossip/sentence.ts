@@ -7,7 +7,7 @@ type Sentence = [title: string, why: string];
 
 export function sentence(scene: Scene, about: number): Sentence {
   const { recording, now } = scene;
-  if (now.violation) return ["A member broke a rule of the protocol.", now.violation];
+  if (now.violation) return ["A member violated the protocol.", now.violation];
   if (recording.ended && now === recording.last) {
     return ["The recording is full.", "Drag the playhead back, or start over."];
   }
@@ -27,30 +27,30 @@ function death({ recording, beliefs, now }: Scene, member: number): Sentence {
   if (faulty === all) {
     return [
       `Everyone knows that member ${member} is dead.`,
-      `All ${number(all)} knew after ${since(died?.verdict.end ?? now.at)}. Nobody was in charge, and each told only a few others.`,
+      `All ${number(all)} knew after ${since(died?.verdict.end ?? now.at)}. There was no coordinator: each member told only a few others.`,
     ];
   }
   if (faulty > 0) {
     return [
       `Member ${member} is declared faulty.`,
-      `${ago} Its time to object has run out, and ${number(faulty)} of ${number(all)} have given it up.`,
+      `${ago} The suspicion timeout has expired, and ${number(faulty)} of ${number(all)} have marked it faulty.`,
     ];
   }
   if (suspect === all) {
     return [
-      `Everyone suspects member ${member}, and waits.`,
-      `${ago} For all they know it is only slow, so it gets time to object.`,
+      `Everyone suspects member ${member}.`,
+      `${ago} It might just be slow, so it is given time to refute the suspicion.`,
     ];
   }
   if (suspect > 0) {
     return [
-      `A rumour spreads: member ${member} does not answer.`,
+      `A rumour spreads: member ${member} is not responding.`,
       `${ago} ${number(suspect)} of ${number(all)} suspect it, and each tells ${recording.setup.fanout} others at a time.`,
     ];
   }
   return [
     `Member ${member} is dead, and nobody knows yet.`,
-    `${ago} Each member pings one other a second, so one of them will soon miss it.`,
+    `${ago} Each member pings one peer per second, so one of them will soon notice.`,
   ];
 }
 
@@ -59,13 +59,13 @@ function life({ beliefs }: Scene, member: number): Sentence {
   const doubting = all - beliefs.holding("alive", member);
   if (doubting === 0) {
     return [
-      `Everyone takes member ${member} for alive.`,
-      `It is running, and ${count(all, "other")} can tell you so.`,
+      `Everyone considers member ${member} alive.`,
+      `It is running, and is listed as alive by ${count(all, "other")}.`,
     ];
   }
   return [
-    `Member ${member} is running, but not all believe it.`,
-    `${number(doubting)} of ${number(all)} doubt it. When it hears of that, it objects, and the objection spreads like any news.`,
+    `Member ${member} is running, but not everyone knows.`,
+    `${number(doubting)} of ${number(all)} list it as suspect or faulty. When it finds out, it gossips a refutation.`,
   ];
 }
 
@@ -75,19 +75,19 @@ function stalls({ recording, now }: Scene): Sentence {
   const mistakes = now.mistakes - start.mistakes;
   if (mistakes > 0) {
     return [
-      `${run.lifeguard ? "Despite" : "Without"} Lifeguard, healthy members are called faulty.`,
-      `${count(mistakes, "wrong verdict")} so far. A stalled member hears no answers, blames the others, and later spreads that.`,
+      `${run.lifeguard ? "Despite" : "Without"} Lifeguard, healthy members are marked faulty.`,
+      `${count(mistakes, "false positive")} so far. A stalled member gets no responses, marks its peers faulty, and later gossips that.`,
     ];
   }
   if (run.lifeguard && now.at - start.at >= setup.stall_ms) {
     return [
-      "With Lifeguard, no healthy member is called faulty.",
-      "A member that hears no answers doubts itself. It pings less often, and waits for others to confirm.",
+      "With Lifeguard, no healthy member is marked faulty.",
+      "A member that gets no responses assumes that it may be the slow one. It pings less often, and waits for others to confirm.",
     ];
   }
   return [
-    `${count(now.truth.stalled.length, "member stalls", "members stall")}, so the others seem silent.`,
-    `Their packets are held back for ${setup.stall_ms / 1000} of every ${setup.cycle_ms / 1000} seconds while their clocks run on, so their pings fail.`,
+    `${count(now.truth.stalled.length, "member stalls", "members stall")}, so the others seem unresponsive.`,
+    `Their packets are held back for ${setup.stall_ms / 1000} of every ${setup.cycle_ms / 1000} seconds while their clocks keep running, so their pings fail.`,
   ];
 }
 
@@ -96,11 +96,11 @@ function calm({ beliefs, now }: Scene): Sentence {
   if (loss_percent > 0) {
     return [
       `The network loses ${loss_percent} % of all packets.`,
-      `A silent member is pinged again, and through others, before it is suspected. ${count(now.mistakes, "wrong verdict")} so far.`,
+      `An unresponsive member is pinged again, directly and indirectly, before it is suspected. ${count(now.mistakes, "false positive")} so far.`,
     ];
   }
   return [
-    `${count(beliefs.members - dead.length, "member keeps", "members keep")} watch. Kill one.`,
-    "Each pings one other a second, however many there are. Nobody is in charge.",
+    `${count(beliefs.members - dead.length, "member is", "members are")} running. Kill one.`,
+    "Each pings one peer per second, whatever the cluster size. There is no coordinator.",
   ];
 }

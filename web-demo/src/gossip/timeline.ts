@@ -116,11 +116,11 @@ function describe(recording: Recording, { name, member, at }: StoryEvent): strin
     case "restarted":
       return `You ${name} ${member}`;
     case "loss":
-      return `${loss_percent} % lost`;
+      return `${loss_percent} % loss`;
     case "stalled":
       return `${stalled.length} stalled`;
     case "released":
-      return "Packets move";
+      return "Packets released";
     case "held":
     case "suspected":
     case "rumoured":

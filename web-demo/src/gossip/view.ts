@@ -85,7 +85,9 @@ export default class extends View {
       await player.open(run, at ?? 0, until);
       if (!player.scene) return;
       if (at !== undefined && hash && hash !== player.scene.now.hash) {
-        this.warn("This build computes another hash than the address has, so the run may differ.");
+        this.warn(
+          "This build computes a different hash from the one in the link, so the run may differ.",
+        );
       }
       if (at === undefined || until) void player.play();
     } catch (error) {
@@ -217,7 +219,7 @@ export default class extends View {
     const detail = now.violation ?? `in ${count(sent, "packet")}`;
     if (detail === this.judged) return;
     this.judged = detail;
-    if (now.violation) this.judge({ kind: "broken", title: "A promise is broken", detail });
-    else this.judge({ kind: "kept", title: "No promise broken", detail });
+    if (now.violation) this.judge({ kind: "broken", title: "Invariant violated", detail });
+    else this.judge({ kind: "kept", title: "No violations", detail });
   }
 }

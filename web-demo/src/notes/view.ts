@@ -40,13 +40,14 @@ export default class extends View {
   }
 
   override render() {
-    const why = "This store is real, and on your device. Open a second tab to share it.";
+    const why =
+      "This is a real database, stored on your device. Open a second tab to see the same notes.";
     const remove = (key: string) => this.#use((db) => db.delete(key));
     return html`<main>
       ${caption("Write a note, close the tab, come back.", why)}
       <form @submit=${this.#write}>
         <input name="note" aria-label="Note" required autocomplete="off" maxlength="500" />
-        <button class="main" ?disabled=${!this.#notes}>Keep it</button>
+        <button class="main" ?disabled=${!this.#notes}>Save</button>
       </form>
       <ul aria-label="Notes">
         ${this.#notes?.map(

@@ -16,7 +16,7 @@ export function natural(query: URLSearchParams, name: string): number | null {
   const text = query.get(name);
   if (text === null) return null;
   if (/^\d+$/.test(text) && Number(text) <= NEVER) return Number(text);
-  throw new Error(`\`${name}\` is a number from 0 to ${NEVER}, not \`${text}\``);
+  throw new Error(`\`${name}\` must be a number from 0 to ${NEVER}, not \`${text}\``);
 }
 
 /** Replaces the name of a scenario by its text, which is what the engine reads. */
@@ -47,8 +47,7 @@ export async function open(player: Player, query: URLSearchParams): Promise<stri
     throw new Error(`this run has no group ${player.group}`);
   const [hash, build] = [query.get("hash") ?? frame.hash, query.get("build") ?? BUILD];
   if (hash === frame.hash) return skipped(player.branch);
-  const cause =
-    build === BUILD ? "The address was changed" : "The address comes from another build";
+  const cause = build === BUILD ? "The URL was edited" : "The URL comes from another build";
   return `This is not the run that was shared: its hash here is ${frame.hash}, not ${hash}. ${cause}.`;
 }
 

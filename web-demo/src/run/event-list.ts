@@ -14,12 +14,12 @@ const among =
     kinds.includes(what.kind);
 
 const TOPICS: Record<string, (event: RunEvent) => boolean> = {
-  "All but writes": ({ what }) => what.kind !== "acknowledged",
+  "All except writes": ({ what }) => what.kind !== "acknowledged",
   "Faults and actions": isFault,
   Elections: among("role", "term", "vote"),
   "Logs and disks": among("truncated", "snapshot", "begun", "removed", "restored", "disk"),
   Gossip: isGossip,
-  Calls: among("acknowledged", "written", "read", "transferred", "failed"),
+  Requests: among("acknowledged", "written", "read", "transferred", "failed"),
 };
 /** The list has this many events on each side of the playhead. */
 const REACH = 100;
@@ -29,7 +29,7 @@ export const seconds = (ms: number) => `${(Math.ceil(ms) / 1000).toFixed(3)} s`;
 
 export class EventList {
   #isOpen = false;
-  #topic = "All but writes";
+  #topic = "All except writes";
   #words = "";
 
   constructor(
@@ -51,13 +51,13 @@ export class EventList {
       change(() => (this.#isOpen = event.newState === "open"))(event);
     return html`<section id="events" class="card" popover aria-label="Events" @toggle=${toggle}>
       <div class="row">
-        <select aria-label="Kind of event" @change=${change((topic) => (this.#topic = topic))}>
+        <select aria-label="Event type" @change=${change((topic) => (this.#topic = topic))}>
           ${Object.keys(TOPICS).map((topic) => html`<option>${topic}</option>`)}
         </select>
         <input
           type="search"
-          aria-label="Words in an event"
-          placeholder="Filter, such as node 3"
+          aria-label="Filter events"
+          placeholder="Filter, e.g. node 3"
           @input=${change((words) => (this.#words = words.toLowerCase()))}
         />
       </div>

@@ -40,23 +40,29 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
   if (what.kind === "fault") {
     const name = what.name.replace(/\B[A-Z]/g, " $&").toLowerCase();
     return [
-      `The plan injects “${name}”${node ? ` at node ${node}` : ""}`,
-      "The seed or the scenario decides each fault and its time.",
+      `The simulator injects “${name}”${node ? ` at node ${node}` : ""}`,
+      "The seed or scenario determines which faults occur and when.",
     ];
   }
   const [name = "", ...rest] = what.kind === "acted" ? what.act.split(".") : [];
   const [one = 0, two = 0] = rest.map(Number);
   const deeds: Record<string, readonly [string, string]> = {
-    kill: [`You killed node ${one}`, "Its disk keeps what it wrote. Its memory is gone."],
-    unplug: [`You pulled the plug of node ${one}`, "What it had not synced is lost or torn."],
+    kill: [
+      `You killed node ${one}`,
+      "Data written to disk survives. Everything in memory is lost.",
+    ],
+    unplug: [`You cut the power to node ${one}`, "Unsynced writes may be lost or torn."],
     restart: [
       `You restarted node ${one}`,
-      "It reads what its disk holds, and waits to hear from a leader.",
+      "It recovers its state from disk and waits to hear from a leader.",
     ],
-    pause: [`You paused node ${one}`, "For two seconds it handles nothing, and does not know it."],
+    pause: [
+      `You paused node ${one}`,
+      "It stops running for two seconds, and is unaware of the pause.",
+    ],
     skew: [
       `You set the clock of node ${one} a minute ahead`,
-      "Timers ignore the time of day. Values expire by the majority’s clocks.",
+      "Timers do not use the wall clock. Key expiry follows the clocks of the majority.",
     ],
     drain: [
       `You asked to drain node ${one}`,
@@ -65,40 +71,43 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
     restore: [`You asked to restore node ${one}`, "It may hold replicas again."],
     replace: [
       `You gave node ${one} an empty disk`,
-      "It has forgotten its votes, so it may return only as a learner.",
+      "It has lost its voting record, so it must rejoin as a learner.",
     ],
-    put: [`You sent a write to node ${one}`, "The leader answers once a majority has it on disk."],
-    set: [`You sent a write to node ${one}`, "The leader answers once a majority has it on disk."],
+    put: [`You sent a write to node ${one}`, "The leader responds once a majority has it on disk."],
+    set: [`You sent a write to node ${one}`, "The leader responds once a majority has it on disk."],
     pay: [`You sent a transfer to node ${one}`, "Both accounts change, or neither."],
     get: [
       `You sent a read to node ${one}`,
-      "The leader first asks a majority whether it still leads.",
+      "The leader first confirms with a majority that it is still the leader.",
     ],
     lease: [
       `You sent a lease read to node ${one}`,
-      "The leader answers alone while its lease lasts.",
+      "The leader serves reads locally while its lease is valid.",
     ],
     follow: [
       `You sent a follower read to node ${one}`,
-      "The node asks the leader how much it must have applied.",
+      "The node asks the leader which entries it must apply first.",
     ],
-    hold: ["You held a message", "It goes on in one second. Later ones overtake it."],
-    drop: ["You dropped a message", "Its sender does not know. It can only try again."],
-    double: ["You sent a message twice", "The second copy must do no harm."],
+    hold: ["You held a message", "It is delayed by one second, so later messages overtake it."],
+    drop: ["You dropped a message", "The sender is not notified, and has to retry."],
+    double: ["You sent a message twice", "The duplicate must be harmless."],
     cut: [
       `You cut the link from node ${one} to node ${two}`,
-      "Messages that way are lost, and the connection will time out.",
+      "Messages in that direction are lost, and the connection will time out.",
     ],
-    mend: [`You mended the link between nodes ${one} and ${two}`, "They connect again."],
+    mend: [`You restored the link between nodes ${one} and ${two}`, "The nodes reconnect."],
     split: [
-      `You cut off ${named("node", rest.map(Number))}`,
+      `You isolated ${named("node", rest.map(Number))}`,
       "Only a side with a majority can commit.",
     ],
     heal: [
       "You healed the network",
-      "The nodes connect again. A leader of an older term must step down.",
+      "The nodes reconnect. A leader from an older term must step down.",
     ],
-    add: ["You invited a node", "It joins empty, and gets replicas when the map moves some to it."],
+    add: [
+      "You invited a node",
+      "It joins with no data, and receives replicas when the cluster map assigns them.",
+    ],
   };
-  return deeds[name] ?? [`You did “${name}”`, ""];
+  return deeds[name] ?? [`You ran “${name}”`, ""];
 }

@@ -14,8 +14,6 @@ export const isFoundLater = ({ seen_at, at }: Broken) => seen_at < at;
 
 export const faultCard = (broken: Broken) =>
   html`<section class="card fault">
-    <h2>
-      The check says<small>${broken.invariant}, at ${seconds(broken.at / NANOS_PER_MS)}</small>
-    </h2>
+    <h2>Failed check<small>${broken.invariant}, at ${seconds(broken.at / NANOS_PER_MS)}</small></h2>
     <pre tabindex="0" role="group" aria-label="The violation">${broken.text}</pre>
   </section>`;

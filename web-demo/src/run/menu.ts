@@ -24,9 +24,9 @@ class Menu extends LitElement {
   }
 
   override render() {
-    return html`<h2>Another run</h2>
+    return html`<h2>New run</h2>
       <form class="row" @submit=${this.#start}>
-        <select name="run" aria-label="Kind of run">
+        <select name="run" aria-label="Run type">
           <option value="">One group</option>
           <option value="groups">Eight groups</option>
           <option value="swarm">Random faults</option>
@@ -50,7 +50,7 @@ class Menu extends LitElement {
         >Open a scenario or a trace, or drop it on the page
         <input type="file" @change=${this.#open}
       /></label>
-      <h2>The same run everywhere</h2>
+      <h2>Reproducible on every platform</h2>
       <p><code>norikv sim --seeds 1..${SEEDS}</code> prints the same hashes.</p>
       <div class="row">
         <button ?disabled=${!!this.#engine} @click=${this.#runSeeds}>Run ${SEEDS} seeds here</button

@@ -19,7 +19,7 @@ export function load(which: "slim" | "full"): Promise<WebAssembly.Module> {
 async function compile(url: string) {
   const response = await fetch(url);
   if (!response.ok)
-    throw new Error(`The engine was not loaded: ${url} answered ${response.status}.`);
+    throw new Error(`The engine could not be loaded: ${url} returned ${response.status}.`);
   // Not every static host knows the type that streaming requires.
   return response.headers.get("content-type") === "application/wasm"
     ? WebAssembly.compileStreaming(response)

@@ -7,54 +7,54 @@ import type { Broken } from "./types";
 /** What went wrong, for each name in `norikv-sim`. */
 export const BREACHES: Partial<Record<string, string>> = {
   "two-leaders": "two leaders in a term",
-  "hard-state-went-back": "a vote or term undone",
+  "hard-state-went-back": "vote or term rolled back",
   "log-mismatch": "the logs do not match",
-  "applied-another": "a wrong entry applied",
+  "applied-another": "wrong entry applied",
   "outcomes-differ": "outcomes differ",
   "leader-incomplete": "a leader lacks an entry",
   "durable-lost": "durable state is lost",
   "said-too-early": "sent before it was stored",
-  "lacks-what-it-promised": "a damaged replica acts",
+  "lacks-what-it-promised": "a corrupt replica took part",
   misuse: "the protocol was misused",
   "acknowledged-too-early": "acknowledged too early",
   "applied-twice": "applied twice",
   "stale-read": "stale read",
-  "committed-old-term": "an old entry counted",
+  "committed-old-term": "old-term entry committed",
   "leader-overwrote": "a leader rewrote its log",
   "lease-overlaps": "a lease outlasts its term",
   "voted-twice": "voted twice",
-  "unsafe-change": "an unsafe change of voters",
+  "unsafe-change": "unsafe membership change",
   "removed-member": "a member left too early",
-  "begun-over-past": "a replica over old data",
-  "stored-by-stranger": "a stranger took part",
+  "begun-over-past": "new replica on stale data",
+  "stored-by-stranger": "a foreign node took part",
   "passed-to-stranger": "entries crossed clusters",
-  "elected-by-few": "elected by too few",
-  "committed-by-few": "committed by too few",
+  "elected-by-few": "elected without a quorum",
+  "committed-by-few": "commit without a quorum",
   "no-leader": "no leader commits",
-  unbounded: "too many tasks wait",
+  unbounded: "too many pending tasks",
   "too-many-messages": "too many messages",
-  "unknown-value": "a value nobody wrote",
-  "unexpected-failure": "a good request failed",
+  "unknown-value": "value was never written",
+  "unexpected-failure": "a valid request failed",
   "cannot-open": "a node cannot start",
-  halted: "a sound node halted",
+  halted: "a healthy node halted",
   "not-converged": "no recovery after healing",
   "replicas-differ": "replicas differ",
-  "watched-wrong": "a watch is wrong",
-  "scanned-wrong": "a scan is wrong",
-  "time-off": "a group’s time is wrong",
+  "watched-wrong": "incorrect watch event",
+  "scanned-wrong": "incorrect scan result",
+  "time-off": "incorrect group time",
   outlived: "a value did not expire",
   "not-linearizable": "not linearizable",
   "health-too-good": "health is overstated",
-  "unsafe-stop": "an unsafe stop allowed",
+  "unsafe-stop": "unsafe stop allowed",
   "watch-incomplete": "a watch misses a write",
-  mishandled: "an incident mishandled",
-  "decided-wrong": "an outcome is wrong",
-  "answered-wrong": "an answer is wrong",
-  "expiry-missing": "an expiry has no event",
-  outage: "a group does not serve",
+  mishandled: "incident mishandled",
+  "decided-wrong": "incorrect outcome",
+  "answered-wrong": "incorrect response",
+  "expiry-missing": "missing expiry event",
+  outage: "a group is unavailable",
   "outage-unreported": "an unreported outage",
-  "forwarded-lost": "a call got no answer",
-  "not-serial": "a transaction is broken",
+  "forwarded-lost": "a request got no response",
+  "not-serial": "not serializable",
 };
 
 const ANSWERS: Partial<Record<string, string>> = {
@@ -66,7 +66,7 @@ const ANSWERS: Partial<Record<string, string>> = {
 export const breach = ({ invariant }: Broken) => BREACHES[invariant] ?? invariant;
 
 export const accusation = (broken: Broken): Sentence => [
-  `A promise was broken: ${breach(broken)}.`,
+  `Invariant violated: ${breach(broken)}.`,
   // The card of the violation has the rest.
   wrongAnswer(broken) ??
     `${capital(broken.text.split("\n")[0] ?? "")}.`.replace(/(.{160}).+/, "$1…"),
@@ -83,5 +83,5 @@ function wrongAnswer({ text }: Broken) {
   const got = failure
     ? `the error “${spaced(failure)}”`
     : (ANSWERS[answer] ?? `“${spaced(answer)}”`);
-  return `A client called “${spaced(call)}${key ? ` ${key}` : ""}”. The answer was ${got}, which the committed log does not explain.`;
+  return `A client sent “${spaced(call)}${key ? ` ${key}` : ""}”. The response was ${got}, which is inconsistent with the committed log.`;
 }

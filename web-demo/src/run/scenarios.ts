@@ -25,12 +25,12 @@ export const scenarioNames: readonly string[] = [...addresses.keys()].sort();
 export async function fetchRun(name: string): Promise<ArrayBuffer> {
   const known = addresses.get(name);
   if (known === undefined && !/[./]/.test(name)) {
-    throw new Error(`there is no scenario of this name, but: ${scenarioNames.join(", ")}`);
+    throw new Error(`unknown scenario; the available scenarios are: ${scenarioNames.join(", ")}`);
   }
   const address = known ?? new URL(name, location.href).href;
   const response = await fetch(address);
   if (!response.ok) {
-    throw new Error(`${address} answered ${response.status} ${response.statusText}`.trim());
+    throw new Error(`${address} returned ${response.status} ${response.statusText}`.trim());
   }
   return response.arrayBuffer();
 }

@@ -33,13 +33,16 @@ export function tell(event: RunEvent): Sentence {
       ];
     case "transferred":
       return [
-        `Your transfer of ${what.amount} ${what.succeeded ? "is done" : "was not covered"}.`,
+        `Your transfer of ${what.amount} ${what.succeeded ? "succeeded" : "failed: insufficient funds"}.`,
         "Both accounts change, or neither.",
       ];
     case "failed":
       return what.maybe_applied
-        ? ["Your write got no promise.", `${capital(what.reason)}. It may or may not take effect.`]
-        : ["Your call failed, and had no effect.", `${capital(what.reason)}.`];
+        ? [
+            "The outcome of your write is unknown.",
+            `${capital(what.reason)}. It may or may not take effect.`,
+          ]
+        : ["Your request failed and had no effect.", `${capital(what.reason)}.`];
     case "acknowledged":
       return ["A write is acknowledged.", ""];
     case "role":
@@ -53,8 +56,8 @@ export function tell(event: RunEvent): Sentence {
       return says(`votes for node ${what.candidate}`);
     case "truncated":
       return says(
-        `drops its entries from ${what.from} on`,
-        "They conflict with the leader’s log. They were not committed, so nobody was promised them.",
+        `drops its entries from index ${what.from} onwards`,
+        "They conflict with the leader’s log. They were never committed or acknowledged.",
       );
     case "snapshot":
       return says(
@@ -64,35 +67,35 @@ export function tell(event: RunEvent): Sentence {
     case "begun":
       return says("starts an empty replica", "It may vote once it has caught up.");
     case "removed":
-      return says("has given up its replica", "The group no longer counts on it.");
+      return says("has removed its replica", "It is no longer a member of the group.");
     case "started":
       return says("starts");
     case "restored":
-      return says(`finds its replica on disk, in term ${what.term}`);
+      return says(`loads its replica from disk, in term ${what.term}`);
     case "stopped":
-      return says(what.power_cut ? "loses its power" : "stops");
+      return says(what.power_cut ? "loses power" : "stops");
     case "disk":
       return says(what.words);
     case "clock_outvoted":
-      return says("notices that its clock is off", "It uses the time of the majority instead.");
+      return says("detects that its clock is skewed", "It uses the majority’s time instead.");
     case "links":
       return [`Cut links: ${what.cuts.map((cut) => cut.join("→")).join(", ") || "none"}.`, ""];
     case "suspects":
       return says(
         `suspects node ${what.member}`,
-        `${what.heard_from === null ? "Its own probe went unanswered" : `It heard the rumour from node ${what.heard_from}`}. The suspect can still refute it.`,
+        `${what.heard_from === null ? "Its own probe got no response" : `It heard the rumour from node ${what.heard_from}`}. The suspect can still refute it.`,
       );
     case "condemns":
       return what.heard_from === null
-        ? says(`declares node ${what.member} faulty`, "It heard no refutation in time.")
+        ? says(`declares node ${what.member} faulty`, "It received no refutation in time.")
         : says(
             `learns that node ${what.member} is faulty`,
-            `It heard the verdict from node ${what.heard_from}.`,
+            `It received the update from node ${what.heard_from}.`,
           );
     case "trusts":
       return says(
         `learns that node ${what.member} is alive`,
-        `Node ${what.member} says so with incarnation ${what.incarnation}, which outranks older rumours.`,
+        `Node ${what.member} announced this with incarnation ${what.incarnation}, which overrides older updates.`,
       );
   }
 }

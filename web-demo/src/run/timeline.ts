@@ -50,7 +50,7 @@ export function timeline(
     class="timeline"
     height=${bottom + 2}
     role="img"
-    aria-label="The roles of the nodes over time"
+    aria-label="Node roles over time"
     @pointerdown=${drag}
     @pointermove=${drag}
     @wheel=${zoom}
@@ -80,7 +80,7 @@ export function timeline(
     ${
       broken
         ? svg`<g transform="translate(${axis.x(seenAt(broken))} ${writesY})">${cross(7)}
-      <text x=${hasRoom ? 12 : -12} y="4" class="${hasRoom ? "start" : "end"} bad halo">promise broken</text></g>`
+      <text x=${hasRoom ? 12 : -12} y="4" class="${hasRoom ? "start" : "end"} bad halo">violation</text></g>`
         : nothing
     }
     <g transform="translate(${Math.min(head, axis.width - 36)} 0)">

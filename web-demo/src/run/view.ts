@@ -21,7 +21,7 @@ import type { Broken, ClusterFrame, RunEvent } from "./types";
 const SPEEDS = new Map([
   [0.05, "Twenty times slower"],
   [0.2, "Five times slower"],
-  [1, "As fast as life"],
+  [1, "Real time"],
   [10, "Ten times faster"],
 ]);
 /** A tab that was hidden or busy does not make up for the lost time. */
@@ -118,8 +118,10 @@ export abstract class RunView extends View {
     const { frame, at, isAtEnd } = this.player;
     const checksAt = frame?.checks_at ?? Infinity;
     if (at >= checksAt + 1)
-      this.warn(`The final checks take no actions. Go back before ${checksAt / 1000} s.`);
-    else if (isAtEnd) this.warn("The run has stopped. Go back in time to act.");
+      this.warn(
+        `Actions are disabled during the final checks. Rewind to before ${checksAt / 1000} s.`,
+      );
+    else if (isAtEnd) this.warn("The run has stopped. Rewind to make changes.");
     else void this.player.act(...acts);
     this.requestUpdate();
   }
@@ -151,14 +153,15 @@ export abstract class RunView extends View {
 
   protected verdict(frame: ClusterFrame): Verdict {
     const [broken, { undecided, at }] = [this.fault(frame), frame];
-    if (broken) return { kind: "broken", title: "A promise was broken:", detail: breach(broken) };
-    if (undecided) return { kind: "undecided", title: "Undecided:", detail: "the checker gave up" };
+    if (broken) return { kind: "broken", title: "Invariant violated:", detail: breach(broken) };
+    if (undecided)
+      return { kind: "undecided", title: "Inconclusive:", detail: "search limit reached" };
     const writes = this.player.branch.events.filter(
       (event) => event.at <= at && event.what.kind === "acknowledged",
     );
     return {
       kind: "kept",
-      title: "No promise broken",
+      title: "No violations",
       detail: `in ${count(writes.length, "acknowledged write")}`,
     };
   }
@@ -171,13 +174,13 @@ export abstract class RunView extends View {
     );
     if (this.#refusal !== undefined) {
       return html`<main>
-        ${caption("This address does not open.", html`${this.#refusal}. <a href="#cluster">Start a new cluster.</a>`)}
+        ${caption("This link cannot be opened.", html`${this.#refusal}. <a href="#cluster">Start a new cluster.</a>`)}
       </main>`;
     }
     if (!frame || !this.#isOpen) {
       return branch.reached > OPENS_AT_MS
         ? html`<main>
-            ${caption("The engine replays the run.", `It is at ${Math.round(branch.reached / 1000)} s.`)}
+            ${caption("Replaying the run…", `Reached ${Math.round(branch.reached / 1000)} s.`)}
           </main>`
         : nothing;
     }
@@ -229,12 +232,12 @@ export abstract class RunView extends View {
         <button popovertarget="events">Events</button>
         ${
           player.branch.broken
-            ? html`<button class="harm" @click=${this.#showFault}>To the fault</button>`
+            ? html`<button class="harm" @click=${this.#showFault}>Go to violation</button>`
             : frame.checks_at === null
               ? nothing
-              : html`<button @click=${() => this.seek(NEVER)}>To the end</button>`
+              : html`<button @click=${() => this.seek(NEVER)}>Go to end</button>`
         }
-        ${player.other ? html`<button @click=${() => player.switchBranch()}>Other future</button>` : nothing}
+        ${player.other ? html`<button @click=${() => player.switchBranch()}>Other branch</button>` : nothing}
         <button class="wide" @click=${() => this.act()}>Fork from here</button>
       </div>
       ${timeline(
@@ -263,7 +266,7 @@ export abstract class RunView extends View {
     const until = query.get("until");
     if (until !== null) {
       const [fits, from] = [AWAITED.get(until), player.at];
-      if (!fits) throw new Error(`\`until\` is one of ${[...AWAITED.keys()].join(", ")}`);
+      if (!fits) throw new Error(`\`until\` must be one of ${[...AWAITED.keys()].join(", ")}`);
       this.#awaited = () =>
         player.branch
           .of(player.group)

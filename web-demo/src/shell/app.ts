@@ -117,7 +117,7 @@ export class App extends LitElement {
       location.hash = spell({ view, query });
     };
     return html`<div class="strip">
-      <p><b class="harm">A rule of the engine is off</b> in this run: ${rule}</p>
+      <p><b class="harm">A safety rule is off</b> in this run: ${rule}</p>
       <button @click=${switchOn}>Switch it on</button>
     </div>`;
   }
@@ -129,7 +129,7 @@ export class App extends LitElement {
     const stop = view === "tour" ? STEPS[step - 1] : undefined;
     if (stop) ({ view, query } = parse(stop.address));
     if (!VIEWS.has(view)) {
-      notice = `The page has nothing at ${hash.slice(0, 80)}, so here is a new cluster.`;
+      notice = `There is no view at ${hash.slice(0, 80)}. Showing a new cluster instead.`;
       ({ view, query } = parse(""));
     }
     this.#view = this.#verdict = undefined;
@@ -198,7 +198,7 @@ export class App extends LitElement {
     try {
       await navigator.clipboard.writeText(location.href);
     } catch {
-      this.#tell(`Copy this address: ${location.href}`);
+      this.#tell(`Copy this link: ${location.href}`);
       return;
     }
     for (const isCopied of [true, false]) {

@@ -4,16 +4,19 @@ import { html } from "lit";
 
 const KEYS = [
   ["Space", "Play or pause"],
-  ["← →", "The neighbouring event; in a cluster with Shift, the neighbouring election or fault"],
-  [".", "One step of the cluster"],
+  ["← →", "Previous or next event; with Shift, previous or next election or fault in a cluster"],
+  [".", "Advance the cluster by one step"],
   ["+ −", "Zoom the cluster’s timeline"],
-  ["1 to 9", "Select a node; Tab and Enter reach links and messages, and Escape lets go"],
+  [
+    "1 to 9",
+    "Select a node; Tab and Enter select links and messages, and Escape clears the selection",
+  ],
   ["K, R", "Kill or restart the selected node"],
   ["F", "Fork from here"],
 ];
 
-export const keyList = html`<section id="keys" class="card" popover aria-label="Keys">
-  <h2>Keys</h2>
+export const keyList = html`<section id="keys" class="card" popover aria-label="Keyboard shortcuts">
+  <h2>Keyboard shortcuts</h2>
   <dl>
     ${KEYS.map(
       ([key, effect]) =>

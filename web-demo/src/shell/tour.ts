@@ -6,44 +6,44 @@ import found from "../found.json";
 
 export const STEPS = [
   {
-    name: "Calm",
+    name: "Steady state",
     address: found.tour.calm,
-    text: "One node leads. Each of its messages refills the timer around a follower.",
+    text: "One node is the leader. Its messages reset the election timer drawn around each follower.",
   },
   {
     name: "A write",
     address: found.tour.write,
-    text: "The leader copies a write into every log, and answers once three of five have it.",
+    text: "The leader replicates a write to every log, and responds once three of the five nodes have it.",
   },
   {
-    name: "A killed leader",
+    name: "A leader failure",
     address: found.tour.election,
-    text: "Without a leader the timers run out. The first node to notice asks for votes.",
+    text: "Without a leader, the timers expire. The first node to time out requests votes.",
   },
   {
     name: "A split vote",
     address: found.tour.split,
-    text: "Two timers run out together, and the votes split. Press play to see a later term settle it.",
+    text: "Two timers expire together and split the vote. Press Play to see a later term elect a leader.",
   },
   {
     name: "A partition",
     address: found.tour.partition,
-    text: "A leader that is cut off cannot commit. When it returns, its unpromised entries go.",
+    text: "An isolated leader cannot commit. When it reconnects, its conflicting entries are discarded.",
   },
   {
-    name: "A torn log",
+    name: "A torn write",
     address: "storage?acts=1500.tear&until=recovered",
-    text: "The power fails in the middle of a write. Recovery keeps all that was promised.",
+    text: "The power fails in the middle of a write. Recovery keeps every acknowledged write.",
   },
   {
     name: "A compaction",
     address: "storage?until=compacted",
-    text: "Tables pile up, and a compaction merges them so that reads stay short.",
+    text: "Tables pile up, and a compaction merges them to keep reads fast.",
   },
   {
     name: "Gossip",
     address: "gossip?seed=1&members=200&acts=500.kill.90&until=spread",
-    text: "A member dies. Nobody is in charge, yet soon everybody knows.",
+    text: "A member dies. There is no coordinator, but every member soon finds out.",
   },
 ] as const;
 
@@ -52,7 +52,7 @@ export function tourBar(step: number, isReached: boolean, leave: () => void) {
   const go = (to: number) => (location.hash = `tour?step=${to}`);
   return html`<section class="strip tour" aria-label="Tour" ?data-reached=${isReached}>
     <select
-      aria-label="Step of the tour"
+      aria-label="Tour step"
       @change=${(event: Event) => go((event.target as HTMLSelectElement).selectedIndex + 1)}
     >
       ${STEPS.map(({ name }, nth) => html`<option .selected=${nth + 1 === step}>${nth + 1}. ${name}</option>`)}

@@ -30,10 +30,10 @@ export function log(moment: Moment, at: Geometry) {
       (record, nth) => cell(moment, record, box, x(nth)),
     )}
     <path class="mark" d="M${mark} ${y - 6}V${under + 4}" />
-    <text class="strong" x=${mark} y=${y - 11}>durable mark</text>
-    ${flushed - at.left > 80 && mark - at.left > 280 ? svg`<text class="start note" x=${at.left + 2} y=${under}>in tables by now</text>` : nothing}
-    <text class="end strong" x=${mark - 8} y=${under}>synced and promised</text>
-    <text class="start note" x=${mark + 8} y=${under}>not promised</text>`;
+    <text class="strong" x=${mark} y=${y - 11}>last sync</text>
+    ${flushed - at.left > 80 && mark - at.left > 280 ? svg`<text class="start note" x=${at.left + 2} y=${under}>flushed to tables</text>` : nothing}
+    <text class="end strong" x=${mark - 8} y=${under}>synced and acknowledged</text>
+    <text class="start note" x=${mark + 8} y=${under}>not synced</text>`;
 }
 
 function cell(

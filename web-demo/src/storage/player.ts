@@ -46,7 +46,7 @@ export class Player extends Session<Engine> {
       await this.#seek(at === null ? Math.max(0, (event ?? 0) - LEAD_MS) : Number(at));
       if (at !== null && hash !== null && hash !== this.frame?.hash) {
         this.listener.failed(
-          "This build computes another hash than the address has, so you may see another run.",
+          "This build computes a different hash from the one in the link, so the run may differ.",
         );
       }
       this.#until = this.#awaited = until;
@@ -88,7 +88,7 @@ export class Player extends Session<Engine> {
   act(action: string, until = "") {
     this.#move(async () => {
       if (this.now === this.frame?.end)
-        throw new Error("The run has ended. Go back in time to act.");
+        throw new Error("The run has ended. Rewind to make changes.");
       await this.engine.act(action);
       await this.#seek(this.now, "", 0);
       this.#until = until || this.#awaited;

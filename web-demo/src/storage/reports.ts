@@ -19,10 +19,10 @@ export function amplification({ frame }: Moment) {
   return html`<section class="card" id="amplification">
     <h2>Amplification <small>since the store was opened</small></h2>
     <dl>
-      ${figure("write", "table bytes for each byte put")}${figure("read", "tables that may hold a key")}${figure("space", "all levels against the last")}
+      ${figure("write", "table bytes per byte put")}${figure("read", "tables that may hold a key")}${figure("space", "total size over last level’s size")}
     </dl>
     <p class="row">
-      Levels fill from the bottom. Those that are not drawn stay empty until a store is larger.
+      Levels fill from the bottom. The levels not shown stay empty until the store grows.
     </p>
   </section>`;
 }
@@ -32,13 +32,13 @@ export function report(moment: Moment) {
   if (read)
     return steps(
       "path",
-      `The path of ${read.key}`,
+      `Read path for ${read.key}`,
       read.path.map((own, nth) => probe(own, nth, read.error)),
     );
   const { status } = moment.frame;
   const recovery = latest(moment, "recovered", status === "refused" ? Infinity : 10_000);
   return recovery && status !== "off"
-    ? steps("recovery", "What recovery decided", recovery.decisions.map(decision))
+    ? steps("recovery", "Recovery steps", recovery.decisions.map(decision))
     : undefined;
 }
 
@@ -56,13 +56,13 @@ function probe({ table, block, answer }: StoreProbe, nth: number, error: string 
   const where = block === null ? "" : ` in the block at byte ${number(block)}`;
   switch (answer) {
     case "filtered":
-      return [place, "is skipped: its filter says no."];
+      return [place, "is skipped: its filter rules out the key."];
     case "absent":
       return [place, `does not have the key${where}.`];
     case "found":
       return [place, `has the key${where}.`];
     case "damaged":
-      return [`${place} is damaged.`, `The error is “${error ?? ""}”.`, "harm"];
+      return [`${place} is corrupt.`, `The error is “${error ?? ""}”.`, "harm"];
   }
 }
 
@@ -71,29 +71,29 @@ function decision(step: StoreDecision): Step {
     case "manifest":
       return [
         `Open ${count(step.tables, "table")}.`,
-        `The manifest names them.${step.orphans ? ` Delete ${step.orphans} more that it does not name.` : ""}`,
+        `The manifest lists them.${step.orphans ? ` Delete ${step.orphans} more that it does not list.` : ""}`,
       ];
     case "verified":
       return step.records > 0
-        ? [`Keep the log up to record ${step.last}.`, "It verifies."]
-        : ["Read the log.", "It yields no record."];
+        ? [`Keep the log up to record ${step.last}.`, "The checksums match."]
+        : ["Read the log.", "It contains no valid records."];
     case "torn":
       return [
-        `Cut ${size(step.bytes)}.`,
-        `${step.record === null ? "The end of the log" : `Record ${step.record}`} does not verify, and no later record says that it was synced.`,
+        `Truncate ${size(step.bytes)}.`,
+        `${step.record === null ? "The end of the log" : `Record ${step.record}`} fails verification, and no later record shows that it was synced.`,
       ];
     case "whole":
-      return ["Cut nothing.", "The log ends after a whole record."];
+      return ["Nothing to truncate.", "The log ends with a complete record."];
     case "replayed":
-      return [`Replay ${count(step.records, "record")}`, "that no table has yet."];
+      return [`Replay ${count(step.records, "record")}`, "not yet flushed to a table."];
     case "refused":
       return [
         "Refuse to open.",
-        `${step.synced ? "What follows was synced, so this is no torn write. " : ""}The error is “${step.error}”.`,
+        `${step.synced ? "Later data was synced, so this is not a torn write. " : ""}The error is “${step.error}”.`,
         "harm",
       ];
     case "checked": {
-      const how = `The page read all ${step.keys} keys back.`;
+      const how = `The demo read all ${step.keys} keys back.`;
       if (step.lost > 0) return [`${count(step.lost, "write")} lost.`, how, "harm"];
       if (step.unreadable > 0) return [`${count(step.unreadable, "key")} unreadable.`, how, "harm"];
       return ["Nothing lost.", how, "good"];

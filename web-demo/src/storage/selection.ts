@@ -8,16 +8,16 @@ import { count } from "../kit/format";
 import { isOpen, size, type Moment } from "./moment";
 
 const STAGES: Record<StoreStage, string> = {
-  written: "It is not synced, so its writer has no answer yet.",
-  durable: "It is synced, and the log has its only copy on the disk.",
+  written: "It is not synced, so it has not been acknowledged yet.",
+  durable: "It is synced, and the log has the only copy on disk.",
   flushed: "Its memtable was flushed, so the log no longer needs it.",
   dropped: "It did not survive the power cut, and was never acknowledged.",
-  lost: "It was acknowledged, and did not survive the power cut.",
+  lost: "It was acknowledged, but did not survive the power cut.",
 };
 
 const HARMS: Record<StoreHarm, string> = {
   flipped: "One of its bits is flipped.",
-  torn: "Only a part of it reached the disk.",
+  torn: "Only part of it reached the disk.",
   missing: "None of it reached the disk.",
 };
 
@@ -31,7 +31,7 @@ export function selection(moment: Moment, pause: () => void) {
     html`<option value=${name} .selected=${live(name === chosen)}>${label}</option>`;
   return html`<section class="card" id="selection">
     <h2>
-      ${table ? `Table ${table.number}` : record ? `Record ${record.number}` : "Do some harm"}
+      ${table ? `Table ${table.number}` : record ? `Record ${record.number}` : "Inject a fault"}
       <select
         aria-label="Table or record"
         @focus=${pause}
@@ -51,7 +51,7 @@ const fault = ({ frame, act }: Moment, label: string, ...action: Parameters<Mome
     ${label}
   </button>`;
 
-const lie = (moment: Moment) => fault(moment, "Let the next sync lie", "lie", "recovered");
+const lie = (moment: Moment) => fault(moment, "Fake the next sync", "lie", "recovered");
 
 const ofDisk = (moment: Moment) =>
   html`<p>Click a table or a record to flip one of its bits.</p>

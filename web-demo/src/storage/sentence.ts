@@ -9,16 +9,16 @@ export type Sentence = readonly [title: string, why: string];
 
 const OUTAGES: Record<StoreCut, Sentence> = {
   plug: [
-    "The power is off, and the memory is gone.",
-    "What was synced is on the disk. Of the rest, any part may have arrived.",
+    "The power is off, and all data in memory is lost.",
+    "Synced data is on disk. Unsynced data may be partly or entirely missing.",
   ],
   tear: [
-    "The power went in the middle of a write.",
-    "Half of a record is on the disk. Its writer was still waiting for an answer.",
+    "The power failed in the middle of a write.",
+    "Half of a record reached the disk. The client was still waiting for a response.",
   ],
   lie: [
-    "The disk said “synced”, and wrote nothing.",
-    "The writers were told that their data is safe. Then the power went.",
+    "The disk reported a successful sync but wrote nothing.",
+    "The writes were acknowledged, and then the power failed.",
   ],
 };
 
@@ -29,14 +29,14 @@ export function verdict({ frame }: Moment): Verdict {
   if (frame.status === "off")
     return { kind: "undecided", title: "Not checked", detail: "until the power is back" };
   if (frame.status === "refused")
-    return { kind: "undecided", title: "Damage reported", detail: "and no key can be read" };
+    return { kind: "undecided", title: "Corruption detected", detail: "and no key can be read" };
   if (frame.unreadable > 0)
     return {
       kind: "undecided",
-      title: "Damage reported",
+      title: "Corruption detected",
       detail: `for ${count(frame.unreadable, "key")}`,
     };
-  return { kind: "kept", title: "No promise broken", detail: `in ${writes}` };
+  return { kind: "kept", title: "No violations", detail: `in ${writes}` };
 }
 
 /** What came of the visitor's actions. It outranks the store's routine. */
@@ -48,13 +48,13 @@ export function news(moment: Moment): Sentence | undefined {
   if (frame.status === "refused") {
     return [
       "The store refuses to open.",
-      "Bytes that were synced are damaged. Cutting them off would lose acknowledged writes in silence.",
+      "Synced data is corrupt. Truncating it would silently lose acknowledged writes.",
     ];
   }
   if (frame.will_lie)
     return [
-      "The next sync will lie.",
-      "The power goes right after it, before an honest sync can undo the harm.",
+      "The disk will fake the next sync.",
+      "The power will fail right afterwards, before a real sync can save the data.",
     ];
   const last = moment.past.findLast(
     ({ what }) => what.kind === "flipped" || what.kind === "recovered",
@@ -64,12 +64,12 @@ export function news(moment: Moment): Sentence | undefined {
   if (recent?.kind === "flipped") {
     return recent.table
       ? [
-          `One bit of table ${recent.number} is wrong.`,
-          "The next read or compaction that needs its block will notice.",
+          `One bit of table ${recent.number} is flipped.`,
+          "The next read or compaction of that block will detect it.",
         ]
       : [
-          `One bit of record ${recent.number} is wrong, and nobody knows.`,
-          "Only recovery reads the log. Pull the plug to see what it decides.",
+          `One bit of record ${recent.number} is flipped, so far undetected.`,
+          "Only recovery reads the log. Pull the plug to see what happens.",
         ];
   }
   if (frame.now === frame.end)
@@ -83,44 +83,44 @@ export function routine(moment: Moment): Sentence {
   const damaged = tables.find(({ flipped }) => flipped);
   if (status === "stalled" && damaged && latest(moment, "failed"))
     return [
-      `Writes have stopped, because table ${damaged.number} is damaged.`,
-      "No compaction can read it, so level 0 stays full. A store alone needs a backup now; a cluster has other replicas.",
+      `Writes have stopped because table ${damaged.number} is corrupt.`,
+      "No compaction can read it, so level 0 stays full. A standalone store must be restored from a backup; a cluster has other replicas.",
     ];
   if (status === "stalled")
     return [
-      "Writes wait for the background work.",
-      "The store takes no more until flushes and compactions catch up. Reads go on.",
+      "Writes are stalled by background work.",
+      "The store accepts no writes until flushes and compactions catch up. Reads continue.",
     ];
   if (job?.inputs.length === 0)
     return [
-      "The memtable is full, so it is written to level 0.",
-      "Its keys go to the disk in order. A new memtable takes the writes meanwhile.",
+      "The memtable is full, so it is flushed to level 0.",
+      "Its keys are written in sorted order while a new memtable accepts writes.",
     ];
   if (job)
     return [
       `A compaction merges ${count(job.inputs.length, "table")} into level ${job.level}.`,
-      "It walks through them from left to right, and keeps only the newest value of each key.",
+      "It reads them in key order and keeps only the newest value of each key.",
     ];
   const event = moment.past.findLast(isNotable);
   const what = event && moment.frame.now - event.at < 1000 ? event.what : undefined;
   switch (what?.kind) {
     case "flushed":
       return [
-        `The memtable became ${count(what.tables, "table")} in level 0.`,
+        `The memtable was flushed to ${count(what.tables, "table")} in level 0.`,
         "The log no longer needs those records. Reads have one more place to look.",
       ];
     case "compacted":
       return [
         `The compaction turned ${size(what.read)} into ${size(what.written)}.`,
-        `Its tables in level ${what.to} replaced the old ones in one step. Overwritten values are gone.`,
+        `Its tables in level ${what.to} atomically replaced the old ones. Overwritten values were discarded.`,
       ];
     case "moved":
       return [
-        `Tables moved to level ${what.to} as they are.`,
+        `Tables moved to level ${what.to} without being rewritten.`,
         "Nothing had to be merged, so only the manifest changed.",
       ];
     case "failed":
-      return ["A job failed, and will be tried again.", `${capital(what.error)}.`];
+      return ["A background job failed and will be retried.", `${capital(what.error)}.`];
     case "acknowledged":
     case "read":
     case "flipped":
@@ -129,7 +129,7 @@ export function routine(moment: Moment): Sentence {
     case undefined:
       return [
         "Each write goes to the log first. Try to lose one.",
-        "It is acknowledged after the next sync, and waits in memory for its place in a table.",
+        "It is acknowledged after the next sync, and stays in memory until it is flushed to a table.",
       ];
   }
 }
@@ -139,7 +139,7 @@ function answered({ key, path, error, record }: StoreRead): Sentence {
   const place = table === null ? "memory" : `table ${table}`;
   if (error !== null)
     return [
-      `The read of ${key} fails instead of lying.`,
+      `The read of ${key} fails with a checksum error.`,
       `A block of ${place} does not match its checksum. The store returns an error, never an older value.`,
     ];
   const filtered = path.filter(({ answer }) => answer === "filtered").length;
@@ -147,7 +147,7 @@ function answered({ key, path, error, record }: StoreRead): Sentence {
   const filters = filtered > 0 ? `Filters ruled out ${count(filtered, "table")}. ` : "";
   return [
     record === null ? `There is no key ${key}.` : `The read found ${key} in ${place}.`,
-    `It looks from new to old. ${filters}It read ${blocks > 0 ? count(blocks, "block") : "no block"} of data from the disk.`,
+    `It searches from newest to oldest. ${filters}It read ${blocks > 0 ? count(blocks, "block") : "no blocks"} of data from disk.`,
   ];
 }
 
@@ -159,13 +159,13 @@ function recovered({ cause, decisions }: Change<"recovered">): Sentence {
       `${count(lost, "acknowledged write is", "acknowledged writes are")} lost.`,
       cause === "lie"
         ? "No store can survive a disk that lies about its syncs. Only a copy on another disk helps."
-        : "Damage to the last synced records looks like a torn write until a later record proves their sync.",
+        : "Corruption in the last synced records looks like a torn write until a later record proves that they were synced.",
     ];
   }
   return [
     torn
-      ? `Recovery cut ${size(torn.bytes)} that nobody was promised.`
-      : "Recovery rebuilt the memory from the log.",
-    `The power went${cause === "tear" ? " in the middle of a write" : ""}, and no acknowledged write went with it.`,
+      ? `Recovery truncated ${size(torn.bytes)} of unacknowledged data.`
+      : "Recovery rebuilt the memtable from the log.",
+    `The power failed${cause === "tear" ? " in the middle of a write" : ""}, but no acknowledged write was lost.`,
   ];
 }

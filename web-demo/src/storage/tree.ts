@@ -13,7 +13,7 @@ export function memory({ frame }: Moment, at: Geometry) {
   const [active] = frame.memtables;
   if (!active) {
     return svg`${at.label(box, "Memory")}${rect(box, "gone", 8)}
-      <text class="bad" x=${box.x + box.width / 2} y=${box.y + box.height / 2 + 4}>gone with the power</text>`;
+      <text class="bad" x=${box.x + box.width / 2} y=${box.y + box.height / 2 + 4}>lost in the power cut</text>`;
   }
   return svg`${at.label(box, "Memory", `${active.percent} %${at.narrow ? "" : " full"}`)}${rect(box, "shelf", 8)}
     ${frame.memtables.map(({ ranks }, nth) => {

@@ -74,7 +74,7 @@ export default class extends View {
     const moment = this.#moment();
     if (!moment) {
       return html`<main>
-        ${this.#problem ? caption("This address cannot be opened.", html`${this.#problem} <a href="#storage">Start a new run.</a>`) : caption("The store is starting.", "")}
+        ${this.#problem ? caption("This link cannot be opened.", html`${this.#problem} <a href="#storage">Start a new run.</a>`) : caption("The store is starting.", "")}
       </main>`;
     }
     return html`<main>
@@ -156,7 +156,7 @@ export default class extends View {
         ?disabled=${!isDamaged && !isOpen(frame)}
         @click=${() => (isDamaged ? this.#player.undo() : act("plug", "recovered"))}
       >
-        ${isDamaged ? "Undo the harm" : "Pull the plug"}
+        ${isDamaged ? "Undo the fault" : "Pull the plug"}
       </button>
     </form>`;
   }
@@ -167,7 +167,7 @@ export default class extends View {
     return html`<svg
       class=${at.narrow ? "narrow" : ""}
       role="img"
-      aria-label="The log, the memory and the levels of the store"
+      aria-label="The store’s log, memtables and levels"
     >
       ${[log, memory, levels, heat, axis, job, path].map((part) => part(moment, at))}
     </svg>`;
