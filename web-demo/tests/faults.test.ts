@@ -21,13 +21,13 @@ const SWARM = [
   [2, "VoteNotDurable", "said-too-early"],
   [4, "CommitsOldTerm", "committed-old-term"],
   [5, "CommitsUnverified", "applied-another"],
-  [8, "CommitUnsynced", "durable-lost"],
+  [12, "CommitUnsynced", "durable-lost"],
   [9, "FoundsUnasked", "passed-to-stranger"],
-  [11, "ReadsBeforeApplied", "stale-read"],
+  [9, "ReadsBeforeApplied", "stale-read"],
   [12, "ExpiryByLocalClock", "replicas-differ"],
   [13, "WatchSkipsAVersion", "watched-wrong"],
   [14, "StepsMissEachOther", "outcomes-differ"],
-  [14, "GetIgnoresLock", "answered-wrong"],
+  [43, "GetIgnoresLock", "answered-wrong"],
   [25, "WriteIgnoresLock", "not-serial"],
 ] as const;
 
@@ -107,11 +107,11 @@ test("each violation has a headline", () => {
 
 test("a lost entry is drawn as lost, in its group alone, and no card covers it", () =>
   withRun(
-    `#${swarm("CommitUnsynced", 2)}`,
+    `#${swarm("CommitUnsynced", 11)}`,
     async (page) => {
-      await says(page, /Node 2 had everything up to entry 3 on disk.*ends at entry 2/);
+      await says(page, /Node 2 had everything up to entry 15 on disk.*ends at entry 14/);
       const lost = page.locator('[data-log="2"] .cell.unreadable');
-      assert.equal(await lost.getAttribute("data-index"), "3");
+      assert.equal(await lost.getAttribute("data-index"), "15");
       const [cell, band] = await Promise.all(
         [lost, page.locator('[data-log="2"] .band')].map((it) => it.boundingBox()),
       );
@@ -128,21 +128,23 @@ test("a lost entry is drawn as lost, in its group alone, and no card covers it",
   ));
 
 test("a verdict says in words what the picture cannot show", () =>
-  withRun(`#${swarm("CommitUnsynced", 12)}`, async (page) => {
+  withRun(`#${swarm("CommitUnsynced", 39)}`, async (page) => {
+    await says(page, /was in term 2\. It came back in term 1 with a vote for node 3/);
+    await go(page, swarm("CommitUnsynced", 35));
     await says(
       page,
-      /was in term 2 with a vote for node 3. It came back in term 1 with a vote for node 3/,
+      /removed its replica in term 2 with a vote for node 4\. It came back in term 2\./,
     );
-    await go(page, swarm("GetIgnoresLock", 14));
-    await says(page, /“get e\/a\{top\}”. The response was that the key is absent.*none is marked/);
+    await go(page, swarm("GetIgnoresLock", 43));
+    await says(page, /“get e\/\{tur\}”. The response was that the key is absent.*none is marked/);
     await go(page, swarm("NeverStepsBack"));
-    await says(page, /no leader commits[^]*Node 3 leads term 8, but has committed nothing/);
+    await says(page, /no leader commits[^]*Node 3 leads term 5, but has committed nothing/);
   }));
 
 test("an entry that was applied in error is no harmless conflict", () =>
   withRun(`#${swarm("CommitsUnverified", 5)}`, async (page) => {
     const cell = page.locator('[data-log="1"] .cell.misapplied');
-    assert.equal(await cell.getAttribute("data-index"), "659");
+    assert.equal(await cell.getAttribute("data-index"), "678");
     assert.doesNotMatch((await page.locator(".logs").textContent()) ?? "", /will be dropped/);
   }));
 

@@ -45,7 +45,7 @@ test("a dropped scenario ends with its native hash, and a bad file leaves the ru
     await choose(page, "typo.toml", Buffer.from(text.replace("for_ms", "for_s")));
     await warns(page, /typo.toml cannot be opened[^]*for_s/);
     await choose(page, "cut.trace", readFileSync(fixture("mutant.trace")).subarray(0, -5));
-    await warns(page, "cut off");
+    await warns(page, "truncated");
     await choose(page, "noise.bin", Buffer.from([0xff, 0xfe, 0xfd]));
     await warns(page, "neither a trace nor a scenario");
     assert.equal(await hash(page), before);

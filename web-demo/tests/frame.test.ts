@@ -78,7 +78,7 @@ test("a phone shows lost writes, and a notice ends with the next action", () =>
     "#storage?acts=500.flip-table.9999_1600.lie&at=12000",
     async (page) => {
       await page.locator(".phone", { hasText: /writes? lost/ }).waitFor();
-      await warns(page, "no undamaged table 9999");
+      await warns(page, "no intact table 9999");
       await button(page, "Get a key").click();
       await page.getByRole("alert").waitFor({ state: "detached" });
     },
