@@ -1,4 +1,4 @@
-/** Each step of the lessons against the engine. `npm run find` mends a failure after a change of the engine. */
+/** The lessons in a browser. `claims.test.ts` checks their sentences against the engine. */
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -13,9 +13,9 @@ import found from "../src/lessons/found.json";
 import { explained } from "../src/lessons/step";
 import type { ClusterFrame, PeerMessage } from "../src/run/types";
 import { open } from "../tools/engine";
+import { CLAIMS } from "./claims/all";
 import { root } from "./serve.js";
 import { inspect } from "./support/browser";
-import { CLAIMS, type Evidence } from "./support/claims";
 import { assertLogs } from "./support/picture";
 import { button, click, idle, says, warns, withRun } from "./support/run";
 
@@ -24,7 +24,7 @@ const JARGON: [RegExp, string][] = [
   ...(
     "node Raft log leader follower majority heartbeat timer term election candidate no-op partition " +
     "conflict SWIM probe ping ack suspect rumour gossip incarnation faulty group transaction " +
-    "coordinator lock decision abort commitIndex nextIndex votedFor " +
+    "coordinator lock decision timeout abort commitIndex nextIndex votedFor " +
     // No step explains these.
     "quorum lease replica durable snapshot learner linearizable acknowledge index shard campaign"
   )
@@ -34,6 +34,7 @@ const JARGON: [RegExp, string][] = [
   [/\bcommit(s|ted)?\b/i, "committed"],
   [/\bvot(e|es|ed|ing)\b/i, "vote"],
   [/\belect(s|ed)?\b/i, "election"],
+  [/\bcommit record/i, "commit record"],
   [/\brefut/i, "refute"],
   [/\bsuspicion/i, "suspect"],
 ];
@@ -42,25 +43,20 @@ const JARGON: [RegExp, string][] = [
 const ENDINGS: Partial<Record<string, [selector: string, count: number]>> = {
   "A majority": ['.you:has-text("done")', 1],
   "A pre-vote": [".pips .granted", 3],
-  "A conflict": [`.caption:has-text("Node ${found.raft.heir} has heard from no majority")`, 1],
+  "A conflict": [`.caption:has-text("Node ${found.raft.heir} has not heard from a majority")`, 1],
+  Replication: ['.cell:has-text("x = 30")', 3],
+  "A split vote": [".pips .granted", 4],
+  "A rejected vote": [".pips .refused", 2],
+  "Log repair": ['.you:has-text("x = 99: waiting")', 1],
+  "A retry": ['.you:has-text("x = 99: done")', 1],
+  "A timeout": ['.you:has-text("x = 99: unknown")', 1],
+  "An unknown outcome": ['.you:has-text("x = 99: unknown")', 1],
 };
 
 function framesAt({ step }: Page, at: number) {
   const { frameAt } = open(step.run);
   const frame = frameAt(at);
   return frame.groups > 1 ? [frame, frameAt(at, undefined, null, 1)] : [frame];
-}
-
-function evidence(page: Page): Evidence {
-  const { run, from, to } = page.step;
-  const { frameAt } = open(run);
-  const start = frameAt(from);
-  const frames = [];
-  const stride = to - from < 50 ? 1 : 12;
-  for (let at = from; at <= to && page.step.shows; at += stride) frames.push(frameAt(at));
-  const messages = frames.flatMap((frame) => frame.messages);
-  const [end = start, other = start] = framesAt(page, to);
-  return { start, end, other, frames, messages, news: end.events.filter(({ at }) => at > from) };
 }
 
 async function seek(tab: Tab, { step }: Page, at: number) {
@@ -121,15 +117,6 @@ const words = (tab: Tab) =>
     return [copy.innerHTML.replace(/<[^>]*>/g, " "), ...labels].join(" ");
   });
 
-for (const page of COURSE)
-  test(`${page.lesson.name}, ${page.step.name}: the engine does what the step says`, () => {
-    const claim = CLAIMS[page.step.name];
-    assert.ok(claim, "the step has no claim");
-    const seen = evidence(page);
-    claim.holds(seen);
-    assert.equal(seen.end.broken, null);
-  });
-
 test("each step draws the engine's state, and uses no word before it is explained", () =>
   withRun("#cluster?at=2000", async (tab) => {
     await button(tab, "Learn Raft").click();
@@ -154,8 +141,11 @@ test("each step draws the engine's state, and uses no word before it is explaine
         );
       }
       assert.ok(shows ?? drawn === 0, `${name} draws messages`);
-      await assertPicture(tab, page, framesAt(page, to));
-      assert.equal(await tab.locator(".fact").innerText(), CLAIMS[name]?.fact(evidence(page)));
+      const frames = framesAt(page, to);
+      await assertPicture(tab, page, frames);
+      const [end, other = end] = frames;
+      assert.ok(end && other);
+      assert.equal(await tab.locator(".fact").innerText(), CLAIMS[name]?.fact({ ...end, other }));
       const shown = ENDINGS[name];
       if (shown) assert.equal(await tab.locator(shown[0]).count(), shown[1], name);
       assert.deepEqual(await tab.locator("dfn").allInnerTexts(), explained(page.step));
@@ -168,12 +158,30 @@ test("a step plays to its end, has an address, and leads into the cluster view",
     await tab.locator("main[data-reached]").waitFor();
     await tab.keyboard.press("ArrowRight");
     await tab.waitForURL(/step=5/);
-    await tab.getByLabel("Step", { exact: true }).selectOption({ label: "17. The paper’s names" });
+    await tab.getByLabel("Step", { exact: true }).selectOption({ label: "23. Names in the paper" });
     await tab.locator("[data-fact=currentTerm]", { hasText: "3" }).waitFor();
     await click(tab, "Try it yourself");
     await button(tab, new RegExp(`^Node ${found.raft.third}: leader, term 3`)).waitFor();
     await tab.evaluate(() => (location.hash = "learn?step=99"));
     await warns(tab, "no step 99");
+  }));
+
+test("after the leader fails, the next leader always has the shortest arc", () =>
+  withRun("#learn?lesson=raft&step=9", async (tab) => {
+    const { from, to } = found.raft.clips.silence;
+    for (const share of [0, 0.1, 0.5, 1]) {
+      await tab.getByLabel("Playhead").fill(String(Math.round(from + (to - from) * share)));
+      await idle(tab);
+      const arcs = await tab.locator(".node:has(.timer)").evaluateAll((nodes) =>
+        nodes.map((node) => ({
+          pick: node.dataset.pick,
+          length: parseFloat(node.querySelector(".timer")?.getAttribute("stroke-dasharray") ?? ""),
+        })),
+      );
+      const [shortest, second] = arcs.sort((a, b) => a.length - b.length);
+      assert.equal(shortest?.pick, `node.${found.raft.heir}`);
+      assert.ok(second && second.length - shortest.length > 0.08, "the lead is too small to see");
+    }
   }));
 
 test("the coordinator's request is told as the lock that it is", () => {
@@ -198,7 +206,7 @@ test("the coordinator's request is told as the lock that it is", () => {
 
 test("on a phone, the next step begins at its sentence", () =>
   withRun(
-    "#learn?step=13",
+    "#learn?step=16",
     async (tab) => {
       await tab.locator(".logs").waitFor();
       await tab.locator(".timeline").scrollIntoViewIfNeeded();
@@ -213,7 +221,7 @@ test("on a phone, the next step begins at its sentence", () =>
 
 test("the lessons pass axe in every look", async () => {
   for (const [lesson, step] of [
-    ["raft", 15],
+    ["raft", 18],
     ["swim", 5],
     ["transfer", 6],
   ] as const)

@@ -77,14 +77,17 @@ test("a node with a full disk is marked while its disk is full", async () => {
     ({ what }) => what.kind === "fault" && what.name === "DiskFull",
   );
   assert.ok(fault);
-  await withRun(`#cluster?scenario=disk-full-on-a-follower&at=${fault.at + 400}`, async (page) => {
-    const marked = page.locator(".node", { hasText: /disk full|halted/ });
-    assert.equal(await marked.getAttribute("data-pick"), `node.${fault.node}`);
-    await says(page, `Node ${fault.node}: disk full`);
-    await page.getByLabel("Playhead").fill(String(fault.at - 1));
-    await idle(page);
-    assert.equal(await marked.count(), 0);
-  });
+  await withRun(
+    `#cluster?scenario=disk-full-on-a-follower&at=${fault.at + 1_000}`,
+    async (page) => {
+      const marked = page.locator(".node", { hasText: /disk full|halted/ });
+      assert.equal(await marked.getAttribute("data-pick"), `node.${fault.node}`);
+      await says(page, `Node ${fault.node}: disk full`);
+      await page.getByLabel("Playhead").fill(String(fault.at - 1));
+      await idle(page);
+      assert.equal(await marked.count(), 0);
+    },
+  );
 });
 
 test("the cards have the paper's names, with the engine's values", () =>
@@ -126,7 +129,7 @@ test("the list of events filters, and jumps to an event", () =>
   }));
 
 test("a window of 720 px shows the timeline, and a node's card beside the logs", async () => {
-  for (const address of ["#cluster?at=2000&select=node.1", "#clients?at=2000", "#learn?step=17"])
+  for (const address of ["#cluster?at=2000&select=node.1", "#clients?at=2000", "#learn?step=23"])
     await withRun(
       address,
       async (page) => {

@@ -34,6 +34,11 @@ class Take {
     return this.#frameAt(at, this.acts, null, group);
   }
 
+  /** Continues from this point in a run of its own. This take must not be played afterwards. */
+  fork() {
+    return new Take(this.query, this.at, [...this.acts]);
+  }
+
   /** An act comes a moment after the last clip's end, which must not show it. */
   act(...acts: string[]) {
     this.at += 1;
@@ -96,56 +101,154 @@ function single() {
   return take.clips;
 }
 
-function raft(seed: number) {
-  const take = new Take(`run=quiet&seed=${seed}`, 1_000);
-  const [first = 0] = inRole(take.frame(), "leader");
-  require(first && take.frame().nodes.every(({ term }) => term === 1));
-  take.act(`set.${first}.0.10`).wait(200).act(`set.${first}.0.20`).wait(300).cut().cut("leader");
-  take.act(`set.${first}.0.30`).until(200, (it) => holders(it, "x = 30").length === 5);
-  require(!take.frame().nodes.some(has(30)));
-  take.cut("copies").until(100, (it) => has(30)(node(it, first)));
-  require(node(take.frame(), first).peers.filter(([, , matched]) => matched === 4).length === 2);
-  require(ids(take.until(100, answered(30)).frame(), has(30)).length === 1);
-  take.cut("majority").until(200, (it) => it.nodes.every(has(30)));
-  // It spans two heartbeats, in a run in which the leader lives on.
-  const timer = { ...take.cut("heartbeat").clips.heartbeat, from: take.at, to: take.at + 330 };
-  take.wait(130).cut().cut("term");
+/** The preferred leader, and the followers that miss x = 30 at first. */
+const [FIRST, LAGGING] = [1, [3, 4]];
+/** Varying a wait gives another run, at a lower cost than another seed. */
+const DELAYS = [0, 30, 60, 90, 120];
 
-  take.act(`kill.${first}`).until(500, (it) => inRole(it, "pre_candidate").length, { before: 1 });
-  take.cut("silence").wait(1);
-  const [heir = 0] = inRole(take.frame(), "pre_candidate");
+const hasFailed = ({ events }: ClusterFrame) => events.some(({ what }) => what.kind === "failed");
+const isIdle = ({ messages }: ClusterFrame) => messages.every(({ term }) => term === null);
+const expiries = ({ nodes }: ClusterFrame) =>
+  nodes
+    .flatMap(({ id, timer }) => (timer ? [{ id, at: timer[1] }] : []))
+    .sort((a, b) => a.at - b.at);
+
+/** Five nodes that have stored x = 10 and x = 20 in term 1. */
+function started(seed: number) {
+  const take = new Take(`run=quiet&seed=${seed}`, 1_000);
+  const frame = take.frame();
+  require(node(frame, FIRST).role === "leader" && frame.nodes.every(({ term }) => term === 1));
+  return take.act(`set.${FIRST}.0.10`).wait(200).act(`set.${FIRST}.0.20`).wait(300);
+}
+
+const writeToThree = (take: Take) =>
+  take.act(...LAGGING.map((id) => `cut.${FIRST}.${id}`), `set.${FIRST}.0.30`);
+
+function raft(seed: number) {
+  const take = started(seed).cut().cut("leader");
+  require(take.frame().nodes.every(has(20)));
+  writeToThree(take).until(200, (it) => holders(it, "x = 30").length === 3);
+  take.cut("copies").until(150, answered(30));
+  require(ids(take.frame(), has(30)).length === 1);
+  take
+    .cut("majority")
+    .act("heal")
+    .until(
+      600,
+      (it) => {
+        require(inRole(it, "follower").length === 4);
+        return it.nodes.every(has(30));
+      },
+      { stride: 4 },
+    );
+  // A heartbeat in flight would reset a timer after the failure, and change which expires first.
+  take.cut("heartbeat").wait(310).until(150, isIdle, { stride: 4 }).cut("timer").cut("term");
+  const [next, second] = expiries(take.frame());
+  require(next && second && second.at - next.at > 70);
+  const heir = next.id;
+  // A crash would break the connections, which shortens the timers at random. A freeze does not.
+  take
+    .act(`pause.${FIRST}`)
+    .wait(Math.floor(next.at) - take.at)
+    .cut("silence")
+    .wait(1)
+    .cut();
+  require(node(take.frame(), heir).role === "pre_candidate");
   const isAlone = (it: ClusterFrame) => require(inRole(it, "follower").length === 3);
   take.until(100, (it) => (isAlone(it), inRole(it, "candidate").length));
-  take.cut("preVote").until(100, (it) => (isAlone(it), node(it, heir).role === "leader"));
-  take.cut("election").act(`restart.${first}`);
-  take.until(600, (it) => it.nodes.every((own) => own.commit === 5 && has(30)(own)));
+  take.cut("preVote").until(100, (it) => (isAlone(it), holders(it, "no-op").includes(heir)));
+  take.cut("election").act(`kill.${FIRST}`, `restart.${FIRST}`);
+  take.until(600, (it) => it.nodes.every((own) => own.commit === 5 && has(30)(own)), { stride: 4 });
   take.cut("comeback");
-  // The first leader is the preferred one. On the small side it would get a handover.
-  const partners = ids(take.frame(), ({ id }) => id !== first && id !== heir);
-  const { clips, ...cast } = firstFit(partners, (partner) =>
-    partition(new Take(take.query, take.at, [...take.acts]), heir, partner),
+  // On the small side, the preferred leader would get a handover.
+  const partners = ids(take.frame(), ({ id }) => id !== FIRST && id !== heir);
+  const { clips, ...cast } = firstFit(DELAYS, (delay) =>
+    firstFit(partners, (partner) => partition(take.fork().wait(delay).cut(), heir, partner)),
   );
-  return { first, heir, ...cast, clips: { ...single(), ...take.clips, timer, ...clips } };
+  const unknown = committedTimeout(take.fork(), heir, cast.partner);
+  return {
+    first: FIRST,
+    lagging: LAGGING,
+    heir,
+    ...cast,
+    clips: { ...take.clips, ...clips, ...unknown },
+  };
 }
 
 function partition(take: Take, heir: number, partner: number) {
-  take.act(`split.${partner}.${heir}`, `set.${heir}.0.99`);
-  take.until(150, (it) => node(it, heir).peers.some(([, , matched]) => matched === 6));
+  take.act(`split.${partner}.${heir}`, `set.${heir}.0.99`).wait(115);
   require(holders(take.frame(), "x = 99").length === 2);
   const isThird = ({ role, term }: ClusterNode) => role === "leader" && term === 3;
-  take.cut("partition").until(600, (it) => it.nodes.some(isThird));
+  take.cut("partition").until(
+    600,
+    (it) => {
+      require(node(it, heir).role === "leader");
+      return it.nodes.some(isThird);
+    },
+    { stride: 5 },
+  );
   const [third = 0] = ids(take.frame(), isThird);
-  require(node(take.frame(), heir).role === "leader");
   take.cut("rival").act(`set.${third}.0.50`);
   take.until(300, (it) => ids(it, has(50)).length === 3 && answered(50)(it));
   require(node(take.frame(), heir).role === "follower");
+  const [conflictAt, acts] = [take.at, [...take.acts]];
   take.cut("conflict").act("heal");
-  take
-    .until(1_000, (it) => it.nodes.every(has(50)))
-    .cut("repair")
-    .cut("names");
+  take.until(1_000, (it) => it.nodes.every(has(50))).cut("repair");
   require(take.frame().nodes.every(({ term, log }) => term === 3 && log.length === 7));
-  return { partner, third, clips: take.clips };
+  take
+    .until(600, (it) => it.nodes.every(has(99)) && answered(99)(it))
+    .cut("retry")
+    .cut("names");
+  require(take.frame().nodes.every(({ term, log }) => term === 3 && log.length === 8));
+
+  const longer = new Take(take.query, conflictAt, acts).until(2_500, hasFailed, { stride: 10 });
+  longer
+    .wait(200)
+    .act("heal")
+    .until(2_000, (it) => it.nodes.every(has(50)), { stride: 10 })
+    .cut("timeout");
+  return { partner, third, clips: { ...take.clips, ...longer.clips } };
+}
+
+/** The leader is cut off after the followers have stored x = 99, and before it learns that. */
+function committedTimeout(take: Take, heir: number, partner: number) {
+  take.act(`set.${heir}.0.99`).until(150, (it) => holders(it, "x = 99").length === 5);
+  take.act(`split.${partner}.${heir}`).until(2_500, hasFailed, { stride: 10 }).cut("unknown");
+  require(ids(take.frame(), has(99)).length === 3);
+  return take.clips;
+}
+
+function splitVote(seed: number) {
+  const take = started(seed).act(`set.${FIRST}.0.30`).wait(300);
+  const isClose = (it: ClusterFrame) => {
+    const [one, two, three] = expiries(it);
+    return one && two && three && isIdle(it) && two.at - one.at < 8 && three.at - two.at > 100;
+  };
+  take.until(1_500, isClose, { stride: 50 }).act(`kill.${FIRST}`);
+  take.until(700, (it) => inRole(it, "candidate").length === 2, { stride: 3 }).cut();
+  const rivals = inRole(take.frame(), "candidate");
+  const isTied = ({ granted, refused }: ClusterNode) =>
+    granted.length === 2 && refused.length === 2;
+  take.until(100, (it) => ids(it, isTied).length === 2).cut("split");
+  take.until(900, (it) => inRole(it, "leader").length, { stride: 3 }).cut("runoff");
+  const [winner = 0] = inRole(take.frame(), "leader");
+  require(living(take.frame()).every((it) => it.term === 3 && it.voted_for === winner));
+  return { rivals, winner, clips: take.clips };
+}
+
+function rejectedVote(seed: number) {
+  const take = writeToThree(started(seed)).until(200, answered(30), { stride: 5 }).cut();
+  take
+    .act(`kill.${FIRST}`, "heal")
+    .until(600, (it) => inRole(it, "pre_candidate").length, { stride: 5 });
+  const [stale = 0] = inRole(take.frame(), "pre_candidate");
+  require(LAGGING.includes(stale));
+  take.until(
+    80,
+    (it) => node(it, stale).refused.length === 2 && node(it, stale).granted.length === 2,
+  );
+  require(inRole(take.frame(), "follower").length === 3);
+  return { stale, clips: take.cut("rejected").clips };
 }
 
 function swim(seed: number) {
@@ -214,8 +317,18 @@ function transfer(seed: number) {
   return { coordinator, heir, clips: { ...take.clips, ...early.clips } };
 }
 
+const [main, split, rejected] = [
+  firstFit(SEEDS, raft),
+  firstFit(SEEDS, splitVote),
+  firstFit(SEEDS, rejectedVote),
+];
 const found = {
-  raft: firstFit(SEEDS, raft),
+  raft: {
+    ...main,
+    ...split,
+    ...rejected,
+    clips: { ...single(), ...main.clips, ...split.clips, ...rejected.clips },
+  },
   swim: firstFit(SEEDS, swim),
   transfer: firstFit(SEEDS, transfer),
 };

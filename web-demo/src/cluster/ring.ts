@@ -21,6 +21,8 @@ export const ROLES: Record<NodeRole, string> = {
 
 /** A lease is drawn as a share of the shortest election timeout, which it never exceeds. */
 const LEASE_SCALE_MS = 300;
+/** The default maximum election timeout. On a shared scale, the shortest arc expires first. */
+const TIMER_SCALE_MS = 600;
 
 export const body = ({ role, id }: ClusterNode, radius: number) =>
   replica(role === "spare" ? "learner" : role, radius, id);
@@ -132,13 +134,13 @@ export const troublesOf = ({ halted, paused, troubles }: ClusterNode) => [
   ...(halted ? ["halted"] : paused ? ["paused"] : []),
 ];
 
-export const arc = (node: ClusterNode, now: number) =>
+export const arc = (node: ClusterNode, now: number, turns = 1) =>
   svg`<circle r=${RADIUS + 10} class="track" />
-  <circle r=${RADIUS + 10} class="timer" pathLength="1" stroke-dasharray="${timeLeft(node, now).toFixed(3)} 2" />`;
+  <circle r=${RADIUS + 10} class="timer" pathLength="1" stroke-dasharray="${(turns * timeLeft(node, now)).toFixed(3)} 2" />`;
 
 function timeLeft({ timer, lease_until }: ClusterNode, now: number) {
   const share = timer
-    ? (timer[1] - now) / (timer[1] - timer[0] || 1)
+    ? (timer[1] - now) / Math.max(TIMER_SCALE_MS, timer[1] - timer[0])
     : ((lease_until ?? now) - now) / LEASE_SCALE_MS;
   return Math.max(0, Math.min(1, share));
 }

@@ -21,18 +21,15 @@ export function boards(page: Page, { frame, frames }: Scene) {
 }
 
 function raftLogs({ known }: Page, frame: ClusterFrame) {
-  const indexes = Array.from({ length: RAFT_COLUMNS }, (_, nth) => nth + 1);
+  const last = Math.max(RAFT_COLUMNS, ...frame.nodes.map(({ log }) => log.at(-1)?.[0] ?? 0));
+  const indexes = Array.from({ length: RAFT_COLUMNS }, (_, nth) => last - RAFT_COLUMNS + 1 + nth);
   const hasTerms = known.includes("term");
   const label = ([, term, , content]: LogEntry) =>
     svg`<text y=${hasTerms ? 9 : 4} class="content">${content}</text>
     ${hasTerms ? svg`<text y="-3.5" class="small">term ${term}</text>` : nothing}`;
-  const widths = indexes.map((index) => (index === 1 ? 70 : (WIDTH - 70) / (RAFT_COLUMNS - 1)));
+  const widths = indexes.map((_, nth) => (nth === 0 ? 70 : (WIDTH - 70) / (RAFT_COLUMNS - 1)));
   return html`<section class="card logs">
-    <h2>
-      ${frame.nodes.length > 1 ? "The logs" : "The log"}<small
-        >The oldest entry is on the left.</small
-      >
-    </h2>
+    <h2>${frame.nodes.length > 1 ? "Logs" : "Log"}<small>Older entries are on the left.</small></h2>
     ${table(frame, { indexes, widths, label, hidesCommits: !known.includes("committed") })}
   </section>`;
 }
@@ -56,14 +53,14 @@ function bankLogs(frame: ClusterFrame, group: number) {
         svg`<text y=${length > 1 ? nth * 12 - 3 : 4} class=${length > 1 && nth === 0 ? "small" : "content"}>${line}</text>`,
     );
   return html`<section class="card logs" data-group=${group}>
-    <h2>The logs of group ${group}</h2>
+    <h2>Group ${group} logs</h2>
     ${table(frame, { indexes, widths: needs.map((need) => need + Math.min(12, spare)), label })}
   </section>`;
 }
 
 function lists({ nodes }: ClusterFrame) {
   return html`<section class="card lists">
-    <h2>The lists<small>Each row is what one node believes.</small></h2>
+    <h2>Member lists<small>Each row is one node’s view.</small></h2>
     <table>
       <tr>
         <td></td>
@@ -72,7 +69,7 @@ function lists({ nodes }: ClusterFrame) {
       ${nodes.map(
         (row) =>
           html`<tr data-list=${row.id}>
-            <th scope="row">List of ${row.id}</th>
+            <th scope="row">Node ${row.id}</th>
             ${nodes.map(({ id }) => {
               const state = row.role === "down" ? "" : belief(row, id);
               return html`<td class=${state}>${state || "–"}</td>`;

@@ -43,7 +43,8 @@ export default class extends View {
     this.#resizes.observe(this);
     const [id, step] = [this.params.get("lesson") ?? "raft", this.params.get("step") ?? "1"];
     const page = COURSE.find(({ lesson, number }) => lesson.id === id && String(number) === step);
-    if (!page) this.warn(`There is no step ${step} of a lesson “${id}”, so here is the first.`);
+    if (!page)
+      this.warn(`There is no step ${step} in lesson “${id}”. Showing the first step instead.`);
     this.#open(page ?? COURSE[0]);
   }
 
@@ -73,16 +74,18 @@ export default class extends View {
   override render() {
     const { shown, isBusy } = this.#projector;
     this.ariaBusy = String(isBusy && !this.#playback);
-    if (!shown)
-      return html`<main>${caption("The lesson starts.", "The engine is on its way.")}</main>`;
+    if (!shown) return html`<main>${caption("Starting the lesson.", "Loading the engine…")}</main>`;
     const { page, frame } = shown;
     const { step } = page;
     this.judge(
       frame.broken
-        ? { kind: "broken", title: "A promise was broken:", detail: breach(frame.broken) }
-        : { kind: "kept", title: "No promise broken", detail: "" },
+        ? { kind: "broken", title: "Invariant violated:", detail: breach(frame.broken) }
+        : { kind: "kept", title: "No violations", detail: "" },
     );
-    const why = step.why.split("*").map((text, nth) => (nth % 2 ? html`<dfn>${text}</dfn>` : text));
+    const why = step.why
+      .replaceAll(" = ", "\u00a0=\u00a0")
+      .split("*")
+      .map((text, nth) => (nth % 2 ? html`<dfn>${text}</dfn>` : text));
     return html`<main data-step=${step.name} ?data-reached=${shown.at >= step.to}>
         ${caption(step.title, html`${why}`)} ${this.#buttons(page, shown.at >= step.to)}
         <div class="stage" @pointerdown=${this.#pick} @keydown=${this.#pick}>
@@ -121,9 +124,9 @@ export default class extends View {
       : id && lesson.id !== "swim" && frames.map(replica);
     if (facts) return html`<section class="card selection">${facts}</section>`;
     return html`<p class="muted hint">
-      This is the real engine, slowed down. A step draws only its own messages; click one to see
-      what it says, and its name in the paper if it has one. The arrow keys turn the page.
-      ${manual(lesson.topic, "The manual")} has more.
+      This is the real engine, slowed down. Each step shows only the relevant messages. Click one to
+      see its contents and its name in the paper, if it has one. Use the arrow keys to change steps.
+      ${manual(lesson.topic, "The manual")} has more detail.
     </p>`;
   }
 
@@ -131,7 +134,7 @@ export default class extends View {
     const { lesson, step, number, known } = page;
     const { player } = this.#projector;
     const value = (event: Event) => Number((event.target as HTMLInputElement).value);
-    this.#axis.from = Math.max(0, (lesson.steps.at(-1)?.to ?? 0) + 100 - this.#axis.span);
+    this.#axis.from = Math.max(0, Math.min(at - 100, step.to + 100 - this.#axis.span));
     return html`<footer>
       <div class="bar">
         ${iconButton(this.#playback ? "Pause" : "Play", () => this.#toggle())}

@@ -10,9 +10,13 @@ import { chief, wording } from "../cluster/wording";
 import { cross, replica } from "../kit/shapes";
 import type { ClusterNode, MessageItem, PeerMessage } from "../run/types";
 import type { Page } from "./course";
+import { requests } from "./requests";
 import { node, type Scene, type Step } from "./step";
 
 const CLOSE_UP = "-300 -175 600 350";
+/** The value covers the bottom of a node, so the timer's arc runs from one side of it to the other. */
+const [ARC_START_DEGREES, ARC_TURNS] = [232, 0.71];
+const OUTCOME_STYLES = { waiting: "muted", "done ✓": "good", unknown: "harm" };
 
 /** The messages of all groups that belong to `step`, each with only the items that do. */
 export function shownMessages({ shows }: Step, { frames }: Scene) {
@@ -69,7 +73,6 @@ function tag({ request }: Step, { items }: PeerMessage, log: ClusterNode["log"] 
       return `committed up to ${item.commit}`;
     case "ping":
     case "ack":
-    case "answer":
       return item.kind;
     case "ping_req":
       return `ping ${item.target} for me`;
@@ -80,28 +83,10 @@ function tag({ request }: Step, { items }: PeerMessage, log: ClusterNode["log"] 
   }
 }
 
-/** The visitor, with the last request and what has come of it. */
 function you({ past }: Scene, point: Point) {
-  const requests = past.filter(({ what }) => what.kind === "acted" && /^(set|pay)/.test(what.act));
-  const results = past.filter(({ what }) =>
-    ["written", "transferred", "failed"].includes(what.kind),
-  );
-  const last = requests.at(-1)?.what;
-  const [name, , key, value] = last?.kind === "acted" ? last.act.split(".") : [];
-  const isDone = results.some(({ what }) =>
-    name === "pay"
-      ? what.kind === "transferred"
-      : what.kind === "written" && String(what.value) === value,
-  );
-  const words = name === "pay" ? `pay ${key ?? ""}` : key === "0" ? `x = ${value ?? ""}` : "";
-  const [style, outcome] = isDone
-    ? ["good", "done ✓"]
-    : results.length === requests.length
-      ? ["harm", "no promise"]
-      : ["muted", "waiting"];
   return svg`<g class="you" transform=${at(point)}>
     <rect x="-26" y="-16" width="52" height="32" rx="8" /><text y="5" class="strong">You</text>
-    <text y="36" class="tag ${style}">${words && `${words}: ${outcome}`}</text>
+    ${requests(past).map(({ label, outcome }, nth) => svg`<text y=${36 + nth * 20} class="tag ${OUTCOME_STYLES[outcome]}">${label}: ${outcome}</text>`)}
   </g>`;
 }
 
@@ -120,7 +105,7 @@ function figure(
   const lines = isDown
     ? ["down"]
     : it.paused
-      ? ["frozen"]
+      ? ["frozen", ...(isRaft ? [`term ${it.term}`] : [])]
       : !hasRole
         ? []
         : isRaft
@@ -145,7 +130,7 @@ function figure(
   return svg`<g class="node ${hasRole ? colour(it) : "muted"}" transform=${at(point)} data-pick=${pick}>
     <circle r=${RADIUS + 17} class=${pick === selected ? "chosen" : "target"} role="button" tabindex="0"
       aria-label=${[`Node ${id}`, ...lines, ...pills.map(({ words }) => words)].join(", ")} />
-    ${isRaft && known.includes("timer") && it.timer ? arc(it, frames[0]?.at ?? 0) : nothing}
+    ${isRaft && known.includes("timer") && it.timer ? svg`<g transform="rotate(${ARC_START_DEGREES})">${arc(it, frames[0]?.at ?? 0, ARC_TURNS)}</g>` : nothing}
     ${replica(shape, RADIUS, id)}
     ${isHarmed ? svg`<g transform="translate(25 -25)">${cross(11)}</g>` : nothing}
     <g class="label ${isLeft ? "left" : ""}" transform="translate(${isLeft ? -58 : 58} -4)">

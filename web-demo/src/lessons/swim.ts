@@ -14,7 +14,7 @@ export const belief = ({ suspects, faulty }: ClusterNode, member: number) =>
 function beliefs({ frame }: Scene) {
   const parts = (["alive", "suspect", "faulty"] as const).flatMap((state) => {
     const own = ids(frame, (it) => it.id !== target && belief(it, target) === state);
-    return own.length > 0 ? [`${state} to ${who(own)}`] : [];
+    return own.length > 0 ? [`${state} according to ${who(own)}`] : [];
   });
   return `Node ${target} is ${parts.join("; ")}.`;
 }
@@ -31,17 +31,17 @@ export const swim: Lesson = {
   steps: [
     {
       ...clips.lists,
-      name: "Lists",
-      title: "Every node keeps a list of who is alive.",
-      why: "No node is in charge of it. Asking everyone all the time would not scale to a thousand nodes. A protocol called *SWIM* keeps the lists right with a few messages a second from each.",
+      name: "Member lists",
+      title: "Every node keeps a list of which nodes are alive.",
+      why: "There is no central list, and having every node check all the others would not scale to a thousand nodes. A protocol called *SWIM* keeps the lists up to date with a few messages per node per second.",
       fact: ({ frame }) =>
         `${capital(who(ids(frame, (it) => it.suspects.length + it.faulty.length === 0)))} list all five as alive.`,
     },
     {
       ...clips.probe,
       name: "A probe",
-      title: "Once a second, each node checks one other.",
-      why: `This is a *probe*. Node ${prober} sends a *ping* to node ${target}, which answers with an *ack*. Next time it takes another node.`,
+      title: "Once per second, each node checks one other node.",
+      why: `This check is called a *probe*. Node ${prober} sends a *ping* to node ${target}, which responds with an *ack*. The next probe goes to a different node.`,
       fact: beliefs,
       shows: ({ kind }, { from, to }) =>
         (kind === "ping" && from === prober && to === target) ||
@@ -50,8 +50,8 @@ export const swim: Lesson = {
     {
       ...clips.indirect,
       name: "An indirect probe",
-      title: "No answer? It asks others to try.",
-      why: `Here the link between nodes ${prober} and ${target} is cut, so the ping was lost. In an *indirect probe*, others ping node ${target} and pass its ack on. One bad link fools nobody.`,
+      title: "If there is no response, it asks other nodes to try.",
+      why: `Here the link between ${who([prober, target].sort())} is down, so the ping was lost. In an *indirect probe*, other nodes ping node ${target} and relay its ack. One bad link does not cause a false alarm.`,
       fact: beliefs,
       shows: (item, { from, to }) =>
         (item.kind === "ping_req" && from === prober) ||
@@ -61,8 +61,8 @@ export const swim: Lesson = {
     {
       ...clips.suspect,
       name: "A suspicion",
-      title: "A silent node is only a suspect.",
-      why: `The link is sound again, but node ${target} freezes for two seconds. Nobody reaches it. Node ${prober} cannot tell slow from dead, so it lists it only as a *suspect*.`,
+      title: "An unresponsive node is only suspected at first.",
+      why: `The link is back up, but node ${target} freezes for two seconds and responds to no one. Node ${prober} cannot tell a slow node from a dead one, so it marks node ${target} as *suspect*.`,
       fact: beliefs,
       shows: (item, { from, to }) =>
         (item.kind === "ping_req" && from === prober) || (item.kind === "ping" && to === target),
@@ -70,24 +70,24 @@ export const swim: Lesson = {
     {
       ...clips.rumour,
       name: "A rumour",
-      title: "The news spreads from node to node.",
-      why: "Each node that hears a *rumour* passes it on to a few others. They suspect the node without a failed probe of their own. This way of spreading news is called *gossip*.",
+      title: "The suspicion spreads from node to node.",
+      why: `Each node that hears a *rumour* passes it on to a few others. They suspect node ${target} even though none of their own probes has failed. This way of spreading updates is called *gossip*.`,
       fact: beliefs,
       shows: rumours("suspect"),
     },
     {
       ...clips.refutation,
       name: "A refutation",
-      title: `Node ${target} wakes up and clears its name.`,
-      why: "It hears the rumour about itself. To *refute* it, it raises its *incarnation*, a number that only it may raise. News with a higher incarnation beats all older news.",
+      title: `Node ${target} resumes and announces that it is alive.`,
+      why: "It hears the rumour about itself. To *refute* it, the node increments its *incarnation*, a number that no other node may change. An update with a higher incarnation overrides all older ones.",
       fact: beliefs,
       shows: rumours("alive"),
     },
     {
       ...clips.faulty,
-      name: "A verdict",
-      title: "A dead node cannot refute.",
-      why: `Now node ${target} really dies. A probe fails, and the suspicion spreads as before. After some seconds without a refutation, the nodes list it as *faulty*.`,
+      name: "A real failure",
+      title: "A dead node cannot refute a suspicion.",
+      why: `Now node ${target} really crashes. A probe fails, and the suspicion spreads as before. After several seconds without a refutation, the other nodes mark it as *faulty*.`,
       fact: beliefs,
     },
   ],

@@ -17,7 +17,7 @@ const { coordinator, heir, clips } = found.transfer;
 const accounts = ({ frames }: Scene) => `${frames.map(values).join(". ")}.`;
 
 const decision = ({ frame }: Scene) =>
-  `The decision is in ${holders(frame, "commit").length} of ${frame.nodes.length} logs of group 0.`;
+  `The commit record is in ${holders(frame, "commit").length} of ${frame.nodes.length} logs in group 0.`;
 
 const work: Filter = (item, message, frame) =>
   ["call", "answer", "vote", "vote_reply"].includes(item.kind) || replication(item, message, frame);
@@ -31,22 +31,22 @@ export const transfer: Lesson = {
       ...clips.groups,
       name: "Two groups",
       title: "More data needs more logs.",
-      why: "One leader cannot order everything. So the data is divided, and each part has a *group* with its own log and its own leader. Ada’s account is in group 0, and Bob’s in group 1.",
+      why: "A single leader can handle only so many writes. The data is therefore split up, and each part belongs to a Raft *group* with its own log and leader. Ada’s account is in group 0, and Bob’s is in group 1.",
       fact: accounts,
     },
     {
       ...clips.request,
       name: "A transaction",
-      title: "Ada pays Bob 30: both must change, or neither.",
-      why: "Such a change is a *transaction*. No single log holds both accounts, so one node steers it: the *coordinator*, which is the leader of group 0.",
+      title: "Ada pays Bob 30: both balances must change, or neither.",
+      why: "An all-or-nothing change like this is a *transaction*. No single log covers both accounts, so the leader of group 0 acts as the *coordinator*.",
       fact: ({ frame }) =>
         `The coordinator is ${who(ids(frame, ({ role }) => role === "leader"))}.`,
     },
     {
       ...clips.locks,
       name: "Locks",
-      title: "First it locks both accounts.",
-      why: "A *lock* is an entry like any other, so it survives a crash. Until it is released, other reads and writes of that account wait.",
+      title: "First, the coordinator locks both accounts.",
+      why: "A *lock* is an ordinary log entry, so it survives a crash. Other requests for that account wait until the lock is released.",
       request: {
         tag: "lock bob",
         why: "The coordinator asks the leader of group 1 to lock Bob’s account.",
@@ -56,48 +56,48 @@ export const transfer: Lesson = {
     },
     {
       ...clips.decision,
-      name: "The decision",
-      title: "One entry decides for both groups.",
-      why: "The coordinator works out both new balances, and writes them into the log of group 0. This entry, “commit”, is the *decision*: once it is committed, the transfer has happened.",
+      name: "The commit record",
+      title: "One entry decides the outcome for both groups.",
+      why: "The coordinator computes both new balances and writes them to group 0’s log. This entry is the *commit record*: once it is committed, the transfer is final.",
       fact: decision,
       shows: (item) => item.kind === "entries" || item.kind === "answer",
     },
     {
       ...clips.death,
-      name: "The crash",
-      title: "The coordinator dies at the worst moment.",
-      why: `Node ${coordinator} has told neither group 1 nor you. You cannot know whether the money moved. Both accounts stay locked. After half a second, group 1 will ask group 0 to *abort*: to give the transfer up.`,
+      name: "A crash",
+      title: "The coordinator crashes at the worst possible time.",
+      why: `Node ${coordinator} has not told you or group 1 the outcome, so you cannot know whether the money moved. Both accounts stay locked. After about half a second, group 1 will ask group 0 to cancel, or *abort*, the transfer.`,
       fact: accounts,
     },
     {
       ...clips.successor,
-      name: "A successor",
-      title: `Node ${heir} finds the decision in its log.`,
-      why: "Group 0 elects it, and it commits the entries that it inherited. Ada has paid, and Bob has nothing yet. Nobody can see that half, because Bob’s account is still locked.",
+      name: "A new leader",
+      title: `Node ${heir} has the commit record in its log.`,
+      why: "It is elected leader of group 0 and commits the entries it inherited. Ada’s balance changes before Bob’s does. No client can see the half-finished transfer, because Bob’s account is still locked.",
       fact: accounts,
       shows: work,
     },
     {
       ...clips.late,
       name: "Too late to abort",
-      title: "The abort comes too late.",
-      why: "An abort is an entry too. Of a decision and an abort, the one that is first in the log wins. Here that is the decision, so the abort changes nothing.",
+      title: "The abort arrives too late.",
+      why: "An abort is also a log entry, and whichever comes first in the log wins. Here the commit record is first, so the abort has no effect.",
       fact: accounts,
       shows: work,
     },
     {
       ...clips.finish,
-      name: "The finish",
-      title: "Group 1 gets its part, and the transfer is whole.",
-      why: "An entry named *finish* stores Bob’s new balance and releases the lock. The dead coordinator was not needed: all that it had decided was in a log.",
+      name: "Completion",
+      title: "Group 1 applies its write, which completes the transfer.",
+      why: "A *finish* entry stores Bob’s new balance and releases the lock. The crashed coordinator is not needed, because the outcome is in the log.",
       fact: accounts,
       shows: work,
     },
     {
       ...clips.abort,
       name: "An earlier crash",
-      title: "Had it died before deciding, nothing would have changed.",
-      why: "Here is the same transfer with an earlier crash. The log has no decision, so the abort wins. Group 1 finishes without a write, and both balances stay.",
+      title: "A crash before the commit record aborts the transfer.",
+      why: "In this replay, the coordinator crashes earlier. The log has no commit record, so the abort wins. The locks are released, and neither balance changes.",
       fact: accounts,
       shows: work,
     },
