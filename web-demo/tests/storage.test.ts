@@ -46,7 +46,7 @@ test("recovery cuts a torn record, and says why", () =>
     await watchVerdicts(page);
     await part(page, ".record.written").last().click();
     await click(page, "Tear this write");
-    await shows(page, "h1", /Recovery truncated \d+ bytes of unacknowledged data/);
+    await shows(page, "h1", /Recovery truncated \d+ bytes of unsynced data/);
     await shows(page, "#recovery", /Record \d+ fails verification.*Nothing lost/s);
     assert.equal(await part(page, ".record.torn.dropped").count(), 1);
     await judged(page, "kept");

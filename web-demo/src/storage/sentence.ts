@@ -17,7 +17,7 @@ const OUTAGES: Record<StoreCut, Sentence> = {
     "Half of a record reached the disk. The client was still waiting for a response.",
   ],
   lie: [
-    "The disk reported a successful sync but wrote nothing.",
+    "The disk reported a sync but wrote nothing.",
     "The writes were acknowledged, and then the power failed.",
   ],
 };
@@ -164,7 +164,7 @@ function recovered({ cause, decisions }: Change<"recovered">): Sentence {
   }
   return [
     torn
-      ? `Recovery truncated ${size(torn.bytes)} of unacknowledged data.`
+      ? `Recovery truncated ${size(torn.bytes)} of unsynced data.`
       : "Recovery rebuilt the memtable from the log.",
     `The power failed${cause === "tear" ? " in the middle of a write" : ""}, but no acknowledged write was lost.`,
   ];
