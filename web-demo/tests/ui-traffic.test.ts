@@ -81,7 +81,7 @@ withNodes("the traffic of a cluster", async (page, cluster, t) => {
       cluster.signal(3, "SIGKILL");
       await shows(page, "#by-node tr", /3\s+did not report/);
       await shows(page, ".caption", "Node 3 did not report");
-      await shows(page, "#events li", "Nodes 1 and 2 took node 3 for dead.");
+      await shows(page, "#events li", "Nodes 1 and 2 marked node 3 as dead.");
       await shows(page, "#partial", "Dotted lines show data from fewer than 3 nodes.");
       await page.locator("#requests .partial:not([d=''])").waitFor({ state: "attached" });
       assert.notEqual(await page.locator("#requests .line:not(.partial)").getAttribute("d"), "");

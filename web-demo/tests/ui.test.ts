@@ -106,7 +106,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     await shows(page, "#nodes li", /draining.*8 replicas moving out/s);
     await shows(page, "#ring", "leaving the group");
     await shows(page, "#findings code", "norikv cluster resume");
-    await shows(page, "#findings li", "Cluster: nothing moves: paused.");
+    await shows(page, "#findings li", "Cluster: moves are paused.");
     for (const line of ["restore 3", "set replication 3", "resume"]) await change(line);
   });
 
