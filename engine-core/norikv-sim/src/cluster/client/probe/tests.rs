@@ -16,7 +16,7 @@ fn a_group_that_answers_no_read_after_idling_is_a_violation() {
     world.kill(NodeId(2));
     world.must_serve_after_idling();
     let violation = world.violation().unwrap().to_string();
-    assert!(violation.contains("answers no read"), "{violation}");
+    assert!(violation.contains("not respond to a read"), "{violation}");
 }
 
 #[test]
