@@ -81,7 +81,7 @@ pub(crate) fn start(folder: &Path, mut hangups: Signal) -> Result<()> {
             match file.reopen() {
                 Ok(()) => tracing::info!("log reopened"),
                 Err(why) => {
-                    tracing::warn!(%path, %why, "could not reopen the log; still writing to the old file")
+                    tracing::warn!(%path, %why, "could not reopen the log; still writing to the old file");
                 }
             }
         }

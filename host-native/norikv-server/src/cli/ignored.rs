@@ -71,7 +71,7 @@ impl Warnings<'_> {
                 self.add(ALL, "without an endpoint, no cluster is contacted");
             }
             command if is_offline(command) => {
-                self.add(ALL, "this command does not contact a cluster")
+                self.add(ALL, "this command does not contact a cluster");
             }
             _ => {}
         }
