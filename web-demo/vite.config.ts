@@ -6,6 +6,7 @@ export default defineConfig({
   // Works under any path of any server.
   base: "./",
   plugins: [firstPicture],
-  build: { target: "es2023", assetsInlineLimit: 0 },
+  // The views' styles are small, and compress better as one file.
+  build: { target: "es2023", assetsInlineLimit: 0, cssCodeSplit: false },
   worker: { format: "es" },
 });

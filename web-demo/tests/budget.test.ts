@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { sizes } from "../tools/sizes";
 import { withRun } from "./support/run";
 
-const BUDGET = { slim: 1_500_000, full: 2_000_000, scripts: 87_938, lessons: 13_800 };
+const BUDGET = { slim: 1_500_000, full: 2_000_000, scripts: 87_938, lessons: 12_800 };
 
 test("the modules and the scripts stay within their bytes", () => {
   const now = sizes();

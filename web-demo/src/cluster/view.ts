@@ -138,7 +138,7 @@ export default class extends RunView {
       this.#showsGossip = !this.#showsGossip;
       this.requestUpdate();
     };
-    return html`<h2>Cluster<small>Press ? for keyboard shortcuts.</small></h2>
+    return html`<h2>Cluster<small>Shortcuts: ?</small></h2>
       <p>
         ${manual("Raft")} replicates the log, and ${manual("SWIM")} detects failed nodes. Click a
         node, a link or a message to act on it. Drag a node away to disconnect it.
