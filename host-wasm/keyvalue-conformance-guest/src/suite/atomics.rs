@@ -64,7 +64,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "increment-text",
         function: "atomics.increment",
-        text: "a value that is no number is refused and stays",
+        text: "a non-numeric value causes an error and is unchanged",
         quote: Some("the action either completed successfully or did nothing at all"),
         check: |case| {
             let key = case.key_with("k", "no number")?;
@@ -78,7 +78,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "number-format",
         function: "atomics.increment",
-        text: "as what does `get` show a number?",
+        text: "in which format does `get` return a number?",
         quote: None,
         check: |case| {
             let key = case.key("k");
@@ -95,7 +95,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "increment-decimal",
         function: "atomics.increment",
-        text: "does `increment` count on from decimal text that was set?",
+        text: "can decimal text written by `set` be incremented?",
         quote: None,
         check: |case| {
             let key = case.key_with("k", "41")?;

@@ -8,7 +8,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "get-many",
         function: "batch.get-many",
-        text: "each pair at the place of its key, none at that of a missing one",
+        text: "returns results in the order of the keys, with none for a missing key",
         quote: Some("it returns a `none` value for that pair in the list"),
         check: |case| {
             let b = case.key_with("b", "2")?;
@@ -24,7 +24,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "set-many",
         function: "batch.set-many",
-        text: "sets every pair, of new keys and of ones that are there",
+        text: "sets every pair, for both new and existing keys",
         quote: Some("If the key already exists in the store, it overwrites the value"),
         check: |case| {
             let old = case.key_with("old", "v")?;

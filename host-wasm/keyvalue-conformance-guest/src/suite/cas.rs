@@ -78,7 +78,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "swap-twice",
         function: "atomics.swap",
-        text: "of two that build on the same value the second fails",
+        text: "if two swaps expect the same value, the second fails",
         quote: Some("The CAS operation failed because the value was too old"),
         check: |case| {
             let key = case.key("k");
@@ -92,7 +92,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "swap-retried",
         function: "atomics.swap",
-        text: "the handle in `cas-failed` knows the present value, and a swap with it succeeds",
+        text: "the handle in `cas-failed` holds the current value, and a swap with it succeeds",
         quote: Some("MUST return a CAS handle that has been updated to the latest version"),
         check: |case| {
             let key = case.key_with("k", "v")?;
@@ -113,7 +113,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "swap-same-value",
         function: "atomics.swap",
-        text: "does it fail after foreign writes that ended with the value of before?",
+        text: "does it fail if other writes have restored the original value?",
         quote: None,
         check: |case| {
             let key = case.key_with("k", "v")?;

@@ -16,7 +16,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "list-all",
         function: "bucket.list-keys",
-        text: "the pages end, and show each key once",
+        text: "pagination terminates and lists each key once",
         quote: Some("If this is `null`, then there are no more keys to fetch"),
         check: |case| {
             let keys = write(case, KEYS)?;
@@ -27,7 +27,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "list-while-writing",
         function: "bucket.list-keys",
-        text: "the pages end, and show each key that stays once, while other keys come and go",
+        text: "pagination terminates and lists each unchanged key once, despite concurrent writes",
         quote: Some("Get all the keys in the store"),
         check: |case| {
             let keys = write(case, KEYS)?;
@@ -74,7 +74,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "foreign-cursor",
         function: "bucket.list-keys",
-        text: "what does a cursor give that no page gave?",
+        text: "what does an invalid cursor return?",
         quote: None,
         check: |case| {
             case.key_with("k", "v")?;

@@ -8,7 +8,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "default-bucket",
         function: "store.open",
-        text: "is there a bucket of the name \"\"?",
+        text: "is there a bucket named \"\"?",
         quote: None,
         check: |_| match store::open("") {
             Ok(_) => Ok("yes".to_owned()),
@@ -18,7 +18,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "unknown-bucket",
         function: "store.open",
-        text: "a name that the host does not know is refused as such",
+        text: "an unknown name is rejected as unknown",
         quote: Some("`error::no-such-store` will be raised if the `identifier` is not recognized"),
         check: |_| match store::open("conformance-unknown-bucket") {
             Ok(_) => Ok("every name is known".to_owned()),
@@ -29,7 +29,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "missing-key",
         function: "bucket.get",
-        text: "a key that is missing has no value, which is no error",
+        text: "a missing key returns no value and no error",
         quote: Some("If the key does not exist in the store, it returns `Ok(none)`"),
         check: |case| {
             case.expect(&case.key("k"), None)?;
@@ -39,7 +39,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "own-writes",
         function: "bucket.set",
-        text: "a value that was set is read, and so is the one that replaced it",
+        text: "a read returns the latest value that was set",
         quote: Some("If the key already exists in the store, it overwrites the value"),
         check: |case| {
             let key = case.key_with("k", "first")?;
@@ -78,7 +78,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "large-value",
         function: "bucket.set",
-        text: "a value of up to 1 MiB comes back whole or is refused",
+        text: "a value of up to 1 MiB is either stored intact or rejected",
         quote: Some("it should get B"),
         check: |case| {
             let key = case.key("k");
@@ -101,7 +101,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "distinct-keys",
         function: "bucket.set",
-        text: "keys are any strings, and two are one only if all their characters are",
+        text: "any string is a valid key, and keys are compared exactly",
         quote: Some("get: func(key: string)"),
         check: |case| {
             // The two é look the same: one character, and an e with an accent behind it.
@@ -173,7 +173,7 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         name: "delete-missing-key",
         function: "bucket.delete",
-        text: "to delete a key that is missing succeeds",
+        text: "deleting a missing key succeeds",
         quote: Some("If the key does not exist in the store, it does nothing"),
         check: |case| {
             let key = case.key("k");
