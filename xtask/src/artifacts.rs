@@ -235,3 +235,12 @@ fn the_extras_build_no_library_of_the_core_again() {
         "only the extras link these; add them to norikv-harness: {again:#?}"
     );
 }
+
+#[test]
+fn the_compiler_wrapper_passes_on_variables_with_hyphens() {
+    let shell = tools::at_root().expect("the repository's root");
+    let wrapper = shell.current_dir().join(".cargo/unoptimised-tests.sh");
+    let name = "CARGO_BIN_EXE_norikv-chaos";
+    let value = cmd!(shell, "{wrapper} printenv {name}").env(name, "path");
+    assert_eq!(value.quiet().read().expect("the variable is set"), "path");
+}
