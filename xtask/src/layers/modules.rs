@@ -83,10 +83,11 @@ const NODE: [(&str, &[&str]); 7] = [
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
-const SERVER: [&str; 15] = [
+const SERVER: [&str; 16] = [
     "exit",
     "output",
     "key_syntax",
+    "pattern",
     "shell",
     "pacing",
     "records",
