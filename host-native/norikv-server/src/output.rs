@@ -120,21 +120,26 @@ fn escape(bytes: &[u8], kept: &[char]) -> String {
 
 /// The beginning of [`text`], short enough for a table.
 pub(crate) fn excerpt(bytes: &[u8]) -> String {
-    let (text, is_cut) = truncate(bytes);
+    abbreviate(bytes, LETTERS_MAX)
+}
+
+/// The first `chars_max` characters of [`text`], followed by an ellipsis if there are more.
+pub(crate) fn abbreviate(bytes: &[u8], chars_max: usize) -> String {
+    let (text, is_cut) = truncate(bytes, chars_max);
     if is_cut { text + "…" } else { text }
 }
 
 /// Whether the [`excerpt`] of `bytes` leaves something out.
 pub(crate) fn is_cut(bytes: &[u8]) -> bool {
-    truncate(bytes).1
+    truncate(bytes, LETTERS_MAX).1
 }
 
 /// The first characters of `bytes` as text, and whether there are more.
-fn truncate(bytes: &[u8]) -> (String, bool) {
+fn truncate(bytes: &[u8], chars_max: usize) -> (String, bool) {
     // A character takes at most four bytes.
-    let shown = &bytes[..bytes.len().min(LETTERS_MAX * 4)];
+    let shown = &bytes[..bytes.len().min(chars_max * 4)];
     let text = text(shown);
-    match text.char_indices().nth(LETTERS_MAX) {
+    match text.char_indices().nth(chars_max) {
         Some((end, _)) => (text[..end].to_owned(), true),
         None => (text, shown.len() < bytes.len()),
     }

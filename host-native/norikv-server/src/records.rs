@@ -128,13 +128,12 @@ impl Format {
 /// Adds a record's key to the reason for its rejection. The line number is not enough to find the
 /// record, since a whole dump may be one line.
 pub(crate) fn with_key(reason: &str, key: &[u8]) -> String {
-    let shown = &key[..key.len().min(SHOWN_KEY_BYTES_MAX)];
-    let ellipsis = if shown.len() < key.len() { "…" } else { "" };
-    format!("{reason} (key `{}{ellipsis}`)", output::text(shown))
+    let key = output::abbreviate(key, SHOWN_KEY_CHARS_MAX);
+    format!("{reason} (key `{key}`)")
 }
 
 /// Keys often differ only at the end of a long path.
-const SHOWN_KEY_BYTES_MAX: usize = 256;
+const SHOWN_KEY_CHARS_MAX: usize = 256;
 
 #[cfg(test)]
 mod tests;

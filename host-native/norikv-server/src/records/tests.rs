@@ -142,3 +142,9 @@ fn invalid_line_is_refused_with_the_reason() {
         assert!(refused.contains(why), "{refused} does not say {why}");
     }
 }
+
+#[test]
+fn a_long_key_in_an_error_is_truncated_between_characters() {
+    let message = with_key("too large", "語".repeat(300).as_bytes());
+    assert_eq!(message, format!("too large (key `{}…`)", "語".repeat(256)));
+}
