@@ -380,7 +380,7 @@ impl Node {
             self.liveness
                 .wake_groups_of(&mut self.cx, &mut self.replicas, node, heard);
             self.watches.note_lost_peer(self.cx.now, node);
-            let forwarded = self.requests.table().repeatable_at(node);
+            let forwarded = self.requests.handle_silent_peer(node);
             self.retry_if_safe(forwarded, "the node handling it is not responding");
         }
         if self.liveness.time_out_membership(self.cx.now) {

@@ -117,6 +117,32 @@ fn leader_whose_heartbeats_have_been_late_gets_more_time() {
 }
 
 #[test]
+fn slow_read_completes_at_a_leader_that_stalls_repeatedly() {
+    let mut cluster = Cluster::with(2, 1, |config| {
+        // With a single replica, no election can take the read to another node.
+        config.replication = 1;
+        // Nodes detect silent peers only if groups can quiesce.
+        config.raft.quiesce_after = Some(60 * SECOND);
+    });
+    cluster.until_ready();
+    let leader = cluster.leader(GroupId(0)).unwrap();
+    let forwarder = NodeId(3 - leader.0);
+    cluster.put(forwarder, &key(0, 0), "v");
+    let lookups_before = cluster.servers[&leader].lookups;
+
+    // The next stall always begins before the response is ready.
+    cluster.lookup_ms = 3_000;
+    let get = Call::Get(Get::new(key(0, 0).into(), Consistency::Linearizable));
+    let request = cluster.begin(forwarder, get, 15 * SECOND);
+    for _ in 0..8 {
+        cluster.run_for(SECOND / 2);
+        cluster.pause(leader, SECOND * 3 / 2);
+    }
+    cluster.finish(request).unwrap();
+    assert_eq!(cluster.servers[&leader].lookups - lookups_before, 2);
+}
+
+#[test]
 fn abandoned_write_leaves_the_queue() {
     let (mut cluster, leader) = narrow_cluster();
     let requests = begin_puts(&mut cluster, leader, 2, "x");

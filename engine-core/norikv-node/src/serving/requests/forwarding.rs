@@ -3,7 +3,8 @@
 //! ```text
 //! Forwarded ─┬─ reply ──► Finish, or RetryLater if the peer is not the leader
 //!            ├─ the connection is lost ──► RetryIfSafe
-//!            └─ the peer is silent, or no longer leads ──► Retry if repeatable; otherwise it waits on
+//!            ├─ the peer no longer leads ──► Retry if repeatable; otherwise it keeps waiting
+//!            └─ the peer is silent ──► the same, but not twice in a row for one peer
 //! ```
 //!
 //! **Invariant: a request is carried out at most once between two restarts of this node**, however
@@ -11,6 +12,7 @@
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
+use alloc::vec::Vec;
 use core::ops::ControlFlow::Break;
 use core::time::Duration;
 
@@ -159,6 +161,23 @@ impl Requests {
         };
         cx.metrics.forwarded.add(1);
         cx.frames.push(to, Lane::Forward, &Item::Request(request));
+    }
+
+    /// Returns the requests to retry, now that `peer` has become silent.
+    ///
+    /// A request that has come back to the same peer is not retried again. That peer is probably slow
+    /// rather than dead, and each retry would add to its load and discard the response in progress. A
+    /// new leader or a lost connection still causes a retry.
+    pub(crate) fn handle_silent_peer(&mut self, peer: NodeId) -> Vec<PendingId> {
+        let mut ids = self.table.forwarded_to(peer);
+        ids.retain(|&id| {
+            let pending = &self.table[id];
+            pending.is_repeatable() && pending.silent_peer != Some(peer)
+        });
+        for &id in &ids {
+            self.table[id].silent_peer = Some(peer);
+        }
+        ids
     }
 
     /// Records a peer's request. Returns whether it arrives for the first time.

@@ -36,6 +36,8 @@ pub(crate) struct PendingRequest {
     pub(crate) hops: u8,
     /// How many times it was retried.
     pub(crate) retries: u32,
+    /// The last peer whose silence caused a retry.
+    pub(super) silent_peer: Option<NodeId>,
     /// It is a write, and an earlier attempt may yet be applied.
     pub(crate) may_be_applied: bool,
     /// It is a read that has already waited for a tick.
@@ -97,6 +99,7 @@ impl PendingRequest {
             deadline,
             hops,
             retries: 0,
+            silent_peer: None,
             may_be_applied: false,
             ticked: false,
             detour: Detour::None,

@@ -255,13 +255,6 @@ impl PendingRequests {
     ) -> impl Iterator<Item = PendingId> {
         self.by_id.select(is_wanted).map(|(id, _)| PendingId(*id))
     }
-
-    /// Requests that were forwarded to `node`, and are safe to repeat.
-    pub(crate) fn repeatable_at(&self, node: NodeId) -> Vec<PendingId> {
-        let mut ids = self.forwarded_to(node);
-        ids.retain(|id| self.get(*id).is_some_and(PendingRequest::is_repeatable));
-        ids
-    }
 }
 
 /// For actions, which run only for pending requests. Handlers of events use [`PendingRequests::get`].
