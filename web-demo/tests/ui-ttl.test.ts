@@ -39,6 +39,15 @@ withNodes("keys with a TTL", async (page, cluster, t) => {
     await shows(page, "#range", "No keys");
   });
 
+  await t.test("an expired key reappears when another client creates it again", async () => {
+    await open("lease", "&ttl=10s");
+    await shows(page, "#absent", "The key has expired or was deleted.");
+    await shows(page, "#range", "No keys");
+    await other.put("lease", "next holder", "&ttl=1h");
+    await shows(page, "pre", "next holder");
+    await shows(page, "#tree .key", "lease");
+  });
+
   await t.test("a TTL can be set and removed without changing the value", async () => {
     await open("cart");
     await press(page, "Change TTL…");

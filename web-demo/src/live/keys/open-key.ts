@@ -60,8 +60,17 @@ export class OpenKey {
   async refresh() {
     if (this.edit || this.doomed || this.ttlForm || this.isWriting) return;
     const before = this.found;
+    if (!(await this.#load()) || this.found === before) return;
     // The notice is about a version that no longer shows.
-    if ((await this.#load()) && this.found !== before) this.#tell("");
+    this.#tell("");
+    // Another client has created the key, so the listing lacks it.
+    if (before === null) this.on.written();
+  }
+
+  /** Whether the key, as last read, has expired or will have expired at `timeMs`. */
+  expiresBy(timeMs: number) {
+    if (this.found === null) return this.hadTtl;
+    return (this.found?.entry.expiresAtMs ?? Infinity) <= timeMs;
   }
 
   show(format: Format, part: number) {

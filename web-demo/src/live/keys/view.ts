@@ -120,31 +120,39 @@ export class Keys implements View {
     return follower;
   }
 
-  /** A TTL may have been renewed since it was read, so only the node knows whether a key expired. */
+  /**
+   * A lock may have been renewed or acquired again since it was read, so only the node knows
+   * whether it is held.
+   */
   #rereadExpiring() {
     if (document.hidden || this.#isRefreshing) return;
     // Read ahead of the expiry, so that the countdown of a renewed key does not reach zero.
     const soon = Date.now() + this.#skewMs + 2 * EXPIRY_CHECK_MS;
-    const isKeyDue = (this.#open?.found?.entry.expiresAtMs ?? Infinity) <= soon;
-    const isListingDue = (this.#listing?.firstExpiryMs ?? Infinity) <= soon;
-    if (isKeyDue || isListingDue) void this.#reread({ key: isKeyDue });
+    void this.#reread({
+      listing: (this.#listing?.firstExpiryMs ?? Infinity) <= soon,
+      key: this.#open?.expiresBy(soon) ?? false,
+    });
   }
 
   #changed(key: Bytes | undefined) {
-    return this.#reread({ key: !key || (this.#open !== undefined && equal(key, this.#open.key)) });
+    const affectsOpenKey = !key || (this.#open !== undefined && equal(key, this.#open.key));
+    return this.#reread({ listing: true, key: affectsOpenKey });
   }
 
-  /** Reloads the listing, and the open key if `key` is set. Concurrent calls share one round. */
-  async #reread({ key }: { key: boolean }) {
-    this.#stale.listing = true;
+  /** Reloads the listing, the open key, or both. Concurrent calls share one round. */
+  async #reread({ listing, key }: { listing: boolean; key: boolean }) {
+    this.#stale.listing ||= listing;
     this.#stale.key ||= key;
     if (this.#isRefreshing) return;
     this.#isRefreshing = true;
-    while (this.#stale.listing) {
+    while (this.#stale.listing || this.#stale.key) {
       const stale = this.#stale;
       this.#stale = { listing: false, key: false };
       this.session.update();
-      await Promise.all([this.#listing?.load(), stale.key && this.#open?.refresh()]);
+      await Promise.all([
+        stale.listing && this.#listing?.load(),
+        stale.key && this.#open?.refresh(),
+      ]);
       await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
     }
     this.#isRefreshing = false;
