@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use cargo_metadata::MetadataCommand;
+use cargo_metadata::{MetadataCommand, Package};
 use xshell::{Shell, cmd};
 
 use crate::tools;
 
-/// Packages all crates and compiles each from its archive.
+/// Packages the publishable crates and compiles each from its archive.
 pub(crate) fn packages(shell: &Shell) -> Result<()> {
     let _offline = shell.push_env("CARGO_NET_OFFLINE", "true");
     let folder = empty_folder(shell, "packages")?;
@@ -75,22 +75,24 @@ pub(crate) fn has_first_program(package: &str) -> bool {
     package.starts_with("nori-") && package != NEEDS_A_COLLECTOR
 }
 
-/// Packages all crates and unpacks them in `folder`. Returns the part of a manifest that takes them
-/// from there.
+/// Packages the publishable crates and unpacks them in `folder`. Returns the part of a manifest that
+/// takes them from there.
 fn unpack(shell: &Shell, folder: &Path) -> Result<String> {
     let target = tools::target_dir(shell);
     // Building the project has fetched all dependencies. Online, cargo would query the registry for each
     // package.
     let _offline = shell.push_env("CARGO_NET_OFFLINE", "true");
+    let packages = publishable_packages()?;
+    let selection = packages.iter().flat_map(|package| ["-p", &package.name]);
     // Cargo's own verification compiles each package with all its dependencies; here each is compiled once.
     cmd!(
         shell,
-        "cargo package --quiet --workspace --no-verify --allow-dirty"
+        "cargo package --quiet {selection...} --no-verify --allow-dirty"
     )
     .run()?;
     let unpacked = shell.create_dir(folder.join("packages"))?;
     let mut patch = "\n[patch.crates-io]\n".to_owned();
-    for package in MetadataCommand::new().no_deps().exec()?.packages {
+    for package in packages {
         let name = format!("{}-{}", package.name, package.version);
         let archive = target.join("package").join(format!("{name}.crate"));
         // Cargo compares the files' times, and those in archives are from 2006. `-m` sets the current time.
@@ -101,6 +103,14 @@ fn unpack(shell: &Shell, folder: &Path) -> Result<String> {
         patch += &format!("{} = {{ path = '{}' }}\n", package.name, path.display());
     }
     Ok(patch)
+}
+
+/// The crates without `publish = false`. The others may depend on each other, which `cargo package`
+/// rejects.
+fn publishable_packages() -> Result<Vec<Package>> {
+    let mut packages = MetadataCommand::new().no_deps().exec()?.packages;
+    packages.retain(|package| !package.publish.as_ref().is_some_and(Vec::is_empty));
+    Ok(packages)
 }
 
 /// Installs `norikv` from a git URL and starts a cluster with it.
@@ -214,3 +224,28 @@ edition = "2024"
 
 [dependencies]
 "#;
+
+/// Only `--all` runs `cargo package`, so this checks its rules for dependencies on every change.
+#[test]
+fn packaged_crates_depend_only_on_versions_of_packaged_crates() -> Result<()> {
+    use cargo_metadata::DependencyKind;
+
+    let packages = publishable_packages()?;
+    for package in &packages {
+        for dependency in &package.dependencies {
+            let has_version = !dependency.req.comparators.is_empty();
+            let is_omitted = dependency.kind == DependencyKind::Development && !has_version;
+            if dependency.path.is_none() || is_omitted {
+                continue;
+            }
+            let is_packaged = packages.iter().any(|other| *other.name == dependency.name);
+            assert!(
+                has_version && is_packaged,
+                "{} depends on {}, which must be publishable and have a version requirement",
+                package.name,
+                dependency.name
+            );
+        }
+    }
+    Ok(())
+}
