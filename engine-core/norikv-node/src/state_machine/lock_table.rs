@@ -61,6 +61,14 @@ pub(crate) enum Covered<'a> {
 }
 
 impl LockTable {
+    /// A table that is known to be empty, unlike the default.
+    pub(crate) fn empty() -> Self {
+        Self {
+            is_loaded: true,
+            ..Self::default()
+        }
+    }
+
     /// Reads the table of `group`, which has applied its log up to `applied` in `view`.
     ///
     /// # Errors

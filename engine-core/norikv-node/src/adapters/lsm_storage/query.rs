@@ -180,7 +180,7 @@ impl Inner {
         let view = LsmView::new(&self.lsm);
         let record = self.replica(group).positions.lock().last();
         // A dry run meets no lock, and must not change the group's table.
-        let (shards, no_locks) = (self.shards(group), &Mutex::default());
+        let (shards, no_locks) = (self.shards(group), &Mutex::new(LockTable::empty()));
         let machine = StateMachine::new(
             &view,
             group,

@@ -212,3 +212,14 @@ fn flush_interrupts_a_long_compaction() {
     }
     assert!(is_compacting());
 }
+
+#[test]
+fn dry_run_passes_a_command_that_looks_up_commit_records() {
+    let forget = Command::new(Operation::Forget(vec![LogIndex(1)]), None);
+    let dry_run = Query::DryRun {
+        group: GROUP,
+        command: forget.encode(),
+        since: None,
+    };
+    assert_eq!(Replica::new().storage.query(&dry_run), Ok(Answer::Absent));
+}
