@@ -11,10 +11,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use cargo_metadata::{MetadataCommand, Package};
+use cargo_metadata::Package;
 use xshell::{Shell, cmd};
 
-use crate::tools;
+use crate::{artifacts, tools};
 
 /// Packages the publishable crates and compiles each from its archive.
 pub(crate) fn packages(shell: &Shell) -> Result<()> {
@@ -40,7 +40,7 @@ pub(crate) fn examples(shell: &Shell) -> Result<()> {
     let url = committed(shell, &folder.join("repository"))?;
     let _target = shell.push_env("CARGO_TARGET_DIR", tools::target_dir(shell));
     let _debug = tools::without_debug_info(shell);
-    for package in MetadataCommand::new().no_deps().exec()?.packages {
+    for package in artifacts::workspace(shell)?.packages {
         let name = package.name.as_str();
         if !has_first_program(name) {
             continue;
@@ -82,7 +82,7 @@ fn unpack(shell: &Shell, folder: &Path) -> Result<String> {
     // Building the project has fetched all dependencies. Online, cargo would query the registry for each
     // package.
     let _offline = shell.push_env("CARGO_NET_OFFLINE", "true");
-    let packages = publishable_packages()?;
+    let packages = publishable_packages(shell)?;
     let selection = packages.iter().flat_map(|package| ["-p", &package.name]);
     // Cargo's own verification compiles each package with all its dependencies; here each is compiled once.
     cmd!(
@@ -107,8 +107,8 @@ fn unpack(shell: &Shell, folder: &Path) -> Result<String> {
 
 /// The crates without `publish = false`. The others may depend on each other, which `cargo package`
 /// rejects.
-fn publishable_packages() -> Result<Vec<Package>> {
-    let mut packages = MetadataCommand::new().no_deps().exec()?.packages;
+fn publishable_packages(shell: &Shell) -> Result<Vec<Package>> {
+    let mut packages = artifacts::workspace(shell)?.packages;
     packages.retain(|package| !package.publish.as_ref().is_some_and(Vec::is_empty));
     Ok(packages)
 }
@@ -230,7 +230,7 @@ edition = "2024"
 fn packaged_crates_depend_only_on_versions_of_packaged_crates() -> Result<()> {
     use cargo_metadata::DependencyKind;
 
-    let packages = publishable_packages()?;
+    let packages = publishable_packages(&tools::at_root()?)?;
     for package in &packages {
         for dependency in &package.dependencies {
             let has_version = !dependency.req.comparators.is_empty();
