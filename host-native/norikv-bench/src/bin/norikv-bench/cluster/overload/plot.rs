@@ -66,6 +66,7 @@ fn draw(
         .y_labels(5)
         .y_label_formatter(&|value| format!("{value:.0}"))
         .draw()?;
+    let mut previous_label_y = None;
     for curve in curves {
         let colour = match curve.case.system {
             System::Norikv => RGBColor(0, 114, 178),
@@ -81,10 +82,31 @@ fn draw(
             line.iter()
                 .map(|point| Circle::new(*point, 3, colour.filled())),
         )?;
-        let font = ("sans-serif", 14).into_font().color(&colour);
-        let label = Text::new(name_of(&curve.case.system), (6, -8), font);
-        chart.draw_series(line.last().map(|end| EmptyElement::at(*end) + label))?;
+        if let Some(end) = line.last() {
+            let (_, end_y) = chart.backend_coord(end);
+            let label_y = previous_label_y.map_or(end_y, |taken| nearest_free_y(end_y, taken));
+            previous_label_y = Some(label_y);
+            let font = ("sans-serif", 14).into_font().color(&colour);
+            let label = Text::new(name_of(&curve.case.system), (6, label_y - end_y - 8), font);
+            chart.draw_series([EmptyElement::at(*end) + label])?;
+        }
         chart.draw_series([PathElement::new(line, colour.stroke_width(2))])?;
     }
     Ok(())
+}
+
+/// The pixel row nearest to `wanted` at which a label does not overlap the one at `taken`.
+fn nearest_free_y(wanted: i32, taken: i32) -> i32 {
+    const LABEL_HEIGHT: i32 = 11;
+    if wanted < taken {
+        wanted.min(taken - LABEL_HEIGHT)
+    } else {
+        wanted.max(taken + LABEL_HEIGHT)
+    }
+}
+
+#[test]
+fn a_label_moves_only_if_it_would_overlap() {
+    let placed = [20, 49, 50, 55, 80].map(|wanted| nearest_free_y(wanted, 50));
+    assert_eq!(placed, [20, 39, 61, 61, 80]);
 }
