@@ -22,12 +22,12 @@ use crate::Error;
 use crate::base::keys::{self, ID_BYTES};
 use crate::base::store_id::StoreId;
 use crate::read::cover::Cover;
+use crate::read::gaps::Crossing;
 use crate::read::merging_iter::{self, MergingIter};
 use crate::read::resolve::RawVersion;
 use crate::read::snapshot::Snapshot;
 use crate::read::source::PrefixBounds;
 use crate::read::view::View;
-use crate::tree::gaps::Gap;
 use crate::tree::value_file::{Stored, ValueReaders};
 
 /// Moves through a range of a keyspace in a snapshot, in both directions. The cursor is invalid
@@ -62,11 +62,11 @@ pub struct Cursor {
     value: Value,
     values: ValueReaders,
     /// Consecutive steps over entries that a range tombstone covers.
-    covered_steps: u32,
+    covered_steps: u64,
     /// The versions of the key that is being read backward, the oldest first.
     versions: Vec<RawVersion>,
     /// The stretch without keys that the current move is crossing, once it is long.
-    gap: Option<Gap>,
+    crossing: Option<Crossing>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -110,7 +110,7 @@ impl Cursor {
             values: ValueReaders::new(IterOptions::default()),
             covered_steps: 0,
             versions: Vec::new(),
-            gap: None,
+            crossing: None,
         }
     }
 
@@ -136,7 +136,7 @@ impl Cursor {
             value: Value::None,
             values: ValueReaders::new(IterOptions::default()),
             versions: Vec::new(),
-            gap: None,
+            crossing: None,
             ..*self
         }
     }
@@ -416,11 +416,11 @@ impl Cursor {
         find: impl FnOnce(&mut Self) -> Result<Option<Value>, Error>,
     ) -> Result<bool, Error> {
         self.value = Value::None;
-        self.gap = None;
+        self.crossing = None;
         if let Some(value) = find(self)? {
             self.value = value;
         }
-        if self.gap.is_some() {
+        if self.crossing.is_some() {
             self.remember_gap();
         }
         Ok(self.is_valid())

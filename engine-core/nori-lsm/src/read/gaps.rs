@@ -1,31 +1,81 @@
 //! How a reader uses and records [gaps](crate::tree::gaps).
+//!
+//! Before a reader can jump over a known gap, it must check every put since the gap was found.
+//! That may cost more than the jump saves, and the reader cannot know: the puts may have split the
+//! gap anywhere. So it steps over entries until those steps have cost as much as the check will.
+//!
+//! **Invariant: the checks of a move never cost more than its steps.** A move therefore costs at
+//! most twice as much as without gaps, and the cost of crossing a known gap depends only on the
+//! number of writes since it was found.
 
+use bytes::Bytes;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
 use crate::read::view::View;
 use crate::tree::gaps::Gap;
 
-impl View {
-    /// Remembers `gap`, which a reader of this view found.
-    pub(super) fn remember_gap(&self, gap: Gap) {
-        self.active.list_puts();
-        self.levels.gaps.remember(gap);
+/// The stretch without keys that one move of a cursor is crossing.
+#[derive(Debug)]
+pub(super) struct Crossing {
+    /// The part that is known to be empty so far, as of the cursor's snapshot.
+    gap: Gap,
+    /// The entries that the cursor has stepped over since it last checked the puts.
+    steps: u64,
+    /// Whether the stretch is long enough to be remembered.
+    is_long: bool,
+}
+
+impl Crossing {
+    /// A crossing that begins at `edge`, for the reader at `at` and `now`.
+    pub(super) fn new(edge: Bytes, at: SeqNo, now: WallMs) -> Self {
+        Self {
+            gap: Gap {
+                start: edge.clone(),
+                end: edge,
+                at,
+                now,
+            },
+            steps: 0,
+            is_long: false,
+        }
     }
 
-    /// A gap around `key` for the reader at `at` and `now`.
-    pub(super) fn gap_around(&self, key: &[u8], at: SeqNo, now: WallMs) -> Option<Gap> {
-        let mut gap = self.levels.gaps.around(key, at, now)?;
-        if at.0 - gap.at.0 > gap.entries.saturating_mul(PUTS_PER_ENTRY)
-            || gap.is_overlaid(&self.levels)
-        {
+    /// Counts [`GAP_ENTRIES_MIN`] more steps, which ended at `key`. Returns a range around `key`
+    /// that the cursor can jump over, if one is known and the steps have paid for checking it.
+    pub(super) fn advance(&mut self, view: &View, key: &[u8]) -> Option<Gap> {
+        self.steps += GAP_ENTRIES_MIN;
+        self.is_long |= self.steps > GAP_ENTRIES_MIN;
+        let Gap { at, now, .. } = self.gap;
+        let mut known = view.levels.gaps.around(key, at, now)?;
+        let since = known.at;
+        if (at.0 - since.0) / PUTS_PER_ENTRY > self.steps {
             return None;
         }
-        let since = gap.at;
-        for memtable in self.memtables() {
-            memtable.puts_between(since, at, |put| gap.exclude(put, key))?;
+        // Also if the check fails: an outdated gap must be replaced.
+        self.is_long = true;
+        self.steps = 0;
+        if known.is_overlaid(&view.levels) {
+            return None;
         }
-        gap.contains(key).then_some(Gap { at, now, ..gap })
+        for memtable in view.memtables() {
+            memtable.puts_between(since, at, |put| known.exclude(put, key))?;
+        }
+        if !known.contains(key) {
+            return None;
+        }
+        self.gap.join(&known.start, &known.end);
+        Some(known)
+    }
+
+    /// Ends the crossing at `edge`, and records it for later cursors.
+    pub(super) fn finish(mut self, view: &View, edge: &[u8]) {
+        self.gap.join(edge, edge);
+        // A short gap would only displace a long one.
+        if self.is_long && self.gap.start < self.gap.end {
+            view.active.list_puts();
+            view.levels.gaps.remember(self.gap);
+        }
     }
 }
 

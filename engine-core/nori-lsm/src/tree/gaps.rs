@@ -8,7 +8,7 @@
 //! Without gaps, each read of the head of a queue would visit every tombstone that no compaction
 //! has dropped yet.
 
-use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_env::sync::Mutex;
@@ -19,9 +19,17 @@ use crate::base::keys::successor;
 use crate::tree::guards::KeyRange;
 use crate::tree::levels::Levels;
 
-/// The gaps that cursors found last, the newest first.
+/// The gaps that cursors have found.
 #[derive(Debug, Default)]
-pub(crate) struct Gaps(Mutex<VecDeque<Gap>>);
+pub(crate) struct Gaps(Mutex<Known>);
+
+#[derive(Debug, Default)]
+struct Known {
+    /// Disjoint, in key order.
+    gaps: Vec<Gap>,
+    /// The memory that `gaps` takes.
+    bytes: usize,
+}
 
 /// A range in which no key exists.
 #[derive(Debug, Clone)]
@@ -31,24 +39,46 @@ pub(crate) struct Gap {
     /// The snapshot that found it empty.
     pub(crate) at: SeqNo,
     pub(crate) now: WallMs,
-    /// About how many entries lie in it.
-    pub(crate) entries: u64,
 }
 
 impl Gaps {
+    /// Records `gap` in place of the parts of older gaps that it overlaps. Does nothing if it
+    /// overlaps a newer gap, which is of more use to later readers.
     pub(crate) fn remember(&self, gap: Gap) {
-        let mut gaps = self.0.lock();
-        gaps.retain(|old| old.at > gap.at || old.start < gap.start || old.end > gap.end);
-        gaps.truncate(GAPS_MAX - 1);
-        gaps.push_front(gap);
+        debug_assert!(gap.start < gap.end, "a gap is not empty");
+        let mut known = self.0.lock();
+        if known.bytes > BYTES_MAX {
+            *known = Known::default();
+        }
+        let first = known.gaps.partition_point(|old| old.end <= gap.start);
+        let end = known.gaps.partition_point(|old| old.start < gap.end);
+        let overlapped = &known.gaps[first..end];
+        if overlapped.iter().any(|old| old.at > gap.at) {
+            return;
+        }
+        let before = overlapped.first().filter(|old| old.start < gap.start);
+        let before = before.map(|old| Gap {
+            end: gap.start.clone(),
+            ..old.clone()
+        });
+        let after = overlapped.last().filter(|old| old.end > gap.end);
+        let after = after.map(|old| Gap {
+            start: gap.end.clone(),
+            ..old.clone()
+        });
+        let added = [before, Some(gap), after];
+        let removed_bytes: usize = overlapped.iter().map(Gap::bytes).sum();
+        let added_bytes: usize = added.iter().flatten().map(Gap::bytes).sum();
+        known.bytes = known.bytes - removed_bytes + added_bytes;
+        known.gaps.splice(first..end, added.into_iter().flatten());
     }
 
-    /// The newest gap around `key` that was found no later than `at` and `now`.
+    /// The gap around `key`, if it was found no later than `at` and `now`.
     pub(crate) fn around(&self, key: &[u8], at: SeqNo, now: WallMs) -> Option<Gap> {
-        let gaps = self.0.lock();
-        let earlier = gaps.iter().filter(|gap| gap.at <= at && gap.now <= now);
-        let around = earlier.filter(|gap| gap.contains(key));
-        around.max_by_key(|gap| gap.at).cloned()
+        let known = self.0.lock();
+        let index = known.gaps.partition_point(|gap| *gap.end <= *key);
+        let gap = known.gaps.get(index)?;
+        (gap.contains(key) && gap.at <= at && gap.now <= now).then(|| gap.clone())
     }
 }
 
@@ -88,6 +118,16 @@ impl Gap {
         let mut tables = levels.runs().flat_map(|run| run.touching(&range));
         tables.any(|table| table.meta().seqno_max > self.at)
     }
+
+    fn bytes(&self) -> usize {
+        GAP_BYTES + self.start.len() + self.end.len()
+    }
 }
 
-const GAPS_MAX: usize = 32;
+/// Once the gaps take more memory than this, all are forgotten. About 2,000 gaps fit.
+const BYTES_MAX: usize = 256 << 10;
+/// The size of a gap without its keys. A constant, so that all targets forget gaps at the same time.
+const GAP_BYTES: usize = 80;
+
+#[cfg(test)]
+mod tests;

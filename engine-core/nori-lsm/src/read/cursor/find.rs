@@ -14,13 +14,12 @@ use crate::Error;
 use crate::base::expiry;
 use crate::base::keys;
 use crate::read::cover::Cover;
-use crate::read::gaps::GAP_ENTRIES_MIN;
+use crate::read::gaps::{Crossing, GAP_ENTRIES_MIN};
 #[cfg(feature = "mutants")]
 use crate::read::mutants;
 use crate::read::resolve::{Base, RawVersion, Resolve};
 use crate::read::source::Source;
 use crate::read::view::OWN_SEQNO_MIN;
-use crate::tree::gaps::Gap;
 use crate::tree::value_file::Stored;
 
 impl Cursor {
@@ -290,25 +289,16 @@ impl Cursor {
         }
         let merge = self.merge.as_mut().expect("the cursor was positioned");
         let key = merge.current().expect("it did not move").key().user;
-        let crossing = self.gap.get_or_insert_with(|| {
+        let crossing = self.crossing.get_or_insert_with(|| {
             let edge = match self.direction {
                 Direction::Forward => Bytes::copy_from_slice(key),
                 Direction::Backward => keys::successor(key),
             };
-            Gap {
-                start: edge.clone(),
-                end: edge,
-                at: self.at,
-                now: self.now,
-                entries: 0,
-            }
+            Crossing::new(edge, self.at, self.now)
         });
-        crossing.entries += GAP_ENTRIES_MIN;
-        let Some(known) = self.view.gap_around(key, self.at, self.now) else {
+        let Some(known) = crossing.advance(&self.view, key) else {
             return Ok(false);
         };
-        crossing.join(&known.start, &known.end);
-        crossing.entries = crossing.entries.saturating_add(known.entries);
         match self.direction {
             Direction::Forward => merge.seek(Some(&known.end.min(self.upper.clone())))?,
             Direction::Backward => merge.seek_before(Some(&known.start.max(self.lower.clone())))?,
@@ -319,7 +309,7 @@ impl Cursor {
     /// Records the gap that ends at the current position, for use by later cursors.
     #[cold]
     pub(super) fn remember_gap(&mut self) {
-        let Some(mut gap) = self.gap.take() else {
+        let Some(crossing) = self.crossing.take() else {
             return;
         };
         let edge = match (self.direction, self.is_valid()) {
@@ -328,11 +318,7 @@ impl Cursor {
             (Direction::Backward, true) => keys::successor(&self.key),
             (Direction::Backward, false) => self.lower.clone(),
         };
-        gap.join(&edge, &edge);
-        // A short gap would only displace a long one.
-        if gap.entries > GAP_ENTRIES_MIN {
-            self.view.remember_gap(gap);
-        }
+        crossing.finish(&self.view, &edge);
     }
 
     /// The newest range tombstone over `key`.
@@ -363,6 +349,6 @@ fn raw(source: &Source) -> Result<RawVersion, Error> {
 }
 
 /// Versions to skip one by one before a search is worth it.
-const SKIP_STEPS_MAX: u32 = 8;
+const SKIP_STEPS_MAX: u64 = 8;
 /// Covered entries to skip one by one before a search for the tombstone's end is worth it.
-const COVERED_STEPS_MAX: u32 = 4;
+const COVERED_STEPS_MAX: u64 = 4;

@@ -1,11 +1,13 @@
 //! What reads cost, counted in moves of the merge.
 
 use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
 
 use nori_env::{MemStore, OsEntropy, SystemClock};
 
 use super::Cursor;
-use crate::{Log, Lsm, Options};
+use crate::{Error, Log, Lsm, Options};
 
 fn store() -> Lsm {
     let options = Options {
@@ -130,4 +132,85 @@ fn keys_with_a_long_common_prefix_are_returned_once_and_within_the_range() {
     }
     let found = lsm.range(long(0)..long(3)).map(|entry| entry.unwrap().0);
     assert!(found.eq([0, 1, 2].map(long)));
+}
+
+/// Runs a service registry: each round puts three keys from `name`, deletes them and lists all
+/// keys. Returns the moves of the scans, for each thousand rounds.
+fn registry_moves(rounds: u32, live: u32, is_forward: bool, name: impl Fn(u32) -> u32) -> Vec<u64> {
+    let lsm = store();
+    for number in 0..400 {
+        lsm.delete(&key(number)).unwrap();
+    }
+    for number in 0..live {
+        let between = [&key(number * (u32::MAX / live))[..], b"live"].concat();
+        lsm.put(&between, b"up").unwrap();
+    }
+    let mut thousands = vec![0; rounds as usize / 1_000];
+    for round in 0..rounds {
+        let keys = [0, 1, 2].map(|nth| key(name(3 * round + nth)));
+        for key in &keys {
+            lsm.put(key, b"up").unwrap();
+        }
+        for key in &keys {
+            lsm.delete(key).unwrap();
+        }
+        let mut cursor = lsm.cursor(&lsm.snapshot());
+        type Move = fn(&mut Cursor) -> Result<bool, Error>;
+        let (begin, step): (Move, Move) = if is_forward {
+            (Cursor::first, Cursor::next)
+        } else {
+            (Cursor::last, Cursor::prev)
+        };
+        let mut listed = u32::from(begin(&mut cursor).unwrap());
+        while step(&mut cursor).unwrap() {
+            listed += 1;
+        }
+        assert_eq!(listed, live, "round {round}");
+        thousands[round as usize / 1_000] += moves(&cursor);
+    }
+    thousands
+}
+
+fn scattered(number: u32) -> u32 {
+    number.wrapping_mul(0x9e37_79b9)
+}
+
+#[test]
+fn registry_scans_do_not_get_slower() {
+    let names: [fn(u32) -> u32; 4] = [
+        |number| 100 * (1 + number % 3),
+        |number| number,
+        |number| u32::MAX - number,
+        scattered,
+    ];
+    for (nth, name) in names.into_iter().enumerate() {
+        for is_forward in [true, false] {
+            let moves = registry_moves(5_000, 0, is_forward, name);
+            let is_steady = moves.iter().all(|later| *later <= moves[0] * 5 / 4);
+            assert!(is_steady, "names {nth}, forward {is_forward}: {moves:?}");
+        }
+    }
+}
+
+#[test]
+fn registry_scans_cost_a_few_moves_for_each_live_key() {
+    let live = 50;
+    let moves = registry_moves(3_000, live, true, scattered);
+    // By now, 180 keys have been deleted between each two live keys, with two entries each.
+    assert!(moves[2] < 1_000 * u64::from(live) * 50, "{moves:?}");
+}
+
+#[test]
+fn gap_is_not_checked_until_the_steps_have_cost_as_much() {
+    let lsm = store();
+    for number in 0..10_000 {
+        lsm.delete(&key(number)).unwrap();
+    }
+    assert_eq!(lsm.range(..).count(), 0);
+    for number in 10_000..14_000 {
+        lsm.put(&key(number), b"elsewhere").unwrap();
+    }
+    let mut cursor = lsm.cursor(&lsm.snapshot());
+    assert!(cursor.first().unwrap() && cursor.key() == key(10_000));
+    assert!((980..1_020).contains(&moves(&cursor)), "{}", moves(&cursor));
 }
