@@ -8,6 +8,7 @@ pub(crate) mod change;
 pub(crate) mod gaps;
 pub(crate) mod guards;
 pub(crate) mod heat;
+pub(crate) mod horizon;
 pub(crate) mod levels;
 pub(crate) mod manifest;
 #[cfg(feature = "mutants")]

@@ -556,6 +556,18 @@ mutants! {
     /// It blocks all keys of its group.
     CorruptWriteProposed: "norikv-node", Cluster,
         "proposes a write that needs a record known to be corrupt";
+    /// A repair then copies deleted keys back from a replica that has missed the deletes.
+    HoleDatedByNewestEntry: "nori-lsm", Unit,
+        "takes a corrupt table's newest entry for the last change in its range";
+    /// The tables may hold the only intact copy of a key.
+    RejoinErasesTables: "norikv-node", Unit,
+        "erases a recovering replica's tables before it has their replacement";
+    /// A majority of rebuilt replicas with corrupt tables then never votes again.
+    OriginOnlyInTables: "norikv-node", Unit,
+        "keeps no copy of a replica's origin in the log";
+    /// If the only intact replica is an entry behind, the group never elects a leader.
+    SuspendedRejectsOlderSnapshot: "norikv-node", Unit,
+        "rejects an older snapshot although the suspended replica's log has the entries since";
 }
 
 #[cfg(all(test, feature = "mutants"))]

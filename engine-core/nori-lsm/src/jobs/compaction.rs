@@ -7,6 +7,9 @@
 //! In the lower level, either all tables of a slot are inputs or none are. If none are, the new
 //! tables are stacked on top of the slot's tables.
 //!
+//! A tombstone also stays above a compaction that is still running, which keeps the
+//! [horizons](crate::tree::horizon) of that compaction's outputs valid.
+//!
 //! A [purge](super::purge) stays in its level, and also drops what newer runs hide.
 
 use alloc::boxed::Box;
@@ -30,6 +33,7 @@ use crate::jobs::reconcile::{Caller, Reconcile};
 use crate::read::merging_iter::MergingIter;
 use crate::read::source::{self, Source};
 use crate::tree::change::Change;
+use crate::tree::guards::KeyRange;
 use crate::tree::levels::{Levels, Run};
 use crate::tree::run_writer::RunWriter;
 use crate::tree::table_file::{Origin, TableFile};
@@ -43,6 +47,8 @@ pub(crate) struct Compaction {
     inputs: BTreeSet<u64>,
     /// The levels when the inputs were chosen. No data is added below the inputs later.
     levels: Arc<Levels>,
+    /// The key ranges that compactions of lower levels were writing at that time.
+    running_below: Vec<KeyRange>,
     work: Work,
 }
 
@@ -78,6 +84,7 @@ impl Compaction {
         levels: Arc<Levels>,
         options: &Options,
         reclaimed: BTreeSet<u64>,
+        running_below: Vec<KeyRange>,
     ) -> Self {
         let inputs = plan.inputs.iter().map(|(_, table)| table.number).collect();
         let work = match plan.action {
@@ -90,10 +97,15 @@ impl Compaction {
                 // A range tombstone is dropped once nothing that it could cover lies below.
                 let kept = ranges.iter().filter(|tombstone| {
                     let (start, end) = (&tombstone.start, &tombstone.end);
-                    match &neighbours {
-                        Some(neighbours) => neighbours.is_any_below(tombstone),
-                        None => levels.is_any_below(plan.output, start, end, &inputs),
-                    }
+                    let keys = KeyRange {
+                        from: start.clone(),
+                        to: Some(end.clone()),
+                    };
+                    running_below.iter().any(|range| range.overlaps(&keys))
+                        || match &neighbours {
+                            Some(neighbours) => neighbours.is_any_below(tombstone),
+                            None => levels.is_any_below(plan.output, start, end, &inputs),
+                        }
                 });
                 #[cfg(feature = "mutants")]
                 let kept = kept.filter(|_| !mutants::drops_tombstones_early());
@@ -117,6 +129,7 @@ impl Compaction {
                     reconcile: None,
                     out: out
                         .with_filter(filter_bits(&levels, plan.bytes(), options))
+                        .with_horizon(levels.last_seqno)
                         .with_ranges(RangeTombstones::newest(kept))
                         .with_values(Arc::clone(&files), reclaimed),
                     ranges,
@@ -129,6 +142,7 @@ impl Compaction {
             plan,
             inputs,
             levels,
+            running_below,
             work,
         }
     }
@@ -214,10 +228,11 @@ impl Compaction {
             if mutants::drops_tombstones_early() {
                 return false;
             }
-            match neighbours {
-                Some(neighbours) => neighbours.is_below(key),
-                None => self.levels.is_below(self.plan.output, key, &self.inputs),
-            }
+            self.running_below.iter().any(|range| range.contains(key))
+                || match neighbours {
+                    Some(neighbours) => neighbours.is_below(key),
+                    None => self.levels.is_below(self.plan.output, key, &self.inputs),
+                }
         };
         let moved_before = out.values().relocated_bytes();
         let mut spent = 0;

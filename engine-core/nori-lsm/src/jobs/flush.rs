@@ -57,6 +57,7 @@ impl Flush {
         let out = RunWriter::new(context.table_bytes_max)
             .above_level(levels, base, options)
             .with_filter(bits)
+            .with_horizon(memtables[0].last().max(levels.last_seqno))
             .with_ranges(ranges.clone());
         Self {
             next: memtables.iter().map(|it| it.list().first()).collect(),

@@ -88,10 +88,11 @@ impl Neighbours {
         runs.any(|(run, _)| source::is_covered(meta, &run.range_tombstones, SeqNo::MAX))
     }
 
-    /// Whether an older run may hold `key`, by its filters.
+    /// Whether an older run may hold `key`, by its filters. The filter of a corrupt table does not
+    /// count: it may be readable only for as long as it is cached.
     pub(crate) fn is_below(&self, key: &[u8]) -> bool {
         let mut files = self.older.iter().filter_map(|run| run.table_of(key));
-        files.any(|file| file.table.may_contain(key))
+        files.any(|file| file.is_set_aside() || file.table.may_contain(key))
     }
 
     /// Whether an older run may hold a key that `tombstone` covers.

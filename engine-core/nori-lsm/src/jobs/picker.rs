@@ -407,6 +407,12 @@ impl Picker {
         plan: Plan,
     ) -> Compaction {
         self.next_id += 1;
+        let running_below = self
+            .busy
+            .iter()
+            .filter(|busy| busy.output > plan.output && busy.range.overlaps(&plan.range))
+            .map(|busy| busy.range.clone())
+            .collect();
         self.busy.push(Reservation {
             id: plan.id,
             level,
@@ -414,7 +420,7 @@ impl Picker {
             range: plan.range.clone(),
         });
         let reclaimed = self.files_due(levels);
-        Compaction::new(plan, Arc::clone(levels), options, reclaimed)
+        Compaction::new(plan, Arc::clone(levels), options, reclaimed, running_below)
     }
 
     /// Once there is enough garbage, adds a candidate for the slot whose table points to the most

@@ -5,6 +5,7 @@ use norikv_types::{Mutant, breaks};
 
 use crate::memory::memtable::Memtable;
 use crate::read::view::View;
+use crate::tree::table_file::TableFile;
 
 /// A seqno that shows every write, in place of the reader's own.
 pub(super) fn later_seqno() -> Option<SeqNo> {
@@ -25,4 +26,9 @@ pub(super) fn hide_damage<E>(read: Result<Option<Found>, E>) -> Result<Option<Fo
 
 pub(super) fn gives_deleted_key(kind: ValueKind) -> bool {
     kind == ValueKind::Tombstone && breaks(Mutant::IterGivesDeleted)
+}
+
+/// The highest seqno in `table`, in place of its horizon.
+pub(super) fn newest_entry(table: &TableFile) -> Option<SeqNo> {
+    breaks(Mutant::HoleDatedByNewestEntry).then(|| table.meta().seqno_max)
 }

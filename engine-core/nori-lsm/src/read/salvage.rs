@@ -16,6 +16,7 @@ use crate::base::keys;
 use crate::read::pins::Pin;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
+use crate::tree::horizon;
 use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
 use crate::tree::table_file::quarantine::explains;
@@ -42,10 +43,12 @@ pub struct Hole {
     pub range: Range<Bytes>,
     /// Why the table was set aside.
     pub error: Error,
-    /// A key whose lookup fails here was not written after this.
+    /// A key whose lookup fails here was neither written nor deleted after this.
     ///
-    /// `None` if the table's filter is lost. A compaction may have trusted that filter and dropped a later
-    /// tombstone, so the key is only known to be unchanged since the hole was found.
+    /// With `None`, the key is only known to be unchanged since the hole was found. That is the case for
+    /// a table that was ingested, replaced a range, or was written by a release up to 0.1.2. It is also
+    /// the case if the table's filter is lost, since a compaction may have trusted that filter and
+    /// dropped a later tombstone.
     pub unchanged_since: Option<SeqNo>,
 }
 
@@ -68,7 +71,9 @@ impl Salvage {
         } in surveyed(&view.levels, snapshot.seqno)
         {
             let error = table.damage().expect("it is set aside");
-            let unchanged_since = (!remains.is_filter_lost).then(|| table.meta().seqno_max);
+            let unchanged_since = horizon::of(&table.table).filter(|_| !remains.is_filter_lost);
+            #[cfg(feature = "mutants")]
+            let unchanged_since = super::mutants::newest_entry(table).or(unchanged_since);
             let ranges = view.not_deleted_in_memory(ranges, snapshot.seqno);
             holes.extend(
                 ranges

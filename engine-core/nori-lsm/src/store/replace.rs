@@ -17,6 +17,7 @@ use crate::store::mutants;
 use crate::tree::change::Change;
 use crate::tree::run_writer::RunWriter;
 use crate::write::read_set::ReadSet;
+use crate::write::rotation::Place;
 
 /// Yields the new entries of the ranges in ascending order, then `None`.
 pub(crate) type Entries<'a> = dyn FnMut() -> Result<Option<(Bytes, Bytes)>, Error> + 'a;
@@ -35,8 +36,10 @@ impl Engine {
             ranges.windows(2).all(|pair| pair[0].end <= pair[1].start),
             "ranges to replace must be sorted and must not overlap"
         );
-        self.scheduler.flush_all()?;
-        let seqno = self.writer.reserve_seqno()?;
+        // No memtable with only earlier writes may be flushed later: its table would lie above the
+        // new ones, with a horizon below their seqno.
+        let Place { seqno, newest } = self.writer.reserve_place()?;
+        self.scheduler.wait_for_flush(newest)?;
         let tombstones = ranges.iter().map(|range| RangeTombstone {
             start: keys::tree_key(keys::DEFAULT, &range.start),
             end: keys::tree_key(keys::DEFAULT, &range.end),

@@ -45,6 +45,10 @@ impl KeyRange {
         }
     }
 
+    pub(crate) fn contains(&self, key: &[u8]) -> bool {
+        *self.from <= *key && self.to.as_ref().is_none_or(|to| *key < **to)
+    }
+
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
         let begins_before = |a: &Self, b: &Self| b.to.as_ref().is_none_or(|to| a.from < *to);
         begins_before(self, other) && begins_before(other, self)

@@ -11,7 +11,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use nori_sstable::{RangeTombstones, TableMeta};
+use nori_sstable::{RangeTombstones, SeqNo, TableMeta};
 use norikv_types::WallMs;
 
 use crate::tree::cells::cells;
@@ -30,6 +30,8 @@ use crate::{Damage, Error, LANES_MAX, LEVEL_COUNT, LEVEL_MAX};
 pub(crate) struct Levels {
     /// Counts the changes.
     pub(crate) generation: u64,
+    /// The highest seqno that was ever flushed or in a table, even if a compaction has dropped it.
+    pub(crate) last_seqno: SeqNo,
     /// Level 0, the newest run first.
     pub(crate) level0: Vec<Arc<Run>>,
     /// The maximum number of level 0 runs that overlap one slot of the last level.
@@ -122,6 +124,7 @@ impl Levels {
         let heat = HeatMap::new(Arc::clone(&slots[usize::from(LEVEL_MAX) - 1]));
         Self {
             generation: 0,
+            last_seqno: SeqNo(0),
             level0: Vec::new(),
             level0_depth: 0,
             sorted: core::array::from_fn(|_| Vec::new()),
@@ -164,6 +167,7 @@ impl Levels {
         let removed = |level: u8, table: &TableFile| gone.contains(&(level, table.number));
         let mut next = self.clone();
         next.generation += 1;
+        next.last_seqno = self.last_seqno.max(edit.last_seqno);
         next.values = self.values_after(&gone, opened);
 
         for run in &mut next.level0 {

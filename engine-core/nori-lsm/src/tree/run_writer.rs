@@ -12,16 +12,16 @@ use core::fmt;
 
 use bytes::Bytes;
 use nori_env::ObjectId;
-use nori_sstable::{InternalKeyRef, RangeTombstones, TableBuilder, TableMeta};
+use nori_sstable::{InternalKeyRef, RangeTombstones, SeqNo, TableBuilder, TableMeta};
 
 use crate::base::keys;
 use crate::base::options::Options;
-use crate::tree::Tree;
 use crate::tree::guards::Slots;
 use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
 use crate::tree::value_file::ValueFiles;
 use crate::tree::value_writer::{self, Refs, ValueWriter};
+use crate::tree::{Tree, horizon};
 use crate::{Error, LEVEL_MAX};
 
 /// Tables under construction.
@@ -39,6 +39,8 @@ pub(crate) struct RunWriter {
     border: Option<Bytes>,
     /// Bits of a filter for each key, where they differ from the options'.
     filter_bits: Option<u32>,
+    /// The [horizon] of all its tables, if one is known.
+    horizon: Option<SeqNo>,
     /// Range tombstones of the whole run; each table gets its part.
     ranges: RangeTombstones,
     /// Where the table under construction begins: after everything in the tables before.
@@ -60,6 +62,7 @@ impl RunWriter {
             guard: None,
             border: None,
             filter_bits: None,
+            horizon: None,
             ranges: RangeTombstones::default(),
             from: Vec::new(),
             values: ValueWriter::default(),
@@ -91,6 +94,12 @@ impl RunWriter {
     /// Takes `bits` for each key in the filter.
     pub(crate) const fn with_filter(mut self, bits: u32) -> Self {
         self.filter_bits = Some(bits);
+        self
+    }
+
+    /// Gives the tables a [horizon].
+    pub(crate) const fn with_horizon(mut self, horizon: SeqNo) -> Self {
+        self.horizon = Some(horizon);
         self
     }
 
@@ -223,7 +232,11 @@ impl RunWriter {
             None => {
                 let number = tree.next_table_number();
                 self.numbers.push(number);
-                Box::new(tree.build_table(number, self.filter_bits)?)
+                let mut builder = Box::new(tree.build_table(number, self.filter_bits)?);
+                if let Some(seqno) = self.horizon {
+                    horizon::store(&mut builder, seqno)?;
+                }
+                builder
             }
         };
         Ok(self.builder.insert(builder))

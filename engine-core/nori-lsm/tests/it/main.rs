@@ -20,6 +20,7 @@ mod flips;
 mod format_page;
 mod fuzz;
 mod gaps;
+mod horizon;
 mod ingest;
 mod keyspaces;
 mod layout;
