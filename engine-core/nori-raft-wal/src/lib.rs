@@ -12,7 +12,7 @@ mod restore;
 mod wal_log;
 
 pub use error::{PortError, PortErrorKind};
-pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};
+pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicaOrigin, ReplicatedLog};
 pub use restore::restore;
 pub use wal_log::{LogEvidence, WalLog};
 

@@ -61,6 +61,25 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
     /// As [`append`](Self::append).
     fn begin_behind(&self, group: GroupId, at: Version) -> Result<(), PortError>;
 
+    /// Stores the origins of replicas, durably and with one sync. A group keeps its origin until its log
+    /// is reset to position 0. By default nothing is stored.
+    ///
+    /// **Releases up to 0.1.2 cannot open a log that has an origin.**
+    ///
+    /// # Errors
+    /// As [`append`](Self::append).
+    fn store_origins(&self, origins: &[(GroupId, ReplicaOrigin)]) -> Result<(), PortError> {
+        let _ = origins;
+        Ok(())
+    }
+
+    /// The stored origin of the replica of `group`; `None` if there is none, or if corruption may have
+    /// destroyed a later one.
+    fn origin(&self, group: GroupId) -> Option<ReplicaOrigin> {
+        let _ = group;
+        None
+    }
+
     /// The damage that was found when the log was opened.
     fn report(&self) -> LogReport;
 
@@ -87,6 +106,16 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
     fn shrink(&self) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
         Ok(Vec::new())
     }
+}
+
+/// How a replica became a member of its group. This decides from which position on it may vote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ReplicaOrigin {
+    /// It is one of the group's initial members.
+    Initial,
+    /// A leader whose log ended at this position has invited it; zero if the position is unknown.
+    Invited(Version),
 }
 
 /// A group's [`Persist`], borrowed for [`ReplicatedLog::append`]. Its parts take effect in the

@@ -7,7 +7,8 @@
 //!
 //! Kinds of records: an *append* truncates its group's log at its index and adds an entry, a
 //! *rewrite* copies an entry without truncating, a *hard state* replaces the previous one, a
-//! *reset* restarts the group's log, and a *release* marks entries as no longer needed.
+//! *reset* restarts the group's log, a *release* marks entries as no longer needed, and an *origin*
+//! says how the replica became a member.
 
 mod fetch;
 mod group;
@@ -35,7 +36,9 @@ use nori_wal::{Lsn, Wal};
 use norikv_types::{GroupId, LogIndex, Version};
 use smallvec::SmallVec;
 
-use crate::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
+use crate::{
+    GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicaOrigin, ReplicatedLog,
+};
 use group::{GroupState, Place};
 pub use guard::LogEvidence;
 use record::WalRecordRef;
@@ -86,7 +89,7 @@ const BATCH_BYTES_MAX: u64 = 1 << 20;
 const STATE_BYTES: u64 = 256 << 10;
 /// Tables take at most 1/`STATE_DIVISOR` of the log.
 const STATE_DIVISOR: u64 = 32;
-/// Bytes of a group in a table.
+/// Bytes of a group in a table, without its origin.
 const ROW_BYTES: u64 = 61;
 /// Space reserved in a segment for data other than records.
 const SLACK_BYTES: u64 = 16 << 10;
@@ -459,11 +462,13 @@ impl ReplicatedLog for WalLog {
                 is_doubtful: true,
             }));
         }
-        if state.groups.contains_key(&group) {
+        let Some(group_state) = state.groups.get(&group) else {
+            return Ok(None);
+        };
+        group_state.empty_log().map(Some).ok_or_else(|| {
             let detail = format!("the log of {group} was written to since it was opened");
-            return Err(PortError::new(PortErrorKind::Other, detail));
-        }
-        Ok(None)
+            PortError::new(PortErrorKind::Other, detail)
+        })
     }
 
     fn read(
@@ -501,6 +506,26 @@ impl ReplicatedLog for WalLog {
         drop(state);
         self.wal.commit().map_err(port_error)?;
         Ok(())
+    }
+
+    fn store_origins(&self, origins: &[(GroupId, ReplicaOrigin)]) -> Result<(), PortError> {
+        let mut state = self.state.lock();
+        for &(group, origin) in origins {
+            let stored = state.groups.get(&group).and_then(|log| log.origin);
+            if stored != Some(origin) {
+                let mut batch = Few::from_iter([WalRecordRef::Origin { group, origin }]);
+                self.stage_group(&mut state, group, &mut batch)?;
+            }
+        }
+        drop(state);
+        self.wal.commit().map_err(port_error)?;
+        Ok(())
+    }
+
+    fn origin(&self, group: GroupId) -> Option<ReplicaOrigin> {
+        let state = self.state.lock();
+        let group_state = state.groups.get(&group)?;
+        group_state.origin.filter(|_| !group_state.is_doubtful)
     }
 
     fn report(&self) -> LogReport {

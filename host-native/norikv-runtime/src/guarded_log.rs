@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 
 use nori_raft::{Entry, IndexRange, log_loss_epoch};
 use norikv_node::adapters::WalLog;
+use norikv_node::ports::ReplicaOrigin;
 use norikv_node::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 use norikv_types::{GroupId, LogIndex, Version};
 
@@ -91,6 +92,14 @@ impl ReplicatedLog for GuardedLog {
 
     fn begin_behind(&self, group: GroupId, at: Version) -> Result<(), PortError> {
         self.wal.begin_behind(group, at)
+    }
+
+    fn store_origins(&self, origins: &[(GroupId, ReplicaOrigin)]) -> Result<(), PortError> {
+        self.wal.store_origins(origins)
+    }
+
+    fn origin(&self, group: GroupId) -> Option<ReplicaOrigin> {
+        self.wal.origin(group)
     }
 
     fn report(&self) -> LogReport {

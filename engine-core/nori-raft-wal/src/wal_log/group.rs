@@ -13,6 +13,7 @@ use norikv_types::{GroupId, LogIndex, Term, Version};
 use super::mutants;
 use super::record::WalRecordRef;
 use super::table::Row;
+use crate::{GroupLog, ReplicaOrigin};
 
 /// One group's part of the log.
 #[derive(Debug, Clone, Default)]
@@ -28,6 +29,7 @@ pub(super) struct GroupState {
     pub(super) lost: Option<Version>,
     /// Damage may have destroyed a newer hard state.
     pub(super) is_doubtful: bool,
+    pub(super) origin: Option<ReplicaOrigin>,
     /// Where each term begins, ascending.
     terms: Vec<Version>,
 }
@@ -76,13 +78,27 @@ impl GroupState {
                 self.spans.clear();
                 self.terms.clear();
                 self.lost = None;
-                self.is_doubtful &= *at != Version::default();
+                if *at == Version::default() {
+                    (self.is_doubtful, self.origin) = (false, None);
+                }
                 self.start = *at;
                 self.logged_start = *at;
             }
             WalRecordRef::Release { up_to, .. } => self.logged_start = *up_to,
+            WalRecordRef::Origin { origin, .. } => self.origin = Some(*origin),
             WalRecordRef::State { .. } => {}
         }
+    }
+
+    /// The group's log, if it has no entries and has lost none.
+    pub(super) fn empty_log(&self) -> Option<GroupLog> {
+        (self.spans.is_empty() && self.lost.is_none()).then(|| GroupLog {
+            hard_state: self.hard_state,
+            start: self.start,
+            entries: Vec::new(),
+            damaged: Vec::new(),
+            is_doubtful: self.is_doubtful,
+        })
     }
 
     /// The group's row in a table.
@@ -107,6 +123,7 @@ impl GroupState {
                 },
             },
             is_doubtful: self.is_doubtful,
+            origin: self.origin,
         }
     }
 

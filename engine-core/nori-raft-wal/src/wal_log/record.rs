@@ -6,6 +6,7 @@
 //! | 3 hard state | group u32 · term u64 · vote u64 (0 none) · commit u64 |
 //! | 4 reset, 5 release | group u32 · term u64 · index u64 |
 //! | 6 state | u32 0 · a table of all groups |
+//! | 7 origin | group u32 · kind u8 (1 initial member, 2 invited) · for kind 2: term u64 · index u64 |
 
 use alloc::vec::Vec;
 
@@ -14,6 +15,7 @@ use nori_raft::{Configuration, Entry, HardState, Payload};
 use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
 
 use super::table::Table;
+use crate::ReplicaOrigin;
 
 /// One record in the write-ahead log. A [`PersistRef`](crate::PersistRef) is written as several:
 /// one for its hard state, one for its reset, and one for each entry.
@@ -36,6 +38,11 @@ pub(super) enum WalRecord<E = Entry, T = Table> {
     Release { group: GroupId, up_to: Version },
     /// The state of all groups.
     State { table: T },
+    /// Replaces the origin of the group's replica.
+    Origin {
+        group: GroupId,
+        origin: ReplicaOrigin,
+    },
 }
 
 /// A record to be written. It borrows its entry, and its table is already encoded.
@@ -53,6 +60,9 @@ const HARD_STATE: u8 = 3;
 const RESET: u8 = 4;
 const RELEASE: u8 = 5;
 const STATE: u8 = 6;
+const ORIGIN: u8 = 7;
+const INITIAL: u8 = 1;
+const INVITED: u8 = 2;
 const NOOP: u8 = 0;
 const COMMAND: u8 = 1;
 const CONFIGURATION: u8 = 2;
@@ -69,7 +79,8 @@ impl WalRecordRef<'_> {
             | Self::Rewrite { group, .. }
             | Self::HardState { group, .. }
             | Self::Reset { group, .. }
-            | Self::Release { group, .. } => group,
+            | Self::Release { group, .. }
+            | Self::Origin { group, .. } => group,
             Self::State { .. } => GroupId(0),
         }
     }
@@ -83,6 +94,7 @@ impl WalRecordRef<'_> {
             Self::Reset { .. } => RESET,
             Self::Release { .. } => RELEASE,
             Self::State { .. } => STATE,
+            Self::Origin { .. } => ORIGIN,
         };
         out.push(kind);
         out.extend_from_slice(&self.group().0.to_le_bytes());
@@ -107,6 +119,7 @@ impl WalRecordRef<'_> {
                 put_version(out, *version);
             }
             Self::State { table } => out.extend_from_slice(table),
+            Self::Origin { origin, .. } => put_origin(out, *origin),
         }
     }
 }
@@ -140,6 +153,10 @@ impl WalRecord {
             },
             STATE => Self::State {
                 table: super::table::decode(rest)?,
+            },
+            ORIGIN => Self::Origin {
+                group,
+                origin: take_origin(&mut rest)?,
             },
             _ => return None,
         })
@@ -192,6 +209,24 @@ pub(super) fn take_version(rest: &mut &[u8]) -> Option<Version> {
         term: Term(take_u64(rest)?),
         index: LogIndex(take_u64(rest)?),
     })
+}
+
+pub(super) fn put_origin(out: &mut Vec<u8>, origin: ReplicaOrigin) {
+    match origin {
+        ReplicaOrigin::Initial => out.push(INITIAL),
+        ReplicaOrigin::Invited(since) => {
+            out.push(INVITED);
+            put_version(out, since);
+        }
+    }
+}
+
+pub(super) fn take_origin(rest: &mut &[u8]) -> Option<ReplicaOrigin> {
+    match take_u8(rest)? {
+        INITIAL => Some(ReplicaOrigin::Initial),
+        INVITED => take_version(rest).map(ReplicaOrigin::Invited),
+        _ => None,
+    }
 }
 
 fn put_configuration(out: &mut Vec<u8>, configuration: &Configuration) {

@@ -26,7 +26,7 @@ use super::mutants;
 use super::record::{Arena, WalRecord, WalRecordRef, group_of};
 use super::runs::Runs;
 use super::table::{self, Table};
-use crate::{GroupLog, PortError, PortErrorKind};
+use crate::{GroupLog, PortError, PortErrorKind, ReplicaOrigin};
 
 /// The state of all groups after the records replayed so far.
 #[derive(Debug, Default)]
@@ -54,6 +54,7 @@ struct ReplayedGroup {
     /// Entries from before damage, which may have been replaced by a damaged record.
     suspect: Option<IndexRange>,
     is_doubtful: bool,
+    origin: Option<ReplicaOrigin>,
 }
 
 impl Replay {
@@ -106,6 +107,7 @@ impl Replay {
                 start,
                 entries,
                 is_doubtful,
+                origin,
                 ..
             } = replayed_group;
             let mut state = GroupState::default();
@@ -132,6 +134,7 @@ impl Replay {
                 index: range.up_to,
             });
             state.is_doubtful = is_doubtful;
+            state.origin = origin;
             let log = GroupLog {
                 hard_state,
                 start,
@@ -180,6 +183,7 @@ impl Replay {
             replayed_group.entries.cut(row.last.index.next());
             replayed_group.last = row.last.index;
             replayed_group.is_doubtful = row.is_doubtful;
+            replayed_group.origin = row.origin;
         }
     }
 
@@ -217,7 +221,9 @@ impl Replay {
             WalRecord::Reset { group, at } => {
                 let replayed_group = self.replayed_group(group);
                 // A reset to zero forgets everything, so nothing is left to doubt.
-                replayed_group.is_doubtful &= at != Version::default();
+                if at == Version::default() {
+                    (replayed_group.is_doubtful, replayed_group.origin) = (false, None);
+                }
                 replayed_group.entries.clear();
                 replayed_group.suspect = None;
                 replayed_group.start = at;
@@ -226,6 +232,7 @@ impl Replay {
             WalRecord::Release { group, up_to } => {
                 self.replayed_group(group).release(up_to);
             }
+            WalRecord::Origin { group, origin } => self.replayed_group(group).origin = Some(origin),
             WalRecord::State { table } => self.state(&table),
         }
     }
@@ -255,6 +262,7 @@ impl ReplayedGroup {
             start,
             last,
             is_doubtful,
+            origin,
             ..
         } = *self;
         let known = if last == start.index {
@@ -271,6 +279,7 @@ impl ReplayedGroup {
                 index: last,
             },
             is_doubtful,
+            origin,
         }
     }
 

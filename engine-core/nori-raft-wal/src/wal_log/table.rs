@@ -5,6 +5,9 @@
 //! group in order: group u32 · hard state (term, vote, commit: u64 each) · start (term, index: u64
 //! each) · last (term, index: u64 each; term 0: not known) · flags u8 (1: the hard state may be an
 //! old one). Little-endian. Version 1 has no flags, and the last index without its term.
+//!
+//! Version 3 is written only if a group has an origin. That follows its row's flags, which then have
+//! the bit 2.
 
 use alloc::vec::Vec;
 
@@ -12,11 +15,15 @@ use nori_raft::HardState;
 use norikv_types::{GroupId, LogIndex, Term, Version};
 
 use super::record::{
-    put_hard_state, put_version, take_hard_state, take_u8, take_u32, take_u64, take_version,
+    put_hard_state, put_origin, put_version, take_hard_state, take_origin, take_u8, take_u32,
+    take_u64, take_version,
 };
+use crate::ReplicaOrigin;
 
 const VERSION: u8 = 2;
+const VERSION_WITH_ORIGINS: u8 = 3;
 const UNPROVEN: u8 = 1;
+const HAS_ORIGIN: u8 = 2;
 
 /// The state of all groups at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -37,6 +44,7 @@ pub(super) struct Row {
     pub(super) last: Version,
     /// Damage may have destroyed a newer hard state, and newer entries.
     pub(super) is_doubtful: bool,
+    pub(super) origin: Option<ReplicaOrigin>,
 }
 
 pub(super) fn encode(rows: impl Iterator<Item = Row>, is_partial: bool) -> Vec<u8> {
@@ -46,7 +54,14 @@ pub(super) fn encode(rows: impl Iterator<Item = Row>, is_partial: bool) -> Vec<u
         put_hard_state(&mut out, &row.hard_state);
         put_version(&mut out, row.start);
         put_version(&mut out, row.last);
-        out.push(u8::from(row.is_doubtful));
+        let flags = u8::from(row.is_doubtful);
+        if let Some(origin) = row.origin {
+            out[0] = VERSION_WITH_ORIGINS;
+            out.push(flags | HAS_ORIGIN);
+            put_origin(&mut out, origin);
+        } else {
+            out.push(flags);
+        }
     }
     out
 }
@@ -57,7 +72,7 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Table> {
     let version = take_u8(&mut rest)?;
     let flags = match version {
         1 => 0,
-        VERSION => take_u8(&mut rest)?,
+        VERSION | VERSION_WITH_ORIGINS => take_u8(&mut rest)?,
         _ => return None,
     };
     let mut rows = Vec::new();
@@ -77,12 +92,18 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Table> {
             }
             _ => (take_version(&mut rest)?, take_u8(&mut rest)?),
         };
+        let origin = if version == VERSION_WITH_ORIGINS && row_flags & HAS_ORIGIN != 0 {
+            Some(take_origin(&mut rest)?)
+        } else {
+            None
+        };
         rows.push(Row {
             group,
             hard_state,
             start,
             last,
             is_doubtful: row_flags & UNPROVEN != 0,
+            origin,
         });
     }
     let is_partial = flags & UNPROVEN != 0;

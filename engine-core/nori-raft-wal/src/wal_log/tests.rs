@@ -1,5 +1,6 @@
 mod damage;
 mod missing;
+mod origins;
 mod shrink;
 
 use alloc::vec;
@@ -407,6 +408,7 @@ fn every_record_kind_is_documented_with_its_first_byte() {
         index: LogIndex(1),
         payload: Payload::Noop,
     };
+    let origin = ReplicaOrigin::Initial;
     let records = one_of_each! {
         "append": Append { group, entry },
         "rewrite": Rewrite { group, entry },
@@ -414,6 +416,7 @@ fn every_record_kind_is_documented_with_its_first_byte() {
         "reset": Reset { group, at },
         "release": Release { group, up_to },
         "state": State { table },
+        "origin": Origin { group, origin },
     };
     let written = records.map(|(name, record)| {
         let mut bytes = Vec::new();
