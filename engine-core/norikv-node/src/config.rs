@@ -66,8 +66,11 @@ pub struct NodeConfig {
     /// While a member is absent, its groups keep more log than that: each up to its own size, until the
     /// node's log reaches this size or a tenth of the free space. 0, the default, keeps no more.
     pub absence_log_bytes_max: u64,
-    /// Set by [`restore_readable`](crate::host::restore_readable), with the start of each group's log.
-    pub(crate) unreadable_groups: BTreeMap<GroupId, LogIndex>,
+    /// Set by [`restore_readable`](crate::host::restore_readable).
+    pub(crate) unreadable_groups: BTreeMap<GroupId, Suspension>,
+    /// Whether the host and its storage carry out the steps of a repair, which those of releases before
+    /// 0.1.2 do not. Also set by `restore_readable`.
+    pub(crate) has_repair_ports: bool,
     /// A flush is requested when the unflushed log of all groups exceeds this many bytes.
     pub unflushed_bytes_max: u64,
     /// Snapshot transfer.
@@ -229,12 +232,22 @@ impl NodeConfig {
             keep_log_entries: 16_384,
             absence_log_bytes_max: 0,
             unreadable_groups: BTreeMap::new(),
+            has_repair_ports: false,
             unflushed_bytes_max: 256 << 20,
             snapshot: SnapshotOptions::default(),
             scrub: ScrubOptions::default(),
             seed: id.0,
         }
     }
+}
+
+/// A replica that cannot start, because its group's own records are unreadable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Suspension {
+    /// Its log can bring a snapshot from this index on up to `applied`.
+    pub(crate) oldest_snapshot: LogIndex,
+    /// It had applied at least this index.
+    pub(crate) applied: LogIndex,
 }
 
 /// The highest cluster version that this release supports.
@@ -246,7 +259,8 @@ impl NodeConfig {
 /// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
 /// | 4 | every member reports its disk, and answers for its health over the peers' connection; commands of format 6, and cuts |
 /// | 5 | every member accepts a token as the cursor of an HTTP scan; a node reports forwarded requests that are blocked; change streams |
-pub const CLUSTER_VERSION_MAX: u16 = 5;
+/// | 6 | the log holds the origin of each replica |
+pub const CLUSTER_VERSION_MAX: u16 = 6;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;
 

@@ -70,7 +70,7 @@ pub enum Event {
         group: GroupId,
     },
     /// The replica here is being erased: it was removed from its group, or its vote was in doubt
-    /// and the group no longer counts it.
+    /// and it cannot keep its tables while it rejoins.
     ReplicaRemoved {
         /// The group.
         group: GroupId,
@@ -141,6 +141,14 @@ pub enum Event {
     StorageDamaged(PortError),
     /// The storage has no known damage any more.
     StorageRepaired,
+    /// The replica here may have lost its vote, and the group no longer counts it. It gives up its log,
+    /// keeps its tables, and continues as a learner.
+    ReplicaRejoins {
+        /// The group.
+        group: GroupId,
+        /// It votes again once its log has reached this position.
+        since: Version,
+    },
 }
 
 /// Why a frame was dropped.

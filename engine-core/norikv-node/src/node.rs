@@ -36,7 +36,7 @@ use crate::disk::{idle_log, space};
 use crate::host::Stored;
 use crate::io::{Input, Output};
 use crate::membership::bootstrap::Bootstrap;
-use crate::membership::lifecycle::{Completed, Lifecycle};
+use crate::membership::lifecycle::{Completed, Lifecycle, StorageStep};
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::replicas::LocalReplicas;
@@ -317,13 +317,16 @@ impl Node {
                     self.repairs.poll_soon(cx.now);
                 }
             }
-            Input::Repaired { step, result } => {
-                self.repair(|repairs, env| repairs.handle_step_done(env, step, *result));
-            }
-            Input::Restored { group, result } => {
-                self.repair(|repairs, env| repairs.handle_restored(env, group, *result));
-                self.lifecycle.schedule_member_queries(&self.cx);
-            }
+            Input::Repaired { step, result } => match StorageStep::from_id(step) {
+                Some(step) => {
+                    if let Err(error) = self.lifecycle.handle_step_done(cx, step, result.map(drop))
+                    {
+                        self.halt(error);
+                    }
+                }
+                None => self.repair(|repairs, env| repairs.handle_step_done(env, step, *result)),
+            },
+            Input::Restored { group, result } => self.handle_restored(group, *result),
             Input::Abandoned(calls) => self.requests.drop_abandoned(calls),
             Input::GroupBytes(bytes) => cx.volumes.group_bytes = bytes,
             Input::Congested { peer, is_congested } => {
@@ -417,6 +420,8 @@ impl Node {
                     break;
                 }
             }
+            self.lifecycle
+                .copy_origins(&mut self.cx, &mut self.replicas, self.map.version());
             self.coordinator.schedule(&self.cx, &self.requests);
             self.liveness.send_alive(&mut self.cx, &self.map);
         }
@@ -450,6 +455,7 @@ impl Node {
             replicas: &mut self.replicas,
             liveness: &mut self.liveness,
             snapshots: &mut self.snapshots,
+            lifecycle: &self.lifecycle,
             map: &self.map,
         };
         let result = step(&mut self.repairs, &mut env);

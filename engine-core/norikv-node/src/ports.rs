@@ -12,7 +12,9 @@ mod router;
 mod storage;
 
 pub use membership::{Membership, MembershipOutput};
-pub use nori_raft_wal::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
+pub use nori_raft_wal::{
+    GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicaOrigin, ReplicatedLog,
+};
 pub use prefix_set::PrefixSet;
 pub use repair::{RepairRequest, RepairResponse};
 pub use router::Router;

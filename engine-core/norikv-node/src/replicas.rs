@@ -3,6 +3,7 @@
 //! **Invariant: a replica that has taken an input is dirty until its Raft is drained.** Its
 //! deadline is registered again after that.
 
+mod catching_up;
 mod corruption;
 mod holds;
 mod local_replica;
@@ -64,6 +65,10 @@ pub(crate) struct LocalReplicas {
     holds: Holds,
     corruption: Corruption,
     send_windows: SendWindows,
+    /// These replicas serve no reads until they have applied these indexes.
+    catching_up: BTreeMap<GroupId, LogIndex>,
+    /// A replica has started whose origin may not be in the log yet.
+    pub(crate) has_uncopied_origin: bool,
 }
 
 /// The consequences of a batch of applied entries.
@@ -98,6 +103,8 @@ impl LocalReplicas {
             holds: Holds::default(),
             corruption: Corruption::default(),
             send_windows: SendWindows::new(config.raft.peer_inflight_bytes_max),
+            catching_up: BTreeMap::new(),
+            has_uncopied_origin: false,
         };
         if let Some(map) = &config.map {
             replicas.raise_floor(cx, map);
@@ -125,7 +132,8 @@ impl LocalReplicas {
         Ok(replicas)
     }
 
-    fn start_stored(
+    /// Starts a replica from its stored state, unless that shows that this node has none.
+    pub(crate) fn start_stored(
         &mut self,
         cx: &mut Context,
         id: GroupId,
@@ -152,6 +160,7 @@ impl LocalReplicas {
         let bookkeeping = replica.bookkeeping_mut();
         bookkeeping.member_since = bookkeeping.member_since.max(restored.since.index);
         self.insert(cx, replica);
+        self.serve_from(id, restored.since.index);
         self.count_unflushed(id);
         Ok(())
     }
@@ -176,8 +185,8 @@ impl LocalReplicas {
         }
         let mut replica = self.build(&cx.config, group, &[], restored, cx.now);
         replica.bookkeeping_mut().member_since = since.index;
-        self.leader_hints.remove(&group);
         self.insert(cx, replica);
+        self.serve_from(group, since.index);
     }
 
     /// Stops a replica, and returns it.
@@ -186,6 +195,7 @@ impl LocalReplicas {
         self.dirty.retain(|dirty| *dirty != group);
         self.holds.forget(group);
         self.corruption.forget(group);
+        self.catching_up.remove(&group);
         self.send_windows.settle(group, |_| 0);
         self.deadlines.remove(&(replica.deadline, group));
         self.unflushed_bytes -= replica.unflushed_bytes;
@@ -557,6 +567,8 @@ impl LocalReplicas {
         cx.metrics
             .starts_at(replica.id, replica.raft.commit_index());
         insert_sorted(&mut self.dirty, replica.id);
+        self.leader_hints.remove(&replica.id);
+        self.has_uncopied_origin = true;
         self.by_group.insert(replica.id, replica.into());
     }
 

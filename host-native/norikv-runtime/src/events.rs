@@ -36,6 +36,12 @@ pub(crate) fn log(own: NodeId, event: &Event) {
                 "the group no longer includes this replica; erasing it"
             );
         }
+        Event::ReplicaRejoins { group, .. } => {
+            tracing::info!(
+                group = group.0,
+                "rejoining as a learner with an empty log; the tables are kept"
+            );
+        }
         Event::ReplicaBegun { group } => {
             tracing::info!(group = group.0, "created an empty replica");
         }

@@ -98,6 +98,7 @@ fn describe(own: NodeId, event: &Event) -> Option<(String, Option<GroupId>, bool
             ok: false,
         } => of(format!("failed to send {to} a snapshot of"), group, true),
         Event::ReplicaBegun { group } => of("created a replica of".into(), group, false),
+        Event::ReplicaRejoins { group, .. } => of("began to rejoin".into(), group, false),
         Event::ReplicaRemoved { group } => of("erased a replica of".into(), group, false),
         Event::ReplicaLost { group, node } => of(
             format!("found that {node} has lost its replica of"),

@@ -38,7 +38,7 @@ use core::fmt;
 use core::ops::Range;
 
 use bytes::Bytes;
-use nori_env::sync::{AtomicBool, Mutex};
+use nori_env::sync::{AtomicBool, Mutex, Ordering};
 use nori_env::{BlockStore, Clock, Entropy, ObjectId, ObjectKind};
 use nori_lsm::{
     BATCH_BYTES_MAX, CompactionProgress, DEFAULT_KEYSPACE, Job, JobKind, JobState, Log, Lsm,
@@ -119,6 +119,9 @@ struct GroupMemory {
     table_ages: Mutex<BTreeMap<CorruptTable, LogIndex>>,
     /// A copy of the stored origin, once that was read. It is locked while that changes.
     origin: Mutex<Option<Origin>>,
+    /// Whether the group's own records were unreadable at the start, and nothing has replaced them or
+    /// applied an entry since. No Raft has then seen the applied index, so a snapshot may lower it.
+    is_suspended: AtomicBool,
 }
 
 /// The table of a hole, and its [`unchanged_since`](nori_lsm::Hole::unchanged_since).
@@ -177,7 +180,10 @@ impl LsmStorage {
                 expiry_filter.flushed(group, record.stamp);
                 // After an error, the first apply or read of the group meets it again.
                 let locks = LockTable::load(&view, group, record.applied.index);
+                let can_start = matches!(condition, Condition::Known(_))
+                    && view.get(&configuration_key(group)).is_ok();
                 let replica = GroupMemory {
+                    is_suspended: AtomicBool::new(!can_start),
                     locks: Mutex::new(locks.unwrap_or_default()),
                     positions: Mutex::new(Positions::opened(record)),
                     sessions: Mutex::new(Sessions::new(sessions_max)),
@@ -320,6 +326,7 @@ impl Inner {
                 replica.positions.lock().installed(record);
                 *replica.condition.lock() = Condition::Known(discards);
                 replica.table_ages.lock().clear();
+                replica.is_suspended.store(false, Ordering::Relaxed);
             }
             self.resume_index(group, before, stored.map(|_| was_empty));
         }
@@ -424,7 +431,9 @@ impl Storage for LsmStorage {
 
     fn flushed(&self, group: GroupId) -> LogIndex {
         let flushed = self.inner.lsm.flushed_seqno();
-        let record = self.inner.replica(group).positions.lock().flushed(flushed);
+        // The lock is held so that this cannot undo a rewind of the group's time.
+        let mut positions = self.inner.replica(group).positions.lock();
+        let record = positions.flushed(flushed);
         self.inner.expiry_filter.flushed(group, record.stamp);
         record.applied.index
     }
@@ -550,7 +559,10 @@ impl Storage for LsmStorage {
 
     fn origin(&self, group: GroupId) -> Result<Origin, PortError> {
         let mut known = self.inner.replica(group).origin.lock();
-        Ok(*known.insert(origin::read(&self.inner.lsm, group)?))
+        match *known {
+            Some(origin) => Ok(origin),
+            None => Ok(*known.insert(origin::read(&self.inner.lsm, group)?)),
+        }
     }
 
     fn clear(&self, group: GroupId, origin: Origin) -> Result<(), PortError> {

@@ -241,3 +241,13 @@ pub(crate) fn keeps_log_after_discard() -> bool {
 pub(crate) fn skips_dry_run() -> bool {
     breaks(Mutant::CorruptWriteProposed)
 }
+
+/// Erases a recovering replica as soon as it is invited.
+pub(crate) fn erases_tables_at_invitation() -> bool {
+    breaks(Mutant::RejoinErasesTables)
+}
+
+/// Copies no origin into the log.
+pub(crate) fn keeps_origin_only_in_tables() -> bool {
+    breaks(Mutant::OriginOnlyInTables)
+}

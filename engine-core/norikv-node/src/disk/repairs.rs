@@ -7,12 +7,14 @@
 //! |---|---|
 //! | `calls` | runs a step in the storage of this node or of a peer |
 //! | `attempt` | repairs one local replica: by key range if it can, else by snapshot |
+//! | `peer_check` | has a peer read a whole group, before a recovering replica erases its copy |
 //! | `verdict` | decides from the reports of all replicas what is lost |
 //! | `command` | lists, salvages or discards for an operator |
 
 mod attempt;
 mod calls;
 mod command;
+mod peer_check;
 mod verdict;
 
 use alloc::collections::BTreeMap;
@@ -25,9 +27,11 @@ use norikv_types::{GroupId, Mono, NodeId};
 use self::attempt::Repair;
 use self::calls::{Caller, Calls, Completion};
 use self::command::Command;
+use self::peer_check::PeerChecks;
 use super::snapshots::Snapshots;
 use crate::base::context::Context;
 use crate::host::Stored;
+use crate::membership::lifecycle::Lifecycle;
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::ports::{Damage, RepairResponse};
@@ -41,6 +45,7 @@ pub(crate) struct Repairs {
     error: Option<PortError>,
     by_group: BTreeMap<GroupId, Repair>,
     commands: BTreeMap<RequestId, Command>,
+    peer_checks: PeerChecks,
     calls: Calls,
     /// `None` while there is nothing to do.
     poll_at: Option<Mono>,
@@ -54,6 +59,7 @@ pub(crate) struct Env<'a> {
     pub(crate) replicas: &'a mut LocalReplicas,
     pub(crate) liveness: &'a mut Liveness,
     pub(crate) snapshots: &'a mut Snapshots,
+    pub(crate) lifecycle: &'a Lifecycle,
     pub(crate) map: &'a MapCopy,
 }
 
@@ -98,6 +104,16 @@ impl Repairs {
             .insert(request, Command::new(env, request, admin, deadline)?);
         self.poll_soon(env.cx.now);
         Ok(())
+    }
+
+    /// Whether the recovering replica of `group` may be erased, since `leader` has just read the whole group.
+    /// If not, call this again later. Below cluster version 5 no peer can tell.
+    pub(crate) fn may_erase(&mut self, env: &mut Env<'_>, group: GroupId, leader: NodeId) -> bool {
+        self.poll_soon(env.cx.now);
+        !env.can_call_peers()
+            || self
+                .peer_checks
+                .poll(env.cx, &mut self.calls, group, leader)
     }
 
     pub(crate) fn fail_commands(&mut self, cx: &mut Context, failure: &Failure) {
@@ -189,6 +205,7 @@ impl Repairs {
         let is_busy = !self.commands.is_empty() || self.by_group.values().any(Repair::is_under_way);
         let is_over = env.liveness.damage().is_none()
             && self.by_group.is_empty()
+            && self.peer_checks.running_count() == 0
             && !env.replicas.has_holds();
         self.poll_at = if is_busy {
             Some(now + BUSY_POLL_INTERVAL)
@@ -250,6 +267,9 @@ impl Repairs {
                     .get_mut(&group)
                     .expect("an attempt waits for its call");
                 repair.handle_result(env, &mut self.calls, node, result);
+            }
+            Caller::PeerCheck { group, .. } => {
+                self.peer_checks.handle_result(env.cx.now, group, result);
             }
             Caller::Command(request) => {
                 let command = self

@@ -19,7 +19,8 @@ use crate::{PersistRef, PortError, PortErrorKind, ReplicatedLog, Router as _};
 /// outside it. The node must not start before this has succeeded, and `log` must be reopened first.
 ///
 /// # Errors
-/// Those of the ports. Repeat the call with another empty log.
+/// Those of the ports. Repeat the call with another empty log. `Corrupt` if a group's own records or its
+/// origin are unreadable; then no other log helps.
 pub fn continue_without_log(
     log: &dyn ReplicatedLog,
     storage: &dyn Storage,

@@ -7,6 +7,7 @@ use norikv_types::GroupId;
 
 use super::ReadTask;
 use super::dependents::dependent_keys;
+use super::origins;
 use super::restore::restore_one;
 use crate::io::Input;
 use crate::ports::repair::{Content, Step};
@@ -74,6 +75,9 @@ impl ReadWorker {
     }
 
     fn repair(&self, group: GroupId, request: &RepairRequest) -> Result<RepairResponse, PortError> {
+        if let Step::CopyOrigins(groups) = &request.0 {
+            origins::copy_to_log(&*self.log, &*self.storage, groups)?;
+        }
         let mut response = self.storage.repair(group, request)?;
         if request.0 == Step::Report {
             response.content =

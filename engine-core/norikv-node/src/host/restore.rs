@@ -8,10 +8,11 @@ use alloc::collections::BTreeMap;
 use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
-use crate::config::NodeConfig;
-use crate::ports::repair::Step;
+use super::origins;
+use crate::config::{NodeConfig, Suspension};
+use crate::ports::repair::{Step, StoredState};
 use crate::ports::{RepairRequest, Storage};
-use crate::{FoundingRole, Origin, PersistRef, PortError, PortErrorKind, ReplicatedLog};
+use crate::{FoundingRole, GroupLog, Origin, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 
 /// A replica's state, restored from the log and the storage.
 #[derive(Debug, Clone, PartialEq)]
@@ -99,8 +100,9 @@ pub fn restore_readable(
 ) -> Result<BTreeMap<GroupId, Stored>, PortError> {
     let mut restored = BTreeMap::new();
     config.unreadable_groups.clear();
+    config.has_repair_ports = inspect(storage, GroupId::MAP).is_some();
     for group in groups {
-        let origin = unless_corrupt(storage.origin(group))?;
+        let origin = origins::read(log, storage, group)?;
         let applied = unless_corrupt(
             storage
                 .configuration(group)
@@ -111,7 +113,9 @@ pub fn restore_readable(
                 // The node has promised and acknowledged nothing in this group, so it has nothing to lose.
                 None => storage.clear(group, origin.unwrap_or(Origin::Invited))?,
                 Some(log) if applied.is_none() => {
-                    config.unreadable_groups.insert(group, log.start.index);
+                    let applied = inspect(storage, group).and_then(|state| state.applied);
+                    let suspension = suspension_of(&log, applied);
+                    config.unreadable_groups.insert(group, suspension);
                     restored.insert(group, Stored::fresh());
                     continue;
                 }
@@ -123,13 +127,31 @@ pub fn restore_readable(
     Ok(restored)
 }
 
+/// Finds the snapshots that can replace the state of a suspended replica without losing an entry. `applied`
+/// is `None` if the applied index is unreadable too.
+fn suspension_of(log: &GroupLog, applied: Option<LogIndex>) -> Suspension {
+    let start = log.start.index;
+    let applied = applied.unwrap_or(start).max(start);
+    // The log must have every entry after the snapshot, up to the applied one.
+    let mut oldest_snapshot = applied;
+    for entry in log.entries.iter().rev() {
+        if entry.index == oldest_snapshot {
+            oldest_snapshot = entry.index.prev();
+        }
+    }
+    Suspension {
+        oldest_snapshot,
+        applied,
+    }
+}
+
 /// Restores a group that has readable records, and perhaps no readable origin.
 pub(super) fn restore_one(
     log: &dyn ReplicatedLog,
     storage: &dyn Storage,
     group: GroupId,
 ) -> Result<Stored, PortError> {
-    let origin = unless_corrupt(storage.origin(group))?;
+    let origin = origins::read(log, storage, group)?;
     let mut stored = restore_from(log, storage, group, origin.unwrap_or(Origin::Invited))?;
     // Only the origin says from where on the replica may vote.
     stored.raft.amnesia |= origin.is_none();
@@ -197,13 +219,8 @@ pub(crate) fn mark_missing_up_to(replica: &mut raft::Restored, since: Version) {
     }
 }
 
-/// The hard state and the start of an erased log.
-pub(crate) fn empty_log_state() -> (raft::HardState, Version) {
-    (raft::HardState::default(), Version::default())
-}
-
 fn erase_log(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
-    let (hard_state, at) = empty_log_state();
+    let (hard_state, at) = (raft::HardState::default(), Version::default());
     log.append(&[PersistRef::reset(group, &hard_state, at)])
 }
 
@@ -232,11 +249,16 @@ fn restore_group(
 }
 
 fn has_discard_after(storage: &dyn Storage, group: GroupId, index: LogIndex) -> bool {
-    let inspected = storage.repair(group, &RepairRequest(Step::Inspect)).ok();
-    let discards = inspected
-        .and_then(|response| response.state.discards)
+    let discards = inspect(storage, group)
+        .and_then(|state| state.discards)
         .unwrap_or_default();
     discards.is_frozen() || discards.resumed_at > index
+}
+
+/// `None` if the storage does not support repairs.
+fn inspect(storage: &dyn Storage, group: GroupId) -> Option<StoredState> {
+    let response = storage.repair(group, &RepairRequest(Step::Inspect));
+    Some(response.ok()?.state)
 }
 
 #[cfg(test)]

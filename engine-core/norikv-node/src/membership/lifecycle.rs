@@ -9,45 +9,52 @@
 //! here: first its storage, then its log, and last its [`Origin`] is updated. Each step is durable
 //! before the next.
 //!
-//! **A replica whose vote is in doubt is treated as lost, but erased only after a confirmed leader
-//! has committed a configuration in which it is a learner.** Damage in its log may have destroyed
-//! the latest term or vote, so it neither votes nor answers a leader ([`raft::Restored::amnesia`]).
+//! **A recovering replica, whose vote is in doubt, gives up its log only after a confirmed leader has
+//! committed a configuration in which it is a learner.** Corruption in its log may have destroyed
+//! the latest term or vote, so it neither votes nor responds to a leader ([`raft::Restored::amnesia`]).
 //! It tells leaders that there is no replica here, and the leader makes this node a learner. By
-//! then a majority of the other voters holds everything that is committed, and the data here is a
-//! spare copy. If the intact replicas are not a majority, no leader is confirmed and no replica is
-//! erased: the replicas in doubt may have the only copy of the data.
+//! then the logs of a majority of the other voters hold everything that is committed. If the intact
+//! replicas are not a majority, no leader is confirmed and no log is given up: the recovering replicas
+//! may have the only copy of the last writes.
 //!
 //! | file | concern |
 //! |---|---|
 //! | `invitations` | the leader invites nodes that report no replica |
 //! | `creation` | the invited node creates an empty replica |
 //! | `removal` | a node learns that its replica was removed, and drains it |
+//! | `rejoin` | a recovering replica becomes a new member, and keeps its tables |
+//! | `origins` | the log gets a copy of each replica's origin |
 //! | `rollback` | a node learns that its disk is an old copy, so that its vote is in doubt |
 //!
-//! This file advances a creation or a removal when the host has completed a step.
+//! This file advances each of these when the host has completed a step.
 
 mod creation;
 mod invitations;
+mod origins;
+mod rejoin;
 mod removal;
 mod rollback;
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
+use alloc::vec::Vec;
 
 use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, Mono, Term, Version};
 
 use self::invitations::Invitations;
+use self::rejoin::Rejoin;
 use self::removal::Draining;
-pub(crate) use self::removal::{answer_member_query, is_removed_at, notify_removed_candidate};
+pub(crate) use self::removal::{
+    AfterDrain, answer_member_query, is_removed_at, notify_removed_candidate,
+};
 pub(crate) use self::rollback::{handle_lost_entries, report_lost_entries};
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
-use crate::host::empty_log_state;
 use crate::io::Output;
 use crate::replicas::LocalReplicas;
-use crate::{Event, Origin};
+use crate::{Event, Origin, PortError};
 
 /// Replicas that are being created or removed.
 #[derive(Debug, Default)]
@@ -60,12 +67,14 @@ pub(crate) struct Lifecycle {
     removed_terms: BTreeMap<GroupId, Term>,
     /// When each of them was removed, and what it had applied.
     removals: BTreeMap<GroupId, (Mono, LogIndex)>,
+    is_copying_origins: bool,
 }
 
 #[derive(Debug)]
 enum Transition {
-    /// Removed: earlier writes, applies and lookups are still under way.
+    /// Removed or rejoining: earlier writes, applies and lookups are still under way.
     Draining(Draining),
+    Rejoining(Rejoin),
     /// Removed: the storage is being cleared.
     Clearing,
     /// Removed: the log is being reset.
@@ -74,9 +83,13 @@ enum Transition {
     Finishing,
     /// Invited: the origin is being stored, so that a restart does not treat the replica as a
     /// founder.
-    Joining { since: Version },
+    Joining {
+        since: Version,
+    },
     /// Invited: the inviting leader's term is being persisted.
-    Starting { since: Version },
+    Starting {
+        since: Version,
+    },
 }
 
 impl Lifecycle {
@@ -119,6 +132,7 @@ impl Lifecycle {
                 self.transitions.remove(&id);
                 self.start_empty(cx, replicas, id, since);
             }
+            (Transition::Rejoining(rejoin), Completed::Persist) => rejoin.handle_log_reset(cx, id),
             (transition @ Transition::ResettingLog, Completed::Persist) => {
                 *transition = Transition::Finishing;
                 let origin = Origin::Invited;
@@ -126,7 +140,7 @@ impl Lifecycle {
             }
             _ => return false,
         }
-        self.erase_if_drained(cx, id);
+        self.continue_if_drained(cx, id);
         true
     }
 
@@ -140,8 +154,7 @@ impl Lifecycle {
         match self.transitions.remove(&id) {
             Some(Transition::Clearing) => {
                 self.transitions.insert(id, Transition::ResettingLog);
-                let (hard_state, _) = empty_log_state();
-                persist_state(cx, id, hard_state, Some(raft::SnapshotMeta::default()));
+                reset_log(cx, id, Term(0));
             }
             Some(Transition::Finishing) => {}
             Some(Transition::Joining { since }) => {
@@ -155,22 +168,74 @@ impl Lifecycle {
             None => unreachable!("{id} was not asked to be cleared"),
         }
     }
+
+    /// Continues after the storage has completed `step`.
+    ///
+    /// # Errors
+    /// That of a step without which the node cannot go on.
+    pub(crate) fn handle_step_done(
+        &mut self,
+        cx: &mut Context,
+        step: StorageStep,
+        result: Result<(), PortError>,
+    ) -> Result<(), PortError> {
+        match step {
+            StorageStep::Rejoin(group) => {
+                result?;
+                let Some(Transition::Rejoining(rejoin)) = self.transitions.get_mut(&group) else {
+                    unreachable!("{group} is not rejoining");
+                };
+                rejoin.handle_origin_stored(cx, group);
+            }
+            // A log that has failed reports that with the next append. The next start repeats the copy.
+            StorageStep::CopyOrigins => {
+                self.is_copying_origins = false;
+                for group in Vec::from_iter(self.transitions.keys().copied()) {
+                    self.continue_if_drained(cx, group);
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
-/// Writes a hard state for a group that has no Raft here.
-fn persist_state(
-    cx: &mut Context,
-    group: GroupId,
-    hard_state: raft::HardState,
-    reset: Option<raft::SnapshotMeta>,
-) {
+/// An [`Output::Repair`] that belongs to this module. Its id has a bit that those of repairs never reach.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StorageStep {
+    Rejoin(GroupId),
+    CopyOrigins,
+}
+
+impl StorageStep {
+    const MARK: u64 = 1 << 63;
+
+    pub(crate) fn from_id(id: u64) -> Option<Self> {
+        let group = u32::try_from(id.checked_sub(Self::MARK)?);
+        Some(group.map_or(Self::CopyOrigins, |group| Self::Rejoin(GroupId(group))))
+    }
+
+    fn id(self) -> u64 {
+        match self {
+            Self::Rejoin(group) => Self::MARK + u64::from(group.0),
+            Self::CopyOrigins => u64::MAX,
+        }
+    }
+}
+
+/// Empties the log of a group that has no Raft here, and leaves it in `term` without a vote. This also ends
+/// the log's doubt about the vote, and drops its copy of the origin.
+fn reset_log(cx: &mut Context, group: GroupId, term: Term) {
+    let hard_state = raft::HardState {
+        term,
+        ..raft::HardState::default()
+    };
     let persist = raft::Persist {
         write: raft::WriteId {
             number: 0,
             term: Term(0),
         },
         hard_state: Some(hard_state),
-        reset,
+        reset: Some(raft::SnapshotMeta::default()),
         rewrites: vec![].into(),
         entries: vec![].into(),
     };

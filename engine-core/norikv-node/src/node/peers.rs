@@ -113,9 +113,9 @@ impl Node {
                 .handle_no_replica(cx, replicas, from, group, boot),
             Item::Join { group, index, boot } => {
                 let term = Term(0);
-                self.handle_invitation(group, Version { term, index }, boot);
+                self.handle_invitation(from, group, Version { term, index }, boot);
             }
-            Item::Invite { group, at, boot } => self.handle_invitation(group, at, boot),
+            Item::Invite { group, at, boot } => self.handle_invitation(from, group, at, boot),
             Item::NotMember { group, index } => {
                 if lifecycle::is_removed_at(cx, replicas, group, index) {
                     self.remove_replica(group);

@@ -1,7 +1,7 @@
 //! Passes the Rafts' outputs and the storage's results to the modules, and removes replicas.
 
 use nori_raft as raft;
-use norikv_types::{GroupId, NodeId, Version, WallMs};
+use norikv_types::{GroupId, NodeId, Term, Version, WallMs};
 
 use super::Node;
 use crate::base::ids::PendingId;
@@ -10,7 +10,8 @@ use crate::base::mutants;
 use crate::command::Decided;
 use crate::control::changes;
 use crate::disk::snapshots::Installed;
-use crate::membership::lifecycle::Completed;
+use crate::host::Stored;
+use crate::membership::lifecycle::{AfterDrain, Completed};
 use crate::membership::{lifecycle, liveness};
 use crate::serving::requests::{Action, NewRequest};
 use crate::{Event, PortError, SessionId};
@@ -222,6 +223,10 @@ impl Node {
 
     /// Stops the local replica at once, and starts to erase its data.
     pub(super) fn remove_replica(&mut self, group: GroupId) {
+        self.stop_replica(group, AfterDrain::Erase);
+    }
+
+    fn stop_replica(&mut self, group: GroupId, next: AfterDrain) {
         let is_installing = self.snapshots.abandon(&mut self.cx, group);
         let Some(replica) = self.replicas.remove(&self.cx, group) else {
             return;
@@ -231,28 +236,62 @@ impl Node {
         self.watches.abandon_applies(group);
         let reads = self.requests.table().reading(group);
         self.lifecycle
-            .start_draining(&self.cx, &replica, is_installing, reads);
+            .start_draining(&self.cx, &replica, is_installing, reads, next);
         self.watches.note_reset(self.cx.now, group);
         let waiting = self.requests.table().of_group_here(group);
         self.retry_if_safe(waiting, "the replica handling it was removed");
-        self.cx.emit_event(Event::ReplicaRemoved { group });
-        self.lifecycle.erase_if_drained(&mut self.cx, group);
+        self.cx.emit_event(match next {
+            AfterDrain::Erase => Event::ReplicaRemoved { group },
+            AfterDrain::Rejoin { since } => Event::ReplicaRejoins { group, since },
+        });
+        self.lifecycle.continue_if_drained(&mut self.cx, group);
     }
 
-    /// Starts to create an empty replica on the invitation of a confirmed leader. A replica whose
-    /// vote is in doubt is erased first; then the leader hears that there is none, and invites
-    /// again.
-    pub(super) fn handle_invitation(&mut self, group: GroupId, since: Version, boot: u64) {
+    /// Follows the invitation of a confirmed `leader`: creates an empty replica, or lets a recovering one
+    /// rejoin. A recovering replica that cannot keep its tables is erased first. The leader then hears that
+    /// there is none, and invites again.
+    pub(super) fn handle_invitation(
+        &mut self,
+        leader: NodeId,
+        group: GroupId,
+        since: Version,
+        boot: u64,
+    ) {
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         if boot != cx.config.boot || !self.lifecycle.awaits_invitation(cx, replicas, group) {
             return;
         }
-        if replicas.contains(group) {
-            self.readiness.note_lost_vote(group);
-            self.remove_replica(group);
-        } else {
-            self.lifecycle.accept_invitation(cx, replicas, group, since);
+        if !replicas.contains(group) {
+            return self.lifecycle.accept_invitation(cx, replicas, group, since);
         }
+        // An invitation without a term comes from a cluster without a map, which cannot store it.
+        let can_rejoin = cx.config.has_repair_ports && since.term > Term(0);
+        #[cfg(feature = "mutants")]
+        let can_rejoin = can_rejoin && !mutants::erases_tables_at_invitation();
+        let next = if !can_rejoin {
+            AfterDrain::Erase
+        } else if self.lifecycle.has_space_for(cx, replicas, group) {
+            AfterDrain::Rejoin { since }
+        } else if self.repair(|repairs, env| repairs.may_erase(env, group, leader)) {
+            AfterDrain::Erase
+        } else {
+            return;
+        };
+        self.readiness.note_lost_vote(group);
+        self.stop_replica(group, next);
+    }
+
+    /// Starts a replica that has rejoined, or that a repair has made readable.
+    pub(super) fn handle_restored(&mut self, group: GroupId, result: Result<Stored, PortError>) {
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        if !self.lifecycle.is_rejoining(group) {
+            self.repair(|repairs, env| repairs.handle_restored(env, group, result));
+        } else if let Err(error) = self.lifecycle.finish_rejoin(cx, replicas, group, result) {
+            return self.halt(error);
+        } else if replicas.is_suspended(group) {
+            self.repairs.poll_soon(cx.now);
+        }
+        self.lifecycle.schedule_member_queries(&self.cx);
     }
 
     pub(super) fn handle_raft_message(

@@ -7,9 +7,10 @@ use core::ops::Range;
 
 use bytes::Bytes;
 use norikv_protocol::SalvagePage;
-use norikv_types::LogIndex;
+use norikv_types::{GroupId, LogIndex, Version};
 use serde::{Deserialize, Serialize};
 
+use super::Origin;
 use crate::state_machine::Discards;
 
 /// A step of a repair. Only [`LsmStorage`](crate::adapters::LsmStorage) interprets it.
@@ -51,6 +52,15 @@ pub(crate) enum Step {
     Salvage {
         from: Bytes,
     },
+    // The steps below are never sent to a peer.
+    /// Stores [`Origin::Since`] and flushes, but keeps the group's records.
+    Rejoin {
+        since: Version,
+    },
+    /// As `Inspect`, and the host copies the origins of these groups into the log.
+    CopyOrigins(Vec<GroupId>),
+    /// Supplies an origin that is unreadable in the tables. The storage rewrites it later.
+    RecallOrigin(Origin),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

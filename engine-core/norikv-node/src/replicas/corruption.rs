@@ -17,6 +17,7 @@ use norikv_types::{GroupId, LogIndex, NodeId};
 use super::LocalReplicas;
 use crate::Error;
 use crate::base::context::Context;
+use crate::config::Suspension;
 use crate::host::Stored;
 use crate::ports::repair::StoredState;
 
@@ -25,8 +26,7 @@ pub(super) struct Corruption {
     /// Ascending.
     corrupt: Vec<GroupId>,
     frozen: BTreeSet<GroupId>,
-    /// With the index after which the log of each begins.
-    pub(super) suspended: BTreeMap<GroupId, LogIndex>,
+    pub(super) suspended: BTreeMap<GroupId, Suspension>,
     /// The peers that are blocked too, and no further than the replica here.
     blocked_peers: BTreeSet<(GroupId, NodeId)>,
     /// The entries up to these indexes come before a discard.
@@ -86,6 +86,11 @@ impl LocalReplicas {
         }
     }
 
+    pub(crate) fn suspend(&mut self, group: GroupId, suspension: Suspension) {
+        assert!(!self.contains(group), "a suspended replica has no Raft");
+        self.corruption.suspended.insert(group, suspension);
+    }
+
     pub(crate) fn end_suspension(
         &mut self,
         cx: &mut Context,
@@ -93,7 +98,10 @@ impl LocalReplicas {
         stored: Stored,
     ) -> Result<(), Error> {
         self.start_stored(cx, group, stored)?;
-        self.corruption.suspended.remove(&group);
+        if let Some(suspension) = self.corruption.suspended.remove(&group) {
+            // It may have installed an older snapshot.
+            self.serve_from(group, suspension.applied);
+        }
         Ok(())
     }
 
@@ -138,7 +146,7 @@ impl LocalReplicas {
         let running = self
             .get(group)
             .map(|replica| replica.raft.status().handed_out_index);
-        running.or_else(|| self.corruption.suspended.get(&group).copied())
+        running.or_else(|| Some(self.corruption.suspended.get(&group)?.oldest_snapshot))
     }
 
     pub(crate) fn is_corrupt(&self, group: GroupId) -> bool {

@@ -39,7 +39,7 @@ pub(crate) struct ReplicaReport {
     pub(crate) is_exhausted: bool,
     /// By its newest configuration.
     pub(crate) members: Vec<NodeId>,
-    /// Its log begins after this index.
+    /// Its log begins after this index. For a suspended replica, this is the oldest snapshot that it can use.
     pub(crate) released: LogIndex,
 }
 

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use nori_env::sync::Ordering;
 use nori_lsm::WriteBatch;
 use nori_raft::Entry;
 use norikv_protocol::WatchEvent;
@@ -92,6 +93,7 @@ impl Inner {
         // A write steps compactions if they are behind.
         let written = self.lsm.write_noting(batch, note);
         let seqno = written.map_err(|error| from_read(&self.lsm, error))?;
+        replica.is_suspended.store(false, Ordering::Relaxed);
         replica.locks.lock().purge();
         replica.positions.lock().applied(seqno, record);
         self.histories.update(group, |history| {

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | the records of a group | a [repair](super::repair) or a snapshot, which the node fetches |
 //! | the index | a deletion; it is built again afterwards |
-//! | an origin | its copy in memory |
+//! | an origin | its copy in memory, which may come from the log |
 //! | hints, empty groups and unused keys | a deletion |
 
 use alloc::vec::Vec;
@@ -15,7 +15,7 @@ use core::ops::Range;
 use bytes::Bytes;
 use nori_env::ObjectId;
 use nori_env::sync::Ordering;
-use nori_lsm::{Error, Hole, Lsm, WriteBatch};
+use nori_lsm::{Error, Hole, Lsm};
 use norikv_placement::shard_of;
 use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, WallMs};
@@ -148,19 +148,13 @@ impl Inner {
     }
 
     fn rewrite_origin(&self, group: GroupId, holes: &[Hole]) -> Result<(), Error> {
-        let range = origin::origin_range(group);
-        if clip(holes, &range).is_empty() {
+        if clip(holes, &origin::origin_range(group)).is_empty() {
             return Ok(());
         }
         let known = self.replica(group).origin.lock();
-        // If it is lost, the replica's vote is in doubt. Erasing the replica then stores a new origin.
+        // If the log has no copy either, the replica is recovering. It stores a new origin when it rejoins.
         if let Some(origin) = known.or_else(|| origin::read(&self.lsm, group).ok()) {
-            let mut batch = WriteBatch::new();
-            batch.delete_range(&range.start, &range.end);
-            if let Some(value) = origin::encode(origin) {
-                batch.put(&range.start, &value);
-            }
-            self.lsm.write(batch)?;
+            origin::write(&self.lsm, group, origin)?;
         }
         Ok(())
     }

@@ -95,3 +95,8 @@ pub(super) fn seals_without_records() -> bool {
 pub(super) fn older_record(view: &LsmView<'_>, group: GroupId) -> Option<GroupRecord> {
     breaks(Mutant::ExportsOlderRecord).then(|| stored_record(view, group).ok())?
 }
+
+/// Never lowers the applied index, even for a suspended replica.
+pub(super) fn rejects_older_snapshot() -> bool {
+    breaks(Mutant::SuspendedRejectsOlderSnapshot)
+}

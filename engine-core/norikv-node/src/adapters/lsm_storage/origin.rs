@@ -12,12 +12,40 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use nori_lsm::Lsm;
+use nori_lsm::{Lsm, WriteBatch};
 use norikv_types::{GroupId, LogIndex, Term, Version};
 
+use super::Inner;
+use super::errors::from_lsm;
 use super::lsm_view::LsmView;
 use crate::state_machine::StateView as _;
 use crate::{Origin, PortError, PortErrorKind};
+
+impl Inner {
+    /// Replaces the origin of `group`, and makes it and all earlier writes durable.
+    pub(super) fn store_origin(&self, group: GroupId, origin: Origin) -> Result<(), PortError> {
+        let mut known = self.replica(group).origin.lock();
+        while let Err(error) = write(&self.lsm, group, origin).and_then(|()| self.lsm.flush()) {
+            // A compaction that the write has waited for may have found corruption.
+            if !self.lsm.set_aside(&error) {
+                return Err(from_lsm(error));
+            }
+        }
+        *known = Some(origin);
+        Ok(())
+    }
+}
+
+/// Writes the record of `group`, and closes any hole over it.
+pub(super) fn write(lsm: &Lsm, group: GroupId, origin: Origin) -> Result<(), nori_lsm::Error> {
+    let range = origin_range(group);
+    let mut batch = WriteBatch::new();
+    batch.delete_range(&range.start, &range.end);
+    if let Some(value) = encode(origin) {
+        batch.put(&range.start, &value);
+    }
+    lsm.write(batch).map(drop)
+}
 
 /// The record of `group`.
 pub(super) fn origin_key(group: GroupId) -> Bytes {

@@ -4,6 +4,7 @@ use alloc::collections::VecDeque;
 
 use crate::state_machine::GroupRecord;
 use nori_lsm::SeqNo;
+use norikv_types::WallMs;
 
 /// How far a group is applied, and which earlier positions are not flushed yet.
 ///
@@ -61,6 +62,15 @@ impl Positions {
     /// A snapshot with the record `record` was installed, durably.
     pub(super) fn installed(&mut self, record: GroupRecord) {
         *self = Self::opened(record);
+    }
+
+    /// Lowers the time of the flushed state, before an older snapshot replaces it.
+    pub(super) fn rewind_time(&mut self, time: WallMs) {
+        assert!(
+            self.unflushed.is_empty(),
+            "a suspended replica applies nothing"
+        );
+        self.flushed.stamp = self.flushed.stamp.min(time);
     }
 
     /// The record that the group would have after a crash, if the store is flushed up to `seqno`.

@@ -23,7 +23,7 @@ use super::{Inner, checkpoints};
 use crate::ports::RepairResponse;
 use crate::ports::repair::{Content, Hole, Step, StoredState};
 use crate::state_machine::{StateView as _, configuration_key, single_key};
-use crate::{PortError, PortErrorKind};
+use crate::{Origin, PortError, PortErrorKind};
 
 /// A group that nothing else writes to meanwhile.
 struct Writer<'a> {
@@ -52,7 +52,7 @@ impl Inner {
 
     fn take_step(&self, group: GroupId, step: &Step) -> Result<Content, PortError> {
         match step {
-            Step::Inspect | Step::Report => {}
+            Step::Inspect | Step::Report | Step::CopyOrigins(_) => {}
             Step::Read(holes) => return self.copy_for_peer(group, holes),
             Step::Patch(copy) if !copy.is_complete => self.writer(group)?.adopt_records(copy)?,
             Step::Patch(copy) => self.rewrite(group, copy.range.clone(), Fill::Copy(copy))?,
@@ -67,6 +67,8 @@ impl Inner {
             Step::Freeze { discard } => self.freeze(group, *discard)?,
             Step::Discard { discard, holes } => self.discard(group, *discard, holes)?,
             Step::Salvage { from } => return self.salvage(group, from).map(Content::Page),
+            Step::Rejoin { since } => self.store_origin(group, Origin::Since(*since))?,
+            Step::RecallOrigin(origin) => *self.replica(group).origin.lock() = Some(*origin),
         }
         Ok(Content::None)
     }

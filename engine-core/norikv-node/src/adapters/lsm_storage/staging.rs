@@ -6,6 +6,7 @@ use alloc::string::ToString;
 use alloc::sync::Arc;
 
 use bytes::Bytes;
+use nori_env::sync::Ordering;
 use norikv_types::{GroupId, Version};
 
 use crate::state_machine::{
@@ -117,6 +118,30 @@ impl LsmStaging {
         }
     }
 
+    /// Rejects a snapshot below the applied index, unless the replica is suspended. The node has then checked
+    /// that the log holds the entries in between.
+    fn prepare_rewind(&self, snapshot: GroupRecord) -> Result<(), PortError> {
+        let replica = self.inner.replica(self.group);
+        let mut positions = replica.positions.lock();
+        let (at, applied) = (snapshot.applied, positions.last().applied);
+        if at.index >= applied.index {
+            return Ok(());
+        }
+        let may_rewind = replica.is_suspended.load(Ordering::Relaxed);
+        #[cfg(feature = "mutants")]
+        let may_rewind = may_rewind && !super::mutants::rejects_older_snapshot();
+        if !may_rewind {
+            return Err(bad_snapshot(format!(
+                "a snapshot of {at}, although {} has applied {applied}",
+                self.group
+            )));
+        }
+        // The replayed entries must find the values that had not expired at their time.
+        positions.rewind_time(snapshot.stamp);
+        self.inner.expiry_filter.forget(self.group);
+        Ok(())
+    }
+
     /// A snapshot from before a discard would bring the discarded keys back on this replica alone.
     fn check_discards(&self) -> Result<(), PortError> {
         let own = self
@@ -159,15 +184,8 @@ impl Staging for LsmStaging {
                 record.applied
             )));
         }
-        let replica = self.inner.replica(self.group);
-        let applied = replica.positions.lock().last().applied;
-        if at.index < applied.index {
-            return Err(bad_snapshot(format!(
-                "a snapshot of {at}, although {} has applied {applied}",
-                self.group
-            )));
-        }
         self.check_discards()?;
+        self.prepare_rewind(record)?;
         let mut failed = None;
         let ranges = self.inner.ranges(self.group);
         let items = &mut || {

@@ -282,6 +282,7 @@ impl NodeMetrics {
             | Event::Released { .. }
             | Event::ReplicaBegun { .. }
             | Event::ReplicaRemoved { .. }
+            | Event::ReplicaRejoins { .. }
             | Event::ReplicaLost { .. }
             | Event::Halted(_) => {}
         }

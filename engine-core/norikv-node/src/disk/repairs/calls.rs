@@ -33,6 +33,7 @@ pub(super) struct Calls {
 pub(super) enum Caller {
     Attempt(GroupId),
     Command(RequestId),
+    PeerCheck { group: GroupId, timeout: Duration },
 }
 
 pub(super) struct Completion {
@@ -74,6 +75,7 @@ impl Calls {
             Caller::Attempt(_) if node != cx.config.id => cx.now + TIMEOUT,
             // A host of an earlier release may ignore the output. It then gets a repair by snapshot.
             Caller::Attempt(_) if !self.has_run_step => cx.now + TIMEOUT * 3,
+            Caller::PeerCheck { timeout, .. } => cx.now + timeout,
             // A local step may read a whole group, and a command has a deadline of its own.
             Caller::Attempt(_) | Caller::Command(_) => Mono::MAX,
         };
@@ -195,13 +197,17 @@ fn report(
 ) -> ReplicaReport {
     let replica = env.replicas.get(group);
     let activity = match replica {
-        _ if env.replicas.is_blocked(group) => Activity::Blocked,
+        // A discard must freeze a rejoining replica too, since that continues from its tables.
+        _ if env.replicas.is_blocked(group) || env.lifecycle.is_rejoining(group) => {
+            Activity::Blocked
+        }
         Some(replica) if replica.is_in_doubt() => Activity::Blocked,
         Some(_) => Activity::Applying,
         None => Activity::NoReplica,
     };
     let released = replica
         .map(|replica| replica.retention.released())
+        .or_else(|| env.replicas.oldest_usable_snapshot(group))
         .unwrap_or_default();
     ReplicaReport {
         stored,

@@ -53,6 +53,8 @@ pub(super) fn judge(group: GroupId, reports: &Reports) -> Corruption {
     let is_interrupted = last_discard(reports) > best.discards.unwrap_or_default().done;
     corruption.state = if states().all(StoredState::is_intact) {
         CorruptionState::Intact
+    } else if is_majority_stranded(reports) {
+        CorruptionState::OwnRecordsLost
     } else if !is_interrupted
         && (best.is_intact() || !reports[&node].is_exhausted || can_progress(reports, node))
     {
@@ -112,9 +114,37 @@ pub(super) fn last_discard(reports: &Reports) -> u64 {
         .unwrap_or(0)
 }
 
+fn is_suspended(report: &ReplicaReport) -> bool {
+    report.activity == Activity::Blocked && !report.stored.state.can_start
+}
+
+/// Whether a replica is suspended, and a peer has a snapshot that its log can bring up to date.
+fn can_resume(report: &ReplicaReport, reports: &Reports) -> bool {
+    is_suspended(report)
+        && reports.values().any(|source| {
+            let copy = &source.stored.state;
+            !is_suspended(source) && copy.is_intact() && copy.applied >= Some(report.released)
+        })
+}
+
+/// Whether so many replicas are suspended for good that the others can never elect a leader. An intact
+/// replica is then too far behind to help them, and cannot catch up.
+fn is_majority_stranded(reports: &Reports) -> bool {
+    let is_stranded = |report: &&ReplicaReport| {
+        is_suspended(report) && report.is_exhausted && !can_resume(report, reports)
+    };
+    let mut others = reports.values().filter(|report| !is_suspended(report));
+    reports.values().filter(is_stranded).count() * 2 > reports.len()
+        && others.all(|report| report.stored.state.is_intact())
+}
+
 /// Whether the `furthest` replica, or one that will get as far, can still get something from a peer.
 fn can_progress(reports: &Reports, furthest: NodeId) -> bool {
-    let log_start = reports.values().map(|report| report.released).max();
+    if reports.values().any(|report| can_resume(report, reports)) {
+        return true;
+    }
+    let running = reports.values().filter(|report| !is_suspended(report));
+    let log_start = running.map(|report| report.released).max();
     let keeps_up = |report: &ReplicaReport| {
         report.activity == Activity::Applying && report.stored.state.applied >= log_start
     };

@@ -38,3 +38,30 @@ fn empty_replica_marks_leaders_entries_missing_and_adopts_its_term() {
     let _planted = Mutant::EmptyReplicaVotes.plant();
     assert_eq!(replica_with_entries(0).damaged, []);
 }
+
+#[test]
+fn suspended_replica_takes_only_snapshots_that_its_log_can_bring_up_to_date() {
+    let oldest = |indexes: &[u64], applied: Option<u64>| {
+        let mut entries = replica_with_entries(20).entries;
+        entries.retain(|entry| indexes.contains(&entry.index.0));
+        let log = GroupLog {
+            hard_state: raft::HardState::default(),
+            start: Version {
+                index: LogIndex(4),
+                ..SINCE
+            },
+            entries,
+            damaged: [].into(),
+            is_doubtful: false,
+        };
+        suspension_of(&log, applied.map(LogIndex)).oldest_snapshot.0
+    };
+    assert_eq!(oldest(&[5, 6, 7, 8], Some(7)), 4);
+    assert_eq!(oldest(&[5, 7, 8], Some(8)), 6, "entry 6 is corrupt");
+    assert_eq!(
+        oldest(&[5, 6], Some(8)),
+        8,
+        "the tables are ahead of the log"
+    );
+    assert_eq!(oldest(&[5, 6], None), 4);
+}

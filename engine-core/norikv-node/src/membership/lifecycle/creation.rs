@@ -6,7 +6,7 @@
 use nori_raft as raft;
 use norikv_types::{GroupId, NodeId, Term, Version};
 
-use super::{Lifecycle, Transition, persist_state};
+use super::{Lifecycle, Transition, reset_log};
 use crate::base::context::Context;
 use crate::io::Output;
 use crate::replicas::{LocalReplica, LocalReplicas};
@@ -55,24 +55,38 @@ impl Lifecycle {
         group: GroupId,
         since: Version,
     ) {
+        if self.has_space_for(cx, replicas, group)
+            && !self.is_late_invitation(cx, group, since.index)
+        {
+            self.create_empty(cx, group, since);
+        }
+    }
+
+    /// Whether the disk has space for a new copy of `group`.
+    pub(crate) fn has_space_for(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+    ) -> bool {
         let mut size = cx.volumes.announced(group);
         // The free space does not show the replicas that are still being filled.
         for other in &cx.volumes.announced {
             let is_filling = match replicas.get(other.group) {
                 Some(own) => own.applied.index < own.bookkeeping().member_since,
-                None => matches!(
-                    self.transitions.get(&other.group),
-                    Some(Transition::Joining { .. } | Transition::Starting { .. })
-                ),
+                None => {
+                    self.is_rejoining(other.group)
+                        || matches!(
+                            self.transitions.get(&other.group),
+                            Some(Transition::Joining { .. } | Transition::Starting { .. })
+                        )
+                }
             };
             if is_filling {
                 size.bytes = size.bytes.saturating_add(other.bytes);
             }
         }
-        let fits = cx.volumes.missing_bytes(cx.config.id, size) == 0;
-        if fits && !self.is_late_invitation(cx, group, since.index) {
-            self.create_empty(cx, group, since);
-        }
+        cx.volumes.missing_bytes(cx.config.id, size) == 0
     }
 
     /// Starts to create an empty replica, which belongs to its group from `since` on.
@@ -97,11 +111,7 @@ impl Lifecycle {
         since: Version,
     ) {
         self.transitions.insert(id, Transition::Starting { since });
-        let hard_state = raft::HardState {
-            term,
-            ..raft::HardState::default()
-        };
-        persist_state(cx, id, hard_state, None);
+        reset_log(cx, id, term);
     }
 
     /// Begins a replica without history.

@@ -1,15 +1,15 @@
 //! Finds out that a replica on this node was removed from its group, and starts to erase it.
 //!
-//! **Invariant: erasing starts only after the replica's writes, applies, install and reads are
-//! done.**
+//! **Invariant: erasing, or a rejoin, starts only after the replica's writes, applies, install and
+//! reads are done.**
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, LogIndex, NodeId};
+use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
-use super::{Lifecycle, Transition};
+use super::{Lifecycle, Rejoin, Transition};
 use crate::base::context::Context;
 use crate::io::Output;
 use crate::membership::map::MapCopy;
@@ -18,13 +18,35 @@ use crate::wire::Item;
 use crate::{Lane, Origin, ReadToken};
 
 /// The outputs of a removed replica that the host has not completed yet.
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) struct Draining {
     pub(crate) persisting: u32,
     pub(crate) applying: u32,
     pub(crate) installing: bool,
     /// Reads in flight. They must not see a partly erased group.
     reading: BTreeSet<ReadToken>,
+    applied: LogIndex,
+    next: AfterDrain,
+}
+
+/// What becomes of a replica whose Raft has stopped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AfterDrain {
+    Erase,
+    /// On the invitation of a leader whose log ended at `since`.
+    Rejoin {
+        since: Version,
+    },
+}
+
+impl Draining {
+    pub(super) const fn rejoins(&self) -> bool {
+        matches!(self.next, AfterDrain::Rejoin { .. })
+    }
+
+    fn is_done(&self) -> bool {
+        self.persisting == 0 && self.applying == 0 && !self.installing && self.reading.is_empty()
+    }
 }
 
 impl Lifecycle {
@@ -69,19 +91,30 @@ impl Lifecycle {
             if let Some(Transition::Draining(draining)) = self.transitions.get_mut(&id)
                 && draining.reading.remove(&read)
             {
-                self.erase_if_drained(cx, id);
+                self.continue_if_drained(cx, id);
             }
         }
     }
 
-    pub(crate) fn erase_if_drained(&mut self, cx: &mut Context, id: GroupId) {
-        if let Some(transition) = self.transitions.get_mut(&id)
-            && matches!(transition, Transition::Draining(draining) if *draining == Draining::default())
-        {
-            *transition = Transition::Clearing;
-            let origin = Origin::Cleared;
-            cx.outbox.push_back(Output::Clear { group: id, origin });
+    pub(crate) fn continue_if_drained(&mut self, cx: &mut Context, id: GroupId) {
+        let Some(Transition::Draining(draining)) = self.transitions.get(&id) else {
+            return;
+        };
+        // A copy under way could store this replica's origin after the reset of its log.
+        if !draining.is_done() || self.is_copying_origins {
+            return;
         }
+        let next = match draining.next {
+            AfterDrain::Erase => {
+                let origin = Origin::Cleared;
+                cx.outbox.push_back(Output::Clear { group: id, origin });
+                Transition::Clearing
+            }
+            AfterDrain::Rejoin { since } => {
+                Transition::Rejoining(Rejoin::begin(cx, id, since, draining.applied))
+            }
+        };
+        self.transitions.insert(id, next);
     }
 
     /// Whether an invitation at `index` was meant for a replica that was just removed. The leader
@@ -100,6 +133,7 @@ impl Lifecycle {
         replica: &LocalReplica,
         installing: bool,
         reads: BTreeSet<ReadToken>,
+        next: AfterDrain,
     ) {
         let bookkeeping = replica.bookkeeping();
         let draining = Draining {
@@ -107,6 +141,8 @@ impl Lifecycle {
             applying: bookkeeping.applying,
             installing,
             reading: reads,
+            applied: replica.applied.index,
+            next,
         };
         self.removals
             .insert(replica.id, (cx.now, replica.applied.index));

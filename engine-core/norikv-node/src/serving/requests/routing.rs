@@ -5,6 +5,7 @@
 //! | leads | is looked up | gets a read index | is served here |
 //! | knows the leader | is looked up | gets a read index | is forwarded |
 //! | knows no leader | is looked up | is parked | is parked |
+//! | is catching up | finds a replica | as above | as above |
 //! | does not exist | finds a replica | finds a replica | finds a replica |
 //!
 //! The replica's role is only a hint here. Raft checks it again for each proposal and read index.
@@ -90,6 +91,9 @@ impl Requests {
             *consistency != Consistency::Follower || !replicas.is_held(replica.id)
         });
         match (local_consistency, replica.leader()) {
+            (Some(Consistency::StaleOk), _) if replicas.is_catching_up(replica.id) => {
+                unless_local(Action::FindReplica)
+            }
             (Some(Consistency::StaleOk), _) => Action::Read,
             _ if leads => self.serve_as_leader(cx, replicas, liveness, id, growth),
             (Some(Consistency::Follower), Some(_)) => match self.admit(cx, id, cx.config.id) {

@@ -17,6 +17,7 @@ fn introduction() -> Introduction {
         map_founders: founders(),
     };
     config.boot = 9;
+    config.version_max = 5;
     Introduction::of(&config)
 }
 
