@@ -156,12 +156,13 @@ impl SimConfig {
         })
     }
 
-    pub(crate) fn mixes_faults(&self) -> bool {
+    /// Whether an incident aims at the blocks of chosen values.
+    pub(crate) fn corrupts_single_values(&self) -> bool {
         self.plan.iter().any(|entry| {
             matches!(
                 entry.action,
                 Action::Incident {
-                    incident: Incident::MixedFaults,
+                    incident: Incident::MixedFaults | Incident::LastCopy,
                     ..
                 }
             )

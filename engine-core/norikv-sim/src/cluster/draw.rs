@@ -101,6 +101,7 @@ fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
         0 => Incident::LastLogSector,
         1 => Incident::MissingLog,
         2 | 3 => Incident::MixedFaults,
+        4 => Incident::LastCopy,
         _ => incident,
     };
     let (at_ms, action) = (config.until_ms, Action::Incident { incident, node });

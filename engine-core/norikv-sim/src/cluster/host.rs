@@ -311,7 +311,7 @@ impl Host {
         let wal = Arc::new(wal);
         let log = Arc::clone(&wal) as Arc<dyn ReplicatedLog>;
         let mut table = nori_lsm::TableOptions::default();
-        if config.mixes_faults() {
+        if config.corrupts_single_values() {
             // As in a large store, one block then has a small part of one group.
             table.block_bytes = 256;
         }
@@ -323,7 +323,11 @@ impl Host {
                 memtable_bytes: config.storage.memtable_bytes,
                 table_bytes: config.storage.table_bytes,
                 level_base_bytes: config.storage.table_bytes * 4,
-                cache_bytes: if config.mixes_faults() { 0 } else { 1 << 20 },
+                cache_bytes: if config.corrupts_single_values() {
+                    0
+                } else {
+                    1 << 20
+                },
                 table,
                 manifest_bytes: 16 << 10,
                 scrub_bytes_per_second: SCRUB_BYTES_PER_SECOND * u64::from(config.damages_tables()),

@@ -7,6 +7,7 @@
 mod commands;
 mod delays;
 mod disks;
+mod last_copy;
 mod links;
 mod logs;
 mod losses;
@@ -49,7 +50,7 @@ impl Simulation {
                 Incident::NarrowLanes => Self::narrow_lanes,
                 Incident::LastLogSector => Self::break_last_log_sector,
                 Incident::MissingLog => Self::delete_log_files,
-                Incident::Recovery | Incident::MixedFaults => continue,
+                Incident::Recovery | Incident::MixedFaults | Incident::LastCopy => continue,
             };
             if self.prepare_incident(host) {
                 self.start_random_operations();
@@ -60,7 +61,7 @@ impl Simulation {
         }
     }
 
-    /// Runs the incident that may lose writes by design, so it follows all other checks.
+    /// Runs the incident that may lose writes by design, or leave corrupt disks. So it follows all other checks.
     pub(super) fn run_last_incident(&mut self) {
         for (incident, host) in self.incidents() {
             match incident {
@@ -69,6 +70,9 @@ impl Simulation {
                 }
                 Incident::MixedFaults if self.prepare_incident(host) => {
                     return self.mix_faults(host);
+                }
+                Incident::LastCopy if self.prepare_incident(host) => {
+                    return self.leave_last_copy(host);
                 }
                 _ => {}
             }

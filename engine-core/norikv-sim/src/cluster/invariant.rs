@@ -415,6 +415,16 @@ impl Invariants {
             .restart(node, found)
     }
 
+    /// Checks the state from which a rejoining replica continues.
+    pub(crate) fn rejoined(
+        &mut self,
+        node: NodeId,
+        found: &RecoveredGroup,
+    ) -> Result<(), Violation> {
+        let replica = self.replicas.entry((node, found.group)).or_default();
+        replica.rejoin(node, found)
+    }
+
     /// Whether a replica has lost log entries that it may have acknowledged.
     pub(crate) fn is_lacking(&self, node: NodeId, group: GroupId) -> bool {
         let replica = self.replicas.get(&(node, group));

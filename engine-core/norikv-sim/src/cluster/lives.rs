@@ -10,6 +10,7 @@ use norikv_node::host::Stored;
 use norikv_node::{PortError, PortErrorKind, ReplicatedLog as _, Router as _};
 use norikv_types::GroupId;
 
+use crate::cluster::host::RecoveredGroup;
 use crate::cluster::nemesis::NemesisEvent;
 use crate::cluster::simulation::SimEvent;
 use crate::cluster::view::Happened;
@@ -88,27 +89,37 @@ impl Simulation {
         }
     }
 
-    /// Checks a replica that starts after its repair, like any other at the start of its process.
+    /// Checks a replica that has rejoined, or that starts after its repair like any other at the start of
+    /// its process.
     pub(crate) fn check_late_start(&mut self, host: usize, group: GroupId, stored: Stored) {
+        if self.is_split {
+            return;
+        }
         let id = self.hosts[host].id;
         let process = self.hosts[host]
             .process
             .as_mut()
             .expect("it has just had an input");
-        let found = process
+        let founders =
+            stored.first_members(process.node.config(), group, self.router.replicas(group));
+        let mut found = RecoveredGroup {
+            group,
+            log: None,
+            exists: process.node.holds(group),
+            founders: founders.to_vec(),
+            restored: stored.raft,
+        };
+        let at_start = process
             .suspended
-            .iter_mut()
-            .find(|found| found.group == group)
-            .expect("it was suspended");
-        found.founders = stored
-            .first_members(process.node.config(), group, self.router.replicas(group))
-            .to_vec();
-        found.exists = process.node.holds(group);
-        found.restored = stored.raft;
-        if !self.is_split {
-            let checked = self.invariants.restarted(id, found);
-            self.check(checked);
-        }
+            .extract_if(.., |found| found.group == group)
+            .next();
+        let checked = if let Some(at_start) = at_start {
+            found.log = at_start.log;
+            self.invariants.restarted(id, &found)
+        } else {
+            self.invariants.rejoined(id, &found)
+        };
+        self.check(checked);
     }
 
     /// Stops a process.

@@ -127,6 +127,11 @@ impl Simulation {
                 }
                 self.invariants.removed(node, *group)
             }
+            Output::Event(Event::ReplicaRejoins { group, .. }) => {
+                self.nemesis.in_repair.remove(&(node, *group));
+                self.operator.incomplete.insert(node);
+                self.invariants.rejoins(node, *group)
+            }
             Output::Event(Event::ReplicaBegun { group }) => {
                 self.operator.counters.begun += 1;
                 self.invariants.begun(node, *group)

@@ -284,6 +284,9 @@ pub enum Incident {
     /// Tables of all nodes get corrupt among crashes, partitions, cut links, slow disks and moves. The node
     /// may also lose files. If keys are lost, the operator discards them.
     MixedFaults,
+    /// Nodes are rebuilt and compacted. Then other nodes' tables get corrupt, while the node is behind, has
+    /// missed deletes, or has a corrupt log. Every key must survive without an operator.
+    LastCopy,
 }
 
 /// Which disk of a node.

@@ -110,3 +110,8 @@ fn a_scenario_file_names_an_incident() {
 fn corruption_among_other_faults_is_repaired_or_reported() {
     passes(Incident::MixedFaults, 40);
 }
+
+#[test]
+fn old_cluster_recovers_every_key_from_its_last_intact_copy() {
+    passes(Incident::LastCopy, 60);
+}

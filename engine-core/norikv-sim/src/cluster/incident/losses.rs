@@ -26,9 +26,7 @@ impl Simulation {
         let losses = self.wait_for_repairs();
         self.check_linearizable();
         if losses.is_empty() {
-            self.wait_for_convergence();
-            self.must_serve();
-            return self.compare_replicas();
+            return self.must_serve_and_agree();
         }
         for (group, corruption) in &losses {
             self.must_be_unreadable(*group, corruption);
@@ -46,6 +44,22 @@ impl Simulation {
                 self.discard_and_compare(group, keys);
             }
         }
+    }
+
+    pub(super) fn must_repair_everything(&mut self) {
+        let losses = self.wait_for_repairs();
+        if !losses.is_empty() {
+            self.mishandled(format!(
+                "data is lost although a copy was intact: {losses:?}"
+            ));
+        }
+        self.must_serve_and_agree();
+    }
+
+    fn must_serve_and_agree(&mut self) {
+        self.wait_for_convergence();
+        self.must_serve();
+        self.compare_replicas();
     }
 
     /// Waits until no repair makes progress any more. Returns the groups that are not intact.

@@ -100,7 +100,7 @@ impl Simulation {
         }
     }
 
-    fn corrupt_value(&self, host: usize, key: &Bytes) {
+    pub(super) fn corrupt_value(&self, host: usize, key: &Bytes) {
         let Some(Ok(Answer::Value { value, .. })) = self.stored_value(host, key) else {
             return;
         };
@@ -139,7 +139,7 @@ impl Simulation {
         }))
     }
 
-    fn tables(&self, host: usize) -> impl Iterator<Item = ObjectId> + use<> {
+    pub(super) fn tables(&self, host: usize) -> impl Iterator<Item = ObjectId> + use<> {
         self.hosts[host]
             .data_disk
             .list()
@@ -160,7 +160,7 @@ impl Simulation {
     }
 
     /// Overwrites `key`, deletes it, or reads it in a transaction. Higher ways do nothing.
-    fn write_target(&mut self, key: Bytes, way: u64) {
+    pub(super) fn write_target(&mut self, key: Bytes, way: u64) {
         // It does not compress, so it can be found in a table.
         let value =
             Bytes::from_iter((0..16).flat_map(|_| self.operator.prng.next_u64().to_le_bytes()));

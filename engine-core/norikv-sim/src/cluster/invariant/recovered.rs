@@ -24,6 +24,8 @@ pub(super) enum Presence {
     Present,
     /// It is removed, and what it holds is being erased.
     Erasing,
+    /// It gives up its log, and will continue from its tables.
+    Rejoining,
     /// Its disks are lost. What it had acknowledged before was still right.
     Lost,
 }
@@ -86,7 +88,10 @@ impl Replica {
 
     /// Whether messages that it made may still be sent.
     pub(super) const fn may_send(&self) -> bool {
-        matches!(self.presence, Presence::Present | Presence::Erasing)
+        matches!(
+            self.presence,
+            Presence::Present | Presence::Erasing | Presence::Rejoining
+        )
     }
 
     /// Whether nothing is left of what it held.
@@ -236,6 +241,31 @@ impl Replica {
                 has,
             });
         }
+        self.resume(node, found, had, has)
+    }
+
+    /// Continues a rejoining replica, whose log is empty, from its tables.
+    pub(super) fn rejoin(&mut self, node: NodeId, found: &RecoveredGroup) -> Result<(), Violation> {
+        assert_eq!(self.presence, Presence::Rejoining);
+        self.has_stored_invitation = true;
+        self.is_old_copy = false;
+        self.resume(
+            node,
+            found,
+            self.durable.last(),
+            found.restored.snapshot.version(),
+        )
+    }
+
+    /// Goes on from what the node starts with. The log `had` and `has` these last entries.
+    fn resume(
+        &mut self,
+        node: NodeId,
+        found: &RecoveredGroup,
+        had: Version,
+        has: Version,
+    ) -> Result<(), Violation> {
+        let (group, restored) = (found.group, &found.restored);
         // A snapshot that was reported installed must be there again.
         let erasing = self.presence == Presence::Erasing;
         if restored.applied < self.installed && !erasing {

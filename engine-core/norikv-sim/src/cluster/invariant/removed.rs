@@ -1,12 +1,12 @@
 //! A replica is destroyed only when it is missing from the newest committed configuration or from
 //! one that was committed after its invitation, or when its vote is in doubt and the newest one has it as
-//! a learner. An empty replica begins only where there is none and nothing is left of an earlier
+//! a learner. Only in that last case may it rejoin with its tables. An empty replica begins only where there is none and nothing is left of an earlier
 //! one. A node without a replica sends nothing (dissertation §4.2.2, §4.4: a removed server does
 //! not count).
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
-use nori_raft::{Configuration, Entry, HardState, Payload, Persist, SnapshotMeta};
+use nori_raft::{Configuration, Entry, Payload, Persist, SnapshotMeta};
 use norikv_types::{GroupId, LogIndex, NodeId};
 
 use super::Invariants;
@@ -45,9 +45,11 @@ impl CommittedConfigurations {
     }
 }
 
-/// Whether this is the last write to the log of a removed replica, which empties it.
+/// Whether this write empties the log of a replica that was removed or rejoins.
 pub(super) fn is_erase(persist: &Persist) -> bool {
-    persist.hard_state == Some(HardState::default())
+    persist
+        .hard_state
+        .is_some_and(|hard_state| hard_state.voted_for.is_none())
         && persist.reset == Some(SnapshotMeta::default())
         && persist.entries.is_empty()
 }
@@ -108,7 +110,7 @@ impl Invariants {
             replica.leads = None;
             replica.presence = match replica.presence {
                 Presence::Present | Presence::Lost => Presence::Lost,
-                Presence::None | Presence::Erasing => Presence::None,
+                Presence::None | Presence::Erasing | Presence::Rejoining => Presence::None,
             };
             if replica.presence == Presence::None {
                 *replica = Replica::default();
@@ -142,6 +144,17 @@ impl Invariants {
         Ok(())
     }
 
+    /// A node gives up the log and the votes of its replica.
+    pub(crate) fn rejoins(&mut self, node: NodeId, group: GroupId) -> Result<(), Violation> {
+        if !self.is_doubtful(node, group) {
+            return Err(Violation::RemovedMember { node, group });
+        }
+        self.removed(node, group)?;
+        let replica = self.replicas.entry((node, group)).or_default();
+        replica.presence = Presence::Rejoining;
+        Ok(())
+    }
+
     /// The storage of a node holds nothing of a group.
     pub(crate) fn cleared(&mut self, node: NodeId, group: GroupId) {
         if let Some(replica) = self.replicas.get_mut(&(node, group))
@@ -159,7 +172,7 @@ impl Invariants {
         let newest = invited.or(newest).min(newest);
         let replica = self.replicas.entry((node, group)).or_default();
         let empty = match replica.presence {
-            Presence::Present => false,
+            Presence::Present | Presence::Rejoining => false,
             Presence::Lost => true,
             Presence::None | Presence::Erasing => replica.is_erased(),
         };
