@@ -2,6 +2,7 @@
 //! result into words.
 
 pub mod certificates;
+mod diagnosis;
 mod findings;
 mod locks;
 mod members;
@@ -18,6 +19,7 @@ use std::path::Path;
 use norikv_api::DiskBody;
 use norikv_types::GroupId;
 
+pub use self::diagnosis::Diagnosis;
 pub use self::findings::Finding;
 pub use self::findings::space::check_space;
 pub(crate) use self::members::{Peers, TOPIC};

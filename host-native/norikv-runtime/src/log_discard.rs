@@ -14,6 +14,8 @@ use norikv_node::PortError;
 use norikv_node::adapters::{LogEvidence, LsmStorage, PlacementRouter, WalLog};
 use norikv_node::config::NodeConfig;
 use norikv_node::host::continue_without_log;
+use norikv_node::ports::Storage as _;
+use norikv_types::GroupId;
 
 use crate::identity::{DATA, Identity, LOG, holds_files};
 use crate::last_segment::LastSegment;
@@ -77,9 +79,10 @@ impl<'a> LogDiscard<'a> {
     /// the old log, if there were any.
     ///
     /// # Errors
-    /// Any error of the disk. The log still counts as lost then.
+    /// `Config` if the tables are too corrupt to continue from; any error of the disk. The log still counts as lost then.
     pub fn execute(mut self) -> Result<Option<PathBuf>, Error> {
         let storage = self.open_storage()?;
+        self.check_storage(&storage)?;
         let path = self.data_dir.join(LOG);
         let store = Arc::new(open_locked(&path, self.owner)?);
         self.guard.record(LastSegment::DISCARDING)?;
@@ -105,6 +108,22 @@ impl<'a> LogDiscard<'a> {
         log.close().map_err(failed)?;
         self.guard.record(last_segment)?;
         Ok(remains)
+    }
+
+    /// A replica continues at its applied position, and votes according to its origin. Neither can be guessed.
+    fn check_storage(&self, storage: &LsmStorage) -> Result<(), Error> {
+        let mut groups = (0..self.config.groups).map(GroupId).chain([GroupId::MAP]);
+        groups.try_for_each(|group| {
+            let read = storage.origin(group).and(storage.applied(group)).and(storage.configuration(group));
+            read.map(drop).map_err(|error| {
+                Error::Config(format!(
+                    "{}: the tables are corrupt too, so nothing was discarded: {error}. Keep this directory. \
+                     If the other nodes have a leader for every group, move it aside and start the node. \
+                     Otherwise give the node up with `norikv cluster recover`, or restore a backup",
+                    self.data_dir.display()
+                ))
+            })
+        })
     }
 
     fn open_storage(&self) -> Result<LsmStorage, Error> {

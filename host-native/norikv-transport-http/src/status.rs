@@ -35,10 +35,10 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
         Some(status) if was_removed(&status) => removed(&status),
         Some(status) if status.disk_stall.is_some() => stalled(),
         Some(status) if !status.blocked.is_empty() => blocked(&status),
-        Some(status) if any_in_doubt(&status) => reply::refused(
+        Some(status) if any_in_doubt(&status) => see_doctor(
             ErrorKind::NoLeader,
             "this node's votes may be lost because its log is corrupt or an old copy; it votes \
-             again once the leaders have replaced its replicas, which needs a majority of the \
+             again once the leaders have readmitted its replicas, which needs a majority of the \
              other replicas",
         ),
         Some(_) if *service.access() == KnownAccess::Unknown => reply::refused(
@@ -51,7 +51,7 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
             "this node does not vote in all of its groups yet; do not stop any other node until \
              it does, and see `norikv shard list` for the progress",
         ),
-        Some(_) => reply::refused(
+        Some(_) => see_doctor(
             ErrorKind::NoLeader,
             "a group on this node has no leader, or no majority of its replicas can be reached",
         ),
@@ -82,8 +82,14 @@ fn stalled() -> Response<Body> {
 fn blocked(status: &NodeStatus) -> Response<Body> {
     let groups = Vec::from_iter(status.blocked.iter().map(|group| group.0));
     let message = format!("corruption blocks this node's replicas of groups {groups:?}");
-    let mut body = ErrorBody::refused(ErrorKind::Corrupt, message);
-    "`norikv doctor` says whether the node can repair them".clone_into(&mut body.next);
+    see_doctor(ErrorKind::Corrupt, &message)
+}
+
+/// The remedy depends on the state of the other nodes, which this one does not know.
+fn see_doctor(kind: ErrorKind, message: &str) -> Response<Body> {
+    let mut body = ErrorBody::refused(kind, message);
+    "try another node; if this persists, `norikv doctor` says what to do"
+        .clone_into(&mut body.next);
     reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
 }
 

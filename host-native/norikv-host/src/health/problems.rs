@@ -1,15 +1,14 @@
 //! Says what is wrong with disks, links and groups, and what mends it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use norikv_api::{RepairBody, WaitingMoveBody, next_step};
 use norikv_node::health::{Condition, GroupHealth};
-use norikv_protocol::RepairState;
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
 
 use super::survey::unix_ms;
-use super::{Survey, certificates, name_groups, name_nodes};
+use super::{Diagnosis, Survey, certificates, name_groups, name_nodes};
 
 /// A problem that some nodes or groups share.
 #[derive(Debug)]
@@ -37,44 +36,48 @@ impl Survey {
         let rivals = Vec::from_iter(self.rivals.iter().map(u64::to_string));
         let waiting = self.groups.iter().filter(|group| group.waits_for_disks());
         let problems = [
-            problem(
+            self.group_problems(
                 &few,
                 "fewer replicas are responding than expected",
                 "bring back the nodes that are down, or add one with `norikv cluster invite`; `norikv cluster rebalance` undoes manual moves",
             ),
-            problem(
+            self.group_problems(
                 &self.groups_in(Condition::NoLeader),
                 "there is no leader",
                 "try again in a moment; if this persists, check that the nodes can reach each other over UDP, or after `norikv discard-log` run `norikv cluster recover`",
             ),
-            problem(
+            Vec::from_iter(problem(
                 &self.groups_in(Condition::Unknown),
                 "too few replicas can be reached from here to determine availability",
                 "try again in a moment, or from a machine that reaches all nodes",
-            ),
-            problem(
+            )),
+            Vec::from_iter(problem(
                 &Vec::from_iter(waiting),
                 "too many disks are stalled for a majority, so writes are blocked",
                 "look for a common cause of the disk stalls, and do not stop any node",
-            ),
-            problem(
+            )),
+            self.group_problems(
                 &self.groups_in(Condition::NoMajority),
                 "there is no majority, so only `stale_ok` reads work",
                 "start the nodes that are down; if they or their disks are lost, see `norikv cluster recover --help`",
             ),
-            (!rivals.is_empty()).then(|| Problem {
+        ];
+        let split = (!rivals.is_empty()).then(|| Problem {
                 check: "groups",
                 place: "the cluster".to_owned(),
                 found: format!("it is split: another side is also accepting writes (node {})", rivals.join(", ")),
                 remedy: "stop the nodes of one side permanently; save their keys first with `norikv export --endpoint`".to_owned(),
-            }),
-        ];
+            });
         let full = self.disks.iter().filter(|(_, disk)| disk.is_full());
         let full = full.map(|(node, _)| self.full_disk(NodeId(*node)));
         let links = self.cut_links().into_iter().map(Some);
-        let damaged = self.damage.iter();
-        let damaged =
-            damaged.map(|(node, (found, repairs))| Some(damaged_table(*node, found, repairs)));
+        let damaged = self.damage.iter().map(|(node, (found, repairs))| {
+            let diagnoses = repairs
+                .iter()
+                .filter_map(|repair| self.diagnose(GroupId(repair.group)));
+            let worst = diagnoses.max().unwrap_or(Diagnosis::Repairing);
+            Some(damaged_table(*node, found, repairs, &worst))
+        });
         let small = self.waiting_moves.iter();
         let small = small.map(|(node, moves)| waiting_moves(*node, moves, self.has_spare_node()));
         let disks = small
@@ -87,7 +90,24 @@ impl Survey {
             .chain([timeouts(&self.slow_links())])
             .chain(disks)
             .chain(self.old_locks().into_iter().map(Some));
-        machines.chain(problems).flatten().collect()
+        let groups = problems.into_iter().flatten().chain(split);
+        machines.flatten().chain(groups).collect()
+    }
+
+    /// One problem for each diagnosis among `groups`. Those without corruption get `remedy`.
+    fn group_problems(&self, groups: &[&GroupHealth], found: &str, remedy: &str) -> Vec<Problem> {
+        let mut by_diagnosis = BTreeMap::<_, Vec<_>>::new();
+        for group in groups {
+            by_diagnosis
+                .entry(self.diagnose(group.group))
+                .or_default()
+                .push(*group);
+        }
+        let problems = by_diagnosis.into_iter().filter_map(|(diagnosis, groups)| {
+            let diagnosed = diagnosis.map(|diagnosis| diagnosis.to_string());
+            problem(&groups, found, diagnosed.as_deref().unwrap_or(remedy))
+        });
+        problems.collect()
     }
 
     /// Whether the groups can have their replicas without one of the active nodes.
@@ -220,43 +240,23 @@ fn isolated(node: NodeId, links: &[[NodeId; 2]]) -> Problem {
     }
 }
 
-fn damaged_table(node: u64, found: &str, repairs: &[RepairBody]) -> Problem {
-    let groups_in = |state: RepairState| {
-        let own = repairs.iter().filter(|repair| repair.state == state.word());
-        let groups = Vec::from_iter(own.map(|repair| GroupId(repair.group)));
+/// `worst` is the worst diagnosis among the groups that the node repairs.
+fn damaged_table(node: u64, found: &str, repairs: &[RepairBody], worst: &Diagnosis) -> Problem {
+    let groups = |is_blocked| {
+        let repairs = repairs.iter().filter(|repair| repair.blocked == is_blocked);
+        let groups = Vec::from_iter(repairs.map(|repair| GroupId(repair.group)));
         (!groups.is_empty()).then(|| name_groups(groups))
     };
-    let remedy = if let Some(groups) = groups_in(RepairState::NoSource) {
-        format!(
-            "no peer can supply {groups}, so start the nodes that are down; if all are running, `norikv cluster discard-corrupt` lists what is lost and how to proceed"
-        )
-    } else if let Some(groups) = groups_in(RepairState::NoRoom) {
-        format!(
-            "there is not enough space for a copy of {groups}; enlarge the disk, or once `norikv cluster may-stop {node}` allows it, stop this node, remove its `store` directory, and start it"
-        )
-    } else {
-        let groups = groups_in(RepairState::Pending).unwrap_or_else(|| "it".to_owned());
-        format!("wait while the node repairs {groups}; if this recurs, replace its disk")
-    };
-    let blocked = Vec::from_iter(
-        repairs
-            .iter()
-            .filter(|repair| repair.blocked)
-            .map(|repair| GroupId(repair.group)),
-    );
-    let effect = if blocked.is_empty() {
-        String::new()
-    } else {
-        format!(
-            "; this blocks all keys of {} on this node",
-            name_groups(blocked)
-        )
-    };
+    let serving =
+        groups(false).map(|groups| format!("; some keys of {groups} are unreadable on this node"));
+    let blocked =
+        groups(true).map(|groups| format!("; this blocks all keys of {groups} on this node"));
+    let effect = String::from_iter(serving.into_iter().chain(blocked));
     Problem {
         check: "disk",
         place: name_nodes([node]),
         found: format!("a table is corrupt: {found}{effect}"),
-        remedy,
+        remedy: worst.to_string(),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use norikv_api::{ClusterBody, MemberBody};
 use norikv_node::health::Condition;
+use norikv_types::GroupId;
 
 use super::Finding;
 use crate::health::Survey;
@@ -58,10 +59,20 @@ fn diagnose(
             "see its log/norikv.log, replace the disk, and start it again",
         ),
         // A stalled disk is a finding of its own.
-        Some(view) if !view.ready && !survey.stalls.contains_key(&view.node) => (
-            "it cannot serve requests",
-            "wait a moment, then check its /readyz",
-        ),
+        Some(view) if !view.ready && !survey.stalls.contains_key(&view.node) => {
+            let groups = view
+                .groups
+                .iter()
+                .filter(|group| group.replicas.contains(&view.node));
+            let worst = groups
+                .filter_map(|group| survey.diagnose(GroupId(group.group)))
+                .max();
+            let remedy = worst.map_or_else(
+                || "wait a moment, then check its /readyz".to_owned(),
+                |diagnosis| diagnosis.to_string(),
+            );
+            return Some(("it cannot serve requests".to_owned(), remedy));
+        }
         Some(_) => return None,
     };
     Some((found.to_owned(), remedy.to_owned()))

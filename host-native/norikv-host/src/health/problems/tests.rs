@@ -66,17 +66,6 @@ fn certificates_that_end_soon_are_named_once() {
 }
 
 #[test]
-fn advice_for_damage_names_the_groups_that_cannot_be_repaired() {
-    let advice = |state| {
-        let repairs = [(GroupId(2), RepairState::Pending), (GroupId(5), state)];
-        damaged_table(1, "a bad block", &repairs.map(RepairBody::from)).remedy
-    };
-    assert!(advice(RepairState::Pending).contains("repairs groups 2 5;"));
-    assert!(advice(RepairState::NoSource).contains("no peer can supply group 5,"));
-    assert!(advice(RepairState::NoRoom).contains("not enough space for a copy of group 5;"));
-}
-
-#[test]
 fn waiting_moves_count_the_free_space_once_and_drain_only_a_spare_node() {
     let waiting = |group| WaitingMove::new(GroupId(group), NodeId(4), 10 << 20, 3 << 20).into();
     for is_spare in [true, false] {

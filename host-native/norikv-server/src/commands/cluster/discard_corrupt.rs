@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use norikv_api::corruption::{CorruptionBody, CorruptionRequest, CorruptionState, LostBody};
 use norikv_client::{Client, Error};
+use norikv_host::health::{Diagnosis, Survey, name_groups};
 use norikv_types::{ErrorKind, GroupId};
 use serde::Serialize;
 
@@ -25,6 +26,9 @@ struct Group {
     group: u32,
     #[serde(flatten)]
     corruption: CorruptionBody,
+    /// What `doctor` says about the group.
+    #[serde(skip)]
+    diagnosis: Option<Diagnosis>,
 }
 
 pub(super) async fn run(
@@ -58,14 +62,19 @@ pub(super) async fn run(
 
 impl Report {
     async fn gather(client: &Client) -> Result<Self> {
-        let groups = client.status().await?.groups;
+        let survey = Survey::take(client).await?;
         let mut report = Self::default();
-        let mut code = None;
-        for group in groups
-            .iter()
+        let (mut code, mut without_votes) = (None, Vec::new());
+        for group in (survey.seen.groups.iter())
             .map(|group| group.group)
             .chain([GroupId::MAP.0])
         {
+            let diagnosis = survey.diagnose(GroupId(group));
+            if diagnosis == Some(Diagnosis::VotesLost) {
+                // No discard would bring it back.
+                without_votes.push(GroupId(group));
+                continue;
+            }
             match client
                 .corruption(group, &CorruptionRequest::default())
                 .await
@@ -77,7 +86,11 @@ impl Report {
                             .context("the node's confirmation is invalid")?;
                         code = Some(own.wrapping_add(code.unwrap_or(0)));
                     }
-                    report.groups.push(Group { group, corruption });
+                    report.groups.push(Group {
+                        group,
+                        corruption,
+                        diagnosis,
+                    });
                 }
                 // A node that is down must not hold up the groups of the others.
                 Err(Error::Refused(error)) if error.code == ErrorKind::Corrupt => {
@@ -86,13 +99,21 @@ impl Report {
                 Err(error) => return Err(error.into()),
             }
         }
+        if !without_votes.is_empty() {
+            let groups = name_groups(without_votes);
+            report
+                .errors
+                .push(format!("{groups}: {}", Diagnosis::VotesLost));
+        }
         report.confirm = code.map(|code| format!("{code:016x}"));
         Ok(report)
     }
 
     async fn discard(&mut self, client: &Client) {
         self.confirm = None;
-        for Group { group, corruption } in self
+        for Group {
+            group, corruption, ..
+        } in self
             .groups
             .iter_mut()
             .filter(|group| group.corruption.state == CorruptionState::Lost)
@@ -108,7 +129,17 @@ impl Report {
 
     fn text(&self) -> String {
         let mut lines = Vec::new();
-        for Group { group, corruption } in &self.groups {
+        for Group {
+            group,
+            corruption,
+            diagnosis,
+        } in &self.groups
+        {
+            // The replicas' reports are more precise than `NoCopy`, which refers to them.
+            let unfinished = diagnosis
+                .as_ref()
+                .filter(|diagnosis| **diagnosis != Diagnosis::NoCopy);
+            let unfinished = unfinished.unwrap_or(&Diagnosis::Repairing).to_string();
             let (state, lost) = match corruption.state {
                 CorruptionState::Lost if corruption.lost.is_empty() => {
                     ("an interrupted discard has to be completed", &[][..])
@@ -116,10 +147,7 @@ impl Report {
                 CorruptionState::Lost => ("unreadable on every replica", &corruption.lost[..]),
                 CorruptionState::Discarded => ("discarded", &corruption.lost[..]),
                 CorruptionState::OwnRecordsLost => (OWN_RECORDS_LOST, &corruption.lost[..]),
-                _ => (
-                    "its replicas are repairing each other; check again in a moment",
-                    &[][..],
-                ),
+                _ => (unfinished.as_str(), &[][..]),
             };
             lines.push(format!("group {group}: {state}"));
             lines.extend(lost.iter().map(|lost| format!("  {}", describe_lost(lost))));
