@@ -279,7 +279,8 @@ fn corruption_rounds(shell: &Shell) -> Result<()> {
     let _rounds = shell.push_env("NORIKV_CORRUPTION_ROUNDS", "100");
     let test = cmd!(shell, "cargo test --profile ci -p norikv-server --test it");
     Ok(test
-        .args(["corruption::rounds", "--", "--ignored", "--nocapture"])
+        .args(["--", "--ignored", "--nocapture"])
+        .args(["corruption::rounds", "repair_among_kills"])
         .run()?)
 }
 

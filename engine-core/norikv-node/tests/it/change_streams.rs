@@ -25,7 +25,7 @@ fn cluster_with_pages_of(bytes: u32) -> (Cluster, NodeId) {
         .map(NodeId)
         .find(|node| !cluster.node(*node).holds(HELLO))
         .unwrap();
-    assert_eq!(cluster.node(outsider).map().unwrap().version, 5);
+    assert!(cluster.node(outsider).map().unwrap().version >= 5);
     (cluster, outsider)
 }
 

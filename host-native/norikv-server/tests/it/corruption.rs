@@ -1,6 +1,7 @@
 //! The rows of the table "Corruption" in `docs/concepts/guarantees.md` that concern the storage.
 
 pub(crate) mod files;
+mod history;
 mod rounds;
 
 use std::fs;

@@ -65,7 +65,7 @@ fn join_args(folder: &Path, invitation: &Path, address: &str) -> Vec<String> {
     .collect()
 }
 
-fn join(folder: &Path, invitation: &Path, address: &str) -> Started {
+pub(crate) fn join(folder: &Path, invitation: &Path, address: &str) -> Started {
     let mut command = norikv();
     command.args(join_args(folder, invitation, address));
     command
