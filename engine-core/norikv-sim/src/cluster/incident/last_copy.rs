@@ -14,6 +14,7 @@ use norikv_types::LogIndex;
 
 use crate::cluster::Simulation;
 use crate::cluster::client::Caller;
+use crate::cluster::host::RESERVE_BYTES;
 
 impl Simulation {
     /// `keeper` is the node whose tables stay intact.
@@ -50,7 +51,10 @@ impl Simulation {
                 self.run_for_ms(delay_ms);
             }
         }
-        self.run_for_ms(2_000);
+        self.run_for_ms(6_000);
+        if let Some(volume_bytes) = &mut self.hosts[keeper].volume_bytes {
+            *volume_bytes = 1 << 30;
+        }
         self.must_repair_everything();
     }
 
@@ -90,6 +94,10 @@ impl Simulation {
             self.corrupt_value(victim, &cold_keys[COLD_KEYS / 2]);
         }
         self.corrupt_end_of_log(keeper);
+        if self.below(2) == 0 {
+            // It has no space for a second copy.
+            self.hosts[keeper].volume_bytes = Some(RESERVE_BYTES);
+        }
         for host in self.members() {
             self.stop(host, false);
         }
