@@ -148,6 +148,13 @@ pub enum Error {
         /// The free bytes with which the write would pass.
         needed: u64,
     },
+    /// The store was opened for writing with [`Log::External`](crate::Log::External), but its own
+    /// log may hold writes that are in no table. Nothing changed.
+    #[error(
+        "the store's own log may hold unflushed writes{at}; open it with `Log::Inside` and flush it before using `Log::External`, or move its *.log files aside to discard those writes",
+        at = FailedOpen(self)
+    )]
+    UnflushedLog,
 }
 
 /// Which check stored bytes fail.

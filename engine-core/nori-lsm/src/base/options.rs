@@ -111,6 +111,11 @@ pub enum Log {
     /// In the caller's log: after a crash, writes above
     /// [`Lsm::flushed_seqno`](crate::Lsm::flushed_seqno) are gone, and the caller writes them
     /// again.
+    ///
+    /// Flush a store before you change to this from another kind of log. Opening it for writing
+    /// fails with [`Error::UnflushedLog`](crate::Error::UnflushedLog) while a log inside it has
+    /// unflushed writes. **A log that was given as [`Own`](Self::Own) cannot be checked**: its
+    /// unflushed writes are lost, and it must be emptied before it is used again.
     External,
 }
 

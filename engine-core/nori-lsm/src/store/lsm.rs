@@ -122,7 +122,8 @@ impl Lsm {
     /// # Errors
     /// `Io` with `Fenced` when another owner has the store open; `NoStore` when there is nothing to
     /// be opened read-only. `Corrupt`, `Log` or `Table` when anything that was durable is damaged
-    /// or missing; nothing that was stored is changed.
+    /// or missing; `UnflushedLog`, see [`Log::External`](crate::Log::External). Nothing that was
+    /// stored is changed.
     ///
     /// # Panics
     /// When an option is outside its documented range.

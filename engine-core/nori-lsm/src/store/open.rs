@@ -78,6 +78,9 @@ pub(crate) fn open(
         None => false,
     };
     let mut recovered = manifest::recover(&*store, has_log)?;
+    if writable && log.is_none() {
+        replay::check_flushed(&*store, &recovered.live)?;
+    }
     let table_bytes_max = match log {
         Some(_) => reserve::table_bytes_max(&*store, &recovered.live),
         None => u64::MAX,

@@ -3,13 +3,14 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use nori_env::{BlockStore, Entropy, ObjectId, Owner};
+use nori_env::{BlockStore, Entropy, ObjectId, ObjectKind, Owner};
 use nori_sstable::SeqNo;
 use nori_wal::{CorruptRange, LogEnd, Lsn, LsnRange, Replayed, Wal};
 
 use crate::base::options::Options;
 use crate::memory::batch;
 use crate::memory::memtable::Memtable;
+use crate::tree::version_edit::LiveSet;
 use crate::{Damage, Error};
 
 /// Fills memtables from the log.
@@ -100,6 +101,29 @@ pub(crate) fn open_log(
     };
     let (wal, _) = Wal::open_checked(log, Arc::clone(entropy), wal_options, replayed, check)?;
     Ok(wal)
+}
+
+/// Rejects a store whose own log has writes that are in no table. An opening without that log would
+/// reuse their seqnos, and the next replay would then skip some of them and reorder the others.
+pub(crate) fn check_flushed(store: &dyn BlockStore, live: &LiveSet) -> Result<(), Error> {
+    if !store.list()?.iter().any(|id| id.kind == ObjectKind::Log) {
+        return Ok(());
+    }
+    let mut has_unflushed = false;
+    let replayed = Wal::replay(store, nori_wal::OpenMode::Strict, &mut |record| {
+        if let Replayed::Record { payload, .. } = record {
+            let batch = batch::decode(payload);
+            has_unflushed |= batch.is_some_and(|batch| batch.last() > live.flushed_seqno);
+        }
+    });
+    // Unless the manifest needs the log, it is left over, or it is the caller's own.
+    let is_needed = live.log_from > Lsn(0);
+    match replayed {
+        _ if has_unflushed => Err(Error::UnflushedLog),
+        Err(nori_wal::Error::Corrupt(_)) if is_needed => Err(Error::UnflushedLog),
+        Err(error) if is_needed => Err(error.into()),
+        _ => Ok(()),
+    }
 }
 
 /// Rejects a log that ends before a position that it had reached: its newest segments were removed.

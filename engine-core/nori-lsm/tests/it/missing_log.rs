@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use nori_env::{BlockStore, ObjectId, ObjectKind};
 use nori_lsm::{Error, Log, Lsm, OpenMode, Options, verify_store};
-use norikv_testkit::SimDisk;
+use nori_wal::Wal;
+use norikv_testkit::{SimDisk, SimEntropy};
 
 use crate::support::{disk, dump, open, small};
 
@@ -91,4 +92,52 @@ fn opening_without_a_log_accepts_the_loss_and_keeps_the_tables() {
             1
         );
     }
+}
+
+#[test]
+fn external_log_is_rejected_until_the_own_log_is_flushed() {
+    let disk = written();
+    let before = disk.list().unwrap();
+    let rejected = open_with(&disk, Log::External, OpenMode::ReadWrite);
+    assert_eq!(rejected.unwrap_err(), Error::UnflushedLog);
+    assert_eq!(disk.list().unwrap(), before);
+    let read_only = open_with(&disk, Log::External, OpenMode::ReadOnly).unwrap();
+    assert_eq!(key_count(&read_only), 1);
+
+    let lsm = open_with(&disk, Log::Inside, OpenMode::ReadWrite).unwrap();
+    lsm.flush().unwrap();
+    drop(lsm);
+    for value in ["loaded", "loaded again"] {
+        let lsm = open_with(&disk, Log::External, OpenMode::ReadWrite).unwrap();
+        lsm.put(b"newest", value.as_bytes()).unwrap();
+        lsm.flush().unwrap();
+    }
+    let lsm = open_with(&disk, Log::Inside, OpenMode::ReadWrite).unwrap();
+    assert_eq!(key_count(&lsm), 4);
+    assert_eq!(lsm.get(b"newest").unwrap().unwrap(), "loaded again");
+}
+
+#[test]
+fn external_log_is_rejected_over_the_rest_of_a_lost_log() {
+    let intact = written();
+    for lost in segments(&intact) {
+        let disk = intact.fork();
+        disk.delete(lost).unwrap();
+        let rejected = open_with(&disk, Log::External, OpenMode::ReadWrite);
+        assert_eq!(rejected.unwrap_err(), Error::UnflushedLog, "{lost}");
+    }
+}
+
+#[test]
+fn external_log_may_share_the_store() {
+    let (disk, store) = disk();
+    drop(open_with(&disk, Log::External, OpenMode::ReadWrite).unwrap());
+    disk.restart();
+    let entropy = Arc::new(SimEntropy::new(1));
+    let (wal, _) = Wal::open(store, entropy, nori_wal::Options::default(), &mut |_| ()).unwrap();
+    wal.stage(&[b"a record of the caller"]).unwrap();
+    wal.commit().unwrap();
+    drop(wal);
+    disk.restart();
+    open_with(&disk, Log::External, OpenMode::ReadWrite).unwrap();
 }
