@@ -5,6 +5,7 @@
 
 use core::time::Duration;
 
+use nori_env::sync::{AtomicU64, Ordering};
 use norikv_types::WallMs;
 
 /// Which clock decides whether a value has expired.
@@ -16,6 +17,26 @@ pub enum Expiry {
     /// The time that the host last gave to [`Lsm::advance_expiry`](crate::Lsm::advance_expiry); 0
     /// after an open.
     Stamp,
+}
+
+/// The earliest expiry time among the values that a transaction has read.
+#[derive(Debug)]
+pub(crate) struct EarliestExpiry(AtomicU64);
+
+impl EarliestExpiry {
+    pub(crate) fn new() -> Self {
+        Self(AtomicU64::new(u64::MAX))
+    }
+
+    pub(crate) fn note(&self, at: WallMs) {
+        self.0.fetch_min(at.0, Ordering::Relaxed);
+    }
+
+    /// `None` if none of the values expires.
+    pub(crate) fn get(&self) -> Option<WallMs> {
+        let at = self.0.load(Ordering::Relaxed);
+        (at != u64::MAX).then_some(WallMs(at))
+    }
 }
 
 /// The time `ttl` after `now`.

@@ -9,10 +9,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_sstable::{SeqNo, ValueKind};
-use norikv_types::WallMs;
 
 use crate::Error;
-use crate::base::expiry;
 use crate::base::keys;
 use crate::base::rules::Rules;
 use crate::tree::value_file::{Stored, ValueFileHandle, time_bytes};
@@ -63,15 +61,17 @@ impl Resolve {
     }
 
     /// Takes the next older version; `Some` when the versions below it no longer matter.
-    pub(crate) fn offer(&mut self, raw: RawVersion, now: impl FnOnce() -> WallMs) -> Option<Base> {
+    pub(crate) fn offer(
+        &mut self,
+        raw: RawVersion,
+        is_expired: impl FnOnce(&RawVersion) -> bool,
+    ) -> Option<Base> {
         let RawVersion { seqno, kind, .. } = raw;
         if self.covering.is_some_and(|covering| seqno < covering) {
             return Some(Base::Nothing);
         }
         let has_expired = match kind {
-            ValueKind::Expiring | ValueKind::ExpiringPointer => {
-                expiry::is_expired(&raw.value, now())
-            }
+            ValueKind::Expiring | ValueKind::ExpiringPointer => is_expired(&raw),
             _ => false,
         };
         match kind {

@@ -13,6 +13,7 @@ use nori_sstable::{Found, IterOptions, SeqNo, ValueKind};
 use norikv_types::WallMs;
 
 use crate::Error;
+use crate::base::expiry::{self, EarliestExpiry};
 use crate::base::rules::Rules;
 use crate::memory::memtable::Memtable;
 #[cfg(feature = "mutants")]
@@ -34,9 +35,35 @@ pub(crate) struct View {
     /// A transaction's own writes. They are newer than all other writes, and numbered from
     /// [`OWN_SEQNO_MIN`] on.
     pub(crate) own: Option<Arc<Memtable>>,
+    /// Set if a write will depend on the reads through this view.
+    pub(crate) earliest_expiry: Option<Arc<EarliestExpiry>>,
 }
 
 impl View {
+    /// The same view, which notes in `earliest` when the values that it returns expire.
+    pub(crate) fn noting_expiry(&self, earliest: &Arc<EarliestExpiry>) -> Self {
+        Self {
+            earliest_expiry: Some(Arc::clone(earliest)),
+            ..self.clone()
+        }
+    }
+
+    /// Whether the expiring value `stored`, written at `seqno`, has expired at `now`. Every read
+    /// decides this here, so that no value escapes [`noting_expiry`](Self::noting_expiry).
+    #[inline]
+    pub(crate) fn is_expired(&self, seqno: SeqNo, stored: &[u8], now: WallMs) -> bool {
+        let is_expired = expiry::is_expired(stored, now);
+        // Time never goes back, so an expired value stays expired. A transaction's own writes are
+        // not reads of the store.
+        if let Some(earliest) = &self.earliest_expiry
+            && !is_expired
+            && seqno < OWN_SEQNO_MIN
+        {
+            earliest.note(expiry::expires_at(stored));
+        }
+        is_expired
+    }
+
     /// The value of `key`, a key of the tree, as of `at`.
     pub(crate) fn get(
         &self,
@@ -63,6 +90,7 @@ impl View {
         #[cfg(feature = "mutants")]
         let at = mutants::later_seqno().unwrap_or(at);
         let mut resolve = Resolve::default();
+        let is_expired = |raw: &RawVersion| self.is_expired(raw.seqno, &raw.value, now());
         let own = self.own.iter().map(|memtable| (memtable, own));
         for (memtable, at) in own.chain(self.memtables().map(|memtable| (memtable, at))) {
             #[cfg(feature = "mutants")]
@@ -71,7 +99,7 @@ impl View {
             }
             resolve.cover(memtable.ranges().covering(key, at));
             let get = |at| Ok(memtable.get(key, at).map(|found| raw(found, None)));
-            if let Some(base) = versions(&mut resolve, at, get, &now)? {
+            if let Some(base) = versions(&mut resolve, at, get, &is_expired)? {
                 return resolve.finish(&self.rules, key, base);
             }
         }
@@ -91,7 +119,7 @@ impl View {
                 let values = file.file_of(found.kind, &found.value)?;
                 Ok(Some(raw(found, values)))
             };
-            found = versions(&mut resolve, at, get, &now)?;
+            found = versions(&mut resolve, at, get, &is_expired)?;
             Ok(found.is_some())
         })?;
         resolve.finish(&self.rules, key, found.unwrap_or(Base::Nothing))
@@ -170,12 +198,12 @@ fn versions(
     resolve: &mut Resolve,
     at: SeqNo,
     get: impl Fn(SeqNo) -> Result<Option<RawVersion>, Error>,
-    now: &impl Fn() -> WallMs,
+    is_expired: &impl Fn(&RawVersion) -> bool,
 ) -> Result<Option<Base>, Error> {
     let mut from = at;
     while let Some(raw) = get(from)? {
         let seqno = raw.seqno;
-        if let Some(base) = resolve.offer(raw, now) {
+        if let Some(base) = resolve.offer(raw, is_expired) {
             return Ok(Some(base));
         }
         from = SeqNo(seqno.0 - 1);

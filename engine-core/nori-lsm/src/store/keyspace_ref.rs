@@ -1,6 +1,7 @@
 //! The operations on one keyspace: [`Lsm`] offers them for the default keyspace,
 //! [`Keyspace`](crate::Keyspace) for any.
 
+use alloc::sync::Arc;
 use core::ops::Bound;
 
 use bytes::Bytes;
@@ -8,7 +9,7 @@ use nori_sstable::{SeqNo, ValueKind};
 use norikv_types::WallMs;
 
 use crate::base::bounds::KeyBounds;
-use crate::base::expiry;
+use crate::base::expiry::{self, EarliestExpiry};
 use crate::base::keys;
 use crate::memory::batch::{Batch, Lease};
 use crate::read::cursor::Cursor;
@@ -102,7 +103,10 @@ impl<'a> KeyspaceRef<'a> {
     ) -> Result<SeqNo, Error> {
         let tree_key = keys::tree_key(self.id, key);
         let snapshot = self.lsm.snapshot();
-        if snapshot.version(&tree_key)? != expected {
+        let earliest_expiry = Arc::new(EarliestExpiry::new());
+        let view = snapshot.pin.view().noting_expiry(&earliest_expiry);
+        let found = view.find(&tree_key, snapshot.seqno, snapshot.own, || snapshot.now)?;
+        if found.map(|(version, _)| version) != expected {
             return Err(Error::Conflict);
         }
         let mut batch = Batch::with_capacity(key.len() + value.map_or(0, <[u8]>::len));
@@ -112,6 +116,7 @@ impl<'a> KeyspaceRef<'a> {
         };
         let mut reads = ReadSet::default();
         reads.add_key(tree_key);
+        reads.expires_at = earliest_expiry.get();
         self.lsm.write_if(batch, &snapshot, reads, None)
     }
 

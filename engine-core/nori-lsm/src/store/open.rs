@@ -223,6 +223,7 @@ pub(crate) fn open(
         levels: Arc::new(levels),
         rules: Arc::new(rules),
         own: None,
+        earliest_expiry: None,
     };
     let tree = Arc::new(Tree::new(
         Arc::clone(&context),

@@ -3,7 +3,7 @@
 //! **Invariant: a transaction that commits could have run alone, at the moment of its commit.** It
 //! reads a snapshot and records what it reads. Its writes lie in a memtable of its own above the
 //! snapshot, so that it reads them too. The commit fails if anything that it read has been written
-//! since.
+//! since, or has expired.
 
 use alloc::sync::Arc;
 use core::fmt;
@@ -16,7 +16,7 @@ use norikv_types::WallMs;
 
 use crate::Error;
 use crate::base::bounds::{self, KeyBounds};
-use crate::base::expiry;
+use crate::base::expiry::{self, EarliestExpiry};
 use crate::base::keys::{self, DEFAULT};
 use crate::memory::batch::Batch;
 use crate::memory::memtable::Memtable;
@@ -34,8 +34,8 @@ use crate::write::read_set::ReadSet;
 use crate::write::reservation::Reservation;
 
 /// An optimistic transaction: it blocks no other thread, and [`commit`](Self::commit) fails with
-/// [`Error::Conflict`] when something that it read was written meanwhile. Then nothing was written;
-/// try again with a new transaction. Dropping a transaction discards it.
+/// [`Error::Conflict`] when something that it read was written or has expired meanwhile. Then
+/// nothing was written; try again with a new transaction. Dropping a transaction discards it.
 ///
 /// Only reads can conflict. Blind writes and operands are therefore always accepted.
 pub struct Transaction {
@@ -49,15 +49,18 @@ pub struct Transaction {
     last: SeqNo,
     batch: Batch,
     reads: ReadSet,
+    /// Shared with the view in `pin`, since iterators read without the transaction.
+    earliest_expiry: Arc<EarliestExpiry>,
 }
 
 impl Transaction {
     pub(crate) fn new(lsm: Lsm) -> Self {
         let base = lsm.snapshot();
         let own = Arc::new(Memtable::new(u64::MAX, lsm.engine.writer.seed()));
+        let earliest_expiry = Arc::new(EarliestExpiry::new());
         let view = View {
             own: Some(Arc::clone(&own)),
-            ..View::clone(&base.pin.view())
+            ..base.pin.view().noting_expiry(&earliest_expiry)
         };
         let mut batch = Batch::new();
         batch.bind(lsm.id());
@@ -69,6 +72,7 @@ impl Transaction {
             last: OWN_SEQNO_MIN,
             batch,
             reads: ReadSet::default(),
+            earliest_expiry,
         }
     }
 
@@ -178,7 +182,16 @@ impl Transaction {
         &self.reads
     }
 
-    pub(super) fn commit_with(self, reservation: Option<&Reservation<'_>>) -> Result<SeqNo, Error> {
+    /// When the first of the values that it has read expires.
+    pub(super) fn expires_at(&self) -> Option<WallMs> {
+        self.earliest_expiry.get()
+    }
+
+    pub(super) fn commit_with(
+        mut self,
+        reservation: Option<&Reservation<'_>>,
+    ) -> Result<SeqNo, Error> {
+        self.reads.expires_at = self.expires_at();
         if self.reads.is_empty() && reservation.is_none() {
             self.lsm.write(WriteBatch(self.batch))
         } else {

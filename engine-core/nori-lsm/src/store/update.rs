@@ -15,14 +15,16 @@ impl Lsm {
     ///
     /// # Errors
     /// An error of `body`, which ends the transaction without a write, or any error of
-    /// [`Transaction::commit`] except `Conflict`.
+    /// [`Transaction::commit`]. `Conflict` only if, in 64 attempts, a value that `body` had read
+    /// expired before the commit: no reservation can prevent that. Read fewer expiring values, or
+    /// read them in [`Transaction::snapshot`].
     pub fn update<T, E: From<Error>>(
         &self,
         mut body: impl FnMut(&mut Transaction) -> Result<T, E>,
     ) -> Result<T, E> {
         let (clock, reservations) = (&self.engine.context.clock, &self.engine.writer.reservations);
         let mut reservation = None;
-        let mut attempts = 0;
+        let (mut attempts, mut expired_attempts) = (0, 0);
         loop {
             attempts += 1;
             // Early attempts pay neither for the clock nor for a copy of their reads.
@@ -30,9 +32,16 @@ impl Lsm {
             let mut transaction = self.transaction();
             let result = body(&mut transaction)?;
             let starving = began.map(|began| (began, transaction.reads().clone()));
+            let expires_at = transaction.expires_at();
             match transaction.commit_with(reservation.as_ref()) {
                 Err(Error::Conflict) => {}
                 committed => return Ok(committed.map(|_| result)?),
+            }
+            if expires_at.is_some_and(|at| at <= self.engine.current.now()) {
+                expired_attempts += 1;
+                if expired_attempts == EXPIRED_ATTEMPTS_MAX {
+                    return Err(Error::Conflict.into());
+                }
             }
             if let Some((began, reads)) = starving {
                 let timeout = WAIT_MIN + clock.now().since(began) * 4;
@@ -46,5 +55,8 @@ impl Lsm {
 
 /// Attempts without a reservation.
 const OPTIMISTIC_ATTEMPTS: u64 = 4;
+/// Attempts that may fail because a value expired. A body that is slower than the interval between
+/// expiries would otherwise run forever.
+const EXPIRED_ATTEMPTS_MAX: u64 = 64;
 /// The part of a reservation's timeout that covers a slow sync or a preempted thread.
 const WAIT_MIN: Duration = Duration::from_secs(1);

@@ -70,7 +70,7 @@ impl Writer {
         self.write_checked(batch, None)
     }
 
-    /// Writes `batch` regardless of reservations. Fails with `Conflict` if `watch` was hit.
+    /// Writes `batch` regardless of reservations. Fails with `Conflict` if `watch` is outdated.
     pub(crate) fn write_checked(
         &self,
         batch: Batch,
@@ -100,7 +100,7 @@ impl Writer {
             None => {
                 let mut staging = self.staging.lock();
                 batch.check_keyspaces(|| Arc::clone(&self.current.view().rules))?;
-                if watch.is_some_and(Watch::is_hit) {
+                if watch.is_some_and(|watch| watch.is_outdated(&self.current)) {
                     return Err(Error::Conflict);
                 }
                 let (first, last) = staging.numbers(&batch);
@@ -125,7 +125,7 @@ impl Writer {
             let mut staging = self.staging.lock();
             self.repeat_failed_commit(wal, &mut staging)?;
             batch.check_keyspaces(|| Arc::clone(&self.current.view().rules))?;
-            if watch.is_some_and(Watch::is_hit) {
+            if watch.is_some_and(|watch| watch.is_outdated(&self.current)) {
                 drop(staging);
                 // Make the conflicting write visible, so that a retry reads it.
                 self.add_committed(wal.commit()?);

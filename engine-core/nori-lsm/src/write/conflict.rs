@@ -3,7 +3,7 @@
 //! **Invariant: each write between a snapshot and the batch that depends on it is compared with the
 //! read set, and nothing is read from the tree while writers wait.** A [`Watch`] divides the work.
 //! Once it is registered, writers compare their own batches with it. Its owner checks the earlier
-//! writes without a lock. Only a flag remains to be tested under the staging lock.
+//! writes without a lock. Only a flag and the clock remain to be tested under the staging lock.
 //!
 //! Tables that are installed directly are not batches. Their ranges are announced under that lock,
 //! and until they are installed, a check of reads in these ranges fails. A write that was checked
@@ -18,6 +18,7 @@ use nori_sstable::SeqNo;
 use crate::Error;
 use crate::base::rules::State;
 use crate::memory::batch::Batch;
+use crate::read::Current;
 use crate::read::snapshot::Snapshot;
 use crate::write::Writer;
 use crate::write::commit::Staging;
@@ -34,7 +35,13 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    pub(crate) fn is_hit(&self) -> bool {
+    /// Whether a key that was read has changed or expired. Expiry is not a write, so only the clock
+    /// shows it.
+    pub(crate) fn is_outdated(&self, current: &Current) -> bool {
+        self.is_hit() || self.reads.expires_at.is_some_and(|at| at <= current.now())
+    }
+
+    fn is_hit(&self) -> bool {
         self.is_hit.load(Ordering::Relaxed)
     }
 

@@ -6,6 +6,7 @@ use core::ops::Bound::{Excluded, Included, Unbounded};
 
 use bytes::Bytes;
 use nori_sstable::SeqNo;
+use norikv_types::WallMs;
 
 use crate::Error;
 use crate::base::keys;
@@ -22,6 +23,8 @@ pub(crate) struct ReadSet {
     keys: BTreeSet<Bytes>,
     /// The end of each range by its start; disjoint.
     ranges: BTreeMap<Bytes, Bytes>,
+    /// When the first of the values that were read expires.
+    pub(crate) expires_at: Option<WallMs>,
 }
 
 impl ReadSet {

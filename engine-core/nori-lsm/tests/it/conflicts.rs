@@ -1,5 +1,6 @@
 //! Writes that depend on reads, beside tables that are installed directly.
 
+mod expiry;
 mod starvation;
 
 use std::sync::Arc;

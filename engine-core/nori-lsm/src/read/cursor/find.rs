@@ -86,7 +86,7 @@ impl Cursor {
                 ValueKind::Put => return Ok(Some(Value::Current(0))),
                 ValueKind::Pointer => return Ok(Some(Value::Separated(0))),
                 ValueKind::Expiring | ValueKind::ExpiringPointer
-                    if !expiry::is_expired(source.value_ref(), self.now) =>
+                    if !self.view.is_expired(seqno, source.value_ref(), self.now) =>
                 {
                     return Ok(Some(match kind {
                         ValueKind::Expiring => Value::Current(expiry::TIME_BYTES),
@@ -144,11 +144,10 @@ impl Cursor {
         while let Some(source) = self.merge().current()
             && *source.key().user == *self.key
         {
-            let (seqno, now) = (source.key().seqno, self.now);
-            if self.is_visible(seqno) {
+            if self.is_visible(source.key().seqno) {
                 let raw = raw(source)?;
                 resolve.cover(self.covering());
-                base = resolve.offer(raw, || now);
+                base = resolve.offer(raw, |raw| self.is_expired(raw));
                 if base.is_some() {
                     break;
                 }
@@ -237,9 +236,8 @@ impl Cursor {
     fn fold_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
         let mut resolve = Resolve::default();
         let mut base = Base::Nothing;
-        let now = self.now;
         while let Some(raw) = self.versions.pop() {
-            if let Some(found) = resolve.offer(raw, || now) {
+            if let Some(found) = resolve.offer(raw, |raw| self.is_expired(raw)) {
                 base = found;
                 break;
             }
@@ -330,6 +328,10 @@ impl Cursor {
 
     fn is_covered(&mut self, seqno: SeqNo) -> bool {
         self.covering().is_some_and(|covering| seqno < covering)
+    }
+
+    fn is_expired(&self, raw: &RawVersion) -> bool {
+        self.view.is_expired(raw.seqno, &raw.value, self.now)
     }
 
     fn is_visible(&self, seqno: SeqNo) -> bool {
