@@ -105,3 +105,7 @@ const _: () = assert!(LEVEL_MAX as usize + 1 == LEVEL_COUNT);
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/embed/nori-lsm.md")]
 struct Manual;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/embed/storage-operations.md")]
+struct Operations;

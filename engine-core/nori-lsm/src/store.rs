@@ -19,6 +19,7 @@ pub(crate) mod lsm;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod open;
+mod open_files;
 mod replace;
 mod size;
 mod trailer;

@@ -99,11 +99,22 @@ impl ValueFile {
         cache: Arc<BlockCache>,
     ) -> Result<Arc<Self>, Error> {
         read_footer(&*object, meta)?;
-        Ok(Arc::new(Self {
+        Ok(Self::unverified(object, meta, cache))
+    }
+
+    /// Stands in for a file that [`open`](Self::open) has rejected. Each value has its own checksum, so
+    /// the intact ones can still be read.
+    #[must_use]
+    pub fn unverified(
+        object: Arc<dyn BlockObject>,
+        meta: &ValueFileMeta,
+        cache: Arc<BlockCache>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
             object,
             cache,
             meta: *meta,
-        }))
+        })
     }
 
     /// Returns the value that `pointer` refers to. An uncached value is read and verified, and is

@@ -72,13 +72,34 @@ pub(crate) fn tree_range(id: u16, range: &impl KeyBounds) -> (Bytes, Bytes) {
 /// As [`tree_range`], for the keys that begin with `prefix`.
 pub(crate) fn tree_range_of_prefix(id: u16, prefix: &[u8]) -> (Bytes, Bytes) {
     let from = tree_key(id, prefix);
-    let mut to: Vec<u8> = from.to_vec();
+    let to = after_prefix(&from);
+    (from, to.into())
+}
+
+/// The lowest possible key of the tree at or above `bound`, which may be too long or too short for
+/// a key.
+pub(crate) fn round_up(bound: &Bytes) -> Bytes {
+    let longest = nori_sstable::KEY_BYTES_MAX as usize;
+    if (ID_BYTES..=longest).contains(&bound.len()) {
+        return bound.clone();
+    }
+    let mut key = match bound.get(..longest) {
+        Some(prefix) => after_prefix(prefix),
+        None => bound.to_vec(),
+    };
+    key.resize(key.len().max(ID_BYTES), 0);
+    key.into()
+}
+
+/// The lowest string above all that begin with `prefix`, a key of the tree.
+fn after_prefix(prefix: &[u8]) -> Vec<u8> {
+    let mut to = prefix.to_vec();
     // The number of a keyspace is below `u16::MAX`, so the loop stops in the prefix at the latest.
     while to.pop_if(|last| *last == u8::MAX).is_some() {}
     if let Some(last) = to.last_mut() {
         *last += 1;
     }
-    (from, to.into())
+    to
 }
 
 /// The keyspace that the methods of [`Lsm`](crate::Lsm) use.

@@ -123,13 +123,25 @@ impl Scheduler {
         {
             if table.is_set_aside() {
                 table.repeat_survey();
-            } else if let Err(error) = self.verify_object(ObjectId::table(table.number))
-                && !self.set_aside(&error)
-            {
-                return Err(error);
+            } else {
+                self.set_aside_if_corrupt(ObjectId::table(table.number))?;
             }
         }
         Ok(())
+    }
+
+    /// Reads every value file, and sets aside the tables that point into a corrupt one.
+    pub(crate) fn find_damaged_value_files(&self) -> Result<(), Error> {
+        let view = self.current.view();
+        let mut files = view.levels.values.files();
+        files.try_for_each(|file| self.set_aside_if_corrupt(file.id()))
+    }
+
+    fn set_aside_if_corrupt(&self, object: ObjectId) -> Result<(), Error> {
+        match self.verify_object(object) {
+            Err(error) if !self.set_aside(&error) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// Whether any table was set aside since the store was opened.

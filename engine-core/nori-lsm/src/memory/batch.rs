@@ -155,7 +155,11 @@ impl Batch {
         keyspace: u16,
         bounds: (Bound<&[u8]>, Bound<&[u8]>),
     ) -> &mut Self {
-        let (start, end) = keys::tree_range(keyspace, &bounds);
+        let (start, mut end) = keys::tree_range(keyspace, &bounds);
+        // An end above every possible key means the end of the keyspace. Holes have such ends.
+        if end.len() as u64 > TREE_KEY_BYTES_MAX && keys::round_up(&end) == keys::end_of(keyspace) {
+            end = keys::end_of(keyspace);
+        }
         if end.len() as u64 > TREE_KEY_BYTES_MAX {
             self.refuse_key(keys::user_key(&end));
         } else if start < end && self.start(keyspace, RANGE_DELETE, keys::user_key(&start)) {

@@ -91,7 +91,7 @@ impl Cursor {
     /// Over the keys of the tree from `lower` (included) to `upper` (excluded), of one keyspace.
     pub(crate) fn new(snapshot: &Snapshot, (lower, upper): (Bytes, Bytes)) -> Self {
         Self {
-            view: snapshot.pin.view(),
+            view: snapshot.view_of(&lower),
             store: snapshot.store,
             keyspace_store: snapshot.store,
             at: snapshot.seqno,

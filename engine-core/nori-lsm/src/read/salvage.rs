@@ -3,7 +3,7 @@
 //! A *hole* is the key range of such blocks, less what newer range deletions cover. Outside the holes, the
 //! readable blocks alone give the right result. Inside one they may lack a key, or show an outdated value.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -21,25 +21,24 @@ use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
 use crate::tree::table_file::quarantine::explains;
 
-/// A snapshot of a store with corrupt tables, divided into what is readable and what is not.
+/// One keyspace of a snapshot with corrupt tables, divided into what is readable and what is not.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Salvage {
-    /// The snapshot without the unreadable blocks. **It is wrong inside the holes**, and valid only while
-    /// this value exists.
+    /// The snapshot without the unreadable blocks. **It is wrong inside the holes.** In other keyspaces
+    /// it reads like the original snapshot, and fails where that does.
     pub readable: Snapshot,
-    /// The holes of the default keyspace, by their start. Those of different tables may overlap.
+    /// The holes of the keyspace, by their start. Those of different tables may overlap.
     pub holes: Vec<Hole>,
     surveys: Vec<Arc<Remains>>,
-    /// Keeps the corrupt tables on the disk.
-    _original: Arc<View>,
 }
 
 /// A range whose keys cannot be listed. Looking one up still returns its right value, or fails.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Hole {
-    /// The keys.
+    /// The keys. If they reach the end of the keyspace, `end` is above every possible key. A range deletion
+    /// accepts it, although it is too long for a key.
     pub range: Range<Bytes>,
     /// Why the table was set aside.
     pub error: Error,
@@ -61,7 +60,7 @@ pub(crate) struct Surveyed<'a> {
 
 impl Salvage {
     /// `None` if no table of `snapshot` is surveyed.
-    pub(crate) fn of(snapshot: &Snapshot) -> Option<Self> {
+    pub(crate) fn of(snapshot: &Snapshot, keyspace: u16) -> Option<Self> {
         let view = snapshot.pin.view();
         let (mut holes, mut surveys, mut substitutes) = (Vec::new(), Vec::new(), BTreeMap::new());
         for Surveyed {
@@ -78,7 +77,7 @@ impl Salvage {
             holes.extend(
                 ranges
                     .iter()
-                    .filter_map(in_default_keyspace)
+                    .filter_map(|range| in_keyspace(range, keyspace))
                     .map(|range| Hole {
                         range,
                         error: error.clone(),
@@ -95,13 +94,14 @@ impl Salvage {
         let levels = Arc::new(view.levels.with_substitutes(&substitutes));
         let pin = Pin::new(Arc::new(View {
             levels,
+            // This also keeps the corrupt tables on the disk.
+            salvaged: Some((keyspace, Arc::clone(&view))),
             ..View::clone(&view)
         }));
         Some(Self {
             readable: Snapshot { pin, ..*snapshot },
             holes,
             surveys,
-            _original: view,
         })
     }
 
@@ -124,6 +124,18 @@ impl View {
             .flat_map(|memtable| memtable.ranges().at(at));
         sets.fold(ranges, |ranges, set| subtract(ranges, &set, at))
     }
+
+    /// The numbers, in use or not, of the keyspaces that have holes.
+    pub(crate) fn keyspaces_with_holes(&self) -> BTreeSet<u16> {
+        let mut keyspaces = BTreeSet::new();
+        for Surveyed { holes, .. } in surveyed(&self.levels, SeqNo::MAX) {
+            for hole in self.not_deleted_in_memory(holes, SeqNo::MAX) {
+                let spanned = keys::id_of(&hole.start)..=keys::id_of(&hole.end).min(keys::ID_MAX);
+                keyspaces.extend(spanned.filter(|id| in_keyspace(&hole, *id).is_some()));
+            }
+        }
+        keyspaces
+    }
 }
 
 /// The surveyed tables, with the holes that they would have after a crash.
@@ -133,7 +145,11 @@ pub(crate) fn surveyed(levels: &Levels, at: SeqNo) -> Vec<Surveyed<'_>> {
         for table in &run.tables {
             if let Some(remains) = table.remains() {
                 let newer = levels.runs().take(newer_runs);
-                let holes = newer.fold(remains.lost.clone(), |holes, run| {
+                // A range deletion must be able to name the bounds of a hole.
+                let lost = remains.lost.iter();
+                let lost = lost.map(|lost| keys::round_up(&lost.start)..keys::round_up(&lost.end));
+                let lost = lost.filter(|lost| !lost.is_empty()).collect();
+                let holes = newer.fold(lost, |holes, run| {
                     subtract(holes, &run.range_tombstones, at)
                 });
                 found.push(Surveyed {
@@ -165,10 +181,17 @@ fn subtract(ranges: Vec<Range<Bytes>>, deleted: &RangeTombstones, at: SeqNo) -> 
     rest
 }
 
-fn in_default_keyspace(range: &Range<Bytes>) -> Option<Range<Bytes>> {
-    let user_key = |key: &Bytes| {
-        (*key < keys::end_of(keys::DEFAULT)).then(|| key.slice_ref(keys::user_key(key)))
+/// The part of `range`, which has keys of the tree, that lies in `keyspace`.
+fn in_keyspace(range: &Range<Bytes>, keyspace: u16) -> Option<Range<Bytes>> {
+    let (lowest, limit) = keys::tree_range(keyspace, &(..));
+    if range.end <= lowest || range.start >= limit {
+        return None;
+    }
+    let user_key = |key: &Bytes| key.slice_ref(keys::user_key(key));
+    let end = if range.end < limit {
+        user_key(&range.end)
+    } else {
+        Bytes::from_iter((0..=crate::KEY_BYTES_MAX).map(|_| u8::MAX))
     };
-    let after_all_keys = || Bytes::from_iter((0..=crate::KEY_BYTES_MAX).map(|_| u8::MAX));
-    Some(user_key(&range.start)?..user_key(&range.end).unwrap_or_else(after_all_keys))
+    Some(user_key((&range.start).max(&lowest))..end)
 }

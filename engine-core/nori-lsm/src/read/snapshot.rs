@@ -5,8 +5,10 @@ use alloc::sync::Arc;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
+use crate::base::keys;
 use crate::base::store_id::StoreId;
 use crate::read::pins::Pin;
+use crate::read::view::View;
 use crate::{Error, Versioned};
 
 /// The store as it was at one moment, in all keyspaces. Values that had not expired then do not
@@ -25,16 +27,24 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
+    /// The view in which to read the keyspace of `key`, a key of the tree.
+    pub(crate) fn view_of(&self, key: &[u8]) -> Arc<View> {
+        let view = self.pin.view();
+        match &view.salvaged {
+            Some((keyspace, original)) if *keyspace != keys::id_of(key) => Arc::clone(original),
+            _ => view,
+        }
+    }
+
     /// The value of `key`, a key of the tree.
     pub(crate) fn get(&self, key: &[u8]) -> Result<Option<Versioned>, Error> {
-        self.pin.view().get(key, self.seqno, || self.now)
+        self.view_of(key).get(key, self.seqno, || self.now)
     }
 
     /// The version of `key`, a key of the tree, if the key exists.
     pub(crate) fn version(&self, key: &[u8]) -> Result<Option<SeqNo>, Error> {
         let found = self
-            .pin
-            .view()
+            .view_of(key)
             .find(key, self.seqno, self.own, || self.now)?;
         Ok(found.map(|(version, _)| version))
     }

@@ -37,6 +37,9 @@ pub(crate) struct View {
     pub(crate) own: Option<Arc<Memtable>>,
     /// Set if a write will depend on the reads through this view.
     pub(crate) earliest_expiry: Option<Arc<EarliestExpiry>>,
+    /// Set if this view omits unreadable blocks: the keyspace whose holes the reader was told, and
+    /// the original view, in which all other keyspaces are read.
+    pub(crate) salvaged: Option<(u16, Arc<Self>)>,
 }
 
 impl View {

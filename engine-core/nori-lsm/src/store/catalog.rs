@@ -101,6 +101,21 @@ impl Engine {
         dropped.map(|()| true)
     }
 
+    /// Deletes the content of those `ids` that no keyspace has. Returns whether there are any.
+    pub(super) fn clear_unused_numbers(&self, mut ids: BTreeSet<u16>) -> Result<bool, Error> {
+        ids.remove(&DEFAULT);
+        if ids.is_empty() || self.context.check_writable().is_err() {
+            return Ok(false);
+        }
+        // No keyspace can take one of the numbers meanwhile.
+        let _numbers = self.keyspace_numbers.lock();
+        ids.retain(|id| !self.tree.manifest().live().keyspaces.contains_key(id));
+        if ids.is_empty() {
+            return Ok(false);
+        }
+        self.clear_keyspaces(&Vec::from_iter(ids)).map(|_| true)
+    }
+
     fn number_of(&self, name: &str) -> Option<u16> {
         match name {
             DEFAULT_KEYSPACE => Some(DEFAULT),

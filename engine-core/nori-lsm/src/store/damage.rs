@@ -20,7 +20,8 @@ impl Lsm {
     }
 
     /// Finds the unreadable blocks of the tables that are newly set aside, which reads those tables in full.
-    /// [`salvage`](Self::salvage) then names the holes.
+    /// [`salvage`](Self::salvage) then names the holes of each keyspace. A table that points into a corrupt
+    /// value file is one hole. Holes in dropped keyspaces are filled by this call.
     ///
     /// To fill a hole, write one batch that deletes its range and puts the right content. Keep calling this:
     /// once a table has no holes left, it has a job rewrite the table without those blocks.
@@ -28,13 +29,23 @@ impl Lsm {
     /// # Errors
     /// I/O. The next call tries again.
     pub fn survey_damage(&self) -> Result<(), Error> {
-        if self.engine.scheduler.survey_damage()? {
+        let engine = &self.engine;
+        if !engine.scheduler.had_damage() {
+            return Ok(());
+        }
+        let mut needs_flush = engine.scheduler.survey_damage()?;
+        // The caller has no handle with which to write to a dropped keyspace.
+        if engine.clear_unused_numbers(engine.current.view().keyspaces_with_holes())? {
+            needs_flush = engine.scheduler.survey_damage()?;
+        }
+        if needs_flush {
             self.rotate();
         }
         Ok(())
     }
 
-    /// Reads every table that may have keys from `from` to `to`, sets the corrupt ones aside, and surveys them.
+    /// Reads every table that may have keys of the default keyspace from `from` to `to`, sets the corrupt ones
+    /// aside, and surveys them.
     ///
     /// # Errors
     /// I/O.
@@ -44,13 +55,29 @@ impl Lsm {
         self.survey_damage()
     }
 
-    /// What is readable in `snapshot`; `None` unless it has a [surveyed](Self::survey_damage) table.
+    /// As [`find_damage`](Self::find_damage), for all tables and value files of all keyspaces.
+    ///
+    /// # Errors
+    /// I/O.
+    pub fn find_all_damage(&self) -> Result<(), Error> {
+        let scheduler = &self.engine.scheduler;
+        scheduler.find_damage(&[], &keys::end_of(keys::ID_MAX))?;
+        scheduler.find_damaged_value_files()?;
+        self.survey_damage()
+    }
+
+    /// What is readable of the default keyspace in `snapshot`; `None` unless the snapshot has a
+    /// [surveyed](Self::survey_damage) table. See [`Keyspace::salvage`](crate::Keyspace::salvage) for the others.
     #[must_use]
     pub fn salvage(&self, snapshot: &Snapshot) -> Option<Salvage> {
+        self.salvage_keyspace(keys::DEFAULT, snapshot)
+    }
+
+    pub(super) fn salvage_keyspace(&self, keyspace: u16, snapshot: &Snapshot) -> Option<Salvage> {
         self.engine
             .scheduler
             .had_damage()
-            .then(|| Salvage::of(snapshot))?
+            .then(|| Salvage::of(snapshot, keyspace))?
     }
 
     /// Reads the manifest from the disk. If it is corrupt, writes a new one from memory, and returns what was

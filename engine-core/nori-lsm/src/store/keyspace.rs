@@ -22,7 +22,7 @@ use crate::store::ingest::Ingestion;
 use crate::store::keyspace_methods::keyspace_methods;
 use crate::store::keyspace_ref::KeyspaceRef;
 use crate::store::lsm::Lsm;
-use crate::{Error, Versioned};
+use crate::{Error, Salvage, Versioned};
 
 /// A handle on a keyspace. Clones are handles on the same one; any thread may use any. A keyspace
 /// that was dropped reads as empty and refuses writes. Another store refuses the handle with
@@ -64,6 +64,12 @@ impl Keyspace {
     #[must_use]
     pub const fn id(&self) -> u16 {
         self.id
+    }
+
+    /// As [`Lsm::salvage`], for this keyspace.
+    #[must_use]
+    pub fn salvage(&self, snapshot: &Snapshot) -> Option<Salvage> {
+        self.lsm.salvage_keyspace(self.id, snapshot)
     }
 
     const fn space(&self) -> KeyspaceRef<'_> {

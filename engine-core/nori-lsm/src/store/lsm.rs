@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 #[cfg(any(unix, windows))]
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
@@ -32,6 +32,7 @@ use crate::read::snapshot::Snapshot;
 use crate::store::Engine;
 use crate::store::locked_store::LockedStore;
 use crate::store::open;
+use crate::store::open_files::CorruptFiles;
 use crate::store::write_batch::WriteBatch;
 use crate::write::read_set::ReadSet;
 use crate::write::reservation::Reservation;
@@ -57,13 +58,28 @@ impl Lsm {
     /// # Panics
     /// As [`open_in`](Self::open_in).
     #[cfg(any(unix, windows))]
-    pub fn open(path: impl AsRef<std::path::Path>, options: Options) -> Result<Self, Error> {
-        let path = path.as_ref();
-        Self::open_dir(path, options).inspect_err(|error| nori_env::FailedOpen(error).note(path))
+    pub fn open(path: impl AsRef<Path>, options: Options) -> Result<Self, Error> {
+        Self::open_path(path.as_ref(), options, CorruptFiles::Fail)
+    }
+
+    /// As [`open`](Self::open), and accepts the same corruption as
+    /// [`open_for_repair`](Self::open_for_repair).
+    ///
+    /// # Errors
+    /// The other errors of `open`.
+    #[cfg(any(unix, windows))]
+    pub fn open_dir_for_repair(path: impl AsRef<Path>, options: Options) -> Result<Self, Error> {
+        Self::open_path(path.as_ref(), options, CorruptFiles::SetAside)
     }
 
     #[cfg(any(unix, windows))]
-    fn open_dir(path: &std::path::Path, options: Options) -> Result<Self, Error> {
+    fn open_path(path: &Path, options: Options, corrupt: CorruptFiles) -> Result<Self, Error> {
+        Self::open_dir(path, options, corrupt)
+            .inspect_err(|error| nori_env::FailedOpen(error).note(path))
+    }
+
+    #[cfg(any(unix, windows))]
+    fn open_dir(path: &Path, options: Options, corrupt: CorruptFiles) -> Result<Self, Error> {
         let mut store = match options.mode {
             OpenMode::ReadWrite => DirStore::open(path)?,
             OpenMode::ReadOnly => DirStore::open_read_only(path)?,
@@ -72,7 +88,7 @@ impl Lsm {
             store = store.with_open_files_max(max);
         }
         let path = store.path().to_path_buf();
-        Self::start(Arc::new(store), Some(path), options)
+        Self::start(Arc::new(store), Some(path), options, corrupt)
     }
 
     /// As [`open`](Self::open), in `store` instead of a directory: on a raw device, for example.
@@ -84,7 +100,7 @@ impl Lsm {
     /// As [`open_in`](Self::open_in).
     #[cfg(any(unix, windows))]
     pub fn open_on(store: Arc<dyn BlockStore>, options: Options) -> Result<Self, Error> {
-        Self::start(store, None, options)
+        Self::start(store, None, options, CorruptFiles::Fail)
     }
 
     #[cfg(any(unix, windows))]
@@ -92,20 +108,14 @@ impl Lsm {
         store: Arc<dyn BlockStore>,
         path: Option<PathBuf>,
         options: Options,
+        corrupt: CorruptFiles,
     ) -> Result<Self, Error> {
         let (mode, threads) = (options.mode, options.threads);
         let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
         let directory = path
             .as_ref()
             .map(|path| path.as_os_str().as_encoded_bytes());
-        let engine = open::open(
-            store,
-            directory,
-            clock,
-            entropy,
-            options,
-            open::CorruptTables::Fail,
-        )?;
+        let engine = open::open(store, directory, clock, entropy, options, corrupt)?;
         let pool =
             (mode == OpenMode::ReadWrite).then(|| Pool::start(&engine.scheduler, path, threads));
         let pool = Arc::new(Mutex::new(pool.transpose()?));
@@ -133,19 +143,14 @@ impl Lsm {
         entropy: Arc<dyn Entropy>,
         options: Options,
     ) -> Result<Self, Error> {
-        open::open(
-            store,
-            None,
-            clock,
-            entropy,
-            options,
-            open::CorruptTables::Fail,
-        )
-        .map(Self::without_threads)
+        open::open(store, None, clock, entropy, options, CorruptFiles::Fail)
+            .map(Self::without_threads)
     }
 
-    /// As [`open_in`](Self::open_in), for a caller that has another copy of the data. A table whose footer,
-    /// index or filter is corrupt is [set aside](Self::set_aside), and its whole key range is unreadable.
+    /// As [`open_in`](Self::open_in), for a caller that has another copy of the data. A table that is
+    /// missing, or whose footer, index or filter is corrupt, is [set aside](Self::set_aside), and its whole key
+    /// range is unreadable. The tables that point into a value file which is missing or has a corrupt footer
+    /// are set aside too.
     ///
     /// # Errors
     /// The other errors of `open_in`.
@@ -155,15 +160,8 @@ impl Lsm {
         entropy: Arc<dyn Entropy>,
         options: Options,
     ) -> Result<Self, Error> {
-        open::open(
-            store,
-            None,
-            clock,
-            entropy,
-            options,
-            open::CorruptTables::SetAside,
-        )
-        .map(Self::without_threads)
+        open::open(store, None, clock, entropy, options, CorruptFiles::SetAside)
+            .map(Self::without_threads)
     }
 
     fn without_threads(engine: Arc<Engine>) -> Self {

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectId, ObjectKind, Owner};
-use nori_sstable::{BlockCache, Table};
+use nori_sstable::BlockCache;
 use nori_wal::{Lsn, Replayed, Wal};
 
 use crate::Error;
@@ -25,21 +25,13 @@ use crate::store::Engine;
 use crate::store::locked_store::{Holder, LockedStore};
 #[cfg(feature = "mutants")]
 use crate::store::mutants;
+use crate::store::open_files::{CorruptFiles, open_levels};
 use crate::tree::Tree;
-use crate::tree::levels::Levels;
 use crate::tree::manifest::{self, Manifest};
-use crate::tree::table_file::{Garbage, TableFile, open_object};
-use crate::tree::value_file::{self, ValueFileHandle};
+use crate::tree::table_file::Garbage;
 use crate::tree::version_edit::VersionEdit;
 use crate::write::Writer;
 use crate::write::replay::{self, Replay};
-
-/// What an opening does about a table whose footer, index or filter is corrupt.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum CorruptTables {
-    Fail,
-    SetAside,
-}
 
 /// See [`Lsm::open_in`](crate::Lsm::open_in). `directory`: the path of `store`, unless the host gave it.
 pub(crate) fn open(
@@ -48,7 +40,7 @@ pub(crate) fn open(
     clock: Arc<dyn Clock>,
     entropy: Arc<dyn Entropy>,
     options: Options,
-    corrupt_tables: CorruptTables,
+    corrupt_files: CorruptFiles,
 ) -> Result<Arc<Engine>, Error> {
     options.check();
     let id = StoreId::next(&*store, directory);
@@ -95,27 +87,8 @@ pub(crate) fn open(
     fifo::stamp(&mut recovered.live, options, clock.wall());
     let cache = BlockCache::new(options.cache_bytes);
     let garbage = Arc::new(Garbage::new(&context.work));
-    let files = value_file::open_all(&recovered.live, |number, meta| {
-        ValueFileHandle::open(&*store, &cache, &garbage, number, meta)
-    })?;
-    let mut corruption = Vec::new();
-    let levels = Levels::open(&recovered.live, |live| {
-        let object = open_object(&*store, ObjectId::table(live.number))?;
-        let table = match Table::open(Arc::clone(&object), &live.meta, Arc::clone(&cache)) {
-            Err(error) if corrupt_tables == CorruptTables::SetAside && is_corruption(&error) => {
-                corruption.push(Error::from(error.clone()));
-                Table::unreadable(object, &live.meta, Arc::clone(&cache), error)
-            }
-            opened => opened?,
-        };
-        Ok(TableFile::new(
-            &garbage,
-            live.number,
-            table,
-            value_file::refs_of(&live.refs, &files),
-        ))
-    })?;
-    drop(files);
+    let (levels, corruption) =
+        open_levels(&*store, &cache, &garbage, &recovered.live, corrupt_files)?;
 
     // No number is used twice, whether the object that had it was installed or not.
     let stored = stored(&*store)?;
@@ -224,6 +197,7 @@ pub(crate) fn open(
         rules: Arc::new(rules),
         own: None,
         earliest_expiry: None,
+        salvaged: None,
     };
     let tree = Arc::new(Tree::new(
         Arc::clone(&context),
@@ -273,12 +247,6 @@ pub(crate) fn open(
         locks,
         keyspace_numbers: Mutex::default(),
     }))
-}
-
-/// A table of a newer format is not corrupt, and must not be replaced.
-fn is_corruption(error: &nori_sstable::Error) -> bool {
-    !matches!(error, nori_sstable::Error::Unsupported { .. })
-        && Error::from(error.clone()).damaged_object().is_some()
 }
 
 /// Opening flushes if the log exceeds twice the unflushed writes by this many bytes.

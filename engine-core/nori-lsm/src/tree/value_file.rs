@@ -73,12 +73,17 @@ impl ValueFileHandle {
         meta: &ValueFileMeta,
     ) -> Result<Arc<Self>, Error> {
         let object = open_object(store, ObjectId::values(number))?;
-        Ok(Arc::new(Self {
+        let file = ValueFile::open(object, meta, Arc::clone(cache))?;
+        Ok(Self::new(garbage, number, file))
+    }
+
+    pub(crate) fn new(garbage: &Arc<Garbage>, number: u64, file: Arc<ValueFile>) -> Arc<Self> {
+        Arc::new(Self {
             number,
-            file: ValueFile::open(object, meta, Arc::clone(cache))?,
+            file,
             garbage: Arc::clone(garbage),
             obsolete: AtomicBool::new(false),
-        }))
+        })
     }
 
     pub(crate) fn meta(&self) -> &ValueFileMeta {

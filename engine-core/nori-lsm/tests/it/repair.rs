@@ -1,5 +1,7 @@
 //! Damaged tables that the caller sets aside, replaces and discards.
 
+mod keyspaces;
+
 use std::sync::Arc;
 use std::time::Duration;
 

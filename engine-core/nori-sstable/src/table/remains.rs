@@ -127,6 +127,23 @@ impl Table {
         })
     }
 
+    /// The remains of a table none of whose entries can be kept, because of `errors` outside it.
+    #[must_use]
+    pub fn empty_remains(&self, errors: Vec<Error>) -> Remains {
+        let end = if self.meta.largest_is_exclusive {
+            self.meta.largest.clone()
+        } else {
+            [&self.meta.largest, &[0][..]].concat().into()
+        };
+        let table = self.with_index(BlockBuilder::new(1));
+        Remains {
+            table: Arc::new(table.expect("an empty index is not decoded")),
+            lost: Vec::from([self.meta.smallest.clone()..end]),
+            errors,
+            is_filter_lost: true,
+        }
+    }
+
     fn read_entries(&self, handle: BlockHandle) -> Result<(), Error> {
         let mut cursor = Cursor::new();
         cursor.enter(self.read_data_block(handle, false)?);

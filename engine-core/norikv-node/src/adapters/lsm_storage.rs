@@ -162,6 +162,7 @@ impl LsmStorage {
             options,
         )
         .map_err(from_lsm)?;
+        damage::check_no_table_is_missing(&lsm)?;
         for id in store.list().map_err(from_io)? {
             if id.kind == ObjectKind::Incoming {
                 store.delete(id).map_err(from_io)?;

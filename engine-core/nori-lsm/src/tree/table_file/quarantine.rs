@@ -12,8 +12,8 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use nori_env::ObjectId;
 use nori_env::sync::Ordering;
+use nori_env::{ObjectId, ObjectKind};
 use nori_sstable::{Found, Remains, SeqNo};
 
 use super::TableFile;
@@ -58,20 +58,28 @@ impl TableFile {
         self.is_set_aside.store(true, Ordering::Release);
     }
 
-    /// Finds the unreadable blocks, unless they are known. This says nothing about value files, so a table
-    /// that points into a corrupt one is not surveyed.
+    /// Finds the unreadable blocks, unless they are known. A table that points into a corrupt value file is
+    /// lost as a whole: that file stays live for as long as any pointer into it does.
     pub(crate) fn survey(&self) -> Result<(), Error> {
-        let is_in_table =
-            |error: &Error| error.damaged_object() == Some(ObjectId::table(self.number));
-        let error_count = match self.quarantine.lock().as_deref() {
+        let errors = match self.quarantine.lock().as_deref() {
             Some(Quarantine {
                 stage: Stage::Unsurveyed,
                 errors,
                 ..
-            }) if errors.iter().all(is_in_table) => errors.len(),
+            }) => errors.clone(),
             _ => return Ok(()),
         };
-        let remains = Arc::new(self.table.remains()?);
+        let error_count = errors.len();
+        let remains = if errors.iter().any(|error| value_file_of(error).is_some()) {
+            let errors = errors.into_iter().filter_map(|error| match error {
+                Error::Table(error) => Some(error),
+                _ => None,
+            });
+            self.table.empty_remains(errors.collect())
+        } else {
+            self.table.remains()?
+        };
+        let remains = Arc::new(remains);
         let mut quarantine = self.quarantine.lock();
         if let Some(quarantine) = quarantine
             .as_deref_mut()
@@ -197,10 +205,17 @@ impl TableFile {
     }
 }
 
-/// Whether `error` comes from a block that the survey has found unreadable.
+/// Whether `error` comes from a block or a value file that the survey has given up.
 pub(crate) fn explains(remains: &Remains, error: &Error) -> bool {
-    remains
-        .errors
-        .iter()
-        .any(|known| Error::from(known.clone()) == *error)
+    let value_file = value_file_of(error);
+    let mut known = remains.errors.iter().cloned().map(Error::from);
+    known.any(|known| {
+        known == *error || (value_file.is_some() && value_file_of(&known) == value_file)
+    })
+}
+
+/// The corrupt value file, if that is the error.
+fn value_file_of(error: &Error) -> Option<ObjectId> {
+    let object = error.damaged_object()?;
+    (object.kind == ObjectKind::Values).then_some(object)
 }

@@ -47,6 +47,15 @@ pub(super) fn recall(lsm: &Lsm) -> Vec<u64> {
     numbers
 }
 
+/// Rejects a store from which a table was removed. Unlike a corrupt table, it can often be put back.
+pub(super) fn check_no_table_is_missing(lsm: &Lsm) -> Result<(), PortError> {
+    let mut errors = lsm.damaged_tables().into_iter().map(|table| table.error);
+    let missing = errors.find(
+        |error| matches!(error, Error::Corrupt { what, .. } if *what == nori_lsm::Damage::Missing),
+    );
+    missing.map_or(Ok(()), |error| Err(from_lsm(error)))
+}
+
 impl Inner {
     pub(super) fn damage(&self) -> Option<Damage> {
         let table_error = self
