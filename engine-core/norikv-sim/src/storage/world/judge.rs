@@ -125,7 +125,7 @@ impl World<'_> {
         transaction.put(key, value);
         let (committed, fired) = self.track_faults(|_| transaction.commit());
         match committed {
-            Err(Error::Conflict) if !may_conflict && all_resolved => {
+            Err(Error::Conflict) if !may_conflict && !must_conflict && all_resolved => {
                 Err(spurious_conflict("a transaction"))
             }
             Err(Error::Conflict) => {
