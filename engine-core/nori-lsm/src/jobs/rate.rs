@@ -2,7 +2,7 @@
 //!
 //! **Invariant: in any interval, compactions read no more than the rate allows, plus one step. This
 //! module never blocks.** The bytes of a step determine when the next step is due. Stepping a job
-//! early, as a writer does to avoid a stall, adds to the debt.
+//! early, as a writer does to avoid a stall, adds to the debt, up to an hour.
 
 use core::time::Duration;
 
@@ -31,10 +31,10 @@ impl Rate {
             return;
         }
         let nanos = u128::from(bytes) * NANOS_PER_SECOND / u128::from(self.bytes_per_second);
-        let nanos = u64::try_from(nanos).unwrap_or(u64::MAX).min(DEBT_NANOS_MAX);
+        let nanos = u64::try_from(nanos).unwrap_or(u64::MAX);
         let mut paid_at = self.paid_at.lock();
         // Idle time earns no credit.
-        *paid_at = (*paid_at).max(now) + Duration::from_nanos(nanos);
+        *paid_at = ((*paid_at).max(now) + Duration::from_nanos(nanos)).min(now + DEBT_MAX);
     }
 
     /// When the next step of a compaction is due; `None`: now.
@@ -48,8 +48,9 @@ impl Rate {
 }
 
 const NANOS_PER_SECOND: u128 = 1_000_000_000;
-/// A charge is no more than an hour, whatever the rate.
-const DEBT_NANOS_MAX: u64 = 3_600 * 1_000_000_000;
+/// Under sustained overload, writers step compactions early all the time. Without a bound, that debt
+/// would stop background compactions long after the load has ended.
+const DEBT_MAX: Duration = Duration::from_secs(3_600);
 
 #[cfg(test)]
 mod tests;

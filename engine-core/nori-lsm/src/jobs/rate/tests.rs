@@ -34,8 +34,10 @@ fn zero_rate_never_delays() {
 }
 
 #[test]
-fn single_charge_is_capped_at_one_hour() {
+fn debt_is_capped_at_one_hour() {
     let rate = Rate::new(1);
     rate.charge(at(0), u64::MAX);
     assert_eq!(rate.due(at(0)), Some(at(3_600_000)));
+    rate.charge(at(1_000), 60);
+    assert_eq!(rate.due(at(1_000)), Some(at(3_601_000)));
 }
