@@ -13,6 +13,9 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'~');
 
 /// The path of `key`: `/kv/…`.
+///
+/// A proxy that normalises paths can turn it into the path of another key. `/kv/?key=` followed by
+/// [`encode`] is safe from that.
 #[must_use]
 pub fn of_key(key: &[u8]) -> String {
     format!("/kv/{}", encode(key))

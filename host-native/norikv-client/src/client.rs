@@ -10,6 +10,7 @@ mod failures;
 mod fake;
 mod get_many;
 mod idempotency;
+mod key_url;
 mod keyed;
 mod lock;
 mod options;

@@ -53,6 +53,16 @@ impl Timeouts {
             total,
         }
     }
+
+    /// The limits that remain once the attempt has taken `elapsed`.
+    pub(crate) fn after(self, elapsed: Duration) -> Self {
+        let total = self.total.saturating_sub(elapsed);
+        Self {
+            silence: self.silence.min(total),
+            total,
+            ..self
+        }
+    }
 }
 
 impl Failed {

@@ -8,6 +8,7 @@ use norikv_api::{ErrorBody, next_step};
 use norikv_types::{Applied, ErrorKind, Remedy};
 
 use super::failures::{Failures, Reason};
+use super::key_url;
 use super::ranges::TIMEOUT_MS_MAX;
 use super::uploads::UPLOAD_BYTES_MIN;
 use super::{Call, Client, error_body, foreign};
@@ -259,8 +260,16 @@ impl Client {
         if let Some(timeout_ms) = timeouts.node_ms {
             add_timeout(&mut call.path_and_query, timeout_ms);
         }
+        let started = Instant::now();
         let answer = Box::pin(self.attempt(endpoint, &call, maybe_applied, timeouts)).await;
-        let answer = answer.map_err(AttemptError::Failed)?;
+        let mut answer = answer.map_err(AttemptError::Failed)?;
+        if let Some(url) = key_url::fallback(&call.path_and_query, &answer) {
+            // The node rejected the request, so repeating it cannot apply a write twice.
+            call.path_and_query = url;
+            let timeouts = timeouts.after(started.elapsed());
+            let repeated = Box::pin(self.attempt(endpoint, &call, maybe_applied, timeouts)).await;
+            answer = repeated.map_err(AttemptError::Failed)?;
+        }
         if answer.status.is_success() {
             let output = A::of_http(endpoint, answer);
             return output.map_err(|why| AttemptError::Foreign(foreign(endpoint, why)));

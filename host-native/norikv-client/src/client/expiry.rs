@@ -2,12 +2,13 @@
 
 use bytes::Bytes;
 use hyper::Method;
-use norikv_api::{WrittenBody, etag, path};
+use norikv_api::{WrittenBody, etag};
 use norikv_placement::shard_of;
 use norikv_types::{ErrorKind, Version};
 
 use super::idempotency::IdempotencyKey;
-use super::query::expiry_query;
+use super::key_url::key_url;
+use super::query::expiry_parameter;
 use super::{Call, Client, Expiry, ExpiryOptions};
 use crate::Error;
 use crate::routes::Target;
@@ -42,7 +43,7 @@ impl Client {
                 Expiry::Never => Method::DELETE,
                 Expiry::After(_) | Expiry::At(_) => Method::PUT,
             },
-            path_and_query: format!("/ttl/{}{}", path::encode(key), expiry_query(expiry)),
+            path_and_query: key_url("/ttl/", key) + &expiry_parameter(expiry),
             idempotency_key: Some(IdempotencyKey::new(options.idempotency_key)?),
             headers: condition.into_iter().collect(),
             body: Bytes::new(),

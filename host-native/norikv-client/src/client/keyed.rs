@@ -9,14 +9,15 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
 use hyper::Method;
-use norikv_api::{WrittenBody, etag, path};
+use norikv_api::{WrittenBody, etag};
 use norikv_placement::shard_of;
 use norikv_protocol::{Consistency, Expect};
 use norikv_types::Version;
 
 use super::attempts::Rpc;
 use super::idempotency::IdempotencyKey;
-use super::query::expiry_query;
+use super::key_url::key_url;
+use super::query::expiry_parameter;
 use super::{Call, Expiry};
 use crate::exchange::Answer;
 use crate::link::wire;
@@ -63,7 +64,7 @@ impl Rpc for Put<'_> {
         };
         Call {
             method: (self.value.as_ref()).map_or(Method::DELETE, |_| Method::PUT),
-            path_and_query: path::of_key(self.key) + &expiry_query(self.expiry),
+            path_and_query: key_url("/kv/", self.key) + &expiry_parameter(self.expiry),
             idempotency_key: Some(self.idempotency_key.clone()),
             headers: condition.into_iter().collect(),
             body: self.value.clone().unwrap_or_default(),
@@ -146,10 +147,10 @@ impl Rpc for Get<'_> {
     }
 
     fn http(&self) -> Call {
-        let (path, consistency) = (path::of_key(self.key), self.consistency.word());
+        let (url, consistency) = (key_url("/kv/", self.key), self.consistency.word());
         Call {
             target: self.target(),
-            ..Call::get(format!("{path}?consistency={consistency}"))
+            ..Call::get(format!("{url}&consistency={consistency}"))
         }
     }
 

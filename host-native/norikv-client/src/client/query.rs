@@ -14,14 +14,14 @@ pub(super) fn range_query(prefix: &[u8], bounds: &Bounds) -> String {
     format!("prefix={}{from}{to}", path::encode(prefix))
 }
 
-/// The whole query of a write with `expiry`.
-pub(super) fn expiry_query(expiry: Expiry) -> String {
+/// The parameter for `expiry`, with its leading `&`, or nothing.
+pub(super) fn expiry_parameter(expiry: Expiry) -> String {
     match expiry {
         Expiry::Never => String::new(),
-        Expiry::After(ttl) => format!("?ttl={}ms", ttl.as_millis()),
+        Expiry::After(ttl) => format!("&ttl={}ms", ttl.as_millis()),
         Expiry::At(at) => {
             let since = at.duration_since(UNIX_EPOCH).unwrap_or_default();
-            format!("?expires_at_ms={}", since.as_millis())
+            format!("&expires_at_ms={}", since.as_millis())
         }
     }
 }

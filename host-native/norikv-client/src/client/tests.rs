@@ -124,7 +124,7 @@ async fn after_a_silence_a_node_says_in_time_what_the_call_waits_for() {
     assert!(matches!(error, Error::Refused(body) if body.code == ErrorKind::TimedOut));
     let request = requests.recv().await.unwrap();
     assert!(
-        request.starts_with("PUT /kv/key?timeout_ms=270 "),
+        request.starts_with("PUT /kv/?key=key&timeout_ms=270 "),
         "{request}"
     );
 }

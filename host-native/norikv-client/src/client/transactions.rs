@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::Method;
-use norikv_api::{CountedBody, TTL_MS, path, removal};
+use norikv_api::{CountedBody, TTL_MS, removal};
 use norikv_placement::shard_of;
 use norikv_protocol::{Consistency, Expect};
 use norikv_types::{ErrorKind, Version};
 
 use super::attempts::Rpc;
 use super::idempotency::IdempotencyKey;
+use super::key_url::key_url;
 use super::keyed::{Get, version_of};
 use super::{Call, Client, DeleteOptions, WriteOptions, foreign};
 use crate::Error;
@@ -108,7 +109,7 @@ impl Client {
         let idempotency_key = IdempotencyKey::new(options.idempotency_key)?;
         let call = Call {
             method: Method::POST,
-            path_and_query: format!("/incr/{}?by={by}", path::encode(key)),
+            path_and_query: format!("{}&by={by}", key_url("/incr/", key)),
             idempotency_key: Some(idempotency_key),
             headers: Vec::new(),
             body: Bytes::new(),

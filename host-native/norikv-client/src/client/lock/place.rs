@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use hyper::Method;
-use norikv_api::path;
 use norikv_api::turn::TurnBody;
 use norikv_placement::shard_of;
 use norikv_protocol::Turn;
@@ -15,6 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::Error;
 use crate::client::attempts::Rpc;
+use crate::client::key_url::key_url;
 use crate::client::{Call, Client};
 use crate::exchange::Answer;
 use crate::routes::Target;
@@ -39,7 +39,7 @@ impl Place {
         let waiter = getrandom::u64().expect("the system has random bytes");
         Self {
             client: client.clone(),
-            path: format!("/turn/{}?waiter={waiter:016x}", path::encode(key)),
+            path: format!("{}&waiter={waiter:016x}", key_url("/turn/", key)),
             target: Target::Leader(shard_of(key)),
             ttl: ttl.min(Duration::from_millis(Turn::TTL_MS_MAX)),
             may_be_queued: AtomicBool::new(false),

@@ -16,7 +16,7 @@ async fn unrenewed_lock_is_lost_when_its_ttl_expires() {
     lock.lost().await;
     assert!(begun.elapsed() >= ttl);
     lock.release().await.unwrap();
-    assert_eq!(node.requests(), ["/kv/job?ttl=90ms"]);
+    assert_eq!(node.requests(), ["/kv/?key=job&ttl=90ms"]);
 }
 
 const TAKEN: &str = r#"{"version":{"term":3,"index":41}}"#;
@@ -182,9 +182,16 @@ async fn waiter_writes_in_its_turn_and_leaves_the_queue_after_the_release() {
         .unwrap();
     let requests = node.requests();
     let leave = &requests[4];
+    assert!(leave.starts_with("/turn/?key=job&waiter="), "{leave}");
     let wait = &format!("{leave}&ttl=5000ms&wait_ms=1000");
     assert_eq!(
         requests,
-        [wait, wait, "/kv/job?ttl=3600000ms", "/kv/job", leave]
+        [
+            wait,
+            wait,
+            "/kv/?key=job&ttl=3600000ms",
+            "/kv/?key=job",
+            leave
+        ]
     );
 }
