@@ -21,7 +21,7 @@ import httptools
 from ._progress import Progress
 from ._runtime import Runtime
 from ._settings import Endpoint
-from ._sockets import Direction, Silence, configure, is_ready
+from ._sockets import Direction, Silence, configure, is_ready, shut_down
 
 _TLS_RECORD_SIZE = 16 * 1024
 # More than a TLS record, so no decrypted bytes remain in OpenSSL, where `poll` cannot see them.
@@ -160,10 +160,11 @@ class Connection:
         try:
             self._is_reading = True
             while not response.chunks and not response.is_complete:
-                if self._is_interrupted:
-                    raise ConnectionError("the client closed the connection")
+                self._check_interrupted()
                 if not await self._wait("read", self.received_at + timeout - time.monotonic()):
                     raise Silence("the response stalled")
+                # After a shutdown, gevent's TLS socket would return undecrypted bytes.
+                self._check_interrupted()
                 for _ in range(_READS_PER_WAIT_MAX):
                     if self._receive() < _TLS_RECORD_SIZE or response.is_complete:
                         break
@@ -189,11 +190,14 @@ class Connection:
             self._shut_down()
             self._socket.close()
 
+    def _check_interrupted(self) -> None:
+        if self._is_interrupted:
+            raise ConnectionError("the client closed the connection")
+
     def _shut_down(self) -> None:
         if not self.is_inherited:
             with contextlib.suppress(OSError):
-                # `SSLSocket.shutdown` would switch a concurrent reader to plain text.
-                socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+                shut_down(self._socket)
 
     async def _connect_to(self, family: int, address: Any, timeout: float) -> None:
         self._socket = socket.socket(family, socket.SOCK_STREAM)

@@ -89,7 +89,8 @@ class Blocking:
         return contextlib.nullcontext()
 
     async def resolve(self, endpoint: Endpoint, timeout: float) -> Addresses:
-        return socket.getaddrinfo(endpoint.host, endpoint.port, type=socket.SOCK_STREAM)
+        # Older versions of eventlet name the arguments differently.
+        return socket.getaddrinfo(endpoint.host, endpoint.port, 0, socket.SOCK_STREAM)
 
     async def wait(self, descriptor: int, direction: Direction, timeout: float) -> bool:
         return is_ready(descriptor, direction, timeout)

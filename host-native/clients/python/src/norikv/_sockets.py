@@ -1,5 +1,6 @@
 """The socket operations that differ between operating systems."""
 
+import _socket
 import select
 import socket
 import sys
@@ -38,6 +39,17 @@ def is_ready(descriptor: int, direction: Direction, timeout: float) -> bool:
         return bool(poll.poll(min(timeout * 1000, _POLL_MS_MAX)))
     readers, writers = ([descriptor], []) if direction == "read" else ([], [descriptor])
     return any(select.select(readers, writers, writers, timeout))
+
+
+def shut_down(sock: socket.socket) -> None:
+    """Ends both directions, which wakes a thread that waits for the socket."""
+    if isinstance(sock, _socket.socket):
+        # `SSLSocket.shutdown` would switch a concurrent reader to plain text.
+        _socket.socket.shutdown(sock, socket.SHUT_RDWR)
+    else:
+        # eventlet and gevent replace `socket.socket` with a wrapper. Their threads switch only
+        # while they wait, so the reader can check for a shutdown before it reads again.
+        sock.shutdown(socket.SHUT_RDWR)
 
 
 def unacknowledged_bytes(sock: socket.socket) -> int:
