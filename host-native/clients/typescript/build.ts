@@ -5,11 +5,17 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 
 import { type Plugin, build } from "esbuild";
 
-/** Only undici's cache uses `node:sqlite`, which Node 20 and some bundlers do not know. */
-const omitSqlite: Plugin = {
-  name: "omit-sqlite",
+/**
+ * Leaves out modules that the client's part of undici does not need. Node 20 and some bundlers do
+ * not know `node:sqlite`. Importing `node:http` crashes Node 22 if it has no WebAssembly.
+ */
+const omitUnused: Plugin = {
+  name: "omit-unused",
   setup(bundler) {
-    bundler.onResolve({ filter: /^node:sqlite$/ }, ({ path }) => ({ path, namespace: "omitted" }));
+    bundler.onResolve({ filter: /^node:(sqlite|http)$/ }, ({ path }) => ({
+      path,
+      namespace: "omitted",
+    }));
     bundler.onLoad({ filter: /./, namespace: "omitted" }, () => ({ contents: "" }));
   },
 };
@@ -46,7 +52,7 @@ async function includeUndici(format: "esm" | "cjs"): Promise<void> {
     target: "node20",
     format,
     banner: { js: `/*! Includes undici.\n\n${license}*/` },
-    plugins: format === "esm" ? [omitSqlite, importBuiltins] : [omitSqlite],
+    plugins: format === "esm" ? [omitUnused, importBuiltins] : [omitUnused],
   });
 }
 

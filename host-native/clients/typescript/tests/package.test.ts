@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 
 import { build } from "esbuild";
 
-import { olderNode, written } from "./mock.ts";
+import { header, olderNode, written } from "./mock.ts";
 
 async function run(script: string, ...flags: string[]): Promise<string> {
   const options = { env: {}, timeout: 60_000 };
@@ -28,6 +28,16 @@ test("require and import share their errors, and a held lock lets the process en
       console.log(lock.token, required.Client === imported.Client, error instanceof required.NoriKVError);
     });`;
   assert.equal(await run(script), "1-1 false true\n");
+});
+
+test("plain HTTP works without WebAssembly, and lets the process end", async (t) => {
+  const { endpoint, seen } = await olderNode(t, written(1));
+  const put = `console.log(await new Client("${endpoint}").put("k", "v"))`;
+  for (const load of ["require", "await import"]) {
+    const script = `(async () => { const { Client } = ${load}("norikv-client"); ${put} })()`;
+    assert.equal(await run(script, "--jitless"), "1-1\n");
+  }
+  assert.deepEqual(header(seen, "host"), [endpoint, endpoint]);
 });
 
 test("browsers get the core, which loads only its own files", async () => {

@@ -46,7 +46,7 @@ test("the transport neither repeats a request nor follows a redirect", async (t)
   await assert.rejects(new Client([target.endpoint, endpoint]).put("k", "v"), { applied: "no" });
 });
 
-for (const [name, Entry] of Object.entries({ undici: Client, fetch: BrowserClient })) {
+for (const [name, Entry] of Object.entries({ "the pool": Client, fetch: BrowserClient })) {
   test(`an unread watch over ${name} pauses, and survives a disconnect meanwhile`, async (t) => {
     const event = { event: "put", key: "k", value: "v".repeat(500_000), version: version(1) };
     const responses: ServerResponse[] = [];

@@ -12,9 +12,7 @@ import type { buildConnector } from "undici";
 import HttpClient from "undici/lib/dispatcher/client.js";
 
 import type { HttpRequest, Receiver, Stage, Transfer } from "../transport.ts";
-
-/** A node closes an idle connection after 120 s. The client must be first. */
-const IDLE_TIMEOUT_MS = 60_000;
+import { HEADER_SIZE_MAX, IDLE_TIMEOUT_MS, reportFailure } from "./sockets.ts";
 
 export class Connection {
   readonly #http: HttpClient;
@@ -34,8 +32,7 @@ export class Connection {
       keepAliveMaxTimeout: IDLE_TIMEOUT_MS,
       headersTimeout: 0,
       bodyTimeout: 0,
-      // The cursor of 1,024 groups exceeds the default limit for headers.
-      maxHeaderSize: 64 << 10,
+      maxHeaderSize: HEADER_SIZE_MAX,
     });
   }
 
@@ -68,10 +65,8 @@ export class Connection {
           this.idle.push(this);
           receiver.onEnd();
         },
-        onError: ({ message, code = "the request failed" }: NodeJS.ErrnoException) => {
-          // A reset during the handshake comes from a node that stops, not from its certificate.
-          const isReset = this.#stage === "tls" && (code === "ECONNRESET" || code === "EPIPE");
-          receiver.onFailure(message || code, isReset ? "connect" : this.#stage);
+        onError: (error) => {
+          reportFailure(receiver, error, this.#stage);
           // undici is still updating its queue.
           queueMicrotask(() => this.#destroy());
         },

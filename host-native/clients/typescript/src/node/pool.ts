@@ -8,6 +8,7 @@
 import { type ConnectionOptions, checkServerIdentity, createSecureContext } from "node:tls";
 
 import type { Send } from "../transport.ts";
+import { overAgents } from "./agent.ts";
 import { Connection } from "./connection.ts";
 
 /** Every node's certificate has this name, so a node is accepted at any address. */
@@ -23,6 +24,20 @@ export function sharedPool(ca: string | undefined): Send {
 }
 
 function createPool(tls: ConnectionOptions): Send {
+  return canRunWebAssembly() ? overUndici(tls) : overAgents(tls);
+}
+
+/** `--jitless` removes WebAssembly. Under `ulimit -v`, its memory cannot reserve its address space. */
+function canRunWebAssembly(): boolean {
+  try {
+    new WebAssembly.Memory({ initial: 1 });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function overUndici(tls: ConnectionOptions): Send {
   const idleByOrigin = new Map<string, Connection[]>();
   return (origin, request, receiver) => {
     let idle = idleByOrigin.get(origin);
