@@ -99,6 +99,13 @@ groups:
           summary: "{{ $value | humanizePercentage }} of requests to {{ $labels.instance }} are failing"
           description: "Run `norikv doctor` to find unreachable nodes and groups without a majority."
 
+      - alert: NorikvReadPanicked
+        expr: increase(norikv_read_panics_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A read on {{ $labels.instance }} has panicked"
+          description: "This is a bug in NoriKV. The node keeps running, but such reads fail. Report it with the panic from log/norikv.log."
+
       - alert: NorikvRequestsRejected
         expr: |-
           sum by (instance, code) (rate(norikv_responses_total{code=~"unauthenticated|forbidden|overloaded|invalid|too_large"}[5m]))

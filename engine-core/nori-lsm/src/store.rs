@@ -6,6 +6,7 @@
 
 mod access;
 pub(crate) mod backup;
+mod caches;
 mod catalog;
 mod checkpoint;
 mod damage;

@@ -114,6 +114,13 @@ impl BlockCache {
         sum
     }
 
+    /// Evicts every block. Pinned bytes and the counters are kept.
+    pub fn clear(&self) {
+        for shard in &self.shards {
+            shard.write().clear();
+        }
+    }
+
     /// Looks a block up. Readers of one shard do not wait for each other.
     #[inline]
     pub(crate) fn find(&self, key: CacheKey) -> Option<Cached> {

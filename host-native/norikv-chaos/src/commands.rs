@@ -36,7 +36,23 @@ fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> 
         }
     });
     runtime.shutdown_timeout(Duration::from_secs(10));
-    outcome.inspect_err(|_| show_errors(folder))
+    outcome
+        .and_then(|report| check_no_panics(folder).map(|()| report))
+        .inspect_err(|_| show_errors(folder))
+}
+
+/// Fails if a node has panicked. A node survives a panic in a read, so only its output shows that.
+fn check_no_panics(folder: &Path) -> Result<()> {
+    for entry in std::fs::read_dir(folder)? {
+        let path = entry?.path().join("log/stderr.log");
+        // Not every entry is a node.
+        let output = std::fs::read(&path).unwrap_or_default();
+        let output = String::from_utf8_lossy(&output);
+        if let Some(line) = output.lines().find(|line| line.contains("panicked at")) {
+            bail!("a node has panicked: {}: {line}", path.display());
+        }
+    }
+    Ok(())
 }
 
 fn existing_binary(binary: &Path) -> Result<PathBuf> {
@@ -73,4 +89,18 @@ fn show_errors(folder: &Path) {
             let _gone = writeln!(std::io::stderr(), "node {node}: {text}");
         }
     }
+}
+
+#[test]
+fn run_fails_if_a_node_has_survived_a_panic() {
+    let folder = fresh_folder(None).expect("a directory");
+    let log = folder.path().join("node-12/log");
+    std::fs::create_dir_all(&log).expect("a directory");
+    let run_with_output = |output: &str| {
+        std::fs::write(log.join("stderr.log"), output).expect("written");
+        run_until_signal(folder.path(), async { Ok(()) })
+    };
+    run_with_output("started\n").expect("no panic");
+    let error = run_with_output("started\nthread 'norikv-read-1' panicked at find.rs:1:1:\n");
+    assert!(format!("{error:?}").contains("find.rs:1:1"), "{error:?}");
 }

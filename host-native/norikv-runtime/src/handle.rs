@@ -252,6 +252,10 @@ impl RuntimeHandle {
         shared.time(clock.now()).unwrap_or_else(|| clock.wall())
     }
 
+    pub(crate) fn read_panics(&self) -> &nori_observe::Counter {
+        &self.0.shared.metrics.read_panics
+    }
+
     /// The cluster version at which the node serves requests; 1 until it is known. Never blocks.
     #[must_use]
     pub fn cluster_version(&self) -> u16 {

@@ -32,6 +32,7 @@ mod peer_reports;
 mod peers;
 mod ports;
 mod queued_read;
+mod read_panics;
 mod readers;
 mod recent;
 mod runtime;

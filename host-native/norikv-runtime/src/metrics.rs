@@ -24,6 +24,7 @@ pub(crate) struct HostMetrics {
     /// Groups whose index is missing.
     pub(crate) groups_unindexed: Gauge,
     pub(crate) files_corrupt: Counter,
+    pub(crate) read_panics: Counter,
     pub(crate) scrub_age: Gauge,
     /// Number of inputs processed in one turn of the event loop.
     pub(crate) loop_inputs: Histogram,
@@ -74,6 +75,11 @@ impl HostMetrics {
             files_corrupt: required(meter.counter(
                 "norikv_store_corruptions",
                 "Number of times this node found corruption in its store, outside the log.",
+                &[],
+            )),
+            read_panics: required(meter.counter(
+                "norikv_read_panics",
+                "Reads that panicked because of a bug. The node keeps running.",
                 &[],
             )),
             scrub_age: required(meter.gauge(

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use crossbeam_channel::{Receiver, Sender, unbounded};
 use nori_env::Clock;
+use nori_observe::Counter;
 use norikv_node::host::{ReadTask, ReadWorker};
 use norikv_node::io::Input;
 use norikv_node::ports::{Query, Storage};
@@ -17,6 +18,7 @@ use norikv_types::Mono;
 
 use crate::inbox::Inbox;
 use crate::queued_read::QueuedRead;
+use crate::read_panics::ReadPanic;
 use crate::stores::Stores;
 use crate::workers::{JobWaker, submit};
 
@@ -32,17 +34,20 @@ pub(crate) struct ReadQueues {
 pub(crate) struct Reader {
     worker: ReadWorker,
     storage: Arc<dyn Storage>,
+    panic_count: Counter,
     jobs: Receiver<Job>,
 }
 
 enum Job {
     Read(QueuedRead),
     Prefetch(Bytes),
+    /// Fail a read that has panicked on the event loop.
+    Recover(ReadToken, ReadPanic),
 }
 
 impl ReadQueues {
     /// Returns the queues, and `count` readers to run.
-    pub(crate) fn new(stores: &Stores, count: usize) -> (Self, Vec<Reader>) {
+    pub(crate) fn new(stores: &Stores, count: usize, panic_count: &Counter) -> (Self, Vec<Reader>) {
         let worker = ReadWorker::new(Arc::clone(&stores.storage), Arc::clone(&stores.log));
         let (scans, scan_jobs) = unbounded();
         let (lookups, lookup_jobs) = if count >= 2 * SCAN_READERS {
@@ -54,6 +59,7 @@ impl ReadQueues {
         let readers = Vec::from_iter(queues.take(count).map(|jobs| Reader {
             worker: worker.clone(),
             storage: Arc::clone(&stores.storage),
+            panic_count: panic_count.clone(),
             jobs,
         }));
         (
@@ -72,7 +78,18 @@ impl ReadQueues {
         task: ReadTask,
         deadline: impl FnOnce(ReadToken) -> Option<Mono>,
     ) -> Option<Input> {
-        let result = self.worker.run_in_memory(&task);
+        let result = match &task {
+            ReadTask::Query { read, query } => {
+                match ReadPanic::catch(query, || self.worker.run_in_memory(&task)) {
+                    Ok(result) => result,
+                    Err(panic) => {
+                        submit(&self.lookups, Job::Recover(*read, panic));
+                        return None;
+                    }
+                }
+            }
+            _ => None,
+        };
         if result.is_none() {
             let queue = match task {
                 ReadTask::Query {
@@ -97,19 +114,33 @@ impl ReadQueues {
 
 impl Reader {
     pub(crate) fn serve(self, clock: &dyn Clock, inbox: &Inbox, background: &JobWaker) {
-        for job in self.jobs {
+        for job in &self.jobs {
             match job {
                 Job::Prefetch(key) => self.storage.prefetch(&key),
                 Job::Read(read) => {
-                    let inputs = read.run(clock.now(), |task| self.worker.run(task));
+                    let inputs = read.run(clock.now(), |task| self.run(task));
                     if inputs.iter().any(concerns_corruption) {
                         // The job worker reports it to the node.
                         background.wake();
                     }
                     inbox.put_inputs(inputs);
                 }
+                Job::Recover(read, panic) => inbox.put_inputs(vec![self.recover(read, panic)]),
             }
         }
+    }
+
+    fn run(&self, task: &ReadTask) -> Input {
+        match task {
+            ReadTask::Query { read, query } => ReadPanic::catch(query, || self.worker.run(task))
+                .unwrap_or_else(|panic| self.recover(*read, panic)),
+            _ => self.worker.run(task),
+        }
+    }
+
+    fn recover(&self, read: ReadToken, panic: ReadPanic) -> Input {
+        let result = Err(panic.recover(&*self.storage, &self.panic_count));
+        Input::ReadDone { read, result }
     }
 }
 

@@ -153,7 +153,10 @@ impl Runtime {
     /// A counter of the cluster's keys. It does not keep the storage open.
     #[must_use]
     pub fn key_counter(&self) -> KeyCounter {
-        KeyCounter(self.stores.as_ref().map(|own| Arc::downgrade(&own.storage)))
+        KeyCounter {
+            storage: self.stores.as_ref().map(|own| Arc::downgrade(&own.storage)),
+            panic_count: self.handle.read_panics().clone(),
+        }
     }
 
     /// Stops the node. It refuses new calls, fails pending calls and disconnects from its peers. It

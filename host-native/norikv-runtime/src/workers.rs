@@ -108,7 +108,7 @@ pub(crate) fn start(
     };
     spawn("norikv-log", Box::new(run))?;
 
-    let (reads, readers) = ReadQueues::new(stores, readers);
+    let (reads, readers) = ReadQueues::new(stores, readers, &shared.metrics.read_panics);
     let (apply, tasks) = unbounded();
     let (time, host) = (Arc::clone(clock), Arc::clone(shared));
     let applier = Arc::new(Applier::new(Arc::clone(storage), time, host, waker.clone()));

@@ -42,6 +42,10 @@ pub(crate) struct Gap {
 }
 
 impl Gaps {
+    pub(crate) fn clear(&self) {
+        *self.0.lock() = Known::default();
+    }
+
     /// Records `gap` in place of the parts of older gaps that it overlaps. Does nothing if it
     /// overlaps a newer gap, which is of more use to later readers.
     pub(crate) fn remember(&self, gap: Gap) {

@@ -151,6 +151,17 @@ impl Shard {
         }
     }
 
+    /// Evicts every block without using the queues, which a panic may have left inconsistent.
+    pub(super) fn clear(&mut self) {
+        let stats = self.stats();
+        *self = Self {
+            hits: AtomicU64::new(stats.hits),
+            misses: AtomicU64::new(stats.misses),
+            evicted: stats.evicted + stats.blocks,
+            ..Self::new(self.capacity)
+        };
+    }
+
     /// Changes the capacity, and evicts what exceeds it.
     pub(super) fn resize(&mut self, capacity: u64) {
         self.capacity = capacity;

@@ -430,6 +430,10 @@ impl Storage for LsmStorage {
         self.inner.query_in_memory(query)
     }
 
+    fn clear_caches(&self) {
+        self.inner.lsm.clear_caches();
+    }
+
     fn flushed(&self, group: GroupId) -> LogIndex {
         let flushed = self.inner.lsm.flushed_seqno();
         // The lock is held so that this cannot undo a rewind of the group's time.

@@ -86,6 +86,13 @@ pub trait Storage: Send + Sync + fmt::Debug {
         None
     }
 
+    /// Discards all that queries have cached. This may block.
+    ///
+    /// A host that catches a panic in a get, scan or count calls this, and keeps using the storage.
+    /// Such a query must therefore change nothing that an unwinding could leave inconsistent, except
+    /// for these caches.
+    fn clear_caches(&self) {}
+
     /// The last index of `group` that survives a crash without the log.
     fn flushed(&self, group: GroupId) -> LogIndex;
 

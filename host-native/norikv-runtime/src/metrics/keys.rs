@@ -6,10 +6,13 @@
 use std::sync::Weak;
 
 use bytes::Bytes;
+use nori_observe::Counter;
 use norikv_node::ports::{Query, Storage};
 use norikv_placement::{Placement, SHARD_COUNT, shard_of};
 use norikv_protocol::{Answer, GroupStatus, NodeStatus, Page};
 use norikv_types::{GroupId, ShardId};
+
+use crate::read_panics::ReadPanic;
 
 /// A sample of this many keys has a standard error of 1 %.
 const SAMPLE_KEYS: u64 = 10_000;
@@ -17,7 +20,10 @@ const SAMPLE_BYTES: u64 = 16 << 20;
 
 /// Counts keys in a node's storage. It sends no message, and wakes no group.
 #[derive(Debug, Clone)]
-pub struct KeyCounter(pub(crate) Option<Weak<dyn Storage>>);
+pub struct KeyCounter {
+    pub(crate) storage: Option<Weak<dyn Storage>>,
+    pub(crate) panic_count: Counter,
+}
 
 /// The result of [`KeyCounter::count`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -94,7 +100,10 @@ impl KeyCounter {
             limit: 1_000,
             bytes_max: 1 << 20,
         };
-        match self.0.as_ref()?.upgrade()?.query(&query) {
+        let storage = self.storage.as_ref()?.upgrade()?;
+        let result = ReadPanic::catch(&query, || storage.query(&query))
+            .unwrap_or_else(|panic| Err(panic.recover(&*storage, &self.panic_count)));
+        match result {
             Ok(Answer::Page(page)) => Some(page),
             _ => None,
         }

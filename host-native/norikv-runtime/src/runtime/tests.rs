@@ -1,4 +1,5 @@
 mod ports;
+mod read_panics;
 mod threads;
 
 use bytes::Bytes;

@@ -33,6 +33,10 @@ impl Fault {
         self.0.store(2, Ordering::SeqCst);
     }
 
+    pub(super) fn clear(&self) {
+        self.0.store(0, Ordering::SeqCst);
+    }
+
     fn trigger(&self) -> Result<(), PortError> {
         match self.0.load(Ordering::SeqCst) {
             0 => Ok(()),
@@ -50,6 +54,10 @@ impl Fault {
 pub(super) struct FakePorts {
     pub(super) append: Fault,
     pub(super) apply: Fault,
+    /// Affects the queries of clients.
+    pub(super) query: Fault,
+    /// The thread of each call of `clear_caches`.
+    pub(super) cache_clears: Mutex<Vec<String>>,
     /// Held to make applies of cold keys wait, as for a slow disk.
     pub(super) disk: Mutex<()>,
     /// The threads on which keys were written or read.
@@ -202,6 +210,9 @@ impl Storage for FakePorts {
                 resume: from.clone(),
             });
         }
+        if !matches!(query, Query::Get { group, .. } if *group == GroupId::MAP) {
+            self.query.trigger()?;
+        }
         let Query::Get { group, key } = query else {
             panic!("no test here scans")
         };
@@ -234,6 +245,11 @@ impl Storage for FakePorts {
     fn query_in_memory(&self, query: &Query) -> Option<Answer> {
         let is_warm = matches!(query, Query::Get { key, .. } if key.starts_with(b"warm"));
         is_warm.then(|| self.query(query).expect("never fails"))
+    }
+
+    fn clear_caches(&self) {
+        let name = thread::current().name().unwrap_or_default().to_owned();
+        self.cache_clears.lock().push(name);
     }
 
     fn wants_maintenance(&self) -> bool {

@@ -47,6 +47,18 @@ fn alerts_and_panels_name_only_metrics_that_exist() {
 
 #[test]
 #[ignore = "needs promtool"]
+fn read_panic_raises_an_alert() {
+    let nodes = Nodes::init(1);
+    let _node = nodes.start(1, &mut norikv());
+    let before = nodes.healthy(1);
+    // No request is known to panic. The runtime's tests show that a panic increments this counter.
+    let mut after = before.clone();
+    *after.get_mut("norikv_read_panics_total").unwrap() += 1.0;
+    assert_fires("NorikvReadPanicked", &before, &after, Then::Stays);
+}
+
+#[test]
+#[ignore = "needs promtool"]
 fn lost_nodes_and_a_stranger_raise_alerts() {
     let nodes = Nodes::init(3);
     let [_first, second, third] = [1, 2, 3].map(|node| nodes.start(node, &mut norikv()));

@@ -39,6 +39,21 @@ fn a_get_is_answered_from_memory_only_once_its_block_is_cached() {
 }
 
 #[test]
+fn clearing_the_caches_makes_a_get_read_the_disk_again() {
+    let key = keys(1).remove(0);
+    let replica = cold(&key);
+    let query = Query::Get { group: GROUP, key };
+    // Repeated reads also link the block to its index partition.
+    for _ in 0..3 {
+        let answer = replica.storage.query(&query).unwrap();
+        assert_eq!(replica.storage.query(&query).unwrap(), answer);
+        assert_eq!(replica.storage.query_in_memory(&query), Some(answer));
+        replica.storage.clear_caches();
+        assert_eq!(replica.storage.query_in_memory(&query), None);
+    }
+}
+
+#[test]
 fn a_write_needs_the_disk_only_if_it_reads_a_cold_key() {
     let key = keys(1).remove(0);
     let replica = cold(&key);
