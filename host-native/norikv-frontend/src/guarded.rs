@@ -327,6 +327,10 @@ impl<S: Service> Service for Guarded<S> {
         self.service.cluster_time()
     }
 
+    fn clock_lead_ms(&self, key: &[u8]) -> i64 {
+        self.service.clock_lead_ms(key)
+    }
+
     fn rate_limit(&self) -> Option<&RateLimit> {
         self.service.rate_limit()
     }

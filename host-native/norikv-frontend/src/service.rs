@@ -91,6 +91,13 @@ pub trait Service: Send + Sync + 'static {
         reply::now()
     }
 
+    /// The milliseconds to add to [`cluster_time`](Self::cluster_time) before calculating the remaining
+    /// TTL of `key`. A group's time stays ahead after the wall clocks are set back. 0 by default.
+    fn clock_lead_ms(&self, key: &[u8]) -> i64 {
+        let _ = key;
+        0
+    }
+
     /// A cluster version that every member supports; 1 by default.
     fn cluster_version(&self) -> u16 {
         1

@@ -282,6 +282,7 @@ impl EventLoop {
             let wall = Input::Wall(self.clock.wall());
             self.node.handle_input(now, wall);
             self.shared.set_time(now, self.node.wall());
+            *self.shared.clock_leads_ms.write() = self.node.clock_leads_ms();
             let wait = Input::DiskWait(self.disk_calls.step(elapsed));
             self.node.handle_input(now, wait);
             let abandoned = self.waiting.iter().filter(|(_, reply)| reply.is_closed());

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use nori_env::Clock;
 use nori_observe::Meter;
 use norikv_node::io::Input;
+use norikv_placement::shard_of;
 use norikv_protocol::{
     Answer, Call, Compaction, Failure, KnownAccess, Member, MemberState, NodeStatus, Source,
 };
@@ -250,6 +251,14 @@ impl RuntimeHandle {
     pub fn cluster_time(&self) -> WallMs {
         let Inner { shared, clock, .. } = &*self.0;
         shared.time(clock.now()).unwrap_or_else(|| clock.wall())
+    }
+
+    /// The milliseconds to add to [`cluster_time`](Self::cluster_time) before calculating the remaining
+    /// TTL of `key`. It is 0 if the node has no replica of the key's group.
+    #[must_use]
+    pub fn clock_lead_ms(&self, key: &[u8]) -> i64 {
+        let leads = self.0.shared.clock_leads_ms.read();
+        leads.get(&shard_of(key)).copied().unwrap_or(0)
     }
 
     pub(crate) fn read_panics(&self) -> &nori_observe::Counter {

@@ -1,6 +1,6 @@
 //! State that the threads of a node share.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
@@ -11,8 +11,8 @@ use norikv_node::node::Node;
 use norikv_placement::{ClusterMap, NodeRole};
 use norikv_protocol::KnownAccess;
 use norikv_transport_quic::{DownReason, Refusal};
-use norikv_types::{Mono, NodeId, WallMs};
-use parking_lot::Mutex;
+use norikv_types::{Mono, NodeId, ShardId, WallMs};
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, watch};
 
 use crate::Traces;
@@ -73,6 +73,8 @@ pub(crate) struct Shared {
     members: Mutex<Vec<u64>>,
     /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
     time_at_zero: AtomicU64,
+    /// A recent result of [`Node::clock_leads_ms`].
+    pub(crate) clock_leads_ms: RwLock<BTreeMap<ShardId, i64>>,
     cluster_version: AtomicU16,
     is_map_stale: AtomicBool,
 }
@@ -94,6 +96,7 @@ impl Shared {
             recent: RecentEvents::default(),
             members: Mutex::default(),
             time_at_zero: AtomicU64::new(0),
+            clock_leads_ms: RwLock::default(),
             cluster_version: AtomicU16::new(1),
             is_map_stale: AtomicBool::new(false),
         }

@@ -8,7 +8,7 @@ use norikv_placement::{SHARD_COUNT, shard_of};
 use norikv_protocol::{
     Answer, Call, Consistency, Execute, Executed, Failure, Get, Item, StepResult, Txn, TxnStep,
 };
-use norikv_types::{Applied, ErrorKind, ShardId};
+use norikv_types::{Applied, ErrorKind, ShardId, WallMs};
 use tokio::time::Instant;
 
 /// Reads a key with linearizable consistency.
@@ -93,6 +93,11 @@ pub(crate) fn shards_per_group(groups: u32) -> u16 {
 pub(crate) fn last_shard(key: &[u8], groups: u32) -> ShardId {
     let shards = shards_per_group(groups);
     ShardId((shard_of(key).0 / shards + 1) * shards - 1)
+}
+
+/// The time in the group of `key` at the cluster time `now`.
+pub(crate) fn time_of<S: Service>(node: &S, key: &[u8], now: WallMs) -> WallMs {
+    WallMs(now.0.saturating_add_signed(node.clock_lead_ms(key)))
 }
 
 /// The time left until `deadline`.

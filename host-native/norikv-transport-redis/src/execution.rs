@@ -68,9 +68,9 @@ async fn run_step<S: Service>(node: &S, step: &TxnStep, format: Format) -> Resul
         (Action::Increment(by), _) => Call::Increment(Increment::new(step.key.clone(), *by)),
         _ => {
             let results = atomically(node, &calls::lenient(vec![step.clone()])).await?;
-            return replies(node, results, format)?
-                .pop()
-                .ok_or_else(calls::unexpected_answer);
+            let result = results.and_then(|mut results| results.pop());
+            let now = calls::time_of(node, &step.key, node.cluster_time());
+            return Ok(format.reply(result.ok_or_else(calls::unexpected_answer)?, now));
         }
     };
     match node.call(call, COMMAND_TIMEOUT).await? {

@@ -78,6 +78,7 @@ async fn read<S: Service>(node: &S, txn: &Txn, deadline: Instant) -> Result<View
     }
     let items = try_join_all(keys.iter().map(|key| calls::get(node, key, left(deadline)))).await?;
     let mut view = View::new(node.cluster_time());
+    view.note_clock_leads(txn, &|key| node.clock_lead_ms(key));
     view.read.extend(keys.into_iter().cloned().zip(items));
     Ok(view)
 }

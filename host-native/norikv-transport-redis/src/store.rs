@@ -36,6 +36,10 @@ pub(crate) struct State {
     pub(crate) concurrent_renames: VecDeque<Option<(&'static str, &'static str)>>,
     /// The next write fails with this.
     pub(crate) failure: Option<Failure>,
+    /// How far the node's clock is ahead of the time by which keys expire.
+    pub(crate) clock_ahead_ms: i64,
+    /// How far the node believes that time to be ahead of its clock.
+    pub(crate) clock_lead_ms: i64,
     /// The names of the calls received so far.
     pub(crate) calls: Vec<&'static str>,
 }
@@ -70,6 +74,10 @@ impl Store {
 
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap()
+    }
+
+    pub(crate) fn expires_at(&self, key: &str) -> Option<WallMs> {
+        self.state().get(key.as_bytes())?.expires_at
     }
 
     pub(crate) fn value(&self, key: &str) -> Option<String> {
@@ -344,6 +352,14 @@ impl Service for Store {
 
     fn access(&self) -> Arc<KnownAccess> {
         Arc::clone(&self.access)
+    }
+
+    fn cluster_time(&self) -> WallMs {
+        WallMs(now().0.saturating_add_signed(self.state().clock_ahead_ms))
+    }
+
+    fn clock_lead_ms(&self, _key: &[u8]) -> i64 {
+        self.state().clock_lead_ms
     }
 
     fn cluster_version(&self) -> u16 {

@@ -115,23 +115,36 @@ impl Queue {
         } else {
             atomically(node, &txn).await
         };
-        let mut results = match executed {
-            Ok(Some(results)) => results.into_iter(),
+        let results = match executed {
+            Ok(Some(results)) => results,
             Ok(None) => return Reply::NullArray,
             Err(failure) => return failure.into(),
         };
-        // No time passes inside a transaction.
-        let mut steps = txn.then.iter().zip(results.as_slice());
-        let now = steps
-            .find_map(|(step, result)| applied_at(step, result))
-            .unwrap_or_else(|| node.cluster_time());
+        // No time passes inside a transaction, so a TTL that it has set reads back exactly. Each group
+        // has its own time, which may be ahead of the cluster time that `TIME` returns.
+        let now = node.cluster_time();
+        let mut applied_times = BTreeMap::new();
+        let mut results = txn.then.iter().zip(results).map(|(step, result)| {
+            if let Some(time) = applied_at(step, &result) {
+                applied_times.insert(&step.key, time);
+            } else if let (Action::Rename(to), EditStatus::Done) = (&step.action, result.status)
+                && let Some(&time) = applied_times.get(&step.key)
+            {
+                applied_times.insert(to, time);
+            }
+            let applied_time = applied_times.get(&step.key).copied();
+            (
+                result,
+                applied_time.unwrap_or_else(|| calls::time_of(node, &step.key, now)),
+            )
+        });
         let replies = self.commands.into_iter().map(|command| match command {
             Queued::Constant(reply) => reply,
             Queued::Time => about::time(now),
             Queued::Script(_) => unreachable!("a script is queued only while scripts are on"),
             Queued::Data(data) => {
                 let own = results.by_ref().take(data.txn.then.len());
-                data.answer(own.map(|result| data.format.reply(result, now)))
+                data.answer(own.map(|(result, now)| data.format.reply(result, now)))
             }
         });
         Reply::Array(replies.collect())

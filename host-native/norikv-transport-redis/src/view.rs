@@ -1,14 +1,17 @@
 //! Keys that this node has read, and the changes that commands have made to them since.
 //!
 //! **Invariant: every call that stores the changes requires each key that was read to be unchanged.**
+//!
+//! **Invariant: a TTL is stored as a TTL.** Keys expire by their group's time, from which this node's
+//! clock may differ. The expiry times in `changes` serve only later commands in the same view.
 
 use core::convert::Infallible;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use norikv_protocol::{
-    Action, Call, Change, Delete, EditState, Expect, Expiry, Failure, Item, Put, StepResult, Test,
-    Txn, TxnStep,
+    Action, Call, Change, Delete, EditState, EditStatus, Expect, Expiry, Failure, Item, Put,
+    StepResult, Test, Txn, TxnStep,
 };
 use norikv_types::{ErrorKind, LogIndex, Version, WallMs};
 
@@ -21,8 +24,14 @@ pub(crate) struct View {
     pub(crate) read: Items,
     changes: BTreeMap<Bytes, Change>,
     changed_bytes: usize,
+    /// The changed keys whose expiry was given as a TTL, and that TTL in milliseconds.
+    ttls: BTreeMap<Bytes, u64>,
+    /// The keys whose remaining TTL a script has seen.
+    ttls_seen: BTreeSet<Bytes>,
     /// Time stands still while commands run.
     now: WallMs,
+    /// How far the group of each key is ahead of `now`.
+    leads_ms: BTreeMap<Bytes, i64>,
 }
 
 impl View {
@@ -31,7 +40,10 @@ impl View {
             read: Items::new(),
             changes: BTreeMap::new(),
             changed_bytes: 0,
+            ttls: BTreeMap::new(),
+            ttls_seen: BTreeSet::new(),
             now,
+            leads_ms: BTreeMap::new(),
         }
     }
 
@@ -69,6 +81,28 @@ impl View {
     pub(crate) fn discard_changes(&mut self) {
         self.changes.clear();
         self.changed_bytes = 0;
+        self.ttls.clear();
+    }
+
+    /// Fixes the time for each key of `txn` that has none yet. `lead_ms_of` is
+    /// [`Service::clock_lead_ms`](norikv_frontend::Service::clock_lead_ms).
+    pub(crate) fn note_clock_leads(&mut self, txn: &Txn, lead_ms_of: &dyn Fn(&[u8]) -> i64) {
+        for key in txn.keys() {
+            self.leads_ms
+                .entry(key.clone())
+                .or_insert_with(|| lead_ms_of(key));
+        }
+        // A renamed key keeps its expiry time, which must not appear to have passed in the other group.
+        for step in &txn.then {
+            if let Action::Rename(to) = &step.action {
+                self.leads_ms.insert(to.clone(), self.leads_ms[&step.key]);
+            }
+        }
+    }
+
+    /// Notes that a script has seen the remaining TTL of `key`, and so may write it back.
+    pub(crate) fn note_ttl_seen(&mut self, key: &Bytes) {
+        self.ttls_seen.insert(key.clone());
     }
 
     /// One read is consistent by itself. Several need validation, even without a write.
@@ -100,6 +134,11 @@ impl View {
     fn evaluate(&mut self, chain: &Txn) -> Result<Vec<StepResult>, Failure> {
         let Ok(effect) = chain.evaluate(self);
         let effect = effect?;
+        for (step, result) in chain.then.iter().zip(&effect.results) {
+            if result.status == EditStatus::Done {
+                self.track_ttl(step);
+            }
+        }
         for (key, change) in effect.changes {
             self.changed_bytes += size_of_change(&change);
             self.changed_bytes -= self
@@ -117,16 +156,45 @@ impl View {
         Ok(effect.results)
     }
 
+    /// Updates `ttls` for a step that has taken effect.
+    fn track_ttl(&mut self, step: &TxnStep) {
+        let (key, ttl_ms) = match &step.action {
+            Action::SetExpiry(expiry)
+            | Action::Put {
+                expiry: Some(expiry),
+                ..
+            } => match *expiry {
+                Expiry::AfterMs(ttl_ms) => (&step.key, Some(ttl_ms)),
+                _ => (&step.key, None),
+            },
+            Action::Delete => (&step.key, None),
+            Action::Rename(to) => (to, self.ttls.remove(&step.key)),
+            _ => return,
+        };
+        match ttl_ms {
+            Some(ttl_ms) => self.ttls.insert(key.clone(), ttl_ms),
+            None => self.ttls.remove(key),
+        };
+    }
+
     fn versions(&self) -> impl Iterator<Item = (Bytes, Option<Version>)> {
         let read = self.read.iter();
         read.map(|(key, item)| (key.clone(), item.as_ref().map(|item| item.version)))
     }
 
-    /// The outcome with exact expiry times.
+    /// The outcome, with each expiry in the form in which it was given.
     pub(crate) fn to_edit(&self) -> Txn {
         let mut edit = self.to_txn(|key, at| {
-            // A group whose time is ahead would round a time of day.
-            (self.expiry_as_read(key) != Some(at)).then_some(Expiry::At(at))
+            let is_as_read = self.expiry_as_read(key) == Some(at);
+            match self.ttls.get(key) {
+                // The script has written back the result of `PTTL`. As a TTL, that would extend the
+                // key's life on every run.
+                Some(_) if is_as_read && self.ttls_seen.contains(key) => None,
+                Some(ttl_ms) => Some(Expiry::AfterMs(*ttl_ms)),
+                // A group whose time is ahead would round a time of day.
+                None if is_as_read => None,
+                None => Some(Expiry::At(at)),
+            }
         });
         edit.is_lenient = true;
         edit
@@ -134,7 +202,17 @@ impl View {
 
     /// The outcome for any cluster version. Each expiry moves by the duration of the write.
     pub(crate) fn to_oldest_txn(&self) -> Txn {
-        self.to_txn(|_, at| Some(Expiry::AfterMs(at.0.saturating_sub(self.now.0).max(1))))
+        self.to_txn(|key, at| {
+            let remaining_ms = at.0.saturating_sub(self.time_of(key).0).max(1);
+            let ttl_ms = self.ttls.get(key).copied().unwrap_or(remaining_ms);
+            Some(Expiry::AfterMs(ttl_ms))
+        })
+    }
+
+    /// This node's estimate of the time in the group of `key`.
+    fn time_of(&self, key: &Bytes) -> WallMs {
+        let lead_ms = self.leads_ms.get(key).copied().unwrap_or(0);
+        WallMs(self.now.0.saturating_add_signed(lead_ms))
     }
 
     fn expiry_as_read(&self, key: &Bytes) -> Option<WallMs> {
@@ -220,7 +298,8 @@ impl EditState for View {
         let last_alive = self
             .expiry_as_read(key)
             .map(|at| WallMs(at.0.saturating_sub(1)));
-        (last_alive.map_or(self.now, |at| at.min(self.now)), 0)
+        let now = self.time_of(key);
+        (last_alive.map_or(now, |at| at.min(now)), 0)
     }
 
     fn value_bytes_max(&self) -> u32 {
@@ -234,3 +313,6 @@ const fn size_of_change(change: &Change) -> usize {
         Change::Delete => 0,
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,11 +1,14 @@
 //! What a host can ask a node.
 
-use norikv_placement::ClusterMap;
+use alloc::collections::BTreeMap;
+
+use norikv_placement::{ClusterMap, SHARD_COUNT};
 use norikv_protocol::{KnownAccess, NodeStatus};
-use norikv_types::{GroupId, Mono, WallMs};
+use norikv_types::{GroupId, Mono, ShardId, WallMs};
 
 use super::Node;
 use crate::ReadToken;
+use crate::base::time::offset::Offset;
 use crate::config::NodeConfig;
 use crate::control::{readiness, report};
 
@@ -17,7 +20,7 @@ impl Node {
     }
 
     /// The cluster version at which this node serves requests. Until a new cluster has its first
-    /// map, this is the highest version that all initial members support.
+    /// map, this is the highest version that the bootstrapping members support.
     #[must_use]
     pub fn cluster_version(&self) -> u16 {
         self.map.serving_version(&self.cx, &self.bootstrap)
@@ -85,6 +88,32 @@ impl Node {
     #[must_use]
     pub fn wall(&self) -> WallMs {
         self.cx.wall()
+    }
+
+    /// For each shard, the milliseconds to add to [`wall`](Self::wall) to get the time that its keys'
+    /// expiry times are compared with. It differs from 0 after the wall clocks were set back. Omits the
+    /// shards for which it is negligible, and those without a replica here.
+    #[must_use]
+    pub fn clock_leads_ms(&self) -> BTreeMap<ShardId, i64> {
+        const NEGLIGIBLE_MS: u64 = 10;
+        let cx = &self.cx;
+        let replicas = self.replicas.iter();
+        let leads: BTreeMap<GroupId, i64> = replicas
+            .map(|replica| {
+                (
+                    replica.id,
+                    Offset::remainder_ms(replica.time, &cx.clocks, cx.now),
+                )
+            })
+            .filter(|(_, lead_ms)| lead_ms.unsigned_abs() > NEGLIGIBLE_MS)
+            .collect();
+        if leads.is_empty() {
+            return BTreeMap::new();
+        }
+        let shards = (0..SHARD_COUNT).map(ShardId);
+        shards
+            .filter_map(|shard| Some((shard, *leads.get(&cx.router.group_of(shard))?)))
+            .collect()
     }
 
     /// The node's configuration.

@@ -289,3 +289,32 @@ fn isolated_leader_serves_reads_only_with_leases_enabled() {
     assert!(read_alone(true));
     assert!(!read_alone(false));
 }
+
+#[test]
+fn every_replica_reports_the_lead_that_the_offset_leaves() {
+    // An offset under 2 s is ignored, and a larger one is rounded to seconds.
+    for (step_ms, expected_ms) in [(0, 0), (1_500, 1_500), (5_300, 300), (5_700, -300)] {
+        let mut cluster = Cluster::with_map(3, 1, |_| {});
+        let nodes = [1, 2, 3].map(NodeId);
+        for node in nodes {
+            cluster.input(node, Input::Wall(WallMs(HOUR_MS)));
+        }
+        cluster.until_ready();
+        cluster.put(NodeId(1), "hello", "world");
+        let wall = WallMs(cluster.node(NodeId(1)).wall().0 - step_ms);
+        for node in nodes {
+            cluster.input(node, Input::Wall(wall));
+        }
+        cluster.run_for(Duration::from_secs(3));
+        for node in nodes {
+            let leads = cluster.node(node).clock_leads_ms();
+            let lead_ms = leads
+                .get(&norikv_placement::shard_of(b"hello"))
+                .unwrap_or(&0);
+            assert!(
+                lead_ms.abs_diff(expected_ms) < 50,
+                "{lead_ms} after {step_ms}"
+            );
+        }
+    }
+}

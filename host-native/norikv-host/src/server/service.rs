@@ -275,6 +275,10 @@ impl Service for Node {
         self.handle.cluster_time()
     }
 
+    fn clock_lead_ms(&self, key: &[u8]) -> i64 {
+        self.handle.clock_lead_ms(key)
+    }
+
     fn rate_limit(&self) -> Option<&RateLimit> {
         self.rate_limit.as_ref()
     }

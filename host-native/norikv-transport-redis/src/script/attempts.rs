@@ -43,11 +43,12 @@ pub(super) async fn execute<S: Service>(
     let deadline = Instant::now() + COMMAND_TIMEOUT;
     let mut now = node.cluster_time();
     while Instant::now() < deadline {
-        let client = node.clone();
+        let (client, clock) = (node.clone(), node.clone());
         let input = Input {
             commands: Arc::clone(&commands),
             items: Arc::clone(&reads.items),
             now,
+            clock_lead_ms: Box::new(move |key| clock.clock_lead_ms(key)),
             seed,
             deadline: deadline.into_std(),
             authorize: Box::new(move |txn| {

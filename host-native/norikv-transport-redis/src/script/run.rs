@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use norikv_protocol::{EditStatus, Failure, Txn};
+use norikv_protocol::{EditState, EditStatus, Failure, Txn};
 use norikv_types::{ErrorKind, WallMs};
 
 use super::sandbox::{self, Sandbox};
 use crate::about;
 use crate::calls::{self, REPLY_BYTES_MAX};
 use crate::command::{COMMANDS, Command};
-use crate::data::Data;
+use crate::data::{Data, Format};
 use crate::execution::check_sizes;
 use crate::reply::Reply;
 use crate::transaction::Queued;
@@ -24,12 +24,14 @@ pub(super) struct Input {
     pub(super) commands: Arc<[Queued]>,
     pub(super) items: Arc<Items>,
     pub(super) now: WallMs,
+    pub(super) clock_lead_ms: Box<ClockLead>,
     /// For `math.random`. A script that picks a random key must pick it again in the next run.
     pub(super) seed: u64,
     pub(super) deadline: Instant,
     pub(super) authorize: Box<Authorize>,
 }
 
+type ClockLead = dyn Fn(&[u8]) -> i64 + Send;
 type Authorize = dyn Fn(&Txn) -> Result<(), Failure> + Send;
 
 /// Why a run ends early.
@@ -151,6 +153,8 @@ impl Run<'_> {
         if !missing.is_empty() {
             return Err(Stop::Needs(missing));
         }
+        self.view
+            .note_clock_leads(&data.txn, &self.input.clock_lead_ms);
         let results = self
             .view
             .apply(&data.txn)?
@@ -166,11 +170,15 @@ impl Run<'_> {
                 "a script may write {KEYS_MAX} keys"
             )));
         }
-        Ok(data.answer(
-            results
-                .into_iter()
-                .map(|result| data.format.reply(result, self.input.now)),
-        ))
+        let replies = data.txn.then.iter().zip(results).map(|(step, result)| {
+            if matches!(data.format, Format::Ttl { .. }) {
+                self.view.note_ttl_seen(&step.key);
+            }
+            // A TTL counts from the same time when it is read as when it is set.
+            let (now, _lead_ms) = self.view.clock_of(&step.key);
+            data.format.reply(result, now)
+        });
+        Ok(data.answer(replies))
     }
 }
 

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use norikv_protocol::{Answer, Change, Failure, StepAnswer, WatchEvent};
 use norikv_types::{Applied, ErrorKind, Mono, WallMs};
 
-use super::GroupTime;
 use super::majority::Clocks;
+use super::{GroupTime, signed};
 use crate::command::Command;
 use crate::response::Response;
 
@@ -28,6 +28,13 @@ impl Offset {
             return Self(0);
         }
         Self((ahead_ms + 500) / 1_000 * 1_000)
+    }
+
+    /// How far the group's time is still ahead of the majority's after its offset is removed. Rounding
+    /// can make this negative.
+    pub(crate) fn remainder_ms(time: GroupTime, clocks: &Clocks, now: Mono) -> i64 {
+        let ahead_ms = time.at(now).0.saturating_sub(clocks.agreed(now).0);
+        signed(ahead_ms) - signed(Self::of(time, clocks, now).0)
     }
 
     pub(crate) const fn from_ms(ms: u64) -> Self {
