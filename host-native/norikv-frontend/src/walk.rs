@@ -98,10 +98,16 @@ impl RangeWalk {
             Ok(Answer::Page(page)) => Ok(page),
             Ok(_) => Err(unexpected_answer()),
             // The node's message names a listing, which the client did not ask for.
-            Err(failure) if failure.needs_upgrade => Err(Failure::upgrade_needed(
-                "counting or deleting a range of keys",
-                CLUSTER_VERSION_MIN,
-            )),
+            Err(failure) if failure.needs_upgrade => {
+                const FEATURE: &str = "counting or deleting a range of keys";
+                let mut renamed = Failure::upgrade_needed(FEATURE, CLUSTER_VERSION_MIN);
+                // Its remedy names the nodes that the cluster version waits for.
+                if let Some((_, remedy)) = failure.message.split_once("; ") {
+                    renamed.message =
+                        format!("{FEATURE} needs cluster version {CLUSTER_VERSION_MIN}; {remedy}");
+                }
+                Err(renamed)
+            }
             Err(failure) => Err(failure),
         }
     }

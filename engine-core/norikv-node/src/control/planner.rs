@@ -232,13 +232,7 @@ impl Planner {
 fn common_version(cx: &Context, bootstrap: &Bootstrap, map: &ClusterMap) -> u16 {
     let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
     let members = map.members.iter().filter(|member| joined(&member.role));
-    let versions = members.map(|member| {
-        if member.node == cx.config.id {
-            cx.config.version_max
-        } else {
-            bootstrap.version_of(member.node)
-        }
-    });
+    let versions = members.map(|member| bootstrap.supported_version(cx, member.node));
     versions.min().unwrap_or(0)
 }
 
@@ -254,7 +248,7 @@ fn first_map(
     let Ok(mut map) = first else {
         unreachable!("the router was made of the same");
     };
-    map.version = MAP_VERSION_MIN.max(common_version(cx, bootstrap, &map));
+    map.version = MAP_VERSION_MIN.max(bootstrap.initial_version(cx));
     if let Some(beginning) = config.beginning {
         map.begin_at(beginning.at.index);
     }

@@ -22,6 +22,10 @@
 //! its founders. If the cluster was founded without some initial nodes, its founding directories
 //! are enough: they hold every vote that their nodes ever cast.
 //!
+//! **A cluster starts at the highest version that the founders of the map's group support.** An initial
+//! node that comes later has no say in that, and is rejected if its release is older. Every later increase
+//! needs all members, since one that is absent may hold data by then.
+//!
 //! **Nodes with different settings ignore each other**: they would place keys and count majorities
 //! differently. Each introduces itself on every connection before its first frame.
 
@@ -103,6 +107,30 @@ impl Bootstrap {
         }
     }
 
+    /// Like [`version_of`](Self::version_of), for any node including this one.
+    pub(crate) fn supported_version(&self, cx: &Context, node: NodeId) -> u16 {
+        if node == cx.config.id {
+            cx.config.version_max
+        } else {
+            self.version_of(node)
+        }
+    }
+
+    /// The cluster version for the first map; 0 while a node that counts has not reported its own.
+    pub(crate) fn initial_version(&self, cx: &Context) -> u16 {
+        let counts = |node: &&NodeId| !is_latecomer(cx, **node) || self.accepts(**node);
+        let nodes = cx.config.nodes.iter().filter(counts);
+        let versions = nodes.map(|node| self.supported_version(cx, *node));
+        versions.min().unwrap_or(0)
+    }
+
+    /// The highest version that all founders of the map's group support.
+    fn founders_version(&self, cx: &Context) -> u16 {
+        let founders = cx.config.directory.map_founders.iter();
+        let versions = founders.map(|(node, _)| self.supported_version(cx, *node));
+        versions.min().unwrap_or(0)
+    }
+
     /// Whether a peer's release supports maps.
     pub(crate) fn understands_maps(&self, peer: NodeId) -> bool {
         self.version_of(peer) >= MAP_VERSION_MIN
@@ -160,6 +188,12 @@ impl Bootstrap {
         from: NodeId,
         introduction: Option<&Bytes>,
     ) -> bool {
+        // The founders serve at their own version before the first map records it.
+        let version = if version < MAP_VERSION_MIN && self.founded_map && is_latecomer(cx, from) {
+            version.max(self.founders_version(cx))
+        } else {
+            version
+        };
         let peer = match introduction.map(|bytes| Introduction::decode(bytes)) {
             None => match too_old(1, version) {
                 Some(setting) => Peer::Refused(refusal(cx, from, setting, None)),
@@ -427,8 +461,25 @@ impl Bootstrap {
         } = &cx.config.directory;
         if map_founders.contains(&(cx.config.id, *id)) {
             self.founded_map = true;
+            self.reject_older_latecomers(cx);
             cx.emit_event(Event::MapFounded);
             self.begin_founding_replicas(cx, replicas, [GroupId::MAP]);
+        }
+    }
+
+    /// Rejects the older nodes that have introduced themselves since the founders were chosen. The other
+    /// founders may not have met them, and so may already use a higher version.
+    fn reject_older_latecomers(&mut self, cx: &mut Context) {
+        let version = self.founders_version(cx);
+        for node in cx.config.nodes.clone() {
+            if is_latecomer(cx, node)
+                && self.accepts(node)
+                && let Some(setting) = too_old(self.version_of(node), version)
+            {
+                let mismatch = refusal(cx, node, setting, None);
+                self.peers.insert(node, Peer::Refused(mismatch.clone()));
+                cx.emit_event(Event::PeerRefused(mismatch));
+            }
         }
     }
 
@@ -493,6 +544,13 @@ impl Bootstrap {
         };
         Failure::refused(kind, message)
     }
+}
+
+/// Whether the map's group was founded without `node`.
+fn is_latecomer(cx: &Context, node: NodeId) -> bool {
+    let directory = &cx.config.directory;
+    let mut founders = directory.map_founders.iter();
+    directory.has_map() && !founders.any(|(founder, _)| *founder == node)
 }
 
 /// The first setting in which a peer differs from this node.

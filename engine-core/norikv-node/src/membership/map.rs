@@ -14,7 +14,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use nori_raft::Configuration;
-use norikv_placement::ClusterMap;
+use norikv_placement::{ClusterMap, NodeRole};
 use norikv_protocol::{Answer, Failure, KnownAccess};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
@@ -212,9 +212,46 @@ impl MapCopy {
         if self.get().is_some() || !bootstrap.precedes_map(&cx.config.directory) {
             return self.version();
         }
-        let peers = self.nodes.iter().filter(|node| **node != cx.config.id);
-        let versions = peers.map(|peer| bootstrap.version_of(*peer));
-        versions.fold(cx.config.version_max, u16::min).max(1)
+        bootstrap.initial_version(cx).max(1)
+    }
+
+    /// Tells an operator which nodes keep the cluster version below `needed`, and what to do.
+    pub(crate) fn version_remedy(
+        &self,
+        cx: &Context,
+        bootstrap: &Bootstrap,
+        needed: u16,
+    ) -> String {
+        let is_invited = |node: NodeId| {
+            let member = self.get().and_then(|map| map.member(node));
+            member.is_some_and(|member| matches!(member.role, NodeRole::Invited { .. }))
+        };
+        let (mut older, mut absent) = (Vec::new(), Vec::new());
+        for &node in self.nodes.iter().filter(|node| !is_invited(**node)) {
+            match bootstrap.supported_version(cx, node) {
+                0 => absent.push(node),
+                version if version < needed => older.push(node),
+                _ => {}
+            }
+        }
+        let name = |nodes: &[NodeId]| match nodes {
+            [node] => format!("{node}"),
+            _ => format!("nodes {}", Ids(nodes)),
+        };
+        let mut remedies = Vec::new();
+        if !older.is_empty() {
+            remedies.push(format!("upgrade {}", name(&older)));
+        }
+        if !absent.is_empty() {
+            let absent = name(&absent);
+            remedies.push(format!(
+                "the cluster is waiting to learn the release of {absent}, so start or remove {absent}"
+            ));
+        }
+        if remedies.is_empty() {
+            return "the upgrade is about to take effect; try again shortly".into();
+        }
+        remedies.join("; ")
     }
 
     /// The nodes that should hold a group. The first of them should lead it.

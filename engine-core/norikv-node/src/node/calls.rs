@@ -47,7 +47,7 @@ impl Node {
         deadline: Mono,
     ) -> Result<(), Failure> {
         let version = self.cluster_version();
-        limits::check(&self.cx, version, &call)?;
+        limits::check(&self.cx, &self.bootstrap, &self.map, &call)?;
         limits::check_load(&self.cx, self.call_count(), &call)?;
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,

@@ -24,10 +24,22 @@ use crate::membership::bootstrap::Bootstrap;
 use crate::membership::map::MapCopy;
 use crate::wire::{Request, Work};
 
-/// Checks a call in a cluster of this `version`.
-pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failure> {
+/// Checks a call against the limits and the cluster version.
+pub(crate) fn check(
+    cx: &Context,
+    bootstrap: &Bootstrap,
+    map: &MapCopy,
+    call: &Call,
+) -> Result<(), Failure> {
+    let version = map.serving_version(cx, bootstrap);
+    let version_message = |feature: &str, needed| {
+        let remedy = map.version_remedy(cx, bootstrap, needed);
+        format!("{feature} needs cluster version {needed}; {remedy}")
+    };
     if let Some((feature, needed)) = call.requirement().filter(|(_, needed)| version < *needed) {
-        return Err(Failure::upgrade_needed(feature, needed));
+        let mut failure = Failure::upgrade_needed(feature, needed);
+        failure.message = version_message(feature, needed);
+        return Err(failure);
     }
     let idempotency = call.idempotency();
     if idempotency.is_some_and(|given| given.key.is_none() && given.age_ms.is_some()) {
@@ -50,11 +62,11 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
                 return Err(Failure::refused(ErrorKind::Invalid, message));
             }
             get.keys.iter().try_for_each(|key| check_key(cx, key))?;
-            check_groups(cx, version, call, false)?;
+            check_groups(cx, version, call, false, &version_message)?;
         }
         Call::Transact(transact) => {
             check_transaction(cx, &transact.transaction)?;
-            check_groups(cx, version, call, transact.across_groups)?;
+            check_groups(cx, version, call, transact.across_groups, &version_message)?;
         }
         Call::Edit(edit) => {
             check_txn(
@@ -63,7 +75,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
                 Txn::STEPS_MAX,
                 ("edit", "an edit", "guards"),
             )?;
-            check_groups(cx, version, call, edit.across_groups)?;
+            check_groups(cx, version, call, edit.across_groups, &version_message)?;
         }
         Call::Execute(execute) => {
             check_txn(
@@ -76,7 +88,7 @@ pub(crate) fn check(cx: &Context, version: u16, call: &Call) -> Result<(), Failu
                 },
                 ("transaction", "a transaction", "comparisons"),
             )?;
-            check_groups(cx, version, call, execute.across_groups)?;
+            check_groups(cx, version, call, execute.across_groups, &version_message)?;
         }
         Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
             check_shard(walk.start.shard)?;
@@ -357,6 +369,7 @@ fn check_groups(
     version: u16,
     call: &Call,
     across_groups: bool,
+    version_message: &dyn Fn(&str, u16) -> String,
 ) -> Result<(), Failure> {
     if across_groups && version >= ACROSS_GROUPS_VERSION_MIN {
         return Ok(());
@@ -377,11 +390,12 @@ fn check_groups(
         let _ = write!(message, "{separator} {shard} in {group}");
         separator = ',';
     }
-    message += if version >= ACROSS_GROUPS_VERSION_MIN {
-        "; allow that with the option `across_groups` (`--across-groups`)"
+    message += "; ";
+    if version >= ACROSS_GROUPS_VERSION_MIN {
+        message += "allow that with the option `across_groups` (`--across-groups`)";
     } else {
-        "; a transaction across groups needs cluster version 4, so upgrade every node"
-    };
+        message += &version_message("a transaction across groups", ACROSS_GROUPS_VERSION_MIN);
+    }
     Err(Failure::refused(ErrorKind::SeveralGroups, message))
 }
 

@@ -6,7 +6,7 @@ use norikv_node::config::{CLUSTER_VERSION_MAX, NodeConfig};
 use norikv_node::io::Input;
 use norikv_node::{Directory, DirectoryId, Event, FoundingRole, InitialCluster, Setting};
 use norikv_placement::MapChange;
-use norikv_protocol::{Call, Consistency, Get};
+use norikv_protocol::{Bounds, Call, Consistency, Count, Get, Walk};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
 use crate::cluster::{Cluster, HELLO, put};
@@ -380,4 +380,89 @@ fn seven_new_nodes_wait_for_a_majority_of_each_group() {
     for number in 0..64 {
         cluster.put(NodeId(1), &format!("key-{number}"), "value");
     }
+}
+
+/// Nodes 1 and 2 bootstrap a cluster of three, with a release that supports `version`.
+fn without_third_node(seed: u64, version: u16) -> Cluster {
+    let mut cluster = Cluster::with_map(3, seed, |config| {
+        config.directory = Directory::new(DirectoryId(config.id.0));
+        config.initial_cluster = InitialCluster::New;
+        config.version_max = version;
+    });
+    cluster.kill(NodeId(3));
+    cluster
+}
+
+fn start_release(cluster: &mut Cluster, node: NodeId, version: u16) {
+    cluster.servers.get_mut(&node).unwrap().config.version_max = version;
+    cluster.start(node);
+}
+
+fn count() -> Call {
+    let walk = Walk::new(bytes::Bytes::new(), Bounds::default());
+    Call::Count(Count::new(walk, Consistency::Linearizable))
+}
+
+#[test]
+fn cluster_starts_at_the_version_of_the_nodes_that_bootstrap_it() {
+    for seed in 0..5 {
+        let mut cluster = without_third_node(seed, CLUSTER_VERSION_MAX);
+        cluster.until_ready();
+        cluster.call(NodeId(1), count()).unwrap();
+        map::until_known(&mut cluster);
+        assert_eq!(
+            cluster.node(NodeId(2)).cluster_version(),
+            CLUSTER_VERSION_MAX
+        );
+    }
+}
+
+#[test]
+fn older_initial_node_either_lowers_the_first_version_or_is_rejected_by_all() {
+    let mut rejections = 0;
+    // It starts before, during and after the bootstrap, and after the first map.
+    for (seed, delay_ms) in (0..).zip([0, 1, 2, 3, 5, 8, 20, 100, 500, 1_000, 5_000]) {
+        let mut cluster = without_third_node(seed, 4);
+        cluster.run_for(Duration::from_millis(delay_ms));
+        let served_before = cluster.node(NodeId(1)).cluster_version();
+        start_release(&mut cluster, NodeId(3), 3);
+        cluster.run_for(Duration::from_secs(10));
+        let version = cluster.node(NodeId(1)).cluster_version();
+        assert!(version >= served_before.max(3), "after {delay_ms} ms");
+        for founder in [NodeId(1), NodeId(2)] {
+            let has_rejected = cluster.events.iter().any(|(node, event)| {
+                *node == founder
+                    && matches!(event, Event::PeerRefused(mismatch) if mismatch.peer == NodeId(3))
+            });
+            assert_eq!(has_rejected, version == 4, "after {delay_ms} ms");
+        }
+        rejections += u32::from(version == 4);
+    }
+    assert!(rejections > 0);
+}
+
+#[test]
+fn rejection_names_the_nodes_that_hold_back_the_cluster_version() {
+    let mut cluster = without_third_node(1, 2);
+    map::until_known(&mut cluster);
+    let message_after_upgrade = |cluster: &mut Cluster, node| {
+        cluster.kill(node);
+        start_release(cluster, node, 3);
+        cluster.run_for(Duration::from_secs(5));
+        let failure = cluster.call(NodeId(1), count()).unwrap_err();
+        assert!(failure.needs_upgrade);
+        assert!(
+            failure.message.ends_with("start or remove node 3"),
+            "{failure}"
+        );
+        failure.message
+    };
+    let message = message_after_upgrade(&mut cluster, NodeId(1));
+    assert!(message.contains("upgrade node 2;"), "{message}");
+    let message = message_after_upgrade(&mut cluster, NodeId(2));
+    assert!(!message.contains("upgrade"), "{message}");
+
+    start_release(&mut cluster, NodeId(3), 3);
+    cluster.run_for(Duration::from_secs(5));
+    cluster.call(NodeId(1), count()).unwrap();
 }

@@ -88,8 +88,7 @@ impl Snapshot {
     }
 }
 
-const TOO_OLD: &str =
-    "--snapshot needs cluster version 4; upgrade every node, or export without --snapshot";
+const TOO_OLD: &str = "--snapshot needs cluster version 4; upgrade or start the nodes that `norikv doctor` names, or export without --snapshot";
 
 #[cfg(test)]
 mod tests;

@@ -133,6 +133,9 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
             if let Some(version) = maps.map(|map| map.version).max() {
                 output::line(version_line(version))?;
             }
+            if let Some(wait) = survey.version_wait() {
+                output::line(wait)?;
+            }
             if let Some(line) = leaders::status_line(client, &survey).await {
                 output::line(line)?;
             }

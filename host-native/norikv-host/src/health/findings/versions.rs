@@ -1,6 +1,8 @@
-//! Checks that all nodes run the same release.
+//! Checks that all nodes run the same release, and that no absent node holds back the cluster version.
 
 use std::collections::BTreeMap;
+
+use norikv_node::config::CLUSTER_VERSION_MAX;
 
 use super::Finding;
 use crate::health::Survey;
@@ -19,6 +21,14 @@ pub(super) fn check(survey: &Survey) -> Finding {
         .map(|(release, nodes)| format!("{release} on {}", nodes.join(", ")))
         .collect();
     let found = releases.join("; ");
+    // Of another release, this one cannot tell which cluster version it supports.
+    let is_this_release = nodes
+        .keys()
+        .eq([concat!("release ", env!("CARGO_PKG_VERSION"))]);
+    if is_this_release && let Some(wait) = survey.version_wait() {
+        let remedy = "start each such node, or remove it with `norikv cluster remove`";
+        return Finding::problem("versions", "cluster", format!("{found}; {wait}"), remedy);
+    }
     match releases.len() {
         ..=1 => Finding::healthy("versions", "cluster", found),
         _ => Finding::problem(
@@ -27,5 +37,25 @@ pub(super) fn check(survey: &Survey) -> Finding {
             found,
             "upgrade the older nodes, one at a time",
         ),
+    }
+}
+
+impl Survey {
+    /// Names the members that do not respond, if the cluster version is below this release's. It
+    /// increases only after every member has reported its release.
+    pub fn version_wait(&self) -> Option<String> {
+        let maps = self.views.iter().filter_map(|view| view.map.as_ref());
+        if maps.map(|map| map.version).max()? >= CLUSTER_VERSION_MAX {
+            return None;
+        }
+        let is_invited = |node: u64| {
+            let mut members = self.map.iter().flat_map(|map| &map.members);
+            members.any(|member| member.node == node && member.role == "invited")
+        };
+        let members = self.seen.members.iter().map(|member| member.node);
+        let absent = members.filter(|node| self.view_of(*node).is_none() && !is_invited(*node));
+        let absent = Vec::from_iter(absent.map(|node| format!("node {node}")));
+        let names = absent.join(", ");
+        (!absent.is_empty()).then(|| format!("the cluster version cannot increase without {names}"))
     }
 }

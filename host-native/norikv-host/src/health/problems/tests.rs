@@ -94,3 +94,27 @@ fn old_locks_are_named_once_for_each_group_that_decides_them() {
     assert!(problem.found.contains(found), "{problem}");
     assert!(problem.remedy.contains("majority of group 0"), "{problem}");
 }
+
+#[test]
+fn absent_node_that_holds_back_the_cluster_version_is_named() {
+    let finding_at = |version: u16| {
+        let map = json!({"revision": 1, "version": version, "awaited": [], "replicas": []});
+        let process = json!({"version": env!("CARGO_PKG_VERSION"), "now_ms": 0});
+        let mut survey = survey(|_| json!({"map": map, "process": process}));
+        survey.views.retain(|view| view.node != 3);
+        let mut findings = survey.findings().into_iter();
+        findings
+            .find(|finding| finding.check == "versions")
+            .expect("a finding")
+    };
+    let finding = finding_at(2);
+    assert!(
+        finding.found.ends_with("cannot increase without node 3"),
+        "{finding:?}"
+    );
+    assert!(finding.remedy.is_some());
+    assert_eq!(
+        finding_at(norikv_node::config::CLUSTER_VERSION_MAX).remedy,
+        None
+    );
+}
