@@ -6,6 +6,7 @@ mod defaults;
 mod gauges;
 mod last_scrape;
 mod memory;
+mod missing_store;
 mod open;
 mod service;
 mod start;

@@ -30,7 +30,7 @@ use super::memory::Memory;
 use super::service::Node;
 use super::token_recovery::TokenRecovery;
 use super::ui::Ui;
-use super::{LIFECYCLE, Server, certificates, open, tuning, wildcard};
+use super::{LIFECYCLE, Server, certificates, missing_store, open, tuning, wildcard};
 use crate::config::NodeFile;
 use crate::listen::Listen;
 use crate::telemetry::Telemetry;
@@ -119,6 +119,11 @@ impl Start {
         } else {
             initial_cluster
         };
+        let is_only_initial_node = settings.node.nodes == [NodeId(node)];
+        if is_only_initial_node && settings.node.initial_cluster == InitialCluster::Unknown {
+            missing_store::check(folder, &settings.data_dir)
+                .with_context(|| format!("node {node} cannot start"))?;
+        }
         // Recovery may take seconds and must not block the threads of the sockets.
         let runtime = tokio::task::spawn_blocking(move || Runtime::compose(settings, ports))
             .await
@@ -130,6 +135,9 @@ impl Start {
                 }) => anyhow!(Listen::quic(&file, path).refused(source)),
                 _ => anyhow::Error::from(error).context(format!("node {node} cannot start")),
             })?;
+        if is_only_initial_node {
+            missing_store::write_marker(folder);
+        }
         let handle = runtime.handle().clone();
         let connections =
             Connections::new(limits, handle.metrics()).context("counting connections")?;

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "tests")]
 
+use std::fs;
 use std::net::TcpListener;
 
 use norikv_client::{Consistency, Expect};
@@ -41,6 +42,39 @@ async fn a_server_starts_from_the_file_of_a_node_and_refuses_a_second_start() {
     assert_eq!([server.endpoint()], cluster.endpoints()[..]);
     cluster.client().put(b"k", "v", Expect::Any).await.unwrap();
     server.stop().await.unwrap();
+}
+
+#[tokio::test]
+async fn single_node_does_not_start_on_an_empty_store_after_it_has_run() {
+    let mut cluster = small(1).await;
+    cluster.client().put(b"k", "v", Expect::Any).await.unwrap();
+    cluster.stop_node(1).await.unwrap();
+    let node = cluster.folder().join("node-1");
+    let (store, volume) = (node.join("store"), node.join("volume"));
+    fs::rename(&store, &volume).unwrap();
+    let config = node.join("norikv.toml");
+    let assert_rejected = async |evidence: &str| {
+        let error = format!("{:#}", Server::start(&config).await.unwrap_err());
+        assert!(error.contains(evidence), "{error}");
+        assert!(error.contains("Mount the volume"), "{error}");
+    };
+    assert_rejected("store.created").await;
+    fs::create_dir(&store).unwrap();
+    assert_rejected("store.created").await;
+
+    // Earlier releases leave only their log.
+    fs::remove_file(node.join("store.created")).unwrap();
+    fs::write(node.join("log/norikv.log"), b"\xff\nINFO ready to serve\n").unwrap();
+    assert_rejected("norikv.log").await;
+
+    // This fails unless the mount point is still empty.
+    fs::rename(&volume, &store).unwrap();
+    cluster.start_node(1).await.unwrap();
+    let client = cluster.client();
+    let found = client.get(b"k", Consistency::Linearizable).await.unwrap();
+    assert_eq!(found.unwrap().0, "v");
+    assert!(node.join("store.created").exists());
+    cluster.stop().await.unwrap();
 }
 
 #[tokio::test]

@@ -170,3 +170,19 @@ fn new_cluster_waits_for_all_nodes_unless_found_flag_is_set() {
     let read = http::get(&late.http, "/kv/key").unwrap();
     assert_eq!((read.status, &read.body[..]), (200, &b"value"[..]));
 }
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn single_node_that_lost_its_store_starts_empty_only_with_found_flag() {
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
+    let node = cluster.nodes[0].clone();
+    put(&node, "key", "value");
+    let _folder = cluster.stop();
+    lose_disk(&node);
+    let mut rejected = start(&node, &[]);
+    wait_for_stderr(&node, &["store is empty or missing", "--found"]);
+    assert!(!rejected.0.wait().unwrap().success());
+    let _found = start(&node, &["--found"]);
+    wait_until_ready(&node);
+    assert_eq!(http::get(&node.http, "/kv/key").unwrap().status, 404);
+}
