@@ -131,10 +131,12 @@ class Cluster:
     def clear(self) -> None:
         self._run("del", "--prefix", "", "--yes")
 
-    def _get(self, node: int, path: str, token: str) -> tuple[int, str]:
+    def connect(self, node: int) -> HTTPSConnection:
         tls = ssl.create_default_context(cafile=self._folder / "authority/ca.crt")
-        connection = HTTPSConnection(self.endpoints[node], timeout=READY_TIMEOUT, context=tls)
-        with closing(connection):
+        return HTTPSConnection(self.endpoints[node], timeout=READY_TIMEOUT, context=tls)
+
+    def _get(self, node: int, path: str, token: str) -> tuple[int, str]:
+        with closing(self.connect(node)) as connection:
             connection.request("GET", path, headers={"Authorization": f"Bearer {token}"})
             response = connection.getresponse()
             return response.status, response.read().decode()

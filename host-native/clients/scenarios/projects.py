@@ -2,6 +2,7 @@
 
 import argparse
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -15,6 +16,13 @@ ROOT = CLIENTS.parent.parent
 README = Path(f"{ROOT}/README.md")
 PYTHON_PAGE = Path(f"{ROOT}/docs/develop/python.md")
 TYPESCRIPT_PAGE = Path(f"{ROOT}/docs/develop/typescript.md")
+#: The statement with which each library of green threads patches the standard library.
+PATCHES = {
+    "eventlet": "import eventlet; eventlet.monkey_patch()",
+    "gevent": "import gevent.monkey; gevent.monkey.patch_all()",
+}
+#: The oldest version that `engines` in the TypeScript client's manifest allows.
+OLDEST_NODE = "20.0.0"
 
 
 @dataclass
@@ -70,10 +78,14 @@ def rust(folder: Path, examples: Path) -> Project:
 
 def python(folder: Path, wheel: Path) -> Project:
     project = Project(folder)
-    interpreter = project.pip_install(str(wheel))
+    versions = CLIENTS / "python/requirements-dev.txt"
+    interpreter = project.pip_install(str(wheel), *PATCHES, "--constraint", str(versions))
     shutil.copy(CLIENTS / "python/tests/driver.py", folder)
     driver = [interpreter, "driver.py"]
     project.drivers = {"python": driver, "asyncio": [*driver, "--asyncio"]}
+    for name, patch in PATCHES.items():
+        script = f"{patch}; import driver; driver.run_on_green_threads()"
+        project.drivers[name] = [interpreter, "-c", script]
     for page in (README, PYTHON_PAGE):
         project.programs[page] = [interpreter, "-c", program(page, "python")]
     for path in [*released_programs("python"), SCENARIOS / "recipes/recipes.py"]:
@@ -82,9 +94,14 @@ def python(folder: Path, wheel: Path) -> Project:
 
 
 def typescript(folder: Path, tarball: Path) -> Project:
-    drivers = {"typescript": ["node", "driver.js"]}
+    oldest = "node-linux-" + ("arm64" if platform.machine() == "aarch64" else "x64")
+    drivers = {
+        "typescript": ["node", "driver.js"],
+        "jitless": ["node", "--jitless", "--no-expose-wasm", "driver.js"],
+        "oldest-node": [f"node_modules/{oldest}/bin/node", "driver.js"],
+    }
     project = Project(folder, {TYPESCRIPT_PAGE: ["node", "page.js"]}, drivers)
-    project.npm_install(str(tarball))
+    project.npm_install(str(tarball), f"{oldest}@{OLDEST_NODE}")
     shutil.copy(CLIENTS / "typescript/tests/driver.ts", folder)
     (folder / "page.ts").write_text(program(TYPESCRIPT_PAGE, "ts"))
     for path in [*released_programs("typescript"), SCENARIOS / "recipes/recipes.ts"]:

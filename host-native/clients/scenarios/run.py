@@ -13,6 +13,7 @@ import fairness
 import interruptions
 import network
 import projects
+import proxy
 import steps
 from cluster import Cluster
 from driver import Driver
@@ -21,7 +22,12 @@ from driver import Driver
 Scenario = Callable[[Cluster, list[Driver]], str | None]
 
 PYTHON = ("python", "asyncio")
-ALL = ("rust", *PYTHON, "typescript")
+MAIN = ("rust", *PYTHON, "typescript")
+GREEN_THREADS = ("eventlet", "gevent")
+OTHER_NODES = ("jitless", "oldest-node")
+ALL = MAIN + GREEN_THREADS + OTHER_NODES
+#: For scenarios that would overwhelm a small machine with all drivers at once.
+HALVES = (MAIN, GREEN_THREADS + OTHER_NODES)
 
 
 class Runner(ExitStack):
@@ -32,7 +38,7 @@ class Runner(ExitStack):
         self._cluster = cluster
         self._variables = cluster.start()
         self._projects = installed
-        self._drivers: dict[tuple[str, int], Driver] = {}
+        self._drivers: dict[str, Driver] = {}
 
     def programs(self) -> None:
         for project in self._projects:
@@ -42,12 +48,10 @@ class Runner(ExitStack):
                 self._cluster.clear()
                 self._report(str(source.relative_to(projects.ROOT)), began)
 
-    def scenario(
-        self, name: str, scenario: Scenario, clients: tuple[str, ...] = ALL, copies: int = 1
-    ) -> None:
+    def scenario(self, name: str, scenario: Scenario, clients: tuple[str, ...] = ALL) -> None:
         """Runs `scenario` with new clients, and checks that it leaves nothing behind."""
         began = time.monotonic()
-        drivers = [self._driver(client, copy) for client in clients for copy in range(copies)]
+        drivers = [self._driver(client) for client in clients]
         for driver in drivers:
             driver.ok("connect")
         summary = scenario(self._cluster, drivers)
@@ -56,12 +60,12 @@ class Runner(ExitStack):
             driver.close_and_check_leaks()
         self._report(f"{name}: {summary}" if summary else name, began)
 
-    def _driver(self, client: str, copy: int) -> Driver:
-        if (client, copy) not in self._drivers:
+    def _driver(self, client: str) -> Driver:
+        if client not in self._drivers:
             (project,) = (project for project in self._projects if client in project.drivers)
             driver = Driver(client, project.drivers[client], project.folder, self._variables)
-            self._drivers[client, copy] = self.enter_context(driver)
-        return self._drivers[client, copy]
+            self._drivers[client] = self.enter_context(driver)
+        return self._drivers[client]
 
     def _report(self, name: str, began: float) -> None:
         print(f"ok  {name} ({time.monotonic() - began:.1f} s)", flush=True)
@@ -100,11 +104,15 @@ def main() -> None:
             for name, scenario in scenarios.items():
                 run.scenario(name, partial(steps.play, scenario))
             run.scenario("fork", each(interruptions.fork), PYTHON)
-            run.scenario("signals", each(interruptions.signals))
-            run.scenario("cancellation", each(interruptions.cancellation))
+            # eventlet and gevent run signal handlers in their event loop, which must not block.
+            run.scenario("signals", each(interruptions.signals), MAIN + OTHER_NODES)
+            # Each further Node would double its time. Unit tests abort the transport of `jitless`.
+            run.scenario("cancellation", each(interruptions.cancellation), MAIN + GREEN_THREADS)
             run.scenario("short timeouts", each(interruptions.short_timeouts))
-            run.scenario("slow uploads", each(network.slow_uploads))
+            for clients in HALVES:
+                run.scenario("slow uploads", each(network.slow_uploads), clients)
             run.scenario("a node that responds 401", each(network.rejecting_node))
+            run.scenario("a proxy that normalises paths", each(proxy.awkward_keys))
             count = partial(steps.count_through_faults, options.increments, options.faults)
             run.scenario("increments", count)
 
@@ -114,8 +122,9 @@ def main() -> None:
             Runner(cluster, installed) as run,
         ):
             run.scenario("a removed node", network.removed_node)
-            run.scenario("fair lock", fairness.take_turns, copies=2)
-            run.scenario("overload", network.overload)
+            run.scenario("fair lock", fairness.take_turns)
+            for clients in HALVES:
+                run.scenario("overload", network.overload, clients)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,17 @@
-"""The driver of ../../scenarios/README.md. With `--asyncio` it uses `AsyncClient`."""
+"""The driver of ../../scenarios/README.md. With `--asyncio` it uses `AsyncClient`.
+
+Under eventlet or gevent, patch the standard library, import it, and call `run_on_green_threads`.
+"""
 
 import asyncio
 import inspect
 import json
 import multiprocessing
+import select
 import signal
+import socket
 import sys
+import threading
 from collections.abc import Coroutine, Generator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -69,6 +75,7 @@ class Cancellation:
         self._work = work
         self._points_left = at
         self._repeat = repeat
+        self._thread = threading.get_ident()
 
     async def run(self, is_async: bool) -> bool:
         """Returns whether `work` was cancelled before it finished."""
@@ -106,7 +113,9 @@ class Cancellation:
 
     def _interrupt(self, _frame: object, event: str, function: Any) -> None:
         """Acts like Ctrl-C during a socket operation."""
-        if event == "c_call" and function.__name__ in IO_FUNCTIONS and self._is_due():
+        is_io = event == "c_call" and function.__name__ in IO_FUNCTIONS
+        # Green threads share one profiler.
+        if is_io and threading.get_ident() == self._thread and self._is_due():
             raise KeyboardInterrupt
 
     def _is_due(self) -> bool:
@@ -138,12 +147,14 @@ class Driver:
         self.db = client(call.get("endpoints"), token=call.get("token"), **timeouts)
 
     async def close(self, call: Any) -> None:
-        await asyncio.gather(*self.signal_tasks)
+        for task in self.signal_tasks:
+            await task
         await self._close(self.watched)
         await self._close(self.db)
 
     async def tasks(self, call: Any) -> object:
-        return len(asyncio.all_tasks())
+        # /proc does not list green threads.
+        return len(asyncio.all_tasks()) if self.is_async else threading.active_count()
 
     async def parallel(self, call: Any) -> object:
         work = [self.respond(each) for each in call["calls"]]
@@ -309,6 +320,15 @@ async def main() -> None:
     loop, reader = asyncio.get_running_loop(), ThreadPoolExecutor(1)
     while line := await loop.run_in_executor(reader, sys.stdin.buffer.readline):
         print(json.dumps(await driver.respond(json.loads(line))), flush=True)
+
+
+def run_on_green_threads() -> None:
+    driver = Driver(is_async=False)
+    # gevent starts a thread for its resolver, which must not count as the client's.
+    socket.getaddrinfo("127.0.0.1", 0)
+    # The patched `select` lets a lock be renewed meanwhile. Requests come one at a time.
+    while select.select([sys.stdin], [], []) and (line := sys.stdin.buffer.readline()):
+        print(json.dumps(run_blocking(driver.respond(json.loads(line)))), flush=True)
 
 
 if __name__ == "__main__":

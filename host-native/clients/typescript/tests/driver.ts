@@ -3,6 +3,7 @@
 import { createHook } from "node:async_hooks";
 import { Buffer } from "node:buffer";
 import { subscribe } from "node:diagnostics_channel";
+import type { Agent } from "node:http";
 import type { Socket } from "node:net";
 import process, { stdin, stdout } from "node:process";
 import { createInterface } from "node:readline";
@@ -71,11 +72,18 @@ subscribe("undici:request:trailers", (message) => {
   const socket = socketOf.get((message as { request: object }).request);
   if (socket) idleSockets.add(socket);
 });
+// Without WebAssembly, the client uses Node's agents instead.
+const agents = new Set<Agent>();
+subscribe("http.client.request.start", (message) => {
+  agents.add((message as { request: { agent: Agent } }).request.agent);
+});
 
 /** A client has no `close`: its idle connections time out. This spares the runner that wait. */
 function closeIdleConnections() {
   for (const socket of idleSockets) socket.destroy();
   idleSockets.clear();
+  for (const { freeSockets } of agents)
+    for (const socket of Object.values(freeSockets).flat()) socket?.destroy();
 }
 
 let db: Client;
