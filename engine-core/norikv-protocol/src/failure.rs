@@ -55,7 +55,7 @@ impl Failure {
     #[must_use]
     pub fn upgrade_needed(feature: &str, version: u16) -> Self {
         let message = format!(
-            "{feature} needs cluster version {version}; `norikv doctor` names the nodes to upgrade or start"
+            "{feature} needs cluster version {version}; upgrade every node, and start any that is down (`norikv doctor` names them)"
         );
         Self {
             needs_upgrade: true,

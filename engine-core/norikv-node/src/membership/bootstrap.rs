@@ -23,7 +23,7 @@
 //! are enough: they hold every vote that their nodes ever cast.
 //!
 //! **A cluster starts at the highest version that the founders of the map's group support.** An initial
-//! node that comes later has no say in that, and is rejected if its release is older. Every later increase
+//! node that starts after the first map is rejected if its release is older. Every later increase
 //! needs all members, since one that is absent may hold data by then.
 //!
 //! **Nodes with different settings ignore each other**: they would place keys and count majorities
@@ -124,13 +124,6 @@ impl Bootstrap {
         versions.min().unwrap_or(0)
     }
 
-    /// The highest version that all founders of the map's group support.
-    fn founders_version(&self, cx: &Context) -> u16 {
-        let founders = cx.config.directory.map_founders.iter();
-        let versions = founders.map(|(node, _)| self.supported_version(cx, *node));
-        versions.min().unwrap_or(0)
-    }
-
     /// Whether a peer's release supports maps.
     pub(crate) fn understands_maps(&self, peer: NodeId) -> bool {
         self.version_of(peer) >= MAP_VERSION_MIN
@@ -188,12 +181,6 @@ impl Bootstrap {
         from: NodeId,
         introduction: Option<&Bytes>,
     ) -> bool {
-        // The founders serve at their own version before the first map records it.
-        let version = if version < MAP_VERSION_MIN && self.founded_map && is_latecomer(cx, from) {
-            version.max(self.founders_version(cx))
-        } else {
-            version
-        };
         let peer = match introduction.map(|bytes| Introduction::decode(bytes)) {
             None => match too_old(1, version) {
                 Some(setting) => Peer::Refused(refusal(cx, from, setting, None)),
@@ -220,6 +207,23 @@ impl Bootstrap {
                 true
             }
         }
+    }
+
+    /// Rejects the accepted peers that do not support the `version` of this node's first map, and returns
+    /// them. The node that created the map may not have met them.
+    pub(crate) fn reject_older_peers(&mut self, cx: &mut Context, version: u16) -> Vec<NodeId> {
+        let mut rejected = Vec::new();
+        for node in Vec::from_iter(self.peers.keys().copied()) {
+            if self.accepts(node)
+                && let Some(setting) = too_old(self.version_of(node), version)
+            {
+                let mismatch = refusal(cx, node, setting, None);
+                self.peers.insert(node, Peer::Refused(mismatch.clone()));
+                cx.emit_event(Event::PeerRefused(mismatch));
+                rejected.push(node);
+            }
+        }
+        rejected
     }
 
     /// Whether this node accepts frames and packets from a peer.
@@ -461,25 +465,8 @@ impl Bootstrap {
         } = &cx.config.directory;
         if map_founders.contains(&(cx.config.id, *id)) {
             self.founded_map = true;
-            self.reject_older_latecomers(cx);
             cx.emit_event(Event::MapFounded);
             self.begin_founding_replicas(cx, replicas, [GroupId::MAP]);
-        }
-    }
-
-    /// Rejects the older nodes that have introduced themselves since the founders were chosen. The other
-    /// founders may not have met them, and so may already use a higher version.
-    fn reject_older_latecomers(&mut self, cx: &mut Context) {
-        let version = self.founders_version(cx);
-        for node in cx.config.nodes.clone() {
-            if is_latecomer(cx, node)
-                && self.accepts(node)
-                && let Some(setting) = too_old(self.version_of(node), version)
-            {
-                let mismatch = refusal(cx, node, setting, None);
-                self.peers.insert(node, Peer::Refused(mismatch.clone()));
-                cx.emit_event(Event::PeerRefused(mismatch));
-            }
         }
     }
 

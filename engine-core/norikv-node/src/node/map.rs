@@ -122,11 +122,17 @@ impl Node {
 
     /// Replaces the copy here if `map` is newer.
     fn learn_map(&mut self, map: ClusterMap) {
-        let revision = map.revision;
+        let (revision, is_first) = (map.revision, self.map.get().is_none());
         self.readiness.note_moves(&self.cx, &self.map, &map);
         self.replicas.raise_floor(&self.cx, &map);
         if !self.map.adopt(&mut self.cx, map) {
             return;
+        }
+        if is_first {
+            let version = self.map.version();
+            for peer in self.bootstrap.reject_older_peers(&mut self.cx, version) {
+                self.liveness.disconnect(self.cx.now, peer);
+            }
         }
         self.planner.map_changed();
         let unconnected = self.map.unconnected(&self.cx, &self.bootstrap);

@@ -424,11 +424,10 @@ fn older_initial_node_either_lowers_the_first_version_or_is_rejected_by_all() {
     for (seed, delay_ms) in (0..).zip([0, 1, 2, 3, 5, 8, 20, 100, 500, 1_000, 5_000]) {
         let mut cluster = without_third_node(seed, 4);
         cluster.run_for(Duration::from_millis(delay_ms));
-        let served_before = cluster.node(NodeId(1)).cluster_version();
         start_release(&mut cluster, NodeId(3), 3);
         cluster.run_for(Duration::from_secs(10));
         let version = cluster.node(NodeId(1)).cluster_version();
-        assert!(version >= served_before.max(3), "after {delay_ms} ms");
+        assert!(version >= 3, "after {delay_ms} ms");
         for founder in [NodeId(1), NodeId(2)] {
             let has_rejected = cluster.events.iter().any(|(node, event)| {
                 *node == founder

@@ -150,9 +150,9 @@ fn short_ttl_survives_a_rename_into_a_group_that_is_ahead() {
         expiry,
     };
     for action in [put.clone(), Action::Rename("ahead".into())] {
-        let txn = Txn::new(vec![TxnStep::new("k".into(), action)]);
+        let txn = Txn::new(vec![TxnStep::new("k", action)]);
         view.note_clock_leads(&txn, &|key| if key == b"ahead" { 1_500 } else { 0 });
         view.apply(&txn).unwrap();
     }
-    assert_eq!(view.to_edit().then[0], TxnStep::new("ahead".into(), put));
+    assert_eq!(view.to_edit().then[0], TxnStep::new("ahead", put));
 }
