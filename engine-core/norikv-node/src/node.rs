@@ -457,6 +457,7 @@ impl Node {
             snapshots: &mut self.snapshots,
             lifecycle: &self.lifecycle,
             map: &self.map,
+            bootstrap: &self.bootstrap,
         };
         let result = step(&mut self.repairs, &mut env);
         while let Some(group) = self.repairs.pop_discarded() {

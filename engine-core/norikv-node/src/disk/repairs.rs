@@ -31,6 +31,7 @@ use self::peer_check::PeerChecks;
 use super::snapshots::Snapshots;
 use crate::base::context::Context;
 use crate::host::Stored;
+use crate::membership::bootstrap::Bootstrap;
 use crate::membership::lifecycle::Lifecycle;
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
@@ -61,6 +62,7 @@ pub(crate) struct Env<'a> {
     pub(crate) snapshots: &'a mut Snapshots,
     pub(crate) lifecycle: &'a Lifecycle,
     pub(crate) map: &'a MapCopy,
+    pub(crate) bootstrap: &'a Bootstrap,
 }
 
 impl Repairs {

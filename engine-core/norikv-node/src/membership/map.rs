@@ -245,7 +245,7 @@ impl MapCopy {
         if !absent.is_empty() {
             let absent = name(&absent);
             remedies.push(format!(
-                "the cluster is waiting to learn the release of {absent}, so start or remove {absent}"
+                "the cluster is waiting to learn the release of {absent}, so start {absent}; a node that is lost must be replaced or removed"
             ));
         }
         if remedies.is_empty() {

@@ -450,10 +450,7 @@ fn rejection_names_the_nodes_that_hold_back_the_cluster_version() {
         cluster.run_for(Duration::from_secs(5));
         let failure = cluster.call(NodeId(1), count()).unwrap_err();
         assert!(failure.needs_upgrade);
-        assert!(
-            failure.message.ends_with("start or remove node 3"),
-            "{failure}"
-        );
+        assert!(failure.message.contains("so start node 3;"), "{failure}");
         failure.message
     };
     let message = message_after_upgrade(&mut cluster, NodeId(1));

@@ -48,7 +48,7 @@ impl fmt::Display for Diagnosis {
             ),
             Self::NodesDown(down) => write!(
                 f,
-                "start {}, which may have the only intact copy, and keep every data directory; for a node that is lost for good, see `norikv cluster recover --help`",
+                "start {}, which may have the only intact copy, and keep every data directory; only if a node is lost for good, run `norikv cluster remove`, or without a majority `norikv cluster recover`",
                 nodes(down)
             ),
             Self::NoCopy => f.write_str(

@@ -85,9 +85,8 @@ impl Command {
             return invalid(&format!("there is no {group} in this cluster"));
         }
         if !env.can_call_peers() {
-            return invalid(
-                "this needs cluster version 5; finish the upgrade of the cluster first",
-            );
+            let remedy = env.map.version_remedy(env.cx, env.bootstrap, 5);
+            return invalid(&format!("this needs cluster version 5; {remedy}"));
         }
         let started = env.cx.now;
         Ok(Self {

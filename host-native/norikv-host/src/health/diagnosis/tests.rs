@@ -86,6 +86,17 @@ fn every_problem_of_a_corrupt_group_has_the_remedy_of_its_diagnosis() {
 }
 
 #[test]
+fn node_that_may_have_the_only_copy_has_the_remedy_of_the_diagnosis() {
+    let suspended = Replica::Suspended(RepairState::NoSource);
+    let findings = survey([Replica::Intact, suspended, Replica::Down]).findings();
+    let of_node = findings.iter().find(|finding| finding.place == "node 3");
+    assert_eq!(
+        of_node.expect("a finding").remedy,
+        Some(Diagnosis::NodesDown([3].into()).to_string())
+    );
+}
+
+#[test]
 fn group_that_only_lacks_nodes_has_no_diagnosis() {
     let survey = survey([Replica::Intact, Replica::Down, Replica::Down]);
     assert_eq!(survey.diagnose(GroupId(0)), None);

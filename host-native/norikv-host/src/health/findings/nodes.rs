@@ -5,7 +5,7 @@ use norikv_node::health::Condition;
 use norikv_types::GroupId;
 
 use super::Finding;
-use crate::health::Survey;
+use crate::health::{Diagnosis, Survey};
 
 pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let belongs = |node: u64| {
@@ -89,6 +89,13 @@ fn gossip_state<'a>(views: &'a [ClusterBody], member: &'a MemberBody) -> &'a str
 
 /// `cluster remove` needs a majority, and enough nodes that take the replicas.
 fn remedy_for_missing(survey: &Survey, node: u64) -> String {
+    let groups = survey.groups.iter();
+    let needs_node = groups
+        .filter_map(|health| survey.diagnose(health.group))
+        .find(|diagnosis| matches!(diagnosis, Diagnosis::NodesDown(down) if down.contains(&node)));
+    if let Some(diagnosis) = needs_node {
+        return diagnosis.to_string();
+    }
     let lacks_room = survey.map.as_ref().is_some_and(|map| {
         let others = map
             .members

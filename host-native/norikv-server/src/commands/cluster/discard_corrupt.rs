@@ -94,7 +94,12 @@ impl Report {
                 }
                 // A node that is down must not hold up the groups of the others.
                 Err(Error::Refused(error)) if error.code == ErrorKind::Corrupt => {
-                    report.errors.push(error.message);
+                    report.errors.push(match diagnosis {
+                        Some(down @ Diagnosis::NodesDown(_)) => {
+                            format!("{}: {down}", name_groups([GroupId(group)]))
+                        }
+                        _ => error.message,
+                    });
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -149,7 +154,7 @@ impl Report {
                 CorruptionState::OwnRecordsLost => (OWN_RECORDS_LOST, &corruption.lost[..]),
                 _ => (unfinished.as_str(), &[][..]),
             };
-            lines.push(format!("group {group}: {state}"));
+            lines.push(format!("{}: {state}", name_groups([GroupId(*group)])));
             lines.extend(lost.iter().map(|lost| format!("  {}", describe_lost(lost))));
             if !lost.is_empty() && !corruption.dependents.is_empty() {
                 lines.push(DEPENDENTS.to_owned());
