@@ -10,11 +10,11 @@ use std::sync::Arc;
 
 use nori_env::{DirStore, Entropy, OsEntropy, Owner, SystemClock};
 use nori_wal::OpenMode;
-use norikv_node::PortError;
 use norikv_node::adapters::{LogEvidence, LsmStorage, PlacementRouter, WalLog};
 use norikv_node::config::NodeConfig;
 use norikv_node::host::continue_without_log;
 use norikv_node::ports::Storage as _;
+use norikv_node::{PortError, PortErrorKind};
 use norikv_types::GroupId;
 
 use crate::identity::{DATA, Identity, LOG, holds_files};
@@ -114,16 +114,21 @@ impl<'a> LogDiscard<'a> {
     fn check_storage(&self, storage: &LsmStorage) -> Result<(), Error> {
         let mut groups = (0..self.config.groups).map(GroupId).chain([GroupId::MAP]);
         groups.try_for_each(|group| {
-            let read = storage.origin(group).and(storage.applied(group)).and(storage.configuration(group));
-            read.map(drop).map_err(|error| {
-                Error::Config(format!(
-                    "{}: the tables are corrupt too, so nothing was discarded: {error}. Keep this directory. \
-                     If the other nodes have a leader for every group, move it aside and start the node. \
-                     Otherwise give the node up with `norikv cluster recover`, or restore a backup",
-                    self.data_dir.display()
-                ))
-            })
+            let read = storage
+                .origin(group)
+                .and(storage.applied(group))
+                .and(storage.configuration(group));
+            read.map(drop).map_err(|error| self.corrupt_tables(&error))
         })
+    }
+
+    fn corrupt_tables(&self, error: &PortError) -> Error {
+        Error::Config(format!(
+            "{}: the tables are corrupt too, so nothing was discarded: {error}. Keep this directory. \
+             If the other nodes have a leader for every group, move it aside and start the node. \
+             Otherwise give the node up with `norikv cluster recover`, or restore a backup",
+            self.data_dir.display()
+        ))
     }
 
     fn open_storage(&self) -> Result<LsmStorage, Error> {
@@ -136,8 +141,12 @@ impl<'a> LogDiscard<'a> {
             ..nori_lsm::Options::default()
         };
         let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
-        LsmStorage::open(store, clock, entropy, options, router.placement().clone())
-            .map_err(|source| Error::Stored { path, source })
+        LsmStorage::open(store, clock, entropy, options, router.placement().clone()).map_err(
+            |source| match source.kind {
+                PortErrorKind::Corrupt => self.corrupt_tables(&source),
+                _ => Error::Stored { path, source },
+            },
+        )
     }
 }
 

@@ -21,7 +21,7 @@ pub(super) fn run(dir: &Path, is_confirmed: bool) -> Result<ExitCode> {
         output::note(format!(
             "nothing was changed. If `norikv cluster status` shows a leader for every group while this \
              node is stopped, move {} aside instead, which loses nothing. Otherwise run \
-             `norikv discard-log {} --yes`",
+             `norikv discard-log {} --yes`, which first checks that the tables can be used",
             store.display(),
             shell::path(dir)
         ));

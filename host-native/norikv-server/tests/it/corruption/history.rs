@@ -118,9 +118,19 @@ fn footers_on_rebuilt_nodes_heal_although_the_intact_node_stopped_first() {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn discard_log_changes_nothing_if_the_tables_are_corrupt_too() {
+    expect_discard_log_to_reject(corrupt_footers);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn discard_log_changes_nothing_if_a_table_is_missing() {
+    expect_discard_log_to_reject(|node| fs::remove_file(&data_files(node, "sst")[0]).unwrap());
+}
+
+fn expect_discard_log_to_reject(corrupt: impl Fn(&std::path::Path)) {
     let stored = Stored::new("1", "1");
     let node = &stored.nodes[0].folder;
-    corrupt_footers(node);
+    corrupt(node);
     let log_files = || {
         Vec::from_iter(
             fs::read_dir(node.join("store/log"))
