@@ -25,7 +25,7 @@ pub use config::Tuning;
 pub use local::{LocalCluster, Options};
 pub use server::Server;
 #[doc(hidden)]
-pub use server::{LIFECYCLE, Start, certificates, tuning_in_force};
+pub use server::{LIFECYCLE, Start, certificates, find_lost_store, tuning_in_force};
 
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/develop/testing.md")]

@@ -32,6 +32,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use self::client_threads::ClientThreads;
 pub use self::defaults::tuning_in_force;
 use self::gauges::Measurements;
+pub use self::missing_store::find_lost_store;
 use self::service::Node;
 pub use self::start::Start;
 use crate::config::NodeFile;

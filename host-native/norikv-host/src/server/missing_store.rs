@@ -15,20 +15,24 @@ use anyhow::{Result, bail};
 
 /// Fails if `store` is empty, although the node in `directory` has run before. Changes nothing.
 pub(super) fn check(directory: &Path, store: &Path) -> Result<()> {
-    if !is_empty(store) {
-        return Ok(());
-    }
-    let Some(evidence) = find_evidence(directory) else {
+    let Some(evidence) = find_lost_store(directory, store) else {
         return Ok(());
     };
     bail!(
         "{} is empty or missing, but {} shows that this node has run before. Mount the volume that holds \
-         the store, or move the store back. If its data is lost, start once with `norikv start --replace` \
-         to copy it from nodes that have joined, or with `norikv start --found` to begin again without \
-         any data. A new data directory also starts empty",
+         the store, or move the store back. If its data is lost, start once with `norikv start --found` \
+         to begin again without any data. Only if other nodes have joined, use `norikv start --replace` \
+         instead, which waits for them. To change that choice, empty the store again. A new data \
+         directory also starts empty",
         store.display(),
         evidence.display()
     )
+}
+
+/// If `store` is empty, returns the file that shows that the node in `directory` has run before.
+#[must_use]
+pub fn find_lost_store(directory: &Path, store: &Path) -> Option<PathBuf> {
+    is_empty(store).then(|| find_evidence(directory))?
 }
 
 /// Records in `directory` that the node's store exists.

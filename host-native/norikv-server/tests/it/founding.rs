@@ -182,6 +182,17 @@ fn single_node_that_lost_its_store_starts_empty_only_with_found_flag() {
     let mut rejected = start(&node, &[]);
     wait_for_stderr(&node, &["store is empty or missing", "--found"]);
     assert!(!rejected.0.wait().unwrap().success());
+    // As an empty mount point.
+    fs::create_dir_all(node.folder.join("store")).unwrap();
+    let doctor = norikv()
+        .args(["doctor", "--data-dir"])
+        .arg(&node.folder)
+        .output();
+    let text = crate::output_text(&doctor.unwrap());
+    assert!(
+        text.contains("shows that this node has run before"),
+        "{text}"
+    );
     let _found = start(&node, &["--found"]);
     wait_until_ready(&node);
     assert_eq!(http::get(&node.http, "/kv/key").unwrap().status, 404);

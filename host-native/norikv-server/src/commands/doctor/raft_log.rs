@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use norikv_host::find_lost_store;
 use norikv_runtime::{find_log_loss, log_loss_remedy};
 
 use super::Finding;
@@ -11,6 +12,14 @@ pub(super) fn check(node_dir: &Path) -> Option<Finding> {
     let store = node_dir.join("store");
     if !store.exists() {
         return None;
+    }
+    if let Some(evidence) = find_lost_store(node_dir, &store) {
+        let found = format!(
+            "it is empty, but {} shows that this node has run before",
+            evidence.display()
+        );
+        let remedy = "mount its volume, or move the store back; if its data is lost, see `norikv start --help`";
+        return Some(Finding::problem(CHECK, store.display(), found, remedy));
     }
     // A running node may add or release a segment while its log is read. A real loss looks the same
     // each time.
