@@ -207,7 +207,8 @@ fn repair_among_kills_brings_no_deleted_key_back() {
         }
         aged.import(&sessions);
         aged.succeed("compact");
-        aged.kill(behind);
+        // The leader would keep its log for a node that has only just stopped responding.
+        aged.stop(behind);
         aged.succeed("del --prefix {t}m-session- --yes");
         for position in [victim, absent] {
             aged.succeed(&format!("compact --node {}", aged.node(position).number));
