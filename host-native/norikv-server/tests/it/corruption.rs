@@ -242,7 +242,10 @@ fn value_lost_on_every_replica_costs_only_its_key() {
     assert!(lines.concat() == kept.as_bytes());
 
     running.pop();
-    stored.until("cluster discard-corrupt", "node 3 does not respond");
+    stored.until(
+        "cluster discard-corrupt",
+        "start node 3, which may have the only intact copy",
+    );
     running.push(stored.nodes[2].restart());
     stored.until_ready();
     let watches = Vec::from_iter(stored.nodes.iter().map(open_watch));

@@ -37,6 +37,8 @@ fn cluster_with_redis_at(addresses: &[String; 3]) -> Cluster {
 }
 
 fn rate_limit_that_is_hit_constantly_resets_on_time(address: &str) {
+    /// The front end and the leader each have their own estimate of the cluster's time.
+    const CLOCK_ERROR_MS: i64 = 50;
     let script = "local count, time = redis.call('INCR', KEYS[1]), redis.call('TIME') \
         if count == 1 then redis.call('PEXPIRE', KEYS[1], 1500) end \
         return {count, redis.call('PEXPIRETIME', KEYS[1]), time[1] * 1000 + time[2] / 1000}";
@@ -56,8 +58,15 @@ fn rate_limit_that_is_hit_constantly_resets_on_time(address: &str) {
             assert!(now >= last_expiry, "reset before {last_expiry}: {reply}");
             assert_eq!(expiry, now + 1500);
         } else {
-            assert!(now <= last_expiry, "no reset at {last_expiry}: {reply}");
-            assert_eq!((count, expiry), (last_count + 1, last_expiry));
+            assert!(now <= expiry, "no reset at {expiry}: {reply}");
+            assert_eq!(count, last_count + 1);
+            if count == 2 {
+                // The TTL began with the first script's commit, between its `TIME` and this one's.
+                let expected = last_expiry - CLOCK_ERROR_MS..=now + 1500 + CLOCK_ERROR_MS;
+                assert!(expected.contains(&expiry), "not in {expected:?}: {reply}");
+            } else {
+                assert_eq!(expiry, last_expiry);
+            }
         }
         let has_reset = count == 1 && last_count >= 3;
         (last_count, last_expiry) = (count, expiry);
