@@ -116,8 +116,8 @@ impl<'a> LogDiscard<'a> {
         groups.try_for_each(|group| {
             let read = storage
                 .origin(group)
-                .and(storage.applied(group))
-                .and(storage.configuration(group));
+                .and_then(|_| storage.applied(group))
+                .and_then(|_| storage.configuration(group));
             read.map(drop).map_err(|error| self.corrupt_tables(&error))
         })
     }
