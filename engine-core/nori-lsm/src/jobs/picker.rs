@@ -286,7 +286,19 @@ impl Picker {
             inputs: tables.into_iter().map(|table| (level, table)).collect(),
             action: Action::Purge(purge.reason),
         };
-        (!self.is_busy(level, level, &plan.range) && !plan.is_blocked()).then_some(plan)
+        // Tombstones stay above a running compaction, so the outputs would be due again at once. A
+        // stalled writer would then repeat the purge forever, and never get to step that compaction.
+        let is_futile = purge.reason == Reason::Dead && self.running_below(&plan).next().is_some();
+        (!is_futile && !self.is_busy(level, level, &plan.range) && !plan.is_blocked())
+            .then_some(plan)
+    }
+
+    /// The key ranges that running compactions are writing below the output of `plan`.
+    fn running_below<'a>(&'a self, plan: &'a Plan) -> impl Iterator<Item = &'a KeyRange> {
+        let below = self.busy.iter().filter(|busy| busy.output > plan.output);
+        below
+            .map(|busy| &busy.range)
+            .filter(|range| range.overlaps(&plan.range))
     }
 
     /// `plan`, unless it is large because a table of `level` ties several slots together. Then the
@@ -407,12 +419,7 @@ impl Picker {
         plan: Plan,
     ) -> Compaction {
         self.next_id += 1;
-        let running_below = self
-            .busy
-            .iter()
-            .filter(|busy| busy.output > plan.output && busy.range.overlaps(&plan.range))
-            .map(|busy| busy.range.clone())
-            .collect();
+        let running_below = self.running_below(&plan).cloned().collect();
         self.busy.push(Reservation {
             id: plan.id,
             level,
