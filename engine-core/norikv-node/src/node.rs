@@ -176,20 +176,9 @@ impl Node {
 
     /// Handles one input. Its outputs come from [`poll_output`](Self::poll_output).
     pub fn handle_input(&mut self, now: Mono, input: Input) {
-        if now < self.cx.now {
-            // The node's time never goes back, so the groups would not notice the jump by
-            // themselves.
-            self.replicas
-                .input_where(&mut self.cx, &raft::Input::ClockJumped, |_| true);
-        }
-        if now.since(self.cx.now) >= DELAY_MIN {
-            let due = self.poll_timeout();
-            if let Some(delay) = self.cx.pauses.note_gap(self.cx.now, now, due) {
-                self.replicas.excuse_delay(now, delay);
-                self.liveness.excuse_delay(now, delay);
-            }
-        }
-        self.cx.now = self.cx.now.max(now);
+        let due = (now.since(self.cx.now) >= DELAY_MIN).then(|| self.poll_timeout());
+        self.liveness
+            .advance_time(&mut self.cx, &mut self.replicas, now, due.flatten());
         let is_halted = self.halted.is_some();
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         match input {
@@ -271,13 +260,10 @@ impl Node {
             Input::Expiring { group, at } => {
                 self.start(NewRequest::tick_if_due(&self.cx, &self.replicas, group, at));
             }
-            Input::LogIdle => idle_log::release(
-                cx,
-                replicas,
-                &self.liveness,
-                &self.snapshots,
-                &mut self.absences,
-            ),
+            Input::LogIdle => {
+                let (liveness, snapshots) = (&self.liveness, &self.snapshots);
+                idle_log::release(cx, replicas, liveness, snapshots, &mut self.absences);
+            }
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
                 self.liveness.leave(cx.now);
@@ -319,10 +305,8 @@ impl Node {
             }
             Input::Repaired { step, result } => match StorageStep::from_id(step) {
                 Some(step) => {
-                    if let Err(error) = self.lifecycle.handle_step_done(cx, step, result.map(drop))
-                    {
-                        self.halt(error);
-                    }
+                    let done = self.lifecycle.handle_step_done(cx, step, result.map(drop));
+                    done.unwrap_or_else(|error| self.halt(error));
                 }
                 None => self.repair(|repairs, env| repairs.handle_step_done(env, step, *result)),
             },

@@ -1,16 +1,19 @@
 //! Reports the node's status.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use nori_raft as raft;
+use norikv_placement::SHARD_COUNT;
 use norikv_protocol::{
     Configuration, GroupStatus, MapStatus, NodeStatus, PeerState, PeerStatus, ReplicaStatus, Role,
 };
-use norikv_types::{GroupId, NodeId};
+use norikv_types::{GroupId, NodeId, ShardId};
 
 use super::changes::waiting_move;
 use super::planner::Planner;
 use crate::base::context::Context;
+use crate::base::time::offset::Offset;
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::replicas::{LocalReplica, LocalReplicas};
@@ -142,4 +145,27 @@ pub(crate) const fn peer_state(state: raft::PeerState) -> PeerState {
         raft::PeerState::Replicate => PeerState::Replicate,
         raft::PeerState::Snapshot => PeerState::Snapshot,
     }
+}
+
+/// How far each shard's time is ahead of the cluster's, where that is not negligible.
+pub(crate) fn clock_leads_ms(cx: &Context, replicas: &LocalReplicas) -> BTreeMap<ShardId, i64> {
+    const NEGLIGIBLE_MS: u64 = 10;
+
+    let leads: BTreeMap<GroupId, i64> = replicas
+        .iter()
+        .map(|replica| {
+            (
+                replica.id,
+                Offset::remainder_ms(replica.time, &cx.clocks, cx.now),
+            )
+        })
+        .filter(|(_, lead_ms)| lead_ms.unsigned_abs() > NEGLIGIBLE_MS)
+        .collect();
+    if leads.is_empty() {
+        return BTreeMap::new();
+    }
+    let shards = (0..SHARD_COUNT).map(ShardId);
+    shards
+        .filter_map(|shard| Some((shard, *leads.get(&cx.router.group_of(shard))?)))
+        .collect()
 }

@@ -250,5 +250,15 @@ pub(crate) enum Completed {
     Install,
 }
 
+/// Whether a recovering replica that is invited at `since` can rejoin with its tables.
+pub(crate) fn can_keep_tables(cx: &Context, since: Version) -> bool {
+    #[cfg(feature = "mutants")]
+    if mutants::erases_tables_at_invitation() {
+        return false;
+    }
+    // An invitation without a term comes from a cluster without a map, which cannot store it.
+    cx.config.has_repair_ports && since.term > Term(0)
+}
+
 #[cfg(test)]
 mod tests;

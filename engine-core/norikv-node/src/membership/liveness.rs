@@ -31,6 +31,7 @@ use super::map::MapCopy;
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
+use crate::base::pauses::DELAY_MIN;
 use crate::config::RaftOptions;
 use crate::io::Output;
 use crate::replicas::{LocalReplica, LocalReplicas};
@@ -429,4 +430,28 @@ fn wake_groups_with(cx: &mut Context, replicas: &mut LocalReplicas, node: NodeId
         let is_led_here = replica.is_quiesced && replica.leads() && replica.has_member(node);
         replica.watched_leader == node || is_led_here
     });
+}
+
+impl Liveness {
+    /// Moves the node's time to `now`. If the node was paused, its peers are not blamed for the silence.
+    /// `due` is when it should have woken up, and is only needed after a gap of [`DELAY_MIN`].
+    pub(crate) fn advance_time(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        now: Mono,
+        due: Option<Mono>,
+    ) {
+        if now < cx.now {
+            // The node's time never goes back, so the groups would not notice the jump by themselves.
+            replicas.input_where(cx, &raft::Input::ClockJumped, |_| true);
+        }
+        if now.since(cx.now) >= DELAY_MIN
+            && let Some(delay) = cx.pauses.note_gap(cx.now, now, due)
+        {
+            replicas.excuse_delay(now, delay);
+            self.excuse_delay(now, delay);
+        }
+        cx.now = cx.now.max(now);
+    }
 }

@@ -63,12 +63,8 @@ impl Node {
         if self.map.get().is_some() {
             return self.place(group);
         }
-        self.start_all(changes::promotions(
-            &self.cx,
-            &self.replicas,
-            &self.requests,
-            group,
-        ));
+        let promotions = changes::promotions(&self.cx, &self.replicas, &self.requests, group);
+        self.start_all(promotions);
     }
 
     /// Starts to move the groups led here to their nodes in the map, a few at a time.
@@ -81,10 +77,9 @@ impl Node {
     }
 
     pub(super) fn place(&mut self, group: GroupId) {
-        self.replicas.start_skip(&mut self.cx, group);
-        let request =
-            self.changes
-                .start_placing(&self.cx, &self.replicas, &self.liveness, &self.map, group);
+        let (cx, replicas, changes) = (&mut self.cx, &mut self.replicas, &mut self.changes);
+        replicas.start_skip(cx, group);
+        let request = changes.start_placing(cx, replicas, &self.liveness, &self.map, group);
         self.start(request);
     }
 }

@@ -98,15 +98,8 @@ impl Node {
         };
         // The request stays pending throughout the loop, since each arm that may end it returns.
         loop {
-            let Self {
-                cx,
-                replicas,
-                requests,
-                bootstrap,
-                liveness,
-                map,
-                ..
-            } = self;
+            let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
+            let (bootstrap, liveness, map) = (&self.bootstrap, &mut self.liveness, &self.map);
             action = match action {
                 Action::Dispatch => requests.dispatch(cx, replicas, liveness, id),
                 Action::Resume => requests.resume(id),
@@ -207,12 +200,8 @@ impl Node {
 
     /// Removes a request and passes its result to its client.
     pub(super) fn finish(&mut self, id: PendingId, result: Result<Response, Failure>) {
-        let Self {
-            cx,
-            replicas,
-            requests,
-            ..
-        } = self;
+        let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
+        let (scans, cuts) = (&mut self.scans, &mut self.cuts);
         let Some((pending, result)) = requests.finish(cx, replicas, &self.liveness, id, result)
         else {
             return;
@@ -227,9 +216,7 @@ impl Node {
                 let leader = replicas.leader_of(group);
                 cx.reply_to_peer(node, (boot, token), leader, answer(result));
             }
-            Client::Scan(scan) => match self
-                .scans
-                .handle_response(cx, replicas, scan, &pending, result)
+            Client::Scan(scan) => match scans.handle_response(cx, replicas, scan, &pending, result)
             {
                 ScanEffect::Start(requests) => self.start_all(requests),
                 ScanEffect::Finish(id, result) => self.finish(id, result),
@@ -244,9 +231,7 @@ impl Node {
                 self.coordinate(|coordinator, env| coordinator.handle_probe(env, group, result));
             }
             Client::Forget if result.is_err() => requests.locks.mark_stale(group),
-            Client::Cut(round) => self
-                .cuts
-                .handle_response(cx, requests, round, group, result),
+            Client::Cut(round) => cuts.handle_response(cx, requests, round, group, result),
             Client::Tick => {
                 let waiting = requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));
@@ -274,16 +259,12 @@ impl Node {
 
     pub(super) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
         let result = result.map_err(|error| read_failure(&error));
+        let (cx, replicas, liveness) = (&mut self.cx, &mut self.replicas, &self.liveness);
         if let Some(watch) = WatchId::of(read) {
-            return self
-                .watches
-                .handle_read(&mut self.cx, &self.replicas, watch, result);
+            return self.watches.handle_read(cx, replicas, watch, result);
         }
-        let id = PendingId(read.0);
-        let replicas = &mut self.replicas;
-        let action =
-            self.requests
-                .handle_lookup(&mut self.cx, replicas, &self.liveness, id, result);
+        let (id, requests) = (PendingId(read.0), &mut self.requests);
+        let action = requests.handle_lookup(cx, replicas, liveness, id, result);
         self.advance(id, action);
         self.lifecycle.note_read_completed(&mut self.cx, read);
     }

@@ -51,9 +51,8 @@ impl Node {
     }
 
     pub(super) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
-        let request = self
-            .map_tasks
-            .insert(&self.cx, &self.map, goal, requester, deadline);
+        let (cx, map) = (&self.cx, &self.map);
+        let request = self.map_tasks.insert(cx, map, goal, requester, deadline);
         self.start(request);
     }
 
@@ -80,14 +79,11 @@ impl Node {
     }
 
     pub(super) fn handle_survey_answer(&mut self, group: GroupId, result: Result<Answer, Failure>) {
-        if let Some(members) = self
-            .planner
-            .record_answer(&self.cx, &self.map, group, result)
+        let (cx, map) = (&self.cx, &self.map);
+        if let Some(members) = self.planner.record_answer(cx, map, group, result)
             && self.replicas.led(GroupId::MAP).is_some()
         {
-            let goal = self
-                .planner
-                .conclude(&self.cx, &self.bootstrap, &self.map, &members);
+            let goal = self.planner.conclude(cx, &self.bootstrap, map, &members);
             self.start_own_task(goal);
         }
     }

@@ -37,11 +37,8 @@ impl Node {
     }
 
     pub(super) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
-        let (cx, version) = (&mut self.cx, self.map.version());
-        if !self
-            .bootstrap
-            .handle_introduction(cx, version, peer, introduction)
-        {
+        let (cx, bootstrap, version) = (&mut self.cx, &mut self.bootstrap, self.map.version());
+        if !bootstrap.handle_introduction(cx, version, peer, introduction) {
             return self.liveness.disconnect(cx.now, peer);
         }
         // Before parked writes go on, so that they carry their time.
@@ -57,12 +54,12 @@ impl Node {
 
     /// The connection is lost: requests that were forwarded to that node may never be answered.
     pub(super) fn peer_down(&mut self, peer: NodeId) {
-        self.liveness.disconnect(self.cx.now, peer);
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        self.liveness.disconnect(cx.now, peer);
         self.map.peer_down(peer);
-        self.watches.note_lost_peer(self.cx.now, peer);
-        self.cx.clocks.disconnect(peer);
-        self.liveness
-            .mark_unreachable(&mut self.cx, &mut self.replicas, peer);
+        self.watches.note_lost_peer(cx.now, peer);
+        cx.clocks.disconnect(peer);
+        self.liveness.mark_unreachable(cx, replicas, peer);
         let why = "the connection to the node that carried out the write was lost";
         self.retry_if_safe(self.requests.table().forwarded_to(peer), why);
         self.snapshots

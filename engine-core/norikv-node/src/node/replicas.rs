@@ -1,7 +1,7 @@
 //! Passes the Rafts' outputs and the storage's results to the modules, and removes replicas.
 
 use nori_raft as raft;
-use norikv_types::{GroupId, NodeId, Term, Version, WallMs};
+use norikv_types::{GroupId, NodeId, Version, WallMs};
 
 use super::Node;
 use crate::base::ids::PendingId;
@@ -160,23 +160,19 @@ impl Node {
         if group == GroupId::MAP {
             self.map.poll_soon(self.cx.now);
         }
-        self.snapshots
-            .install_if_drained(&mut self.cx, &self.replicas, group);
-        self.snapshots
-            .announce_offers(&mut self.cx, &mut self.replicas, group);
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        self.snapshots.install_if_drained(cx, replicas, group);
+        self.snapshots.announce_offers(cx, replicas, group);
         self.release_log(group);
     }
 
     /// Releases the entries that neither a follower nor a snapshot transfer needs.
     pub(super) fn release_log(&mut self, group: GroupId) {
-        if self
-            .absences
-            .retains(&self.cx, &self.replicas, &self.liveness, group)
-        {
-            return;
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        if !self.absences.retains(cx, replicas, &self.liveness, group) {
+            let hold = self.snapshots.oldest_needed(group, cx.now);
+            replicas.release(cx, group, hold);
         }
-        let hold = self.snapshots.oldest_needed(group, self.cx.now);
-        self.replicas.release(&mut self.cx, group, hold);
     }
 
     pub(super) fn handle_installed(
@@ -264,11 +260,7 @@ impl Node {
         if !replicas.contains(group) {
             return self.lifecycle.accept_invitation(cx, replicas, group, since);
         }
-        // An invitation without a term comes from a cluster without a map, which cannot store it.
-        let can_rejoin = cx.config.has_repair_ports && since.term > Term(0);
-        #[cfg(feature = "mutants")]
-        let can_rejoin = can_rejoin && !mutants::erases_tables_at_invitation();
-        let next = if !can_rejoin {
+        let next = if !lifecycle::can_keep_tables(cx, since) {
             AfterDrain::Erase
         } else if self.lifecycle.has_space_for(cx, replicas, group) {
             AfterDrain::Rejoin { since }

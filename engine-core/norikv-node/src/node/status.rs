@@ -2,13 +2,12 @@
 
 use alloc::collections::BTreeMap;
 
-use norikv_placement::{ClusterMap, SHARD_COUNT};
+use norikv_placement::ClusterMap;
 use norikv_protocol::{KnownAccess, NodeStatus};
 use norikv_types::{GroupId, Mono, ShardId, WallMs};
 
 use super::Node;
 use crate::ReadToken;
-use crate::base::time::offset::Offset;
 use crate::config::NodeConfig;
 use crate::control::{readiness, report};
 
@@ -95,25 +94,7 @@ impl Node {
     /// shards for which it is negligible, and those without a replica here.
     #[must_use]
     pub fn clock_leads_ms(&self) -> BTreeMap<ShardId, i64> {
-        const NEGLIGIBLE_MS: u64 = 10;
-        let cx = &self.cx;
-        let replicas = self.replicas.iter();
-        let leads: BTreeMap<GroupId, i64> = replicas
-            .map(|replica| {
-                (
-                    replica.id,
-                    Offset::remainder_ms(replica.time, &cx.clocks, cx.now),
-                )
-            })
-            .filter(|(_, lead_ms)| lead_ms.unsigned_abs() > NEGLIGIBLE_MS)
-            .collect();
-        if leads.is_empty() {
-            return BTreeMap::new();
-        }
-        let shards = (0..SHARD_COUNT).map(ShardId);
-        shards
-            .filter_map(|shard| Some((shard, *leads.get(&cx.router.group_of(shard))?)))
-            .collect()
+        report::clock_leads_ms(&self.cx, &self.replicas)
     }
 
     /// The node's configuration.

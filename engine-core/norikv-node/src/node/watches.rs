@@ -6,13 +6,9 @@ use crate::response::Response;
 impl Node {
     /// Returns whether there may be more to do.
     pub(super) fn advance_watches(&mut self) -> bool {
-        let has_advanced = self.watches.advance(
-            &mut self.cx,
-            &self.replicas,
-            &self.liveness,
-            &self.map,
-            &mut self.requests,
-        );
+        let (cx, replicas, requests) = (&mut self.cx, &self.replicas, &mut self.requests);
+        let (liveness, map) = (&self.liveness, &self.map);
+        let has_advanced = self.watches.advance(cx, replicas, liveness, map, requests);
         self.finish_watches();
         has_advanced
     }
