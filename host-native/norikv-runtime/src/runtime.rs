@@ -154,7 +154,10 @@ impl Runtime {
     #[must_use]
     pub fn key_counter(&self) -> KeyCounter {
         KeyCounter {
-            storage: self.stores.as_ref().map(|own| Arc::downgrade(&own.storage)),
+            storage: self
+                .stores
+                .as_ref()
+                .map(|stores| Arc::downgrade(&stores.storage)),
             panic_count: self.handle.read_panics().clone(),
         }
     }

@@ -22,7 +22,7 @@
 //! its founders. If the cluster was founded without some initial nodes, its founding directories
 //! are enough: they hold every vote that their nodes ever cast.
 //!
-//! **A cluster starts at the highest version that the founders of the map's group support.** An initial
+//! **A cluster starts at the highest version that the bootstrapping members of the map's group support.** An initial
 //! node that starts after the first map is rejected if its release is older. Every later increase
 //! needs all members, since one that is absent may hold data by then.
 //!
@@ -533,7 +533,7 @@ impl Bootstrap {
     }
 }
 
-/// Whether the map's group was founded without `node`.
+/// Whether the map's group was bootstrapped without `node`.
 fn is_latecomer(cx: &Context, node: NodeId) -> bool {
     let directory = &cx.config.directory;
     let mut founders = directory.map_founders.iter();

@@ -428,9 +428,9 @@ fn older_initial_node_either_lowers_the_first_version_or_is_rejected_by_all() {
         cluster.run_for(Duration::from_secs(10));
         let version = cluster.node(NodeId(1)).cluster_version();
         assert!(version >= 3, "after {delay_ms} ms");
-        for founder in [NodeId(1), NodeId(2)] {
+        for member in [NodeId(1), NodeId(2)] {
             let has_rejected = cluster.events.iter().any(|(node, event)| {
-                *node == founder
+                *node == member
                     && matches!(event, Event::PeerRefused(mismatch) if mismatch.peer == NodeId(3))
             });
             assert_eq!(has_rejected, version == 4, "after {delay_ms} ms");

@@ -10,8 +10,8 @@
 //!
 //! This is as safe as erasing the replica and creating an empty one:
 //!
-//! 1. The tables hold only committed entries, whatever has happened to the log. So the result is what an
-//!    empty replica would be after installing a snapshot at the same index.
+//! 1. The tables hold only committed entries, whatever has happened to the log. The replica therefore has
+//!    the same state as an empty one that has installed a snapshot at its applied index.
 //! 2. The invitation follows a report that the replica sent after it had stopped responding to leaders and
 //!    candidates. So a quorum without it has confirmed the leader since its last vote or acknowledgement.
 //! 3. The new [`Origin`](crate::Origin) is durable before the log is reset. From then on, every start keeps the replica

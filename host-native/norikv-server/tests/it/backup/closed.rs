@@ -47,7 +47,7 @@ impl Closed {
     pub(crate) fn found_again(&mut self) {
         self.node = None;
         fs::remove_dir_all(self.path("cluster/node-1/store")).unwrap();
-        // With these, the node would notice the loss and refuse to start.
+        // With these, the node would detect the loss and fail to start.
         fs::remove_dir_all(self.path("cluster/node-1/log")).unwrap();
         fs::remove_file(self.path("cluster/node-1/store.created")).unwrap();
         self.restart();
