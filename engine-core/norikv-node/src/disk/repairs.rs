@@ -1,20 +1,42 @@
-//! Repairs corrupt groups from their other replicas.
+//! Repairs corrupt groups from their other replicas, and discards what none of them has.
+//!
+//! Replicas compact independently, so they share no files, only the state at each log index. A repair
+//! therefore copies key ranges. `docs/internals/repair.md` has the whole argument.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | hole | a key range whose blocks a replica cannot read |
+//! | copy | a peer's records in a piece of a hole, as of the peer's applied index |
+//! | step | one operation of a storage, such as reading or patching in a copy |
+//! | call | a request for a step, to this node or to a peer |
+//! | to narrow | to reduce a hole to the keys that are really lost, with the help of the index |
+//! | exhausted | a replica has narrowed its holes and asked every member, and the holes remain |
+//! | discard | an operator's deletion of the keys in the holes |
+//! | frozen | a discard has begun, and the replica lacks its result |
+//! | suspended | a replica has no Raft, because the records that it needs to start are unreadable |
+//! | blocked | a replica cannot apply: it is frozen or suspended, or an entry needs a key in a hole |
 //!
 //! **Invariant: nothing is erased before its replacement is stored, and nothing is given up without an
 //! operator.** No step needs a leader, since a group may have none until it is repaired.
+//!
+//! This module keeps its state only in memory. After a crash the storage reports its holes again, and a
+//! frozen replica is still frozen.
 //!
 //! | file | job |
 //! |---|---|
 //! | `calls` | runs a step in the storage of this node or of a peer |
 //! | `attempt` | repairs one local replica: by key range if it can, else by snapshot |
+//! | `schedule` | repeats the attempts, with growing pauses |
 //! | `peer_check` | has a peer read a whole group, before a recovering replica erases its copy |
 //! | `verdict` | decides from the reports of all replicas what is lost |
 //! | `command` | lists, salvages or discards for an operator |
+//! | `adapters/lsm_storage/repair` | the storage's half: takes the steps |
 
 mod attempt;
 mod calls;
 mod command;
 mod peer_check;
+mod schedule;
 mod verdict;
 
 use alloc::collections::BTreeMap;
@@ -24,10 +46,10 @@ use core::time::Duration;
 use norikv_protocol::{Admin, Failure, RepairState};
 use norikv_types::{GroupId, Mono, NodeId};
 
-use self::attempt::Repair;
 use self::calls::{Caller, Calls, Completion};
 use self::command::Command;
 use self::peer_check::PeerChecks;
+use self::schedule::Repair;
 use super::snapshots::Snapshots;
 use crate::base::context::Context;
 use crate::host::Stored;
@@ -44,6 +66,7 @@ use crate::{PortError, RequestId};
 pub(crate) struct Repairs {
     /// From the storage's last report.
     error: Option<PortError>,
+    /// A repair stays here while its attempt runs, so every result finds its caller.
     by_group: BTreeMap<GroupId, Repair>,
     commands: BTreeMap<RequestId, Command>,
     peer_checks: PeerChecks,
@@ -143,7 +166,7 @@ impl Repairs {
         let is_exhausted = |group, holes: &[_]| {
             self.by_group
                 .get(&group)
-                .is_some_and(|repair| repair.exhausted == holes)
+                .is_some_and(|repair| repair.has_exhausted(holes))
         };
         let completion = self.calls.handle_step_done(env, is_exhausted, step, result);
         self.complete(env, completion);
@@ -162,12 +185,12 @@ impl Repairs {
             .by_group
             .get_mut(&group)
             .expect("an attempt waits for this");
-        repair.end_attempt(env.cx.now, (!is_started).then_some(RepairState::NoSource));
+        repair.handle_restored(env.cx.now, is_started);
     }
 
     /// A group whose corrupt keys were just discarded here.
     pub(crate) fn pop_discarded(&mut self) -> Option<GroupId> {
-        self.calls.discarded.pop()
+        self.calls.pop_discarded()
     }
 
     pub(crate) fn states(&self) -> Vec<(GroupId, RepairState)> {
@@ -204,7 +227,7 @@ impl Repairs {
             .metrics
             .repairs_stalled
             .set(i64::try_from(stalled).unwrap_or(i64::MAX));
-        let is_busy = !self.commands.is_empty() || self.by_group.values().any(Repair::is_under_way);
+        let is_busy = !self.commands.is_empty() || self.by_group.values().any(Repair::is_running);
         let is_over = env.liveness.damage().is_none()
             && self.by_group.is_empty()
             && self.peer_checks.running_count() == 0
@@ -219,11 +242,11 @@ impl Repairs {
     fn poll_attempts(&mut self, env: &mut Env<'_>) {
         let needed = env.replicas.in_need_of_repair();
         self.by_group
-            .retain(|group, repair| repair.is_under_way() || needed.contains(group));
-        let mut under_way = self
+            .retain(|group, repair| repair.is_running() || needed.contains(group));
+        let mut running = self
             .by_group
             .values()
-            .filter(|repair| repair.is_under_way())
+            .filter(|repair| repair.is_running())
             .count();
         for group in needed {
             let repair = self
@@ -232,10 +255,10 @@ impl Repairs {
                 .or_insert_with(|| Repair::new(group, env.cx.now));
             // A blocked group must not wait behind groups that still serve.
             if repair.is_due(env.cx.now)
-                && (under_way < ATTEMPTS_MAX || env.replicas.is_blocked(group))
+                && (running < ATTEMPTS_MAX || env.replicas.is_blocked(group))
             {
                 repair.begin_attempt(env, &mut self.calls);
-                under_way += 1;
+                running += 1;
             }
         }
         for repair in self.by_group.values_mut() {
@@ -243,13 +266,16 @@ impl Repairs {
         }
     }
 
+    /// Ends the holds that no snapshot needs. A stuck entry is retried from time to time, since a repair may
+    /// have supplied its key.
     fn resume_applies(&mut self, env: &mut Env<'_>) {
-        let retries = self.retry_applies_at <= env.cx.now;
-        if retries {
+        let is_retry_due = self.retry_applies_at <= env.cx.now;
+        if is_retry_due {
             self.retry_applies_at = env.cx.now + RETRY_APPLIES_INTERVAL;
         }
         env.replicas.resume(env.cx, |replicas, group| {
-            !env.snapshots.is_receiving(group) && (retries || replicas.stuck_at(group).is_none())
+            !env.snapshots.is_receiving(group)
+                && (is_retry_due || replicas.stuck_at(group).is_none())
         });
     }
 
@@ -268,7 +294,7 @@ impl Repairs {
                     .by_group
                     .get_mut(&group)
                     .expect("an attempt waits for its call");
-                repair.handle_result(env, &mut self.calls, node, result);
+                repair.handle_result(env, &mut self.calls, result);
             }
             Caller::PeerCheck { group, .. } => {
                 self.peer_checks.handle_result(env.cx.now, group, result);

@@ -1,16 +1,25 @@
-//! The repair of one local replica.
+//! One attempt at the repair of a local replica. It tries its remedies in order, the cheapest first: a copy from
+//! each live peer, narrowing the holes, and a snapshot.
 //!
 //! ```text
-//! Waiting ──► Local ──► Reading ──► CatchingUp ──► Local ──► … for each piece that each peer has
-//!               │
-//!               ├─ no holes are left ──► Restoring, if it is suspended ──► Waiting
-//!               └─ no peer has more ───► Local: narrow the holes ──► Fetching a snapshot, if it is blocked
+//!     ┌──────────────── patch ────────────────┐
+//!     ▼                                       │
+//!   Local ─┬─ next source ──► Reading ──► CatchingUp
+//!     ▲    │                  (without a usable copy, both go on to the next remedy)
+//!     ├────┼─ no source is left: narrow the holes
+//!     │    ├─ no remedy is left ──► Fetching ──► ended, or Local if it is still suspended or frozen
+//!     │    ├─ it is suspended, and can start ──► Restoring ──► ended
+//!   start  └─ it is intact ──► ended
 //! ```
 //!
-//! A piece is a peer's records as of its applied index. The replica must have applied that far itself before
-//! it can use them. So a blocked replica cannot use a peer that is ahead of it. The replica that is furthest
-//! ahead can use all others, and once it is intact they fetch its snapshot.
+//! **Invariant: a copy is patched in only once the replica has applied the log up to the copy's index.**
+//! Otherwise the replica would apply entries to records that already contain their effects. The storage
+//! checks this again under its lock, together with the lower bound of the copy's age.
+//!
+//! So a blocked replica cannot use a peer that is ahead of it. That is no deadlock: the replica that is
+//! furthest ahead can use all others, and once it is intact they fetch its snapshot.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -19,299 +28,370 @@ use norikv_protocol::RepairState;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Env;
-use super::calls::{Caller, Calls};
-use crate::PortError;
+use super::calls::{CallResult, Caller, Calls};
 use crate::io::Output;
 use crate::ports::repair::{Content, Hole, RangeCopy, Step, StoredState};
-use crate::wire::{Activity, ReplicaReport};
+use crate::wire::Activity;
 
 #[derive(Debug)]
-pub(super) struct Repair {
+pub(super) struct Attempt {
     group: GroupId,
+    /// How many attempts in a row have failed before this one.
+    earlier_failures: u32,
+    /// What is left to try before a snapshot. The last is the current one.
+    remedies: Vec<Remedy>,
+    coverage: Coverage,
+    /// The holes that all remedies have left, if the coverage is complete.
+    exhausted: Option<Vec<Hole>>,
     phase: Phase,
-    /// The peers that this attempt has yet to exhaust, the current one last.
-    sources: Vec<NodeId>,
-    /// The current source has been asked for all holes before this key.
-    position: Bytes,
-    may_narrow: bool,
-    verify_at: Mono,
-    failures: u32,
-    was_frozen: bool,
-    /// The holes that an attempt has left although it asked every member, and narrowed them.
-    pub(super) exhausted: Vec<Hole>,
-    /// Whether this attempt can show that.
-    is_exhaustive: bool,
-    /// The cause of the last failure.
-    cause: RepairState,
 }
 
 #[derive(Debug)]
 enum Phase {
-    Waiting {
-        until: Mono,
-    },
-    /// The local storage takes a step.
+    /// The local storage takes a step, and reports the replica's state.
     Local,
-    /// The current source reads a piece of the holes in this state.
-    Reading(StoredState),
+    /// `source` reads a piece of the holes in `local`, the replica's last state.
+    Reading { source: NodeId, local: StoredState },
+    /// The replica applies its log up to the index of `copy`.
     CatchingUp {
-        own: StoredState,
-        copy: RangeCopy,
+        local: StoredState,
+        copy: Box<RangeCopy>,
         until: Mono,
     },
+    /// A peer sends a snapshot of the whole group.
     Fetching,
+    /// The host reads what the suspended replica needs to start its Raft.
     Restoring,
 }
 
-impl Repair {
-    pub(super) fn new(group: GroupId, now: Mono) -> Self {
+#[derive(Debug)]
+enum Remedy {
+    /// Copies pieces from `source`, which has already sent what it has before `position`.
+    Copy {
+        source: NodeId,
+        position: Bytes,
+    },
+    Narrow,
+}
+
+/// Whether the attempt's failure shows that no replica can fill the holes. A discard requires that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Coverage {
+    /// No: the holes are not narrowed yet, here or at the peers.
+    Preliminary,
+    /// Yes: every member was live at the start, and no call to one has failed.
+    Complete,
+    /// No: a member that was down, or has failed a call, may have a copy.
+    Partial,
+}
+
+#[derive(Debug)]
+#[must_use]
+pub(super) enum Progress {
+    Waiting,
+    /// No call of the attempt is outstanding.
+    Ended(Outcome),
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Outcome {
+    Repaired,
+    Failed(RepairState),
+    /// It needs a snapshot, but cannot receive one now. This does not count as a failure.
+    Postponed,
+}
+
+impl Attempt {
+    pub(super) fn start(
+        env: &mut Env<'_>,
+        calls: &mut Calls,
+        group: GroupId,
+        earlier_failures: u32,
+        first_step: Step,
+    ) -> Self {
+        // Narrowing scans the whole index, so the first attempt does without it.
+        let mut remedies = Vec::from_iter((earlier_failures > 0).then_some(Remedy::Narrow));
+        if env.can_call_peers() {
+            let copy_from = |source| Remedy::Copy {
+                source,
+                position: Bytes::new(),
+            };
+            remedies.extend(live_peers(env, group).into_iter().map(copy_from));
+        }
+        let is_live = |node: &NodeId| env.liveness.is_live(env.cx, *node);
+        let coverage = if earlier_failures < EXHAUSTIVE_AFTER {
+            Coverage::Preliminary
+        } else if env.members(group).iter().all(is_live) {
+            Coverage::Complete
+        } else {
+            Coverage::Partial
+        };
+        calls.call(
+            env.cx,
+            Caller::Attempt(group),
+            env.cx.config.id,
+            group,
+            first_step,
+        );
         Self {
             group,
-            phase: Phase::Waiting {
-                until: now + HANDOVER_TIME,
-            },
-            sources: Vec::new(),
-            position: Bytes::new(),
-            may_narrow: false,
-            verify_at: now,
-            failures: 0,
-            was_frozen: false,
-            exhausted: Vec::new(),
-            is_exhaustive: false,
-            cause: RepairState::Pending,
+            earlier_failures,
+            remedies,
+            coverage,
+            exhausted: None,
+            phase: Phase::Local,
         }
     }
 
-    pub(super) fn begin_attempt(&mut self, env: &mut Env<'_>, calls: &mut Calls) {
-        self.sources = if env.can_call_peers() {
-            self.live_peers(env)
-        } else {
-            Vec::new()
-        };
-        self.position = Bytes::new();
-        self.may_narrow = self.failures > 0;
-        // The attempt before it has narrowed the holes, here and probably at the peers.
-        self.is_exhaustive = self.failures >= EXHAUSTIVE_AFTER
-            && env
-                .members(self.group)
-                .iter()
-                .all(|node| env.liveness.is_live(env.cx, *node));
-        // After a discard no peer can fill this replica's other holes, so all must be known before.
-        if self.failures > 0 && env.cx.now >= self.verify_at {
-            self.verify_at = env.cx.now + VERIFY_INTERVAL;
-            self.take_local_step(env, calls, Step::Verify);
-        } else {
-            self.take_local_step(env, calls, Step::Inspect);
-        }
-    }
-
-    pub(super) fn end_attempt(&mut self, now: Mono, failure: Option<RepairState>) {
-        let pause = if let Some(cause) = failure {
-            self.cause = cause;
-            self.failures = self.failures.saturating_add(1);
-            PAUSE_MIN * (1 << (self.failures - 1).min(DOUBLINGS_MAX))
-        } else {
-            self.failures = 0;
-            self.verify_at = now;
-            REPORT_DELAY
-        };
-        self.phase = Phase::Waiting { until: now + pause };
-    }
-
-    pub(super) fn poll(&mut self, env: &mut Env<'_>, calls: &mut Calls) {
+    /// Advances the phases that wait for something other than a call.
+    pub(super) fn poll(&mut self, env: &mut Env<'_>, calls: &mut Calls) -> Progress {
         match core::mem::replace(&mut self.phase, Phase::Local) {
-            Phase::CatchingUp { own, copy, until } => {
-                let applied = env
-                    .replicas
-                    .get(self.group)
-                    .map(|replica| replica.applied.index)
-                    .max(own.applied);
-                let is_applied = applied >= copy.at;
-                #[cfg(feature = "mutants")]
-                let is_applied = is_applied || crate::base::mutants::patches_ahead_of_log();
-                if is_applied {
-                    self.position = copy.range.end.clone();
-                    self.take_local_step(env, calls, Step::Patch(copy));
-                } else if env.replicas.is_blocked(self.group) || env.cx.now >= until {
-                    self.try_next_source(env, calls, own);
-                } else {
-                    self.phase = Phase::CatchingUp { own, copy, until };
-                }
+            Phase::CatchingUp { local, copy, until } => {
+                self.patch_if_caught_up(env, calls, local, copy, until)
             }
             Phase::Fetching if !env.snapshots.is_receiving(self.group) => {
-                match env.snapshots.take_repair_failure(self.group) {
-                    None if env.replicas.is_suspended(self.group)
-                        || env.replicas.is_frozen(self.group) =>
-                    {
-                        self.take_local_step(env, calls, Step::Inspect);
-                    }
-                    failure => self.end_attempt(env.cx.now, failure),
-                }
+                self.handle_transfer_end(env, calls)
             }
-            // Earlier failures say nothing about the snapshot that follows a discard.
-            Phase::Waiting { .. } if self.was_frozen != env.replicas.is_frozen(self.group) => {
-                *self = Self {
-                    was_frozen: !self.was_frozen,
-                    verify_at: self.verify_at,
-                    ..Self::new(self.group, env.cx.now)
-                };
+            phase => {
+                self.phase = phase;
+                Progress::Waiting
             }
-            phase => self.phase = phase,
         }
     }
 
+    /// Handles the result of the attempt's one outstanding call.
     pub(super) fn handle_result(
         &mut self,
         env: &mut Env<'_>,
         calls: &mut Calls,
-        from: NodeId,
-        result: Result<ReplicaReport, PortError>,
-    ) {
+        result: CallResult,
+    ) -> Progress {
         match (core::mem::replace(&mut self.phase, Phase::Local), result) {
-            (Phase::Local, Ok(report)) => self.continue_from(env, calls, report.stored.state),
+            (Phase::Local, Ok(report)) => self.advance(env, calls, report.stored.state),
             // Perhaps this storage cannot repair by key range at all.
             (Phase::Local, Err(_)) => self.fetch_snapshot(env),
-            (Phase::Reading(own), result) => {
-                self.is_exhaustive &= result.is_ok();
-                let is_no_further = result.as_ref().is_ok_and(|peer| {
-                    peer.activity == Activity::Blocked && peer.stored.state.applied <= own.applied
-                });
-                env.replicas
-                    .note_peer_blocked(self.group, from, is_no_further);
-                if let Ok(Content::Copy(copy)) = result.map(|report| report.stored.content) {
-                    self.phase = Phase::CatchingUp {
-                        own,
-                        copy,
-                        until: env.cx.now + CATCH_UP_TIME,
-                    };
-                    self.poll(env, calls);
-                } else {
-                    self.try_next_source(env, calls, own);
-                }
+            (Phase::Reading { source, local }, result) => {
+                self.handle_read(env, calls, source, local, result)
             }
-            (phase, _) => unreachable!("no call is under way while {phase:?}"),
+            (phase, _) => unreachable!("no call is outstanding in {phase:?}"),
         }
     }
 
-    pub(super) fn is_due(&self, now: Mono) -> bool {
-        matches!(self.phase, Phase::Waiting { until } if until <= now)
-    }
-
-    pub(super) const fn is_under_way(&self) -> bool {
-        !matches!(self.phase, Phase::Waiting { .. })
-    }
-
-    /// A few failures are not worth an operator's attention.
-    pub(super) const fn state(&self) -> RepairState {
-        if self.failures < FAILURES_REPORTED {
-            RepairState::Pending
+    pub(super) fn handle_restored(&self, is_started: bool) -> Progress {
+        assert!(
+            matches!(self.phase, Phase::Restoring),
+            "only an attempt restores a suspended replica"
+        );
+        Progress::Ended(if is_started {
+            Outcome::Repaired
         } else {
-            self.cause
-        }
+            Outcome::Failed(RepairState::NoSource)
+        })
     }
 
-    /// Takes the next step for a replica in the state `own`.
-    fn continue_from(&mut self, env: &mut Env<'_>, calls: &mut Calls, own: StoredState) {
+    /// The holes that no member can fill, once the attempt has shown that.
+    pub(super) const fn take_exhausted(&mut self) -> Option<Vec<Hole>> {
+        self.exhausted.take()
+    }
+
+    /// Takes the next step for a replica in the state `local`.
+    fn advance(&mut self, env: &mut Env<'_>, calls: &mut Calls, local: StoredState) -> Progress {
         let group = self.group;
-        if env.replicas.is_suspended(group) && own.can_start {
+        // A suspended replica starts as soon as it can, even with holes, since its group may need its vote.
+        if env.replicas.is_suspended(group) && local.can_start {
             self.phase = Phase::Restoring;
             env.cx.outbox.push_back(Output::Restore { group });
-        } else if own.is_intact() {
-            self.end_attempt(env.cx.now, None);
-        } else if let Some(&source) = self.sources.last() {
+            return Progress::Waiting;
+        }
+        if local.is_intact() {
+            return Progress::Ended(Outcome::Repaired);
+        }
+        if let Some(&Remedy::Copy {
+            source,
+            ref position,
+        }) = self.remedies.last()
+        {
             // A replica that needs a snapshot asks only to learn whether a peer could lead in its place.
-            let step = if own.needs_snapshot() {
+            let step = if local.needs_snapshot() {
                 Step::Inspect
             } else {
-                Step::Read(holes_from(&own, &self.position))
+                Step::Read(holes_from(&local, position))
             };
             calls.call(env.cx, Caller::Attempt(group), source, group, step);
-            self.phase = Phase::Reading(own);
-        } else if core::mem::take(&mut self.may_narrow) && !own.needs_snapshot() {
-            self.take_local_step(env, calls, Step::Narrow);
-        } else {
-            if self.is_exhaustive {
-                self.exhausted = own.holes;
+            self.phase = Phase::Reading { source, local };
+            return Progress::Waiting;
+        }
+        match self.remedies.pop() {
+            Some(Remedy::Narrow) if !local.needs_snapshot() => {
+                self.take_local_step(env, calls, Step::Narrow)
             }
-            // A peer that fails every call may still send a snapshot, as over a very slow link.
-            let has_failing_peer = self.failures >= EXHAUSTIVE_AFTER && !self.is_exhaustive;
-            if env.replicas.is_blocked(group) || has_failing_peer || !env.can_call_peers() {
-                self.fetch_snapshot(env);
-            } else {
-                self.end_attempt(env.cx.now, Some(RepairState::NoSource));
-            }
+            _ => self.handle_no_remedy(env, local),
         }
     }
 
-    fn try_next_source(&mut self, env: &mut Env<'_>, calls: &mut Calls, own: StoredState) {
-        self.sources.pop();
-        self.position = Bytes::new();
-        self.continue_from(env, calls, own);
+    fn handle_read(
+        &mut self,
+        env: &mut Env<'_>,
+        calls: &mut Calls,
+        source: NodeId,
+        local: StoredState,
+        result: CallResult,
+    ) -> Progress {
+        if result.is_err() && self.coverage == Coverage::Complete {
+            self.coverage = Coverage::Partial;
+        }
+        // A blocked leader gains nothing by handing over to such a peer.
+        let is_no_further = result.as_ref().is_ok_and(|peer| {
+            peer.activity == Activity::Blocked && peer.stored.state.applied <= local.applied
+        });
+        env.replicas
+            .note_peer_blocked(self.group, source, is_no_further);
+        match result.map(|report| report.stored.content) {
+            Ok(Content::Copy(copy)) => {
+                let until = env.cx.now + CATCH_UP_TIME;
+                self.patch_if_caught_up(env, calls, local, Box::new(copy), until)
+            }
+            _ => self.try_next_source(env, calls, local),
+        }
     }
 
-    fn take_local_step(&mut self, env: &mut Env<'_>, calls: &mut Calls, step: Step) {
-        self.phase = Phase::Local;
-        calls.call(
-            env.cx,
-            Caller::Attempt(self.group),
-            env.cx.config.id,
-            self.group,
-            step,
+    fn patch_if_caught_up(
+        &mut self,
+        env: &mut Env<'_>,
+        calls: &mut Calls,
+        local: StoredState,
+        copy: Box<RangeCopy>,
+        until: Mono,
+    ) -> Progress {
+        // A suspended replica has no Raft, so only its storage knows the index.
+        let running = env.replicas.get(self.group);
+        let applied = running
+            .map(|replica| replica.applied.index)
+            .max(local.applied);
+        let is_applied = applied >= copy.at;
+        #[cfg(feature = "mutants")]
+        let is_applied = is_applied || crate::base::mutants::patches_ahead_of_log();
+        if is_applied {
+            // An incomplete copy leaves its hole open. The position keeps the attempt from asking for it again.
+            *self.position() = copy.range.end.clone();
+            self.take_local_step(env, calls, Step::Patch(*copy))
+        } else if env.replicas.is_blocked(self.group) || env.cx.now >= until {
+            self.try_next_source(env, calls, local)
+        } else {
+            self.phase = Phase::CatchingUp { local, copy, until };
+            Progress::Waiting
+        }
+    }
+
+    fn try_next_source(
+        &mut self,
+        env: &mut Env<'_>,
+        calls: &mut Calls,
+        local: StoredState,
+    ) -> Progress {
+        let finished = self.remedies.pop();
+        assert!(
+            matches!(finished, Some(Remedy::Copy { .. })),
+            "a source stays the current remedy while it is read"
         );
+        self.advance(env, calls, local)
     }
 
-    fn fetch_snapshot(&mut self, env: &mut Env<'_>) {
-        let (group, now) = (self.group, env.cx.now);
+    /// How far the current source has been read.
+    fn position(&mut self) -> &mut Bytes {
+        match self.remedies.last_mut() {
+            Some(Remedy::Copy { position, .. }) => position,
+            _ => unreachable!("a source stays the current remedy while it is read"),
+        }
+    }
+
+    fn take_local_step(&mut self, env: &mut Env<'_>, calls: &mut Calls, step: Step) -> Progress {
+        let (node, group) = (env.cx.config.id, self.group);
+        calls.call(env.cx, Caller::Attempt(group), node, group, step);
+        self.phase = Phase::Local;
+        Progress::Waiting
+    }
+
+    fn handle_no_remedy(&mut self, env: &mut Env<'_>, local: StoredState) -> Progress {
+        assert!(
+            self.remedies.is_empty(),
+            "holes count as exhausted only after every remedy"
+        );
+        if self.coverage == Coverage::Complete {
+            self.exhausted = Some(local.holes);
+        }
+        // A replica that still applies would stop doing so for a snapshot, and the peers that could not
+        // copy its holes cannot export them either. But a peer that fails every call may still send a
+        // snapshot, as over a very slow link, and so may one of an older release.
+        if env.replicas.is_blocked(self.group)
+            || self.coverage == Coverage::Partial
+            || !env.can_call_peers()
+        {
+            self.fetch_snapshot(env)
+        } else {
+            Progress::Ended(Outcome::Failed(RepairState::NoSource))
+        }
+    }
+
+    fn fetch_snapshot(&mut self, env: &mut Env<'_>) -> Progress {
+        let group = self.group;
         // A group that still serves would hold its applies while it waits behind other transfers.
         let must_wait = if env.replicas.is_blocked(group) {
             env.snapshots.is_receiving(group)
         } else {
             env.snapshots.is_receiving_any()
         };
-        let Some(at_least) = env
-            .replicas
-            .oldest_usable_snapshot(group)
-            .filter(|_| !must_wait)
-        else {
-            self.phase = Phase::Waiting {
-                until: now + PAUSE_MIN,
-            };
-            return;
+        let oldest_usable = env.replicas.oldest_usable_snapshot(group);
+        let Some(at_least) = oldest_usable.filter(|_| !must_wait) else {
+            return Progress::Ended(Outcome::Postponed);
         };
-        if !env
-            .cx
-            .volumes
-            .has_room(env.cx.config.id, env.cx.volumes.bytes_of(group))
-        {
-            return self.end_attempt(now, Some(RepairState::NoRoom));
+        // The old tables stay until the snapshot is complete, so both must fit.
+        let volumes = &env.cx.volumes;
+        if !volumes.has_room(env.cx.config.id, volumes.bytes_of(group)) {
+            return Progress::Ended(Outcome::Failed(RepairState::NoRoom));
         }
-        let peers = self.live_peers(env);
-        let turn = (self.failures as usize).checked_rem(peers.len());
+        // Each attempt asks the next peer, so one that cannot export does not stop the repair.
+        let peers = live_peers(env, group);
+        let turn = (self.earlier_failures as usize).checked_rem(peers.len());
         let Some(&source) = turn.and_then(|turn| peers.iter().nth_back(turn)) else {
-            return self.end_attempt(now, Some(RepairState::NoSource));
+            return Progress::Ended(Outcome::Failed(RepairState::NoSource));
         };
+        // Without the hold, the applied index could pass the snapshot during the transfer.
         env.replicas.hold(group);
         env.snapshots
             .fetch_for_repair(env.cx, group, source, at_least);
         self.phase = Phase::Fetching;
+        Progress::Waiting
     }
 
-    /// The healthiest come last. A corrupt one may still have what is needed.
-    fn live_peers(&self, env: &Env<'_>) -> Vec<NodeId> {
-        let mut peers = env.members(self.group);
-        peers.retain(|node| *node != env.cx.config.id && env.liveness.is_live(env.cx, *node));
-        peers.sort_by_key(|node| {
-            (
-                !env.liveness.is_slow(env.cx.now, *node),
-                env.liveness.is_undamaged_peer(env.cx, *node),
-            )
-        });
-        peers
+    fn handle_transfer_end(&mut self, env: &mut Env<'_>, calls: &mut Calls) -> Progress {
+        if let Some(cause) = env.snapshots.take_repair_failure(self.group) {
+            Progress::Ended(Outcome::Failed(cause))
+        } else if env.replicas.is_suspended(self.group) || env.replicas.is_frozen(self.group) {
+            // Only the storage's state shows whether the snapshot has ended that.
+            self.take_local_step(env, calls, Step::Inspect)
+        } else {
+            Progress::Ended(Outcome::Repaired)
+        }
     }
 }
 
-fn holes_from(own: &StoredState, position: &Bytes) -> Vec<Hole> {
-    let later = own.holes.iter().filter(|hole| hole.range.end > *position);
+/// The healthiest come last. A corrupt one may still have what is needed.
+fn live_peers(env: &Env<'_>, group: GroupId) -> Vec<NodeId> {
+    let mut peers = env.members(group);
+    peers.retain(|node| *node != env.cx.config.id && env.liveness.is_live(env.cx, *node));
+    peers.sort_by_key(|node| {
+        (
+            !env.liveness.is_slow(env.cx.now, *node),
+            env.liveness.is_undamaged_peer(env.cx, *node),
+        )
+    });
+    peers
+}
+
+/// The parts of the holes from `position` on.
+fn holes_from(state: &StoredState, position: &Bytes) -> Vec<Hole> {
+    let later = state.holes.iter().filter(|hole| hole.range.end > *position);
     later
         .map(|hole| Hole {
             range: position.max(&hole.range.start).clone()..hole.range.end.clone(),
@@ -320,15 +400,7 @@ fn holes_from(own: &StoredState, position: &Bytes) -> Vec<Hole> {
         .collect()
 }
 
-/// The pause after a failed attempt grows to 6.4 s.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
-const DOUBLINGS_MAX: u32 = 6;
-/// These take over a second.
-const FAILURES_REPORTED: u32 = 5;
-/// A leader hands over first, so that no write waits for the repair.
-const HANDOVER_TIME: Duration = Duration::from_millis(300);
-/// By then the storage has reported that a repaired group needs nothing more.
-const REPORT_DELAY: Duration = Duration::from_secs(2);
 const CATCH_UP_TIME: Duration = Duration::from_secs(3);
+/// The second attempt narrows the holes, and the peers probably do so at the same time. The third is the
+/// first that asks for the narrowed holes.
 const EXHAUSTIVE_AFTER: u32 = 2;
-const VERIFY_INTERVAL: Duration = Duration::from_secs(600);

@@ -1,6 +1,11 @@
 //! Runs a step of a repair in the storage of this node or of a peer.
 //!
-//! **Invariant: a call completes exactly once**, unless it is cancelled.
+//! **Invariant: a call completes exactly once**, unless it is cancelled. Its number is unique within one boot of
+//! this node, and is forgotten at the first response or at the timeout. So a duplicate, a late response and
+//! one for an earlier boot are all ignored.
+//!
+//! A request is never resent, but the network may duplicate or delay it. That is safe, because a step either
+//! only reads, or names the discard to which it belongs.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -25,9 +30,13 @@ pub(super) struct Calls {
     awaited: BTreeMap<u64, Awaited>,
     /// The steps that the local storage is taking, for any node.
     running: BTreeMap<u64, Running>,
+    /// Whether the host has ever completed a step. One that was written for an earlier release ignores them.
     has_run_step: bool,
-    pub(super) discarded: Vec<GroupId>,
+    /// The groups in which the local storage has just completed a discard.
+    discarded: Vec<GroupId>,
 }
+
+pub(super) type CallResult = Result<ReplicaReport, PortError>;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Caller {
@@ -39,7 +48,7 @@ pub(super) enum Caller {
 pub(super) struct Completion {
     pub(super) caller: Caller,
     pub(super) node: NodeId,
-    pub(super) result: Result<ReplicaReport, PortError>,
+    pub(super) result: CallResult,
 }
 
 #[derive(Debug)]
@@ -66,6 +75,12 @@ impl Calls {
         group: GroupId,
         step: Step,
     ) {
+        // An attempt and a check match a result to their phase, not to a call.
+        assert!(
+            matches!(caller, Caller::Command(_))
+                || self.awaited.values().all(|call| call.caller != caller),
+            "{caller:?} makes one call at a time"
+        );
         self.last_number += 1;
         let id = CallId {
             boot: cx.config.boot,
@@ -73,7 +88,7 @@ impl Calls {
         };
         let deadline = match caller {
             Caller::Attempt(_) if node != cx.config.id => cx.now + TIMEOUT,
-            // A host of an earlier release may ignore the output. It then gets a repair by snapshot.
+            // If the host ignores the step, the timeout leads to a repair by snapshot.
             Caller::Attempt(_) if !self.has_run_step => cx.now + TIMEOUT * 3,
             Caller::PeerCheck { timeout, .. } => cx.now + timeout,
             // A local step may read a whole group, and a command has a deadline of its own.
@@ -133,6 +148,7 @@ impl Calls {
             is_discard,
         } = self.running.remove(&step)?;
         self.has_run_step = true;
+        // The node must learn of a freeze before any coordinator does.
         if let Ok(response) = &result {
             env.replicas
                 .note_stored_state(env.cx, group, &response.state);
@@ -145,6 +161,10 @@ impl Calls {
         }
         send(env.cx, from, RepairMessage::Response { id, result });
         None
+    }
+
+    pub(super) fn pop_discarded(&mut self) -> Option<GroupId> {
+        self.discarded.pop()
     }
 
     pub(super) fn pop_expired(&mut self, now: Mono) -> Option<Completion> {
@@ -175,11 +195,7 @@ impl Calls {
         });
     }
 
-    fn complete(
-        &mut self,
-        number: u64,
-        result: Result<ReplicaReport, PortError>,
-    ) -> Option<Completion> {
+    fn complete(&mut self, number: u64, result: CallResult) -> Option<Completion> {
         let Awaited { caller, node, .. } = self.awaited.remove(&number)?;
         Some(Completion {
             caller,
@@ -189,6 +205,7 @@ impl Calls {
     }
 }
 
+/// Adds to the storage's response what only the node knows.
 fn report(
     env: &Env<'_>,
     group: GroupId,

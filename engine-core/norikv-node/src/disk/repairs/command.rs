@@ -1,14 +1,29 @@
 //! An operator's request about the corruption of one group. Any node can coordinate it.
 //!
-//! A discard cannot go through the log, since the replicas may be blocked before its entry. Instead:
+//! A command runs in rounds. Each round sends one step to some replicas, and waits for their reports.
 //!
-//! 1. Every replica reports. The list of lost keys must be the one that the operator has confirmed.
-//! 2. Every replica freezes, durably.
-//! 3. Every replica reports again, which shows that none was added meanwhile, and which is furthest ahead.
-//! 4. That one deletes the keys, and continues. The others continue once they have fetched its snapshot.
+//! ```text
+//! Surveying ─┬─ list, or nothing is lost ──► response
+//!            ├─ discard ──► Freezing ──► Verifying ──► Discarding ──► response
+//!            └─ salvage ──► Salvaging ─┬─► response
+//!                               ▲      └─► AwaitingRepair, if a peer may have a key that the page skips
+//!                               └─────────────────┘
+//! ```
 //!
-//! **Invariant: no replica is further than the one that discards.** So every entry has the same result
-//! everywhere. The coordinator stores nothing: after a failure, the operator repeats the request.
+//! A discard cannot go through the log, since the replicas may be blocked before its entry.
+//!
+//! **Invariant: no replica is further ahead than the one that discards.** So every entry has the same result
+//! everywhere:
+//!
+//! 1. The survey reaches every member that this node or any replica knows. One that does not respond fails
+//!    the command, since it may have an intact copy, or be further ahead.
+//! 2. Every replica freezes, durably. It then applies nothing, even after a crash.
+//! 3. Every replica reports again. All are frozen for this discard, so none was added meanwhile, and their
+//!    applied indexes are final. The lost keys must still be those that the operator has confirmed.
+//! 4. The furthest replica deletes the keys, and continues. The others continue only with its snapshot.
+//!
+//! Two coordinators cannot discard at different replicas: both choose by the same rule among the same frozen
+//! replicas. The coordinator stores nothing. After a failure, the operator repeats the request.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -22,25 +37,45 @@ use norikv_protocol::{Admin, Answer, Corruption, CorruptionState, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
 
 use super::Env;
-use super::calls::{Caller, Calls};
+use super::calls::{CallResult, Caller, Calls};
 use super::verdict::{self, Reports};
+use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
 use crate::ports::repair::Step;
 use crate::state_machine::Discards;
-use crate::wire::{Activity, ReplicaReport};
-use crate::{PortError, RequestId};
+use crate::wire::Activity;
 
 #[derive(Debug)]
 pub(super) struct Command {
     request: RequestId,
     group: GroupId,
-    goal: Goal,
     started: Mono,
     deadline: Mono,
     round: Round,
     /// The nodes that this round has asked; `None` until one responds.
-    results: BTreeMap<NodeId, Option<Result<ReplicaReport, PortError>>>,
+    results: BTreeMap<NodeId, Option<CallResult>>,
+}
+
+#[derive(Debug, Clone)]
+enum Round {
+    /// Every member reports. Nothing has changed yet.
+    Surveying(Goal),
+    Freezing(Discard),
+    /// Every member reports again.
+    Verifying(Discard),
+    /// The furthest replica deletes these keys.
+    Discarding(Corruption),
+    /// Replicas read the page that begins at `from`. `verdict` is that of the survey.
+    Salvaging {
+        from: Bytes,
+        verdict: CorruptionState,
+    },
+    /// Gives the repair time `until` then, and surveys again.
+    AwaitingRepair {
+        from: Bytes,
+        until: Mono,
+    },
 }
 
 #[derive(Debug, Clone)]
@@ -50,17 +85,16 @@ enum Goal {
     Salvage { from: Bytes },
 }
 
-#[derive(Debug, Clone)]
-enum Round {
-    Survey { not_before: Mono },
-    Freeze { discard: u64 },
-    Verify { discard: u64 },
-    Discard(Corruption),
-    Salvage(CorruptionState),
+#[derive(Debug, Clone, Copy)]
+struct Discard {
+    /// Above the number of every earlier discard in the group.
+    number: u64,
+    /// Identifies the list of lost keys that the operator has seen.
+    confirmation: u64,
 }
 
 /// Breaks with the response to the operator.
-type Flow = ControlFlow<Result<Answer, Failure>>;
+type Flow<T = ()> = ControlFlow<Result<Answer, Failure>, T>;
 
 impl Command {
     pub(super) fn new(
@@ -88,22 +122,22 @@ impl Command {
             let remedy = env.map.version_remedy(env.cx, env.bootstrap, 5);
             return invalid(&format!("this needs cluster version 5; {remedy}"));
         }
-        let started = env.cx.now;
         Ok(Self {
             request,
             group,
-            goal,
-            started,
+            started: env.cx.now,
             deadline,
-            round: Round::Survey {
-                not_before: started,
-            },
+            round: Round::Surveying(goal),
             results: BTreeMap::new(),
         })
     }
 
-    pub(super) fn handle_result(&mut self, from: NodeId, result: Result<ReplicaReport, PortError>) {
-        self.results.insert(from, Some(result));
+    pub(super) fn handle_result(&mut self, from: NodeId, result: CallResult) {
+        let before = self.results.insert(from, Some(result));
+        assert!(
+            matches!(before, Some(None)),
+            "a round cancels its calls when it ends"
+        );
     }
 
     /// Breaks once the operator has the response.
@@ -121,12 +155,18 @@ impl Command {
     fn advance(&mut self, env: &mut Env<'_>, calls: &mut Calls) -> Flow {
         let is_late = env.cx.now >= self.deadline;
         match self.round {
-            Round::Survey { not_before } if is_late && not_before > self.started => {
+            Round::AwaitingRepair { .. } if is_late => {
                 return self.fail(ErrorKind::TimedOut, "it is still being repaired");
             }
-            Round::Survey { not_before } if env.cx.now < not_before => return Continue(()),
-            Round::Survey { .. } | Round::Verify { .. } => self.ask_new_members(env, calls),
-            Round::Freeze { .. } | Round::Discard(_) | Round::Salvage(_) => {}
+            Round::AwaitingRepair { until, .. } if env.cx.now < until => return Continue(()),
+            // A salvage needs no list of the writes that depend on the holes.
+            Round::Surveying(Goal::Salvage { .. }) | Round::AwaitingRepair { .. } => {
+                self.ask_new_members(env, calls, &Step::Inspect);
+            }
+            Round::Surveying(_) | Round::Verifying(_) => {
+                self.ask_new_members(env, calls, &Step::Report);
+            }
+            Round::Freezing(_) | Round::Discarding(_) | Round::Salvaging { .. } => {}
         }
         let is_awaited = |(node, result): (&NodeId, &Option<_>)| {
             result.is_none() && env.liveness.is_live(env.cx, *node)
@@ -134,7 +174,27 @@ impl Command {
         if !is_late && self.results.iter().any(is_awaited) {
             return Continue(());
         }
+        // A late response must not count for the next round.
         calls.cancel(Caller::Command(self.request));
+        let reports = self.take_reports(is_late)?;
+        self.round = self.next_round(env.cx, calls, reports)?;
+        Continue(())
+    }
+
+    /// Asks the members that this node knows, and those that their reports name. This node may have no
+    /// replica, or one with an old configuration.
+    fn ask_new_members(&mut self, env: &mut Env<'_>, calls: &mut Calls, step: &Step) {
+        let reports = self.results.values().flatten().flatten();
+        let named = reports.flat_map(|report| report.members.iter().copied());
+        for node in Vec::from_iter(named.chain(env.members(self.group))) {
+            if !self.results.contains_key(&node) {
+                self.ask(env.cx, calls, node, step.clone());
+            }
+        }
+    }
+
+    /// Returns the reports of the round that has ended, unless one that it needs is missing.
+    fn take_reports(&mut self, is_late: bool) -> Flow<Reports> {
         let (mut reports, mut missing) = (Reports::new(), None);
         for (node, result) in core::mem::take(&mut self.results) {
             match result {
@@ -146,134 +206,149 @@ impl Command {
                 }
             }
         }
+        let Some(node) = missing else {
+            return Continue(reports);
+        };
         // A node that is down is no obstacle as long as nothing is given up.
-        let is_intact = !reports.is_empty()
-            && verdict::judge(self.group, &reports).state == CorruptionState::Intact;
-        let needs_all = !matches!(self.round, Round::Survey { .. })
-            || !is_intact && !matches!(self.goal, Goal::Salvage { .. });
-        if let Some(node) = missing.filter(|_| needs_all || is_late) {
-            let kind = if is_late {
-                ErrorKind::TimedOut
-            } else {
-                ErrorKind::Corrupt
-            };
-            return self.fail(kind, &format!("{node} does not respond, and may have an intact copy; start it, or remove it from the cluster"));
-        }
-        self.end_round(env.cx, calls, reports)
-    }
-
-    /// Asks the members that this node knows, and those that their reports name.
-    fn ask_new_members(&mut self, env: &mut Env<'_>, calls: &mut Calls) {
-        let step = match self.goal {
-            Goal::List | Goal::Discard { .. } => Step::Report,
-            Goal::Salvage { .. } => Step::Inspect,
-        };
-        let reports = self.results.values().flatten().flatten();
-        let named = reports.flat_map(|report| report.members.iter().copied());
-        for node in Vec::from_iter(named.chain(env.members(self.group))) {
-            if !self.results.contains_key(&node) {
-                self.ask(env.cx, calls, node, step.clone());
+        let is_dispensable = match self.round {
+            Round::Surveying(Goal::Salvage { .. }) | Round::AwaitingRepair { .. } => true,
+            Round::Surveying(Goal::List | Goal::Discard { .. }) => {
+                !reports.is_empty()
+                    && verdict::judge(self.group, &reports).state == CorruptionState::Intact
             }
-        }
+            _ => false,
+        };
+        let kind = match (is_late, is_dispensable) {
+            (true, _) => ErrorKind::TimedOut,
+            (false, false) => ErrorKind::Corrupt,
+            (false, true) => return Continue(reports),
+        };
+        let reason = format!(
+            "{node} does not respond, and may have an intact copy; start it, or remove it from the cluster"
+        );
+        self.fail(kind, &reason)
     }
 
-    fn end_round(&mut self, cx: &mut Context, calls: &mut Calls, reports: Reports) -> Flow {
-        let Some((furthest, state)) = verdict::furthest(&reports) else {
+    /// Begins the round after the one that has produced `reports`.
+    fn next_round(&mut self, cx: &mut Context, calls: &mut Calls, reports: Reports) -> Flow<Round> {
+        if reports.is_empty() {
             return self.fail(ErrorKind::NoLeader, "no live node has a replica");
-        };
-        let corruption = verdict::judge(self.group, &reports);
-        self.round = match (self.round.clone(), self.goal.clone()) {
-            (Round::Survey { .. }, Goal::Salvage { from }) => {
-                // Without their own records, the replicas cannot gather all copies in one of them.
-                let asks_all = corruption.state == CorruptionState::OwnRecordsLost;
-                for &node in reports.keys().filter(|node| asks_all || **node == furthest) {
-                    self.ask(cx, calls, node, Step::Salvage { from: from.clone() });
-                }
-                Round::Salvage(corruption.state)
+        }
+        match self.round.clone() {
+            Round::Surveying(Goal::List) => {
+                Break(Ok(Answer::Corruption(verdict::judge(self.group, &reports))))
             }
-            (Round::Survey { .. }, Goal::Discard { .. })
-                if corruption.state == CorruptionState::Lost =>
-            {
-                self.check_confirmation(&corruption)?;
-                let discard = verdict::last_discard(&reports) + 1;
-                for (node, _) in must_freeze(&reports) {
-                    self.ask(cx, calls, node, Step::Freeze { discard });
-                }
-                Round::Freeze { discard }
+            Round::Surveying(Goal::Discard { confirmation }) => {
+                self.begin_freeze(cx, calls, &reports, confirmation)
             }
-            (Round::Survey { .. }, _) => return Break(Ok(Answer::Corruption(corruption))),
-            (Round::Freeze { discard }, _) => Round::Verify { discard },
-            (Round::Verify { discard }, _) => {
-                if let Some((node, _)) =
-                    must_freeze(&reports).find(|(_, own)| !own.is_frozen() || own.begun != discard)
-                {
-                    return self.fail(
-                        ErrorKind::NoLeader,
-                        &format!("the replica of {node} has changed meanwhile"),
-                    );
-                }
-                self.check_confirmation(&corruption)?;
-                self.ask(
-                    cx,
-                    calls,
-                    furthest,
-                    Step::Discard {
-                        discard,
-                        holes: state.holes.clone(),
-                    },
-                );
-                Round::Discard(corruption)
-            }
-            (Round::Discard(mut discarded), _) => {
+            // The replicas report again only now, when all of them are frozen.
+            Round::Freezing(discard) => Continue(Round::Verifying(discard)),
+            Round::Verifying(discard) => self.begin_discard(cx, calls, &reports, discard),
+            Round::Discarding(mut discarded) => {
                 discarded.state = CorruptionState::Discarded;
-                return Break(Ok(Answer::Corruption(discarded)));
+                Break(Ok(Answer::Corruption(discarded)))
             }
-            (Round::Salvage(verdict), _) => match verdict::best_page(reports) {
-                Some(mut page)
-                    if page.lost.is_empty()
-                        || matches!(
-                            verdict,
-                            CorruptionState::Lost | CorruptionState::OwnRecordsLost
-                        ) =>
-                {
-                    // The time of a blocked group stands still.
-                    page.items
-                        .retain(|item| item.expires_at.is_none_or(|at| at > cx.wall()));
-                    return Break(Ok(Answer::Salvaged(Box::new(page))));
-                }
-                // Nothing is skipped while a peer may have it.
-                _ => Round::Survey {
-                    not_before: cx.now + REPAIR_TIME,
-                },
-            },
-        };
-        Continue(())
+            Round::Surveying(Goal::Salvage { from }) | Round::AwaitingRepair { from, .. } => {
+                Continue(self.begin_salvage(cx, calls, &reports, from))
+            }
+            Round::Salvaging { from, verdict } => end_salvage(cx, reports, from, verdict),
+        }
     }
 
-    fn check_confirmation(&self, corruption: &Corruption) -> Flow {
-        match self.goal {
-            Goal::Discard { confirmation } if confirmation == corruption.confirmation => {
-                Continue(())
-            }
-            _ => self.fail(
-                ErrorKind::PreconditionFailed,
-                "its unreadable keys are not those that were confirmed; list them again",
-            ),
+    fn begin_freeze(
+        &mut self,
+        cx: &mut Context,
+        calls: &mut Calls,
+        reports: &Reports,
+        confirmation: u64,
+    ) -> Flow<Round> {
+        let corruption = verdict::judge(self.group, reports);
+        if corruption.state != CorruptionState::Lost {
+            return Break(Ok(Answer::Corruption(corruption)));
         }
+        self.check_confirmation(&corruption, confirmation)?;
+        // A new number makes the replicas reject the late steps of an earlier coordinator.
+        let number = verdict::last_discard(reports) + 1;
+        for (node, discards) in must_freeze(reports) {
+            assert!(discards.begun < number, "the discard's number is new");
+            self.ask(cx, calls, node, Step::Freeze { discard: number });
+        }
+        Continue(Round::Freezing(Discard {
+            number,
+            confirmation,
+        }))
+    }
+
+    fn begin_discard(
+        &mut self,
+        cx: &mut Context,
+        calls: &mut Calls,
+        reports: &Reports,
+        discard: Discard,
+    ) -> Flow<Round> {
+        let is_frozen =
+            |discards: Discards| discards.is_frozen() && discards.begun == discard.number;
+        if let Some((node, _)) = must_freeze(reports).find(|(_, discards)| !is_frozen(*discards)) {
+            let reason = format!("the replica of {node} has changed meanwhile");
+            return self.fail(ErrorKind::NoLeader, &reason);
+        }
+        // Before it froze, a replica may have overtaken the others, or found another hole.
+        let corruption = verdict::judge(self.group, reports);
+        self.check_confirmation(&corruption, discard.confirmation)?;
+        let (furthest, state) = verdict::furthest(reports).expect("a replica has reported");
+        assert!(
+            (reports.values()).all(|report| report.stored.state.applied <= state.applied),
+            "no replica is further ahead than the one that discards"
+        );
+        let step = Step::Discard {
+            discard: discard.number,
+            holes: state.holes.clone(),
+        };
+        self.ask(cx, calls, furthest, step);
+        Continue(Round::Discarding(corruption))
+    }
+
+    fn begin_salvage(
+        &mut self,
+        cx: &mut Context,
+        calls: &mut Calls,
+        reports: &Reports,
+        from: Bytes,
+    ) -> Round {
+        let verdict = verdict::judge(self.group, reports).state;
+        let (furthest, _) = verdict::furthest(reports).expect("a replica has reported");
+        // Without their own records, the replicas cannot gather all copies in one of them.
+        let asks_all = verdict == CorruptionState::OwnRecordsLost;
+        for &node in reports.keys().filter(|node| asks_all || **node == furthest) {
+            self.ask(cx, calls, node, Step::Salvage { from: from.clone() });
+        }
+        Round::Salvaging { from, verdict }
+    }
+
+    fn check_confirmation(&self, corruption: &Corruption, confirmation: u64) -> Flow {
+        if corruption.confirmation == confirmation {
+            return Continue(());
+        }
+        self.fail(
+            ErrorKind::PreconditionFailed,
+            "its unreadable keys are not those that were confirmed; list them again",
+        )
     }
 
     fn ask(&mut self, cx: &mut Context, calls: &mut Calls, node: NodeId, step: Step) {
-        self.results.insert(node, None);
+        let before = self.results.insert(node, None);
+        assert!(before.is_none(), "a round asks each node once");
         calls.call(cx, Caller::Command(self.request), node, self.group, step);
     }
 
-    fn fail(&self, kind: ErrorKind, reason: &str) -> Flow {
+    fn fail<T>(&self, kind: ErrorKind, reason: &str) -> Flow<T> {
         let group = self.group;
         Break(Err(match self.round {
-            Round::Survey { .. } | Round::Salvage(_) => {
+            Round::Surveying(_) | Round::Salvaging { .. } | Round::AwaitingRepair { .. } => {
                 Failure::refused(kind, format!("{group}: {reason}"))
             }
-            Round::Freeze { .. } | Round::Verify { .. } | Round::Discard(_) => Failure::new(
+            // Nothing thaws a frozen replica, since the discard may already have happened.
+            Round::Freezing(_) | Round::Verifying(_) | Round::Discarding(_) => Failure::new(
                 kind,
                 Applied::Unknown,
                 format!(
@@ -284,7 +359,33 @@ impl Command {
     }
 }
 
-/// A replica that cannot read its record of discards needs a snapshot anyway.
+/// Responds with the best page, unless that skips keys which a repair may still bring back.
+fn end_salvage(
+    cx: &Context,
+    reports: Reports,
+    from: Bytes,
+    verdict: CorruptionState,
+) -> Flow<Round> {
+    let is_final = matches!(
+        verdict,
+        CorruptionState::Lost | CorruptionState::OwnRecordsLost
+    );
+    match verdict::best_page(reports) {
+        Some(mut page) if page.lost.is_empty() || is_final => {
+            // The time of a blocked group stands still, so its storage keeps expired values.
+            page.items
+                .retain(|item| item.expires_at.is_none_or(|at| at > cx.wall()));
+            Break(Ok(Answer::Salvaged(Box::new(page))))
+        }
+        _ => Continue(Round::AwaitingRepair {
+            from,
+            until: cx.now + REPAIR_TIME,
+        }),
+    }
+}
+
+/// The replicas that a discard freezes. One that cannot read its record of discards applies nothing either,
+/// until a snapshot replaces it.
 fn must_freeze(reports: &Reports) -> impl Iterator<Item = (NodeId, Discards)> {
     reports.iter().filter_map(|(node, report)| {
         #[cfg(feature = "mutants")]

@@ -3,17 +3,24 @@
 //! That is needed only on a node without space for two copies. Any other recovering replica keeps its tables.
 //! The peer is the leader, which repeats its invitation until the check has passed. A leader that finds
 //! corruption repairs itself meanwhile, if necessary from this replica.
+//!
+//! ```text
+//! Running ─┬─ intact ──► Passed ──► used once, or expired
+//!    ▲     └─► Failed
+//!    └────────────┘ after a pause
+//! ```
+//!
+//! **Invariant: a check permits one erasure, shortly after it has passed.** The peer's disk may decay later.
 
 use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use norikv_types::{GroupId, Mono, NodeId};
 
-use super::calls::{Caller, Calls};
-use crate::PortError;
+use super::calls::{CallResult, Caller, Calls};
 use crate::base::context::Context;
 use crate::ports::repair::Step;
-use crate::wire::{Activity, ReplicaReport};
+use crate::wire::Activity;
 
 #[derive(Debug, Default)]
 pub(super) struct PeerChecks(BTreeMap<GroupId, Check>);
@@ -60,15 +67,11 @@ impl PeerChecks {
         false
     }
 
-    pub(super) fn handle_result(
-        &mut self,
-        now: Mono,
-        group: GroupId,
-        result: Result<ReplicaReport, PortError>,
-    ) {
+    pub(super) fn handle_result(&mut self, now: Mono, group: GroupId, result: CallResult) {
         let Some(Check::Running { failures }) = self.0.get(&group).copied() else {
             unreachable!("a check waits for its call");
         };
+        // A blocked peer may be frozen or recovering itself, so its copy may not last.
         let is_intact = result.is_ok_and(|report| {
             report.activity == Activity::Applying && report.stored.state.is_intact()
         });

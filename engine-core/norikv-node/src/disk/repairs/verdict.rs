@@ -1,4 +1,17 @@
 //! Decides from the reports of a group's replicas whether any of its keys is lost.
+//!
+//! | verdict | meaning | a discard is |
+//! |---|---|---|
+//! | `Intact` | no replica has a hole, or is frozen | not needed |
+//! | `Repairing` | the furthest replica is intact, or may still get a copy | not allowed |
+//! | `OwnRecordsLost` | what is lost is not only clients' keys | of no use |
+//! | `Lost` | no replica has the keys in the furthest replica's holes | allowed |
+//!
+//! **Invariant: the verdict is `Lost` only if the furthest replica has exhausted its holes and no report shows a
+//! usable copy, or if a discard has already begun.** Only the furthest replica's holes matter, because all
+//! others can take its snapshot.
+//!
+//! The reports come from peers, so nothing here relies on their consistency.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -32,39 +45,46 @@ pub(super) fn furthest(reports: &Reports) -> Option<(NodeId, &StoredState)> {
 
 pub(super) fn judge(group: GroupId, reports: &Reports) -> Corruption {
     let mut corruption = Corruption::default();
-    let Some((node, best)) = furthest(reports) else {
+    let Some((node, state)) = furthest(reports) else {
         return corruption;
     };
-    let states = || reports.values().map(|report| &report.stored.state);
-    corruption.lost = best
-        .holes
-        .iter()
-        .filter_map(|hole| describe_lost(&hole.range))
-        .collect();
+    let holes = || state.holes.iter().map(|hole| &hole.range);
+    corruption.state = classify(group, reports, node);
+    corruption.lost = holes().filter_map(describe_lost).collect();
     if let Content::Dependents(keys) = &reports[&node].stored.content {
         corruption.dependents.clone_from(keys);
     }
-    let bounds = best
-        .holes
-        .iter()
-        .flat_map(|hole| [&hole.range.start, &hole.range.end]);
+    // The confirmation covers the group and every bound, so it cannot permit the loss of any other key.
+    let bounds = holes().flat_map(|range| [&range.start, &range.end]);
     corruption.confirmation =
         bounds.fold(group.0.into(), |hash, bound| xxh3_64_with_seed(bound, hash));
-    let is_interrupted = last_discard(reports) > best.discards.unwrap_or_default().done;
-    corruption.state = if states().all(StoredState::is_intact) {
-        CorruptionState::Intact
-    } else if is_majority_stranded(reports) {
-        CorruptionState::OwnRecordsLost
-    } else if !is_interrupted
-        && (best.is_intact() || !reports[&node].is_exhausted || can_progress(reports, node))
-    {
-        CorruptionState::Repairing
-    } else if group == GroupId::MAP || !best.can_start || corruption.lost.len() < best.holes.len() {
-        CorruptionState::OwnRecordsLost
-    } else {
-        CorruptionState::Lost
-    };
     corruption
+}
+
+fn classify(group: GroupId, reports: &Reports, furthest: NodeId) -> CorruptionState {
+    if (reports.values()).all(|report| report.stored.state.is_intact()) {
+        return CorruptionState::Intact;
+    }
+    if is_majority_stranded(reports) {
+        return CorruptionState::OwnRecordsLost;
+    }
+    let report = &reports[&furthest];
+    let state = &report.stored.state;
+    // Frozen replicas neither give nor take copies, so an interrupted discard can only be completed.
+    let is_interrupted = last_discard(reports) > state.discards.unwrap_or_default().done;
+    let may_heal = state.is_intact() || !report.is_exhausted || can_progress(reports, furthest);
+    if may_heal && !is_interrupted {
+        return CorruptionState::Repairing;
+    }
+    // A group can go on without some of its clients' keys, but not without its sessions, locks or
+    // configuration. Nor can the cluster without its map.
+    let has_only_client_keys =
+        (state.holes.iter()).all(|hole| describe_lost(&hole.range).is_some());
+    if group != GroupId::MAP && state.can_start && has_only_client_keys {
+        CorruptionState::Lost
+    } else {
+        CorruptionState::OwnRecordsLost
+    }
 }
 
 /// Of the replicas' pages from one position, prefers one that skips nothing, then a newer, then a shorter one.
@@ -145,16 +165,17 @@ fn can_progress(reports: &Reports, furthest: NodeId) -> bool {
     }
     let running = reports.values().filter(|report| !is_suspended(report));
     let log_start = running.map(|report| report.released).max();
+    // Such a replica will reach any index that another has applied, unless it is blocked on the way.
     let keeps_up = |report: &ReplicaReport| {
         report.activity == Activity::Applying && report.stored.state.applied >= log_start
     };
-    let can_help = |source: &ReplicaReport, own: &StoredState| {
+    let can_help = |source: &ReplicaReport, receiver: &StoredState| {
         let copy = &source.stored.state;
-        if own.needs_snapshot() {
+        if receiver.needs_snapshot() {
             return copy.is_intact() && keeps_up(source);
         }
         !copy.is_frozen()
-            && own.holes.iter().any(|hole| {
+            && receiver.holes.iter().any(|hole| {
                 let is_recent = keeps_up(source) || copy.applied >= Some(hole.unchanged_since);
                 is_recent && copy.first_intact(&hole.range).is_some()
             })
@@ -162,9 +183,9 @@ fn can_progress(reports: &Reports, furthest: NodeId) -> bool {
     let mut receivers = reports
         .iter()
         .filter(|(node, report)| **node == furthest || keeps_up(report));
-    receivers.any(|(_, own)| {
+    receivers.any(|(_, receiver)| {
         reports
             .values()
-            .any(|source| can_help(source, &own.stored.state))
+            .any(|source| can_help(source, &receiver.stored.state))
     })
 }
