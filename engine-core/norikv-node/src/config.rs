@@ -71,12 +71,17 @@ pub struct NodeConfig {
     /// Whether the host and its storage carry out the steps of a repair, which those of releases before
     /// 0.1.2 do not. Also set by `restore_readable`.
     pub(crate) has_repair_ports: bool,
+    /// What the storage keeps of earlier comparisons of replicas; `None` if it cannot compare them. Also
+    /// set by `restore_readable`.
+    pub(crate) stored_ledgers: Option<Vec<(GroupId, Bytes)>>,
     /// A flush is requested when the unflushed log of all groups exceeds this many bytes.
     pub unflushed_bytes_max: u64,
     /// Snapshot transfer.
     pub snapshot: SnapshotOptions,
     /// Settings for scrubbing, which rereads the log to detect damage.
     pub scrub: ScrubOptions,
+    /// Settings for the comparison of replicas.
+    pub verify: VerifyOptions,
     /// Seeds every random choice of the node.
     pub seed: u64,
 }
@@ -183,6 +188,21 @@ pub struct ScrubOptions {
     pub bytes: u64,
 }
 
+/// Settings for the comparison of replicas, which each leader also runs in the background.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct VerifyOptions {
+    /// A group is compared again this long after its last pass began, and a pass takes at most as long.
+    /// `None` disables the background check.
+    pub period: Option<Duration>,
+    /// How often a node looks for a group that is due. The first time is this long after its start.
+    pub poll_interval: Duration,
+    /// The rate at which the background check reads on each node, unless `period` needs a higher one.
+    pub bytes_per_second: u64,
+    /// How much of a group is compared at one log index.
+    pub piece_bytes: u64,
+}
+
 impl NodeConfig {
     /// The introduction that the node sends to each peer on every connection before the first
     /// frame.
@@ -233,9 +253,11 @@ impl NodeConfig {
             absence_log_bytes_max: 0,
             unreadable_groups: BTreeMap::new(),
             has_repair_ports: false,
+            stored_ledgers: None,
             unflushed_bytes_max: 256 << 20,
             snapshot: SnapshotOptions::default(),
             scrub: ScrubOptions::default(),
+            verify: VerifyOptions::default(),
             seed: id.0,
         }
     }
@@ -259,7 +281,7 @@ pub(crate) struct Suspension {
 /// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
 /// | 4 | every member reports its disk, and answers for its health over the peers' connection; commands of format 6, and cuts |
 /// | 5 | every member accepts a token as the cursor of an HTTP scan; a node reports forwarded requests that are blocked; change streams |
-/// | 6 | the log holds the origin of each replica |
+/// | 6 | the log holds the origin of each replica; replicas are compared, and rebuilt from a chosen one |
 pub const CLUSTER_VERSION_MAX: u16 = 6;
 /// The first cluster version with a map.
 pub(crate) const MAP_VERSION_MIN: u16 = 2;
@@ -269,6 +291,18 @@ impl Default for ScrubOptions {
         Self {
             interval: Some(Duration::from_secs(1)),
             bytes: 256 << 10,
+        }
+    }
+}
+
+impl Default for VerifyOptions {
+    fn default() -> Self {
+        Self {
+            // Two periods leave a day of the promised week for restarts and elections.
+            period: Some(Duration::from_secs(3 * 24 * 3_600)),
+            poll_interval: Duration::from_secs(60),
+            bytes_per_second: 256 << 10,
+            piece_bytes: 2 << 20,
         }
     }
 }

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_protocol::Member;
+use norikv_protocol::{Divergence, Member};
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 use serde::{Deserialize, Serialize};
 
@@ -148,6 +148,13 @@ pub enum Event {
         group: GroupId,
         /// It votes again once its log has reached this position.
         since: Version,
+    },
+    /// A comparison has found that the replicas of a group differ. Nothing is repaired without an operator.
+    ReplicasDiffer(Divergence),
+    /// All keys in which the replicas of a group differed have since been found equal.
+    ReplicasAgree {
+        /// The group.
+        group: GroupId,
     },
 }
 

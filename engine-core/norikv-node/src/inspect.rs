@@ -64,6 +64,7 @@ fn describe(item: Item) -> FrameItem {
         Item::Blocked { .. } => Notice("blocked"),
         Item::Pull(_) | Item::Changes(_) => Notice("changes"),
         Item::Repair(_) => Snapshot("repair"),
+        Item::Verify(_) => Notice("comparison"),
         Item::Terms(..) => Notice("terms"),
         Item::Host { .. } => Notice("report"),
     }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::Decided;
 use crate::host::Stored;
-use crate::ports::{Damage, Query, RepairRequest, RepairResponse};
+use crate::ports::{Damage, Query, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse};
 use crate::{Directory, Event, Origin, PortError, Pressure};
 
 /// An input of a node.
@@ -250,6 +250,13 @@ pub enum Input {
         /// The state from which the replica starts.
         result: Box<Result<Stored, PortError>>,
     },
+    /// An [`Output::Verify`] is done.
+    Verified {
+        /// Its number.
+        step: u64,
+        /// What the storage has returned.
+        result: Box<Result<VerifyResponse, PortError>>,
+    },
 }
 
 /// An output of a node. After every input drain them all, in order.
@@ -414,6 +421,15 @@ pub enum Output {
     Restore {
         /// The group.
         group: GroupId,
+    },
+    /// Call [`Storage::verify`](crate::ports::Storage::verify), then answer with [`Input::Verified`]. Try
+    /// [`run_in_memory`](crate::host::ReadWorker::run_in_memory) before any later output is carried out:
+    /// a step that an apply overtakes leaves its replica unchecked.
+    Verify {
+        /// Pass it back in the answer.
+        step: u64,
+        /// What to do.
+        request: Box<VerifyRequest>,
     },
 }
 

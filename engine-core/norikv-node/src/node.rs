@@ -32,6 +32,7 @@ use crate::disk::absences::Absences;
 use crate::disk::repairs::{self, Repairs};
 use crate::disk::scrub::Scrub;
 use crate::disk::snapshots::Snapshots;
+use crate::disk::verification::Verification;
 use crate::disk::{idle_log, space};
 use crate::host::Stored;
 use crate::io::{Input, Output};
@@ -80,6 +81,7 @@ pub struct Node {
     watches: Watches,
     snapshots: Snapshots,
     repairs: Repairs,
+    verification: Verification,
     liveness: Liveness,
     scrub: Scrub,
     absences: Absences,
@@ -143,6 +145,7 @@ impl Node {
             watches: Watches::default(),
             snapshots: Snapshots::default(),
             repairs: Repairs::new(&cx),
+            verification: Verification::new(&cx),
             liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
             absences: Absences::default(),
@@ -310,6 +313,9 @@ impl Node {
                 }
                 None => self.repair(|repairs, env| repairs.handle_step_done(env, step, *result)),
             },
+            Input::Verified { step, result } => {
+                self.verify(|verification, env| verification.handle_step_done(env, step, *result));
+            }
             Input::Restored { group, result } => self.handle_restored(group, *result),
             Input::Abandoned(calls) => self.requests.drop_abandoned(calls),
             Input::GroupBytes(bytes) => cx.volumes.group_bytes = bytes,
@@ -347,6 +353,7 @@ impl Node {
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.cx.config.snapshot),
             self.repairs.poll_timeout(),
+            self.verification.poll_timeout(),
             self.lifecycle.poll_timeout(),
             self.bootstrap.poll_timeout(),
             self.map.poll_timeout(),
@@ -383,6 +390,7 @@ impl Node {
         self.snapshots
             .handle_timeout(&mut self.cx, &mut self.replicas);
         self.repair(Repairs::handle_timeout);
+        self.verify(Verification::handle_timeout);
         self.lifecycle
             .handle_timeout(&mut self.cx, &self.replicas, &self.map);
         self.bootstrap.handle_timeout(&mut self.cx);
@@ -434,7 +442,22 @@ impl Node {
     }
 
     fn repair<T>(&mut self, step: impl FnOnce(&mut Repairs, &mut repairs::Env<'_>) -> T) -> T {
-        let mut env = repairs::Env {
+        let (repairs, _, mut env) = self.split_for_disk();
+        let result = step(repairs, &mut env);
+        while let Some(group) = self.repairs.pop_discarded() {
+            // Watches can begin again at the next entry.
+            self.start(NewRequest::internal_tick(&self.cx, group));
+        }
+        result
+    }
+
+    fn verify<T>(&mut self, step: impl FnOnce(&mut Verification, &mut repairs::Env<'_>) -> T) -> T {
+        let (_, verification, mut env) = self.split_for_disk();
+        step(verification, &mut env)
+    }
+
+    const fn split_for_disk(&mut self) -> (&mut Repairs, &mut Verification, repairs::Env<'_>) {
+        let env = repairs::Env {
             cx: &mut self.cx,
             replicas: &mut self.replicas,
             liveness: &mut self.liveness,
@@ -443,12 +466,7 @@ impl Node {
             map: &self.map,
             bootstrap: &self.bootstrap,
         };
-        let result = step(&mut self.repairs, &mut env);
-        while let Some(group) = self.repairs.pop_discarded() {
-            // Watches can begin again at the next entry.
-            self.start(NewRequest::internal_tick(&self.cx, group));
-        }
-        result
+        (&mut self.repairs, &mut self.verification, env)
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.

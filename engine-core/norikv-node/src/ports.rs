@@ -10,6 +10,7 @@ mod prefix_set;
 pub(crate) mod repair;
 mod router;
 mod storage;
+pub(crate) mod verification;
 
 pub use membership::{Membership, MembershipOutput};
 pub use nori_raft_wal::{
@@ -19,3 +20,4 @@ pub use prefix_set::PrefixSet;
 pub use repair::{RepairRequest, RepairResponse};
 pub use router::Router;
 pub use storage::{Damage, Export, Maintenance, Origin, Pressure, Query, Staging, Storage};
+pub use verification::{VerifyRequest, VerifyResponse};

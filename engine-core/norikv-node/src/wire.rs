@@ -11,6 +11,7 @@ mod introduction;
 mod repair;
 mod result;
 mod snapshot;
+mod verification;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -35,6 +36,7 @@ pub(crate) use self::snapshot::{
     NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
     StreamId,
 };
+pub(crate) use self::verification::{ComparisonId, VerifyBody, VerifyMessage};
 
 /// The protocol version. Frames of another version are refused.
 pub(crate) const PROTOCOL: u16 = 1;
@@ -142,6 +144,8 @@ pub(crate) enum Item {
     Changes(Changes),
     /// A step of a repair, or its result.
     Repair(Box<RepairMessage>),
+    /// A step of a comparison of replicas. From cluster version 6 on.
+    Verify(Box<VerifyMessage>),
 }
 
 impl Item {
@@ -154,7 +158,7 @@ impl Item {
     /// The number of [`Item::Terms`].
     pub(crate) const TERMS: u16 = 25;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 30;
+    pub(crate) const COUNT: u16 = 31;
 }
 
 /// Names a round in which a node asks for its peers' terms.

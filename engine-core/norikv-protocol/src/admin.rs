@@ -63,6 +63,25 @@ pub enum Admin {
         /// The `next` of the previous page, or empty.
         from: Bytes,
     },
+    /// Compares a piece of the group on all its replicas, at one log index. Answered by `Compared`. Like
+    /// the request below, it needs cluster version 6.
+    Compare {
+        /// The group.
+        group: GroupId,
+        /// The `next` of the previous piece, or empty.
+        from: Bytes,
+        /// Whether the response names the first records that differ. The piece is then shorter.
+        lists_records: bool,
+    },
+    /// Replaces the group's data on all other replicas with that of `source`. Answered by `Rebuilding` once
+    /// they need only its snapshot. After a failure the group may serve nothing until this request is
+    /// repeated.
+    Rebuild {
+        /// The group.
+        group: GroupId,
+        /// The node whose replica is kept.
+        source: NodeId,
+    },
 }
 
 /// What the operator and the survivors know about a group that lost its majority.

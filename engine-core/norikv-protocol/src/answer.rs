@@ -9,8 +9,8 @@ use norikv_placement::{ClusterMap, Leaders};
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::{
-    Change, Corruption, EditResult, Executed, GroupPosition, Page, SalvagePage, StepAnswer, Walked,
-    WatchEvent,
+    Change, Corruption, EditResult, Executed, GroupPosition, Page, ReplicaComparison, SalvagePage,
+    StepAnswer, Walked, WatchEvent,
 };
 
 /// The answer to a successful [`Call`](crate::Call).
@@ -126,6 +126,13 @@ pub enum Answer {
     Turn {
         /// Whether it may go ahead.
         granted: bool,
+    },
+    /// A piece of a group, compared on its replicas.
+    Compared(Box<ReplicaComparison>),
+    /// The source of a rebuild has resumed, and the other replicas fetch its snapshot.
+    Rebuilding {
+        /// The source.
+        source: NodeId,
     },
 }
 

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use norikv_types::{GroupId, NodeId};
 
-use crate::{Member, ReplicaStatus};
+use crate::{Divergence, Member, ReplicaStatus};
 
 /// A node's view of itself and its cluster, for `cluster status`, `/meta/cluster` and the page.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,12 +40,16 @@ pub struct NodeStatus {
     pub repairs: Vec<(GroupId, RepairState)>,
     /// The groups whose replicas here apply and serve nothing until their corruption is repaired or discarded.
     pub blocked: Vec<GroupId>,
+    /// Those of them that wait for the end of a discard or a rebuild.
+    pub frozen: Vec<GroupId>,
     /// The moves of the groups that it leads which wait for space.
     pub waiting_moves: Vec<WaitingMove>,
     /// The members from which nothing has arrived for some seconds, in order of ids.
     pub unheard: Vec<NodeId>,
     /// The oldest lock of each group that it leads and that holds one, in order of ids.
     pub locks: Vec<LockStatus>,
+    /// The groups with a replica here whose replicas were found to differ, in order of ids.
+    pub divergences: Vec<Divergence>,
 }
 
 /// The oldest lock that a transaction across groups holds in a group.
@@ -137,9 +141,11 @@ impl NodeStatus {
             damage: None,
             repairs: Vec::new(),
             blocked: Vec::new(),
+            frozen: Vec::new(),
             waiting_moves: Vec::new(),
             unheard: Vec::new(),
             locks: Vec::new(),
+            divergences: Vec::new(),
         }
     }
 }

@@ -57,6 +57,7 @@ const NODE: [(&str, &[&str]); 7] = [
             "scrub",
             "snapshots",
             "repairs",
+            "verification",
             "absences",
             "idle_log",
             "space",

@@ -10,6 +10,7 @@ mod checkpoints;
 mod chunk;
 mod condition;
 mod damage;
+mod digest;
 mod errors;
 mod expiry_filter;
 mod export;
@@ -29,6 +30,7 @@ mod repair;
 mod scrub;
 mod spool;
 mod staging;
+mod verification;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -50,7 +52,9 @@ use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
 use crate::command::Decided;
-use crate::ports::{Damage, Query, RepairRequest, RepairResponse, Storage};
+use crate::ports::{
+    Damage, Query, RepairRequest, RepairResponse, Storage, VerifyRequest, VerifyResponse,
+};
 use crate::state_machine::{
     ANSWER_BYTES_MAX, Discards, GroupRecord, GroupState, KEY_BYTES_MAX, LockTable, Sessions,
     StateView as _, VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration,
@@ -72,6 +76,7 @@ use self::lsm_view::LsmView;
 use self::positions::Positions;
 use self::scrub::Scrub;
 use self::staging::LsmStaging;
+use self::verification::Pins;
 
 /// The replicated state of a node's groups in one LSM. Clones are handles on the same store.
 #[derive(Debug, Clone)]
@@ -105,6 +110,7 @@ struct Inner {
     had_unusable_group: AtomicBool,
     checkpoints: Arc<Checkpoints>,
     scrub: Mutex<Scrub>,
+    pins: Pins,
 }
 
 /// The in-memory state of one group.
@@ -239,6 +245,7 @@ impl LsmStorage {
                 had_unusable_group: AtomicBool::new(has_unusable_group),
                 checkpoints,
                 scrub,
+                pins: Pins::default(),
             }),
         })
     }
@@ -503,6 +510,10 @@ impl Storage for LsmStorage {
 
     fn repair(&self, group: GroupId, request: &RepairRequest) -> Result<RepairResponse, PortError> {
         self.inner.repair(group, &request.0)
+    }
+
+    fn verify(&self, request: &VerifyRequest) -> Result<VerifyResponse, PortError> {
+        self.inner.verify(&request.0).map(VerifyResponse)
     }
 
     fn scrub_began(&self) -> Option<WallMs> {

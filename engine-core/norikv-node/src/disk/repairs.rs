@@ -12,7 +12,7 @@
 //! | to narrow | to reduce a hole to the keys that are really lost, with the help of the index |
 //! | exhausted | a replica has narrowed its holes and asked every member, and the holes remain |
 //! | discard | an operator's deletion of the keys in the holes |
-//! | frozen | a discard has begun, and the replica lacks its result |
+//! | frozen | a discard or a rebuild has begun, and the replica lacks its result |
 //! | suspended | a replica has no Raft, because the records that it needs to start are unreadable |
 //! | blocked | a replica cannot apply: it is frozen or suspended, or an entry needs a key in a hole |
 //!
@@ -29,13 +29,15 @@
 //! | `schedule` | repeats the attempts, with growing pauses |
 //! | `peer_check` | has a peer read a whole group, before a recovering replica erases its copy |
 //! | `verdict` | decides from the reports of all replicas what is lost |
-//! | `command` | lists, salvages or discards for an operator |
+//! | `rebuild` | decides the rounds that replace all replicas with a chosen one |
+//! | `command` | lists, salvages, discards or rebuilds for an operator |
 //! | `adapters/lsm_storage/repair` | the storage's half: takes the steps |
 
 mod attempt;
 mod calls;
 mod command;
 mod peer_check;
+mod rebuild;
 mod schedule;
 mod verdict;
 
@@ -313,7 +315,7 @@ impl Repairs {
 
 impl Env<'_> {
     /// The nodes that have a replica of `group` or should have one, as far as this node knows.
-    fn members(&self, group: GroupId) -> Vec<NodeId> {
+    pub(super) fn members(&self, group: GroupId) -> Vec<NodeId> {
         let configuration = self
             .replicas
             .get(group)

@@ -31,12 +31,14 @@ impl ReadWorker {
     /// Answers one task if that needs no disk, so that an event loop may call it.
     #[must_use]
     pub fn run_in_memory(&self, task: &ReadTask) -> Option<Input> {
-        let ReadTask::Query { read, query } = task else {
-            return None;
-        };
-        let (read, answer) = (*read, self.storage.query_in_memory(query)?);
-        let result = Ok(answer);
-        Some(Input::ReadDone { read, result })
+        match task {
+            ReadTask::Query { read, query } => Some(Input::ReadDone {
+                read: *read,
+                result: Ok(self.storage.query_in_memory(query)?),
+            }),
+            ReadTask::Verify { request, .. } if request.is_quick() => Some(self.run(task)),
+            _ => None,
+        }
     }
 
     /// Answers one task.
@@ -54,6 +56,10 @@ impl ReadWorker {
             } => Input::Repaired {
                 step: *step,
                 result: self.repair(*group, request).into(),
+            },
+            ReadTask::Verify { step, request } => Input::Verified {
+                step: *step,
+                result: self.storage.verify(request).into(),
             },
             &ReadTask::Restore { group } => Input::Restored {
                 group,

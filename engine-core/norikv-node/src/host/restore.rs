@@ -11,7 +11,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 use super::origins;
 use crate::config::{NodeConfig, Suspension};
 use crate::ports::repair::{Step, StoredState};
-use crate::ports::{RepairRequest, Storage};
+use crate::ports::{RepairRequest, Storage, VerifyRequest, VerifyResponse, verification};
 use crate::{FoundingRole, GroupLog, Origin, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 
 /// A replica's state, restored from the log and the storage.
@@ -101,6 +101,10 @@ pub fn restore_readable(
     let mut restored = BTreeMap::new();
     config.unreadable_groups.clear();
     config.has_repair_ports = inspect(storage, GroupId::MAP).is_some();
+    config.stored_ledgers = match storage.verify(&VerifyRequest(verification::Step::LoadLedgers)) {
+        Ok(VerifyResponse(verification::Content::Ledgers(ledgers))) => Some(ledgers),
+        Ok(_) | Err(_) => None,
+    };
     for group in groups {
         let origin = origins::read(log, storage, group)?;
         let applied = unless_corrupt(

@@ -9,7 +9,7 @@ use norikv_protocol::{Answer, Failure};
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
 use crate::io::Output;
-use crate::ports::{Query, RepairRequest};
+use crate::ports::{Query, RepairRequest, VerifyRequest};
 use crate::{Directory, Event, Lane, Origin, ReadToken, RequestId, SessionId};
 
 /// An [`Output`], sorted by the worker that carries it out. [`route`] converts one to the other.
@@ -76,7 +76,7 @@ pub struct ApplyTask {
     pub entries: raft::Entries,
 }
 
-/// A read of the storage or of the log, or a step of a repair. These may run in any order.
+/// A read of the storage or of the log, or a step of a repair or a comparison. These may run in any order.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "`Output` documents the fields")]
 #[non_exhaustive]
@@ -99,6 +99,11 @@ pub enum ReadTask {
     },
     /// [`Output::Restore`].
     Restore { group: GroupId },
+    /// [`Output::Verify`].
+    Verify {
+        step: u64,
+        request: Box<VerifyRequest>,
+    },
 }
 
 /// A step of an outgoing or incoming snapshot.
@@ -174,6 +179,7 @@ pub fn route(output: Output) -> Task {
             request,
         }),
         Output::Restore { group } => Task::Read(ReadTask::Restore { group }),
+        Output::Verify { step, request } => Task::Read(ReadTask::Verify { step, request }),
         Output::Export { session, group } => {
             Task::Snapshot(SnapshotTask::Export { session, group })
         }

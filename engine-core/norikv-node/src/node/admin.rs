@@ -43,6 +43,9 @@ impl Node {
                 self.start(NewRequest::new(group, Work::no_change(), client, deadline));
                 return Ok(());
             }
+            admin @ Admin::Compare { .. } => {
+                return self.verify(|verifier, env| verifier.start(env, request, admin, deadline));
+            }
             admin => {
                 return self
                     .repair(|repairs, env| repairs.start_command(env, request, admin, deadline));

@@ -279,6 +279,7 @@ impl Node {
         let failure = self.final_failure(Applied::No);
         self.watches.fail_all(&mut self.cx, &failure);
         self.repairs.fail_commands(&mut self.cx, &failure);
+        self.verification.fail_commands(&mut self.cx, &failure);
     }
 
     /// The failure of every call after this node has halted or was removed from the cluster.

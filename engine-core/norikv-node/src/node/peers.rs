@@ -146,6 +146,9 @@ impl Node {
             Item::Repair(message) => {
                 self.repair(|repairs, env| repairs.handle_message(env, from, *message));
             }
+            Item::Verify(message) => {
+                self.verify(|verification, env| verification.handle_message(env, from, *message));
+            }
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }

@@ -142,6 +142,7 @@ impl Node {
             return;
         };
         self.watches.note_applied(cx, replicas, group, &entries);
+        self.verification.note_applied(cx, replicas, group);
         self.sweeps.note_applied(cx, replicas, group, &entries);
         self.requests.note_applied(cx, replicas, group, results);
         while let Some(replica) = self.replicas.get_mut(group)

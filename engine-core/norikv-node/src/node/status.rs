@@ -77,6 +77,7 @@ impl Node {
         let mut status = report::node_status(cx, replicas, map, &self.liveness, &self.planner);
         status.ready = self.ready();
         status.repairs = self.repairs.states();
+        status.divergences = self.verification.divergences();
         status.locks = self.requests.locks.oldest(cx.now);
         status.halted = self.halted.is_some();
         status.calls = u32::try_from(self.requests.table().len()).unwrap_or(u32::MAX);

@@ -10,7 +10,7 @@ use norikv_protocol::{Answer, Listing, Walk};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
-use super::{PrefixSet, RepairRequest, RepairResponse};
+use super::{PrefixSet, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse};
 use crate::command::Decided;
 use crate::{Beginning, Chunk, PortError};
 
@@ -136,6 +136,16 @@ pub trait Storage: Send + Sync + fmt::Debug {
     fn repair(&self, group: GroupId, request: &RepairRequest) -> Result<RepairResponse, PortError> {
         let _ = request;
         let detail = alloc::format!("this storage cannot repair {group} by key range");
+        Err(PortError::new(crate::PortErrorKind::Other, detail))
+    }
+
+    /// Carries out a step of a comparison of replicas.
+    ///
+    /// # Errors
+    /// Any; the replica is then reported as unchecked. The default always fails.
+    fn verify(&self, request: &VerifyRequest) -> Result<VerifyResponse, PortError> {
+        let _ = request;
+        let detail = "this storage cannot compare its replicas";
         Err(PortError::new(crate::PortErrorKind::Other, detail))
     }
 

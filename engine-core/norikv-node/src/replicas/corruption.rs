@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | corrupt | it has unreadable records | as the leader, it tries each write out before proposing it |
 //! | [stuck](super::holds) | a committed entry needs such a record | it applies nothing, and keeps voting |
-//! | frozen | a discard has begun | the same |
+//! | frozen | a discard or a rebuild has begun | the same |
 //! | suspended | its own records were unreadable at the start | it has no Raft, as if its node were down |
 //!
 //! The last three are *blocked*.
@@ -72,10 +72,23 @@ impl LocalReplicas {
             self.corruption
                 .discarded_log
                 .insert(group, discards.resumed_at.max(LogIndex(1)));
-            if self.has_log_from_before_discard(group) {
-                self.release_flushed(cx, group, None);
-            }
+            self.release_log_from_before_discard(cx, group);
         }
+    }
+
+    /// Releases the entries that a new replica must not replay. Returns whether there were any.
+    pub(super) fn release_log_from_before_discard(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+    ) -> bool {
+        let has_any = self.has_log_from_before_discard(group);
+        if has_any {
+            // Later entries stay: the source of a rebuild may need them, and frozen replicas send no snapshot.
+            let end = self.corruption.discarded_log.get(&group).copied();
+            self.release_flushed(cx, group, end);
+        }
+        has_any
     }
 
     pub(crate) fn note_peer_blocked(&mut self, group: GroupId, peer: NodeId, is_blocked: bool) {

@@ -23,8 +23,8 @@ impl LocalReplicas {
     /// Releases entries that are applied and flushed, except those kept for followers and snapshot
     /// transfers. The transfers need the entries after `hold`.
     pub(crate) fn release(&mut self, cx: &mut Context, id: GroupId, hold: Option<LogIndex>) {
-        if self.has_log_from_before_discard(id) {
-            return self.release_flushed(cx, id, None);
+        if self.release_log_from_before_discard(cx, id) {
+            return;
         }
         if cx
             .volumes

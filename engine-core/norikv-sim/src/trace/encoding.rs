@@ -16,7 +16,9 @@ use bytes::Bytes;
 use nori_raft as raft;
 use norikv_node::command::Decided;
 use norikv_node::io::{Input, Output};
-use norikv_node::ports::{Damage, Query, RepairRequest, RepairResponse};
+use norikv_node::ports::{
+    Damage, Query, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse,
+};
 use norikv_node::{
     Chunk, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId, SessionId,
 };
@@ -24,8 +26,8 @@ use norikv_placement::{ClusterMap, MapChange};
 use norikv_protocol::{
     Admin, Answer, Call, Configuration, Consistency, Corruption, Cut, EditPlan, EditResult,
     Executed, Expect, Expiry, Failure, GroupPosition, GroupStatus, Holder, Listing, MapStatus,
-    Member, NodeStatus, Page, PeerState, PeerStatus, Recovery, ReplicaStatus, Replicas, Role,
-    SalvagePage, StepAnswer, Transaction, Txn, Walk, Walked, WatchEvent, WatchPage,
+    Member, NodeStatus, Page, PeerState, PeerStatus, Recovery, ReplicaComparison, ReplicaStatus,
+    Replicas, Role, SalvagePage, StepAnswer, Transaction, Txn, Walk, Walked, WatchEvent, WatchPage,
 };
 use norikv_types::{
     Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
@@ -105,6 +107,7 @@ impl Encode for Input {
             Self::GroupBytes(bytes) => put!(out; 31_u8, bytes),
             Self::LogBytes(bytes) => put!(out; 33_u8, bytes),
             Self::Repaired { step, result } => put!(out; 34_u8, step, **result),
+            Self::Verified { step, result } => put!(out; 36_u8, step, **result),
             Self::Restored { group, result } => put!(out; 35_u8, group, result.is_ok()),
             Self::ClientCall { request, source, call, deadline } => put!(out; 32_u8, request, u64::from_be_bytes(source.tenant.to_bytes()), source.connection, call, deadline),
             other => unknown(other),
@@ -138,6 +141,7 @@ impl Encode for Output {
             Self::Blocked(request) => put!(out; 19_u8, request),
             Self::Repair { step, group, request } => put!(out; 20_u8, step, group, **request),
             Self::Restore { group } => put!(out; 21_u8, group),
+            Self::Verify { step, request } => put!(out; 22_u8, step, **request),
             other => unknown(other),
         }
     }
@@ -199,6 +203,8 @@ impl Encode for Admin {
             Self::ListCorruption { group } => put!(out; 4_u8, group),
             Self::DiscardCorruption { group, confirmation } => put!(out; 5_u8, group, confirmation),
             Self::Salvage { group, from } => put!(out; 6_u8, group, from),
+            Self::Compare { group, from, lists_records } => put!(out; 7_u8, group, from, lists_records),
+            Self::Rebuild { group, source } => put!(out; 8_u8, group, source),
             other => unknown(other),
         }
     }
@@ -230,6 +236,8 @@ impl Encode for Answer {
             Self::Internal(bytes) => put!(out; 19_u8, bytes),
             Self::Corruption(corruption) => put!(out; 20_u8, corruption),
             Self::Salvaged(page) => put!(out; 21_u8, **page),
+            Self::Compared(comparison) => put!(out; 22_u8, **comparison),
+            Self::Rebuilding { source } => put!(out; 23_u8, source),
             other => unknown(other),
         }
     }
@@ -309,6 +317,7 @@ by_serde! {
     Chunk, Decided, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId,
     SessionId, Damage, Duration, (GroupId, u64),
     Corruption, RepairRequest, RepairResponse, SalvagePage,
+    ReplicaComparison, VerifyRequest, VerifyResponse,
 }
 
 impl<T: Encode> Encode for Option<T> {

@@ -56,10 +56,14 @@ impl Inner {
             &replica.locks,
         )
         .reusing(changes, events);
+        let pinned = self.pins.awaited(group);
         while machine.bytes() < BATCH_BYTES
             && let Some(entry) = entries.next()
         {
             decided.push(machine.execute(entry)?);
+            if pinned == Some(entry.index) {
+                break;
+            }
         }
         if machine.record() == before {
             return Ok(());
@@ -93,6 +97,7 @@ impl Inner {
         // A write steps compactions if they are behind.
         let written = self.lsm.write_noting(batch, note);
         let seqno = written.map_err(|error| from_read(&self.lsm, error))?;
+        self.fill_pin(group);
         replica.is_suspended.store(false, Ordering::Relaxed);
         replica.locks.lock().purge();
         replica.positions.lock().applied(seqno, record);

@@ -65,7 +65,7 @@ impl GroupMemory {
         if !self.discards()?.is_frozen() {
             return Ok(());
         }
-        let detail = format!("{group} awaits the end of a discard of corrupt keys");
+        let detail = format!("{group} awaits the end of a discard or a rebuild");
         Err(PortError::new(PortErrorKind::Corrupt, detail))
     }
 }

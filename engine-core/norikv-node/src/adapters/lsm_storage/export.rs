@@ -16,19 +16,27 @@ use super::record_item;
 
 /// Reads a group's records from one snapshot of the LSM, which it holds open.
 ///
-/// **Invariant: the same state gives the same chunks.** The group's record is the first item.
-/// Values that have expired are left out, since compactions remove them at any moment.
+/// **Invariant: the same state gives the same chunks.**
 #[derive(Debug)]
 pub(super) struct LsmExport {
-    group: GroupId,
-    record: GroupRecord,
-    metadata: LsmCursor,
-    data: LsmCursor,
-    /// The group's record at first, then the item that did not fit into the previous chunk.
+    records: LiveRecords,
+    /// The item that did not fit into the previous chunk.
     waiting: Option<(Bytes, Bytes)>,
     /// The number of the next chunk.
     number: u32,
     ended: bool,
+}
+
+/// The logical state of a group, in the order of its stored keys. The group's record is the first item.
+/// Values that have expired are left out, since compactions remove them at any moment.
+#[derive(Debug)]
+pub(super) struct LiveRecords {
+    group: GroupId,
+    record: GroupRecord,
+    /// The group's record, until it is returned.
+    first: Option<(Bytes, Bytes)>,
+    metadata: LsmCursor,
+    data: LsmCursor,
 }
 
 impl LsmExport {
@@ -40,21 +48,46 @@ impl LsmExport {
         record: GroupRecord,
         ranges: [Range<Bytes>; 2],
     ) -> Self {
-        let [metadata, data] = ranges;
         Self {
-            group,
-            record,
-            // The stored record may be older than the view.
-            metadata: view.range(only(&group_key(group)).end, metadata.end),
-            data: view.range(data.start, data.end),
-            waiting: (record != GroupRecord::default()).then(|| record_item(group, record)),
+            records: LiveRecords::new(view, group, record, ranges, &Bytes::new()),
+            waiting: None,
             number: 0,
             ended: false,
         }
     }
 
     fn next_item(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
-        if let Some(item) = self.waiting.take() {
+        match self.waiting.take() {
+            Some(item) => Ok(Some(item)),
+            None => self.records.next(),
+        }
+    }
+}
+
+impl LiveRecords {
+    /// The records whose stored keys are not below `from`. See [`LsmExport::new`].
+    pub(super) fn new(
+        view: &LsmView<'_>,
+        group: GroupId,
+        record: GroupRecord,
+        [metadata, data]: [Range<Bytes>; 2],
+        from: &Bytes,
+    ) -> Self {
+        let cursor =
+            |start: Bytes, end: Bytes| view.range(start.max(from.clone()).min(end.clone()), end);
+        let first = (record != GroupRecord::default()).then(|| record_item(group, record));
+        Self {
+            group,
+            record,
+            first: first.filter(|(key, _)| key >= from),
+            // The stored record may be older than the view.
+            metadata: cursor(only(&group_key(group)).end, metadata.end),
+            data: cursor(data.start, data.end),
+        }
+    }
+
+    pub(super) fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
+        if let Some(item) = self.first.take() {
             return Ok(Some(item));
         }
         let metadata = self.metadata.next()?;
@@ -74,7 +107,7 @@ impl LsmExport {
 
 impl Export for LsmExport {
     fn at(&self) -> Version {
-        self.record.applied
+        self.records.record.applied
     }
 
     fn next_chunk(&mut self, bytes_max: u32) -> Result<Chunk, PortError> {
@@ -95,9 +128,9 @@ impl Export for LsmExport {
         }
         self.ended = self.waiting.is_none();
         let bytes = chunk.finish(&ChunkHead {
-            group: self.group,
+            group: self.records.group,
             number: self.number,
-            at: self.record.applied,
+            at: self.records.record.applied,
             last: self.ended,
         });
         self.number += 1;

@@ -4,8 +4,10 @@
 //! cannot make an origin unreadable. A value is the format, 1, followed by postcard.
 
 use alloc::vec;
+use alloc::vec::Vec;
 
 use nori_lsm::{Lsm, SeqNo, WriteBatch};
+use norikv_types::GroupId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -15,6 +17,8 @@ pub(super) enum Hint {
     CorruptTables,
     ScrubPosition,
     Checkpoint(u8),
+    /// What the comparisons of a group's replicas have shown.
+    Ledger(GroupId),
 }
 
 impl Hint {
@@ -37,11 +41,12 @@ impl Hint {
         lsm.try_write(batch).inspect(|_| lsm.rotate()).is_ok()
     }
 
-    const fn key(self) -> [u8; 4] {
+    fn key(self) -> Vec<u8> {
         match self {
-            Self::CorruptTables => [0, 0xff, 0, 0],
-            Self::ScrubPosition => [0, 0xff, 1, 0],
-            Self::Checkpoint(slot) => [0, 0xff, 2, slot],
+            Self::CorruptTables => vec![0, 0xff, 0, 0],
+            Self::ScrubPosition => vec![0, 0xff, 1, 0],
+            Self::Checkpoint(slot) => vec![0, 0xff, 2, slot],
+            Self::Ledger(group) => [&[0, 0xff, 3][..], &group.0.to_be_bytes()].concat(),
         }
     }
 }

@@ -67,8 +67,13 @@ impl<'a> LsmView<'a> {
 
     /// The store as it is now, for a reader that needs no group's state.
     pub(super) fn new(lsm: &'a Lsm) -> Self {
+        Self::at(lsm, lsm.snapshot())
+    }
+
+    /// The store as of `snapshot`, for a reader that needs no group's state.
+    pub(super) fn at(lsm: &'a Lsm, snapshot: Snapshot) -> Self {
         Self {
-            snapshot: Some(lsm.snapshot()),
+            snapshot: Some(snapshot),
             ..Self::of_writer(lsm)
         }
     }
@@ -89,6 +94,10 @@ impl<'a> LsmView<'a> {
     pub(super) const fn cached(mut self) -> Self {
         self.reads_disk = false;
         self
+    }
+
+    pub(super) fn into_snapshot(self) -> Snapshot {
+        self.snapshot.expect("a writer's view is never kept")
     }
 }
 

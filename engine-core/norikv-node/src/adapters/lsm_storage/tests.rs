@@ -451,6 +451,7 @@ fn every_view_has_the_position_of_its_values_while_another_thread_applies() {
 }
 
 mod damage;
+mod digests;
 mod endings;
 mod in_memory;
 mod indexes;

@@ -45,6 +45,9 @@ pub(crate) struct NodeMetrics {
     store_damaged: Gauge,
     pub(crate) link_cut: Gauge,
     pub(crate) repairs_stalled: Gauge,
+    pub(crate) divergent_groups: Gauge,
+    pub(crate) verified_groups: Counter,
+    pub(crate) verified_bytes: Counter,
     pub(crate) clock_ahead: Gauge,
     pub(crate) transaction_attempts: Counter,
     pub(crate) transaction_conflicts: Counter,
@@ -144,6 +147,18 @@ impl NodeMetrics {
             repairs_stalled: gauge(
                 "norikv_repairs_stalled",
                 "Corrupt groups that this node cannot repair because there is no intact copy or no free space.",
+            )?,
+            divergent_groups: gauge(
+                "norikv_divergent_groups",
+                "Groups on this node whose replicas were found to differ.",
+            )?,
+            verified_groups: counter(
+                "norikv_verified_groups",
+                "Complete comparisons of all replicas of a group on this node.",
+            )?,
+            verified_bytes: counter(
+                "norikv_verified_bytes",
+                "Bytes of keys and values that this node has read to compare replicas.",
             )?,
             link_cut: gauge(
                 "norikv_link_cut",
@@ -283,6 +298,8 @@ impl NodeMetrics {
             | Event::ReplicaBegun { .. }
             | Event::ReplicaRemoved { .. }
             | Event::ReplicaRejoins { .. }
+            | Event::ReplicasDiffer(_)
+            | Event::ReplicasAgree { .. }
             | Event::ReplicaLost { .. }
             | Event::Halted(_) => {}
         }

@@ -10,6 +10,8 @@
 //!                               └─────────────────┘
 //! ```
 //!
+//! A [rebuild](super::rebuild) has rounds of its own.
+//!
 //! A discard cannot go through the log, since the replicas may be blocked before its entry.
 //!
 //! **Invariant: no replica is further ahead than the one that discards.** So every entry has the same result
@@ -38,6 +40,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
 
 use super::Env;
 use super::calls::{CallResult, Caller, Calls};
+use super::rebuild::{Next, Rebuild};
 use super::verdict::{self, Reports};
 use crate::RequestId;
 use crate::base::context::Context;
@@ -76,6 +79,7 @@ enum Round {
         from: Bytes,
         until: Mono,
     },
+    Rebuilding(Rebuild),
 }
 
 #[derive(Debug, Clone)]
@@ -104,30 +108,36 @@ impl Command {
         deadline: Mono,
     ) -> Result<Self, Failure> {
         let invalid = |message: &str| Err(Failure::refused(ErrorKind::Invalid, message));
-        let (group, goal) = match admin {
-            Admin::ListCorruption { group } => (group, Goal::List),
+        let (group, round) = match admin {
+            Admin::ListCorruption { group } => (group, Round::Surveying(Goal::List)),
             Admin::DiscardCorruption {
                 group,
                 confirmation,
-            } => (group, Goal::Discard { confirmation }),
+            } => (group, Round::Surveying(Goal::Discard { confirmation })),
             Admin::Salvage { group, from } if group != GroupId::MAP => {
-                (group, Goal::Salvage { from })
+                (group, Round::Surveying(Goal::Salvage { from }))
             }
+            Admin::Rebuild { group, source } => (group, Round::Rebuilding(Rebuild::new(source))),
             _ => return invalid("this node does not support the request"),
         };
         if !env.cx.has_group(group) {
             return invalid(&format!("there is no {group} in this cluster"));
         }
-        if !env.can_call_peers() {
-            let remedy = env.map.version_remedy(env.cx, env.bootstrap, 5);
-            return invalid(&format!("this needs cluster version 5; {remedy}"));
+        let version = if matches!(round, Round::Rebuilding(_)) {
+            6
+        } else {
+            5
+        };
+        if env.map.version() < version {
+            let remedy = env.map.version_remedy(env.cx, env.bootstrap, version);
+            return invalid(&format!("this needs cluster version {version}; {remedy}"));
         }
         Ok(Self {
             request,
             group,
             started: env.cx.now,
             deadline,
-            round: Round::Surveying(goal),
+            round,
             results: BTreeMap::new(),
         })
     }
@@ -166,7 +176,20 @@ impl Command {
             Round::Surveying(_) | Round::Verifying(_) => {
                 self.ask_new_members(env, calls, &Step::Report);
             }
-            Round::Freezing(_) | Round::Discarding(_) | Round::Salvaging { .. } => {}
+            Round::Rebuilding(rebuild) if is_late && rebuild.awaits_source() => {
+                let reason = format!(
+                    "the replica of {} has not caught up in time",
+                    rebuild.source
+                );
+                return self.fail(ErrorKind::TimedOut, &reason);
+            }
+            Round::Rebuilding(rebuild) if rebuild.is_survey() => {
+                self.ask_new_members(env, calls, &Step::Inspect);
+            }
+            Round::Freezing(_)
+            | Round::Discarding(_)
+            | Round::Salvaging { .. }
+            | Round::Rebuilding(_) => {}
         }
         let is_awaited = |(node, result): (&NodeId, &Option<_>)| {
             result.is_none() && env.liveness.is_live(env.cx, *node)
@@ -252,6 +275,19 @@ impl Command {
                 Continue(self.begin_salvage(cx, calls, &reports, from))
             }
             Round::Salvaging { from, verdict } => end_salvage(cx, reports, from, verdict),
+            Round::Rebuilding(rebuild) => match rebuild.next(&reports) {
+                Ok(Next::Survey(rebuild)) => Continue(Round::Rebuilding(rebuild)),
+                Ok(Next::Ask(rebuild, nodes, step)) => {
+                    for node in nodes {
+                        self.ask(cx, calls, node, step.clone());
+                    }
+                    Continue(Round::Rebuilding(rebuild))
+                }
+                Ok(Next::Done) => Break(Ok(Answer::Rebuilding {
+                    source: rebuild.source,
+                })),
+                Err((kind, reason)) => self.fail(kind, &reason),
+            },
         }
     }
 
@@ -343,19 +379,21 @@ impl Command {
 
     fn fail<T>(&self, kind: ErrorKind, reason: &str) -> Flow<T> {
         let group = self.group;
-        Break(Err(match self.round {
-            Round::Surveying(_) | Round::Salvaging { .. } | Round::AwaitingRepair { .. } => {
-                Failure::refused(kind, format!("{group}: {reason}"))
+        // Nothing thaws a frozen replica, since the discard may already have happened.
+        let interrupted = match self.round {
+            Round::Freezing(_) | Round::Verifying(_) | Round::Discarding(_) => "discard",
+            Round::Rebuilding(rebuild) if rebuild.may_have_frozen() => "rebuild",
+            Round::Surveying(_)
+            | Round::Salvaging { .. }
+            | Round::AwaitingRepair { .. }
+            | Round::Rebuilding(_) => {
+                return Break(Err(Failure::refused(kind, format!("{group}: {reason}"))));
             }
-            // Nothing thaws a frozen replica, since the discard may already have happened.
-            Round::Freezing(_) | Round::Verifying(_) | Round::Discarding(_) => Failure::new(
-                kind,
-                Applied::Unknown,
-                format!(
-                    "{group}: {reason}. The group may serve nothing until the discard is repeated"
-                ),
-            ),
-        }))
+        };
+        let message = format!(
+            "{group}: {reason}. The group may serve nothing until the {interrupted} is repeated"
+        );
+        Break(Err(Failure::new(kind, Applied::Unknown, message)))
     }
 }
 

@@ -1,0 +1,131 @@
+//! What one replica knows from the comparisons of its group.
+//!
+//! **Invariant: a ledger claims only what its replica has heard.** The pass advances, and a finding
+//! shrinks, only by a comparison of all members that continues where the last one ended. So a lost
+//! message can make a replica repeat work or keep an alert, but never skip keys or drop an alert. Every
+//! replica keeps a ledger, so the next leader continues the pass.
+
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_protocol::{Divergence, ReplicaComparison};
+use norikv_types::{GroupId, WallMs};
+use serde::{Deserialize, Serialize};
+
+/// This is a stored format: see `docs/formats/state.md`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Ledger {
+    pass: Pass,
+    finding: Option<Finding>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+enum Pass {
+    #[default]
+    NotStarted,
+    /// All keys before `next` were compared since `began`.
+    Running {
+        began: WallMs,
+        next: Bytes,
+    },
+    Complete {
+        began: WallMs,
+    },
+}
+
+/// All differences that are known lie in the stored keys `from..to`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Finding {
+    divergence: Divergence,
+    from: Bytes,
+    to: End,
+}
+
+/// The end of a range of stored keys.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum End {
+    Before(Bytes),
+    OfGroup,
+}
+
+impl Ledger {
+    /// Notes the comparison of the piece that begins at `from`. Returns whether it completes a pass.
+    pub(super) fn record(
+        &mut self,
+        group: GroupId,
+        now: WallMs,
+        from: &Bytes,
+        comparison: &ReplicaComparison,
+    ) -> bool {
+        let end = comparison.next.clone().map_or(End::OfGroup, End::Before);
+        let has_all_members = comparison.unchecked.is_empty() && !comparison.copies.is_empty();
+        if comparison.differs() {
+            self.widen_finding(Divergence::new(group, comparison), from, &end);
+        } else if has_all_members {
+            self.shrink_finding(from, &end);
+        }
+        has_all_members && self.advance_pass(now, from, end)
+    }
+
+    /// Where the background check should continue; `None` if the last pass began less than `period` ago.
+    pub(super) fn due_from(&self, now: WallMs, period: Duration) -> Option<Bytes> {
+        match &self.pass {
+            Pass::NotStarted => Some(Bytes::new()),
+            Pass::Running { next, .. } => Some(next.clone()),
+            // After the clocks were set back, the last pass may lie far in the future.
+            Pass::Complete { began } => {
+                (Duration::from_millis(now.0.abs_diff(began.0)) >= period).then(Bytes::new)
+            }
+        }
+    }
+
+    pub(super) fn divergence(&self) -> Option<&Divergence> {
+        self.finding.as_ref().map(|finding| &finding.divergence)
+    }
+
+    fn widen_finding(&mut self, divergence: Divergence, from: &Bytes, end: &End) {
+        let (mut from, mut to) = (from.clone(), end.clone());
+        if let Some(earlier) = self.finding.take() {
+            (from, to) = (from.min(earlier.from), to.max(earlier.to));
+        }
+        self.finding = Some(Finding {
+            divergence,
+            from,
+            to,
+        });
+    }
+
+    /// A rebuild, a replaced node or clients' writes may have made the replicas equal again.
+    fn shrink_finding(&mut self, from: &Bytes, end: &End) {
+        let Some(finding) = self.finding.as_mut() else {
+            return;
+        };
+        if !covers(from, end, &finding.from) {
+            return;
+        }
+        match end {
+            End::Before(next) if *end < finding.to => finding.from = next.clone(),
+            End::Before(_) | End::OfGroup => self.finding = None,
+        }
+    }
+
+    fn advance_pass(&mut self, now: WallMs, from: &Bytes, end: End) -> bool {
+        let began = match &self.pass {
+            Pass::Running { began, next } if covers(from, &end, next) => *began,
+            Pass::NotStarted | Pass::Complete { .. } if from.is_empty() => now,
+            Pass::NotStarted | Pass::Running { .. } | Pass::Complete { .. } => return false,
+        };
+        self.pass = match end {
+            End::Before(next) => Pass::Running { began, next },
+            End::OfGroup => Pass::Complete { began },
+        };
+        matches!(self.pass, Pass::Complete { .. })
+    }
+}
+
+fn covers(from: &Bytes, end: &End, key: &Bytes) -> bool {
+    from <= key && End::Before(key.clone()) < *end
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,152 @@
+//! The ledgers of this node's replicas, which survive a restart as hints in the storage.
+//!
+//! A new finding is stored at once. Progress is stored after some minutes, since each write costs a
+//! flush, and a lost position only repeats work.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_protocol::{Divergence, ReplicaComparison};
+use norikv_types::{GroupId, Mono};
+
+use super::ledger::Ledger;
+use super::mail::{Mail, StepId};
+use crate::Event;
+use crate::base::context::Context;
+use crate::ports::verification::Step;
+use crate::replicas::LocalReplicas;
+
+#[derive(Debug)]
+pub(super) struct Ledgers {
+    by_group: BTreeMap<GroupId, Ledger>,
+    /// The groups whose ledgers have a finding, so that a timeout need not look at all.
+    divergent: Vec<GroupId>,
+    /// The groups whose stored ledgers are outdated.
+    unstored: BTreeSet<GroupId>,
+    /// When to store them.
+    store_at: Option<Mono>,
+    /// The write that is under way, and its groups.
+    storing: Option<(StepId, BTreeSet<GroupId>)>,
+}
+
+impl Ledgers {
+    pub(super) fn new(cx: &Context) -> Self {
+        let stored = cx.config.stored_ledgers.iter().flatten();
+        // An unreadable ledger counts as none.
+        let decoded = stored
+            .filter_map(|(group, encoded)| Some((*group, postcard::from_bytes(encoded).ok()?)));
+        let mut ledgers = Self {
+            by_group: decoded.collect(),
+            divergent: Vec::new(),
+            unstored: BTreeSet::new(),
+            store_at: None,
+            storing: None,
+        };
+        ledgers.note_findings(cx);
+        ledgers
+    }
+
+    pub(super) fn record(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        from: &Bytes,
+        comparison: &ReplicaComparison,
+    ) {
+        let ledger = self.by_group.entry(group).or_default();
+        let before = ledger.clone();
+        if ledger.record(group, cx.wall(), from, comparison) {
+            cx.metrics.verified_groups.add(1);
+        }
+        if *ledger == before {
+            return;
+        }
+        let event = match (before.divergence(), ledger.divergence()) {
+            (None, Some(divergence)) => Some(Event::ReplicasDiffer(divergence.clone())),
+            (Some(_), None) => Some(Event::ReplicasAgree { group }),
+            (None, None) | (Some(_), Some(_)) => None,
+        };
+        let Some(event) = event else {
+            return self.store_by(cx.now + STORE_INTERVAL, [group]);
+        };
+        self.store_by(cx.now, [group]);
+        self.note_findings(cx);
+        cx.emit_event(event);
+    }
+
+    pub(super) fn handle_timeout(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        mail: &mut Mail,
+    ) {
+        self.forget_removed(cx, replicas);
+        if self.poll_timeout().is_some_and(|at| at <= cx.now) {
+            self.store(cx, mail);
+        }
+    }
+
+    pub(super) fn handle_step_done(&mut self, now: Mono, step: StepId, is_stored: bool) {
+        if let Some((_, groups)) = self.storing.take_if(|(awaited, _)| *awaited == step)
+            && !is_stored
+        {
+            self.store_by(now + RETRY_INTERVAL, groups);
+        }
+    }
+
+    /// Only one write is under way, so that an older ledger never overwrites a newer one.
+    pub(super) fn poll_timeout(&self) -> Option<Mono> {
+        self.store_at.filter(|_| self.storing.is_none())
+    }
+
+    /// See [`Ledger::due_from`].
+    pub(super) fn due_from(&self, cx: &Context, group: GroupId) -> Option<Bytes> {
+        match self.by_group.get(&group) {
+            Some(ledger) => ledger.due_from(cx.wall(), cx.config.verify.period?),
+            None => Some(Bytes::new()),
+        }
+    }
+
+    pub(super) fn divergences(&self) -> impl Iterator<Item = &Divergence> {
+        self.by_group.values().filter_map(Ledger::divergence)
+    }
+
+    /// A node without a replica hears of no more comparisons, so its alert would never end.
+    fn forget_removed(&mut self, cx: &Context, replicas: &LocalReplicas) {
+        let groups = self.divergent.iter().copied();
+        let is_removed =
+            |group: &GroupId| !replicas.contains(*group) && !replicas.is_suspended(*group);
+        for group in Vec::from_iter(groups.filter(is_removed)) {
+            self.by_group.remove(&group);
+            self.store_by(cx.now, [group]);
+            self.note_findings(cx);
+        }
+    }
+
+    fn store_by(&mut self, deadline: Mono, groups: impl IntoIterator<Item = GroupId>) {
+        self.unstored.extend(groups);
+        self.store_at = Some(self.store_at.map_or(deadline, |at| at.min(deadline)));
+    }
+
+    fn store(&mut self, cx: &mut Context, mail: &mut Mail) {
+        let groups = core::mem::take(&mut self.unstored);
+        let encode = |ledger| postcard::to_allocvec(ledger).expect("a vector takes any ledger");
+        let ledgers = groups.iter().map(|group| {
+            let encoded = self.by_group.get(group).map(encode).unwrap_or_default();
+            (*group, Bytes::from(encoded))
+        });
+        let step = mail.take_step(cx, Step::StoreLedgers(ledgers.collect()));
+        (self.storing, self.store_at) = (Some((step, groups)), None);
+    }
+
+    fn note_findings(&mut self, cx: &Context) {
+        self.divergent = Vec::from_iter(self.divergences().map(|divergence| divergence.group));
+        let count = i64::try_from(self.divergent.len()).unwrap_or(i64::MAX);
+        cx.metrics.divergent_groups.set(count);
+    }
+}
+
+const STORE_INTERVAL: Duration = Duration::from_secs(300);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);

@@ -1,0 +1,38 @@
+//! The messages with which replicas are compared. They need cluster version 6.
+
+use bytes::Bytes;
+use norikv_protocol::{ReplicaComparison, Unchecked};
+use norikv_types::{GroupId, LogIndex, NodeId};
+use serde::{Deserialize, Serialize};
+
+use crate::ports::verification::{Piece, PieceQuery};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct VerifyMessage {
+    pub(crate) group: GroupId,
+    pub(crate) id: ComparisonId,
+    pub(crate) body: VerifyBody,
+}
+
+/// Chosen by the node that wants the comparison.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ComparisonId {
+    pub(crate) node: NodeId,
+    pub(crate) boot: u64,
+    pub(crate) number: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum VerifyBody {
+    /// To the leader. Any other node ignores it.
+    Compare(PieceQuery),
+    /// From the leader to each replica.
+    Read { index: LogIndex, query: PieceQuery },
+    /// The response to `Read`.
+    Report(Result<Piece, Unchecked>),
+    /// From the leader to each replica, and to the node that wanted the comparison.
+    Compared {
+        from: Bytes,
+        comparison: ReplicaComparison,
+    },
+}
