@@ -165,6 +165,13 @@ groups:
           summary: "{{ $labels.instance }} cannot repair its corrupt data"
           description: "Some keys may be unreadable, and backups may fail. `norikv doctor` reports what the repair needs."
 
+      - alert: NorikvReplicasDiffer
+        expr: norikv_divergent_groups > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A group with a replica on {{ $labels.instance }} has replicas that differ"
+          description: "Reads may return different results. The majority may be wrong, so do not replace any node. `norikv doctor` names the group and the nodes."
+
       - alert: NorikvScrubOverdue
         expr: norikv_store_scrub_age_seconds > 8 * 24 * 3600
         for: 10m

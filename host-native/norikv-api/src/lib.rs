@@ -37,6 +37,7 @@ mod transaction;
 pub mod ttl;
 pub mod turn;
 mod txn;
+pub mod verification;
 mod watch;
 mod whole;
 

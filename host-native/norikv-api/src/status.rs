@@ -9,6 +9,7 @@ use norikv_protocol::{
 use norikv_types::{GroupId, NodeId};
 use serde::{Deserialize, Serialize};
 
+use crate::verification::DivergenceBody;
 use crate::{MapStatusBody, NodeAddress, ReplicasBody};
 
 /// One node's view of itself and its cluster.
@@ -125,6 +126,9 @@ pub struct ReportBody {
     /// How busy it has lately been; absent in its first seconds, and in older releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub load: Option<LoadBody>,
+    /// The groups with a replica here whose replicas were found to differ.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub divergences: Vec<DivergenceBody>,
 }
 
 /// A node's load in its last interval of 5 s.
@@ -167,6 +171,9 @@ pub struct RepairBody {
     /// Whether the replica applies and serves nothing meanwhile.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub blocked: bool,
+    /// Whether it is blocked until a discard or a rebuild has ended.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub frozen: bool,
 }
 
 /// A replica that the map assigns to a node without room for it.
@@ -189,6 +196,7 @@ impl From<(GroupId, RepairState)> for RepairBody {
             group: group.0,
             state: state.word().to_owned(),
             blocked: false,
+            frozen: false,
         }
     }
 }
@@ -230,6 +238,7 @@ impl From<ClusterBody> for ReportBody {
             timed_out: Vec::new(),
             locks: Vec::new(),
             load: None,
+            divergences: Vec::new(),
         }
     }
 }

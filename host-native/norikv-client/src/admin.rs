@@ -4,6 +4,7 @@ mod token_recovery;
 
 use hyper::Method;
 use norikv_api::corruption::{CorruptionBody, CorruptionRequest, SalvageBody, SalvageRequest};
+use norikv_api::verification::{CompareRequest, ComparisonBody, RebuildBody};
 use norikv_api::{
     ChangeReplicasBody, CompactionBody, HealthBody, LeadersBody, MapBody, MapChangeBody,
     RecoverBody, ReplicasBody, TransferBody,
@@ -121,6 +122,32 @@ impl Client {
     ) -> Result<SalvageBody, Error> {
         let path = format!("/admin/groups/{group}/salvage");
         self.admin(Method::POST, &path, Some(request)).await
+    }
+
+    /// Compares one piece of `group` on all its replicas. With a slow replica this takes up to 7 s, which
+    /// is longer than the default [`attempt_timeout`](crate::Config::attempt_timeout).
+    ///
+    /// # Errors
+    /// See [`Error`]. Needs cluster version 6, and a leader.
+    pub async fn compare(
+        &self,
+        group: u32,
+        request: &CompareRequest,
+    ) -> Result<ComparisonBody, Error> {
+        let path = format!("/admin/groups/{group}/compare");
+        self.admin(Method::POST, &path, Some(request)).await
+    }
+
+    /// Replaces the data of `group` on all other replicas with that on `source`. It returns before they
+    /// have fetched the snapshot.
+    ///
+    /// # Errors
+    /// See [`Error`]. Needs cluster version 6, and a response from every replica. If the outcome is unknown,
+    /// the group may serve nothing until the request is repeated.
+    pub async fn rebuild(&self, group: u32, source: u64) -> Result<RebuildBody, Error> {
+        let path = format!("/admin/groups/{group}/rebuild");
+        self.admin(Method::POST, &path, Some(&RebuildBody::new(source)))
+            .await
     }
 
     /// Starts to drop the deleted and expired data of the endpoint's node.

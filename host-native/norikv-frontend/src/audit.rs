@@ -57,7 +57,10 @@ impl Change {
             Call::ChangeMap(change) => describe_change(change),
             Call::SetLeaders(leaders) => format!("set leaders {leaders}"),
             Call::Admin(admin)
-                if !matches!(admin, Admin::ListCorruption { .. } | Admin::Salvage { .. }) =>
+                if !matches!(
+                    admin,
+                    Admin::ListCorruption { .. } | Admin::Salvage { .. } | Admin::Compare { .. }
+                ) =>
             {
                 describe_admin(admin)
             }
@@ -171,6 +174,7 @@ fn describe_admin(admin: &Admin) -> String {
         Admin::Flush { group } => format!("flush {group}"),
         Admin::Recover { group, .. } => format!("recover {group}"),
         Admin::DiscardCorruption { group, .. } => format!("discard the corrupt keys of {group}"),
+        Admin::Rebuild { group, source } => format!("rebuild {group} from {source}"),
         other => format!("{other:?}"),
     }
 }

@@ -3,6 +3,7 @@
 
 pub mod certificates;
 mod diagnosis;
+mod divergence;
 mod findings;
 mod locks;
 mod members;
@@ -20,6 +21,7 @@ use norikv_api::DiskBody;
 use norikv_types::GroupId;
 
 pub use self::diagnosis::Diagnosis;
+pub use self::divergence::name_copies;
 pub use self::findings::Finding;
 pub use self::findings::space::check_space;
 pub(crate) use self::members::{Peers, TOPIC};

@@ -67,6 +67,13 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::StorageRepaired => {
             tracing::info!(target: "lifecycle", "the corrupt tables are repaired");
         }
+        Event::ReplicasDiffer(divergence) => {
+            let (group, copies) = (divergence.group.0, &divergence.copies);
+            tracing::error!(group, ?copies, "{REPLICAS_DIFFER}");
+        }
+        Event::ReplicasAgree { group } => {
+            tracing::info!(target: "lifecycle", group = group.0, "the replicas are equal again");
+        }
         Event::Split { peer } => tracing::error!("{own} and {peer} {SPLIT}"),
         Event::FrameRefused { from, reason } => {
             tracing::warn!(from = from.0, ?reason, "frame rejected");
@@ -97,5 +104,7 @@ const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, a
 const DISK_STALLED: &str = "the disk is stalled: an I/O operation has been blocked for several \
     seconds. If it stays hung, `norikv doctor` says whether to stop this node";
 /// Logged when the storage meets damage.
+const REPLICAS_DIFFER: &str = "the replicas of this group differ; `norikv cluster verify` shows the \
+    first keys";
 const STORAGE_DAMAGED: &str = "a table is corrupt, so this node leaves leadership to its peers \
     and fetches the groups from them; `norikv doctor` says whether you need to act";

@@ -88,7 +88,7 @@ impl ReadQueues {
                     }
                 }
             }
-            _ => None,
+            _ => self.worker.run_in_memory(&task),
         };
         if result.is_none() {
             let queue = match task {

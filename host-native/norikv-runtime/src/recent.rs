@@ -114,6 +114,12 @@ fn describe(own: NodeId, event: &Event) -> Option<(String, Option<GroupId>, bool
         Event::ClockOutvoted { ahead_ms } if *ahead_ms != 0 => {
             plain("detected clock skew from the majority".into(), true)
         }
+        Event::ReplicasDiffer(divergence) => of(
+            "found different replicas of".into(),
+            &divergence.group,
+            true,
+        ),
+        Event::ReplicasAgree { group } => of("found equal replicas of".into(), group, false),
         Event::Split { peer } => plain(format!("split from {peer}"), true),
         _ => None,
     }

@@ -26,7 +26,9 @@ use norikv_node::config::CLUSTER_VERSION_MAX;
 
 use crate::output::Output;
 pub(crate) use backup::Backup;
-pub(crate) use cluster::{Cluster, Init, Invite, Join, LeadersArgs, MayStop, Recover, Setting};
+pub(crate) use cluster::{
+    Cluster, Init, Invite, Join, LeadersArgs, MayStop, Rebuild, Recover, Setting,
+};
 use doctor::DOCTOR_HELP;
 pub(crate) use doctor::Doctor;
 use keys::{DEL_HELP, GET_HELP, SCAN_HELP, TTL_HELP, TXN_HELP};

@@ -107,6 +107,15 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             members::remember(&client, &target.data_dir).await;
             Ok(code)
         }
+        Command::Cluster(
+            args @ (crate::cli::Cluster::Verify | crate::cli::Cluster::Rebuild(_)),
+        ) => {
+            let client = client_with(&target, |config| {
+                config.timeout = target.timeout().unwrap_or(COMPARISON_TIMEOUT * 3);
+                config.attempt_timeout = COMPARISON_TIMEOUT;
+            })?;
+            cluster::run(&client, args, &target, output).await
+        }
         Command::Cluster(args) => {
             let client = client(&target)?;
             let command = cluster::run(&client, args, &target, output);
@@ -261,4 +270,6 @@ impl From<Range> for Bounds {
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const LONG_TIMEOUT: Duration = Duration::from_secs(60);
+/// Longer than a leader waits for a slow replica.
+const COMPARISON_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPT_TIMEOUT_MIN: Duration = Duration::from_millis(500);

@@ -8,6 +8,7 @@ use axum::extract::{Path, Request};
 use axum::http::{Response, StatusCode};
 use http_body_util::{BodyExt, Limited};
 use norikv_api::corruption::{CorruptionBody, CorruptionRequest, SalvageBody, SalvageRequest};
+use norikv_api::verification::{CompareRequest, ComparisonBody, RebuildBody};
 use norikv_api::{
     ChangeReplicasBody, CompactionBody, LeadersBody, MapBody, MapChangeBody, RecoverBody,
     TransferBody, path,
@@ -100,6 +101,43 @@ pub(crate) async fn salvage<S: Service>(
         let from = path::decode(&body.from)
             .map_err(|error| format!("`from` must be the `next` of a page: {error}"))?;
         Ok((Admin::Salvage { group, from }, timeout))
+    });
+    execute(&service, admin).await
+}
+
+/// `POST /admin/groups/{group}/compare`.
+pub(crate) async fn compare<S: Service>(
+    service: Guarded<S>,
+    group: Group,
+    request: Request,
+) -> Response<Body> {
+    let parsed = parse::<CompareRequest>(group, request).await;
+    let admin = parsed.and_then(|(group, body, timeout)| {
+        let from = path::decode(&body.from)
+            .map_err(|error| format!("`from` must be the `next` of a comparison: {error}"))?;
+        let lists_records = body.list_records;
+        Ok((
+            Admin::Compare {
+                group,
+                from,
+                lists_records,
+            },
+            timeout,
+        ))
+    });
+    execute(&service, admin).await
+}
+
+/// `POST /admin/groups/{group}/rebuild`.
+pub(crate) async fn rebuild<S: Service>(
+    service: Guarded<S>,
+    group: Group,
+    request: Request,
+) -> Response<Body> {
+    let parsed = parse::<RebuildBody>(group, request).await;
+    let admin = parsed.map(|(group, body, timeout)| {
+        let source = NodeId(body.source);
+        (Admin::Rebuild { group, source }, timeout)
     });
     execute(&service, admin).await
 }
@@ -205,6 +243,12 @@ async fn execute<S: Service>(
                 reply::json(StatusCode::OK, &CorruptionBody::from(&corruption))
             }
             Ok(Answer::Salvaged(page)) => reply::json(StatusCode::OK, &SalvageBody::from(&*page)),
+            Ok(Answer::Compared(comparison)) => {
+                reply::json(StatusCode::OK, &ComparisonBody::from(&*comparison))
+            }
+            Ok(Answer::Rebuilding { source }) => {
+                reply::json(StatusCode::OK, &RebuildBody::new(source.0))
+            }
             other => reply::of_result(other),
         },
         Err(why) => reply::refused(ErrorKind::Invalid, why),

@@ -50,6 +50,8 @@ impl Api for Http {
                 post(admin::corruption::<S>),
             )
             .route("/admin/groups/{group}/salvage", post(admin::salvage::<S>))
+            .route("/admin/groups/{group}/compare", post(admin::compare::<S>))
+            .route("/admin/groups/{group}/rebuild", post(admin::rebuild::<S>))
             .route("/admin/groups/{group}/recover", post(admin::recover::<S>))
             .route(
                 "/admin/map",

@@ -20,6 +20,8 @@ pub enum Diagnosis {
     Rejoining(BTreeSet<u64>),
     /// The replicas repair each other without help.
     Repairing,
+    /// The replicas were found to differ, and some wait for the end of a rebuild.
+    Rebuilding,
     /// A repair has no space on this node.
     NoSpace(u64),
     /// These nodes are down, and the group needs their copies or their votes.
@@ -41,6 +43,9 @@ impl fmt::Display for Diagnosis {
             ),
             Self::Repairing => f.write_str(
                 "wait while the replicas repair each other; if this recurs, replace the disk",
+            ),
+            Self::Rebuilding => f.write_str(
+                "wait while the replicas fetch the chosen copy; if `norikv cluster rebuild` was interrupted, run it again",
             ),
             Self::NoSpace(node) => write!(
                 f,
@@ -95,6 +100,8 @@ impl Survey {
                 Diagnosis::NodesDown(down)
             } else if let Some(node) = in_state(RepairState::NoRoom) {
                 Diagnosis::NoSpace(node)
+            } else if self.is_rebuilding(group) {
+                Diagnosis::Rebuilding
             } else if has_no_source && in_state(RepairState::Pending).is_none() {
                 Diagnosis::NoCopy
             } else if repairs.is_empty() {
@@ -103,6 +110,13 @@ impl Survey {
                 Diagnosis::Repairing
             },
         )
+    }
+
+    /// Whether a rebuild of `group` has begun, and has not ended on every replica that responds.
+    pub fn is_rebuilding(&self, group: GroupId) -> bool {
+        let mut repairs = self.damage.values().flat_map(|(_, repairs)| repairs);
+        self.divergence_of(group).is_some()
+            && repairs.any(|repair| repair.group == group.0 && repair.frozen)
     }
 
     /// The nodes whose replicas of a group may have lost their votes.

@@ -90,7 +90,8 @@ impl Survey {
             .chain([timeouts(&self.slow_links())])
             .chain(disks)
             .chain(self.old_locks().into_iter().map(Some));
-        let groups = problems.into_iter().flatten().chain(split);
+        let groups = problems.into_iter().flatten();
+        let groups = groups.chain(self.divergence_problems()).chain(split);
         machines.flatten().chain(groups).collect()
     }
 
@@ -252,10 +253,17 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody], worst: &Diagnos
     let blocked =
         groups(true).map(|groups| format!("; this blocks all keys of {groups} on this node"));
     let effect = String::from_iter(serving.into_iter().chain(blocked));
+    // A frozen replica need not have a corrupt table.
+    let is_only_frozen = !repairs.is_empty() && repairs.iter().all(|repair| repair.frozen);
+    let cause = if is_only_frozen {
+        ""
+    } else {
+        "a table is corrupt: "
+    };
     Problem {
         check: "disk",
         place: name_nodes([node]),
-        found: format!("a table is corrupt: {found}{effect}"),
+        found: format!("{cause}{found}{effect}"),
         remedy: worst.to_string(),
     }
 }

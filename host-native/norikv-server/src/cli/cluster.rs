@@ -32,6 +32,12 @@ pub(crate) enum Cluster {
     /// List the keys that are corrupt on every replica. With --confirm, delete them so that their
     /// groups can recover. Exits with 1 if any remain.
     DiscardCorrupt(DiscardCorrupt),
+    /// Compare the replicas of every group while the cluster serves. Exits with 1 if any differ, and
+    /// with 3 if some could not be checked.
+    Verify,
+    /// Replace the replicas of a group that differ with the copy on one node. Without --yes, only
+    /// shows the difference.
+    Rebuild(Rebuild),
     /// Pause automatic replica rebalancing.
     Pause,
     /// Resume automatic replica rebalancing.
@@ -96,6 +102,28 @@ pub(crate) struct DiscardCorrupt {
     /// The confirmation code printed with the list. Nothing is deleted if the list has changed.
     #[arg(long, value_name = "CODE")]
     pub(crate) confirm: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Rebuild {
+    /// The group's number, or `map`.
+    #[arg(value_parser = group_or_map)]
+    pub(crate) group: u32,
+    /// The node whose copy is kept.
+    #[arg(long, value_name = "NODE", value_parser = number(1..=u64::MAX))]
+    pub(crate) from: u64,
+    /// Perform the rebuild. What differs on the other nodes is lost permanently.
+    #[arg(long)]
+    pub(crate) yes: bool,
+}
+
+fn group_or_map(text: &str) -> Result<u32, String> {
+    match text {
+        "map" => Ok(norikv_types::GroupId::MAP.0),
+        _ => {
+            (text.parse()).map_err(|_not_a_number| "expected a group's number, or `map`".to_owned())
+        }
+    }
 }
 
 #[derive(Debug, Subcommand)]

@@ -7,7 +7,9 @@ mod discard_corrupt;
 pub(super) mod invite;
 pub(super) mod leaders;
 mod may_stop;
+mod rebuild;
 mod recover;
+mod verify;
 
 use std::process::ExitCode;
 
@@ -62,6 +64,8 @@ pub(super) async fn run(
         Cluster::DiscardCorrupt(args) => {
             return discard_corrupt::run(client, args.confirm.as_deref(), output).await;
         }
+        Cluster::Verify => return verify::run(client, output).await,
+        Cluster::Rebuild(args) => return rebuild::run(client, &args, output).await,
         Cluster::MayStop(args) => return may_stop::run(client, &args, output).await,
         Cluster::Set(Setting::Leaders(args)) => return leaders::set(client, args, output).await,
         Cluster::Drain(member) => MapChangeBody::Drain(member.node),

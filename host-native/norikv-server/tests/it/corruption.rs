@@ -1,5 +1,6 @@
 //! The rows of the table "Corruption" in `docs/concepts/guarantees.md` that concern the storage.
 
+mod divergence;
 pub(crate) mod files;
 mod history;
 mod rounds;

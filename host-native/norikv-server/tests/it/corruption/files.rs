@@ -44,3 +44,21 @@ pub(crate) fn corrupt_footers(node: &Path) {
         flip(&table, table.metadata().unwrap().len() - 30);
     }
 }
+
+/// Writes a client's key into the store of a stopped node, as only a bug would. `None` deletes it.
+pub(crate) fn tamper(node_directory: &Path, key: &str, value: Option<&str>) {
+    let options = nori_lsm::Options {
+        log: nori_lsm::Log::External,
+        ..nori_lsm::Options::default()
+    };
+    let store = nori_lsm::Lsm::open(node_directory.join("store/data"), options).unwrap();
+    let shard = norikv_placement::shard_of(key.as_bytes());
+    let stored_key = [&[2][..], &shard.0.to_be_bytes(), key.as_bytes()].concat();
+    match value {
+        // A value without an expiry, with the version 1-1.
+        Some(value) => store.put(&stored_key, &[&[1, 1, 1], value.as_bytes()].concat()),
+        None => store.delete(&stored_key),
+    }
+    .unwrap();
+    store.flush().unwrap();
+}

@@ -16,7 +16,7 @@ use super::nodes::Nodes;
 use super::promtool::{Then, assert_fires};
 use super::{doc, succeed, wait_until};
 use crate::cluster::signal;
-use crate::corruption::files::corrupt_value;
+use crate::corruption::files::{corrupt_value, tamper};
 use crate::corruption::value;
 use crate::{http, norikv, output_text, wait_for};
 
@@ -55,6 +55,25 @@ fn read_panic_raises_an_alert() {
     let mut after = before.clone();
     *after.get_mut("norikv_read_panics_total").unwrap() += 1.0;
     assert_fires("NorikvReadPanicked", &before, &after, Then::Stays);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn replicas_that_differ_raise_an_alert() {
+    let nodes = Nodes::init(3);
+    let [_first, _second, third] = [1, 2, 3].map(|node| nodes.start(node, &mut norikv()));
+    let before = nodes.healthy(1);
+    nodes.healthy(3);
+
+    drop(third);
+    tamper(&nodes.path("node-3"), "ghost", Some("boo"));
+    let _third = nodes.start(3, &mut norikv());
+    wait_for("a difference", || {
+        let verified = nodes.command("cluster verify").output().unwrap();
+        output_text(&verified).contains("differ").then_some(())
+    });
+    let after = nodes.scrape_when(1, "norikv_divergent_groups", |groups| groups > 0.0);
+    assert_fires("NorikvReplicasDiffer", &before, &after, Then::Stays);
 }
 
 #[test]

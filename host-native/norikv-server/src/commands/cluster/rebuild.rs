@@ -1,0 +1,111 @@
+//! `cluster rebuild`: makes a group's replicas equal again, from the one that the operator has chosen.
+
+use std::process::ExitCode;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use norikv_api::verification::{CompareRequest, Unchecked};
+use norikv_client::Client;
+use norikv_host::health::{Survey, name_copies, name_groups};
+use norikv_types::GroupId;
+
+use super::verify::{EXIT_UNCHECKED, GroupReport, PRINT_INTERVAL, Progress, State, verify_group};
+use crate::cli::Rebuild;
+use crate::output::{self, Output};
+
+pub(super) async fn run(client: &Client, args: &Rebuild, output: Output) -> Result<ExitCode> {
+    let (group, source) = (args.group, args.from);
+    let name = name_groups([GroupId(group)]);
+    // The replicas of an interrupted rebuild are frozen, and cannot be compared.
+    let survey = Survey::take(client).await?;
+    if survey.is_rebuilding(GroupId(group)) {
+        output::note(format!("{name}: an earlier rebuild has not ended"));
+    } else {
+        let before = verify(client, group).await?;
+        if before.state == State::Equal {
+            return conclude(
+                &before,
+                "all replicas are equal; nothing was changed",
+                output,
+            );
+        }
+        check_choice(&before, source)?;
+        output::note(before.describe_difference());
+    }
+    if !args.yes {
+        bail!(
+            "nothing was changed. With --yes, all other replicas of {name} permanently lose what differs from node {source}"
+        );
+    }
+
+    client.rebuild(group, source).await?;
+    await_snapshots(client, group)
+        .await
+        .context("the rebuild continues in the background; run `norikv cluster verify` later")?;
+    let after = verify(client, group).await?;
+    let success = format!("all replicas now equal that of node {source}");
+    conclude(&after, &success, output)
+}
+
+async fn verify(client: &Client, group: u32) -> Result<GroupReport> {
+    verify_group(client, group, &mut Progress::new(1)?).await
+}
+
+/// A replica that could not be compared may hold the only right copy.
+fn check_choice(report: &GroupReport, source: u64) -> Result<()> {
+    let name = name_groups([GroupId(report.group)]);
+    if let Some(omission) = report.omissions().next() {
+        bail!(
+            "{name}: {omission}. Nothing was changed; try again once `norikv cluster verify` checks all replicas"
+        );
+    }
+    ensure!(
+        report.copies.concat().contains(&source),
+        "node {source} has no replica of {name}; choose among {}",
+        name_copies(&[report.copies.concat()])
+    );
+    Ok(())
+}
+
+async fn await_snapshots(client: &Client, group: u32) -> Result<()> {
+    let mut printed_at = Instant::now();
+    loop {
+        let piece = client.compare(group, &CompareRequest::default()).await?;
+        let waiting = piece
+            .unchecked
+            .iter()
+            .filter(|replica| matches!(replica.reason, Unchecked::Corrupt | Unchecked::Behind));
+        let waiting = Vec::from_iter(waiting.map(|replica| replica.node));
+        if waiting.is_empty() {
+            return Ok(());
+        }
+        if printed_at.elapsed() >= PRINT_INTERVAL {
+            printed_at = Instant::now();
+            let nodes = name_copies(&[waiting]);
+            output::note(format!(
+                "waiting for the snapshot on {nodes}; `norikv doctor` reports any obstacle"
+            ));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+fn conclude(report: &GroupReport, success: &str, output: Output) -> Result<ExitCode> {
+    let name = name_groups([GroupId(report.group)]);
+    let (text, code) = match report.state {
+        State::Equal => (format!("{name}: {success}"), ExitCode::SUCCESS),
+        State::Different => (report.describe_difference(), ExitCode::FAILURE),
+        State::Unchecked => {
+            let omissions = Vec::from_iter(report.omissions()).join("; ");
+            let text = format!("{name}: {omissions}. Run `norikv cluster verify` later");
+            (text, ExitCode::from(EXIT_UNCHECKED))
+        }
+    };
+    match output {
+        Output::Json => output::json(report)?,
+        Output::Table => output::line(text)?,
+    }
+    Ok(code)
+}
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);

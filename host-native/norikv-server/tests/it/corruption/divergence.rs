@@ -1,0 +1,142 @@
+//! `cluster verify` and `cluster rebuild`, on replicas that really differ.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+
+use super::files::tamper;
+use super::{KEYS, Stored, open_watch, records};
+use crate::cluster::{Node, Started};
+use crate::{http, output_text, wait_for};
+
+/// Nodes 1 and 2 have a key that was never written, and lack one that was. Only node 3 is right.
+fn wrong_majority() -> (Stored, Vec<Started>) {
+    let stored = Stored::new("3", "1");
+    for node in &stored.nodes[..2] {
+        tamper(&node.folder, "ghost", Some("a secret"));
+        tamper(&node.folder, "key07", None);
+    }
+    let running = stored.start();
+    stored.until_ready();
+    (stored, running)
+}
+
+fn local_status(node: &Node, key: &str) -> u16 {
+    let path = format!("/kv/{key}?consistency=stale_ok");
+    wait_for("a local read", || {
+        let status = http::get(&node.http, &path)?.status;
+        [200, 404].contains(&status).then_some(status)
+    })
+}
+
+/// Writes keys until `stop` is set. Returns those that were acknowledged.
+fn write_until(stop: &AtomicBool, node: &Node) -> Vec<String> {
+    let keys = (0..5_000).take_while(|_| !stop.load(Ordering::Relaxed));
+    keys.map(|number| format!("written{number}"))
+        .filter(|key| {
+            let response = http::ask(&node.http, "PUT", &format!("/kv/{key}"), &[], b"1");
+            response.is_some_and(|response| response.status < 300)
+        })
+        .collect()
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn difference_is_named_survives_a_restart_and_is_not_repaired() {
+    let (stored, running) = wrong_majority();
+    let verified = stored.until("cluster verify", "the map: all replicas are equal");
+    let text = output_text(&verified);
+    assert_eq!(verified.status.code(), Some(1), "{text}");
+    for expected in [
+        "group 0: the replicas differ: nodes 1, 2 against node 3",
+        "key ghost: version 1-1 on nodes 1, 2; absent on node 3",
+        "key key07: absent on nodes 1, 2; version ",
+    ] {
+        assert!(text.contains(expected), "{text}");
+    }
+    assert!(!text.contains("secret"), "{text}");
+
+    // This waits for the flush that stores the finding.
+    assert!(stored.run("compact").status.success());
+    drop(running);
+    let _running = stored.start();
+    let doctor = stored.until("doctor", "nodes 1, 2 against node 3");
+    assert!(!doctor.status.success() && !output_text(&doctor).contains("ghost"));
+    for route in ["/meta/cluster", "/ui/overview"] {
+        let body = http::get(&stored.nodes[0].http, route).unwrap().json();
+        let body = body.to_string();
+        assert!(body.contains("diverge") || body.contains("replicas differ"));
+        assert!(!body.contains("ghost"), "{body}");
+    }
+
+    stored.until("cluster rebuild 0 --from 3", "With --yes");
+    stored.until("cluster rebuild 0 --from 4 --yes", "node 4 has no replica");
+    assert_eq!(local_status(&stored.nodes[0], "ghost"), 200);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn rebuild_from_a_follower_in_the_minority_loses_no_write() {
+    let (stored, running) = wrong_majority();
+    wait_for("a leader that is wrong", || {
+        let transferred = stored.run("shard transfer 0 1");
+        transferred.status.success().then_some(())
+    });
+    assert!(stored.run("backup create backups").status.success());
+    let watches = Vec::from_iter(stored.nodes.iter().map(open_watch));
+
+    let stop = AtomicBool::new(false);
+    let written = thread::scope(|scope| {
+        let writer = scope.spawn(|| write_until(&stop, &stored.nodes[0]));
+        wait_for("the rebuild", || {
+            let rebuilt = stored.run("cluster rebuild 0 --from 3 --yes");
+            rebuilt.status.success().then_some(())
+        });
+        stop.store(true, Ordering::Relaxed);
+        writer.join().unwrap()
+    });
+
+    assert!(!written.is_empty());
+    stored.until(
+        "cluster verify",
+        "group 0 and the map: all replicas are equal",
+    );
+    for node in &stored.nodes {
+        assert_eq!(local_status(node, "ghost"), 404);
+        assert_eq!(local_status(node, "key07"), 200);
+        let status = http::get(&node.http, "/meta/cluster").unwrap().json();
+        assert_eq!(status.get("divergences"), None);
+    }
+    let exported = output_text(&stored.run("export --prefix written"));
+    for key in &written {
+        assert!(exported.contains(&format!("{key}\t")), "{key} is lost");
+    }
+    for mut watch in watches {
+        // The watch may block on its output until that is read.
+        io::read_to_string(watch.0.stdout.take().unwrap()).unwrap();
+        let error = io::read_to_string(watch.0.stderr.take().unwrap()).unwrap();
+        assert!(error.contains("compacted"), "{error}");
+    }
+
+    assert!(stored.run("del --prefix written --yes").status.success());
+    let backup = output_text(&stored.run("backup create backups --output json"));
+    assert!(backup.contains("\"keys\":100"), "it is not full: {backup}");
+    stored.expect_everywhere(running, &records(0..KEYS));
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn replica_that_is_down_is_unchecked_and_stops_a_rebuild() {
+    let (stored, mut running) = wrong_majority();
+    running.pop();
+    let verified = stored.until(
+        "cluster verify",
+        "group 0 and the map: the replica on node 3 is unchecked",
+    );
+    assert_eq!(verified.status.code(), Some(3));
+    assert!(!output_text(&verified).contains("equal"));
+
+    let rebuilt = stored.run("cluster rebuild 0 --from 1 --yes");
+    assert!(output_text(&rebuilt).contains("Nothing was changed"));
+    assert_eq!(local_status(&stored.nodes[1], "ghost"), 200);
+}
