@@ -29,6 +29,9 @@
 //! **Nodes with different settings ignore each other**: they would place keys and count majorities
 //! differently. Each introduces itself on every connection before its first frame.
 
+mod compatibility;
+mod decision;
+
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
@@ -36,20 +39,14 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_protocol::Failure;
-use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
+use norikv_types::{ErrorKind, Mono, NodeId};
 
+use self::compatibility::{mismatch, refusal, too_old};
 use crate::base::context::Context;
-#[cfg(feature = "mutants")]
-use crate::base::mutants;
 use crate::config::{MAP_VERSION_MIN, NodeConfig};
-use crate::io::Output;
 use crate::mismatch::Ids;
-use crate::replicas::LocalReplicas;
 use crate::wire::{FrameReader, Introduction, Item};
-use crate::{
-    Directory, DirectoryId, Event, FoundingRole, FrameRefusal, InitialCluster, Lane, Mismatch,
-    Setting,
-};
+use crate::{Directory, Event, FoundingRole, FrameRefusal, Lane, Mismatch};
 
 /// The peers' introductions, and the progress of the decision to found or join.
 #[derive(Debug)]
@@ -286,207 +283,6 @@ impl Bootstrap {
         }
     }
 
-    /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
-    /// Then decides the same for the map's group.
-    pub(crate) fn decide(&mut self, cx: &mut Context) {
-        if self.settling.is_some() {
-            return;
-        }
-        let mut directory = cx.config.directory.clone();
-        if cx.is_undecided() {
-            let Some((role, founders)) = self.decision(cx) else {
-                return;
-            };
-            directory.standing = role;
-            directory.founders = founders;
-        }
-        directory.map_founders = match self.map_founders(cx, &directory) {
-            Some(founders) => founders,
-            None if cx.is_undecided() => Vec::new(),
-            None => return,
-        };
-        self.settling = Some(directory.clone());
-        cx.outbox.push_back(Output::Settle(directory));
-    }
-
-    fn decision(&self, cx: &Context) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
-        let (own, id) = (cx.config.id, cx.config.directory.id);
-        let mut answered = BTreeMap::from([(own, id)]);
-        // The list of founders from the first peer that reports a non-empty one.
-        let mut reported = Vec::new();
-        let mut exists_without = cx.config.initial_cluster == InitialCluster::Existing;
-        for (peer, state) in &self.peers {
-            let directory = match state {
-                Peer::Refused(_) => continue,
-                Peer::Legacy => {
-                    exists_without = true;
-                    continue;
-                }
-                Peer::Known(introduction) => &introduction.directory,
-            };
-            // The answers of nodes that joined later show only that the cluster exists.
-            if cx.config.nodes.contains(peer) {
-                answered.insert(*peer, directory.id);
-            }
-            let decided = directory.standing != FoundingRole::Undecided;
-            exists_without |= decided && !directory.names(own, id);
-            if reported.is_empty() {
-                reported.clone_from(&directory.founders);
-            }
-        }
-        let nodes = cx.config.nodes.len();
-        let enough = match cx.config.initial_cluster {
-            InitialCluster::New => {
-                answered.len() > nodes / 2
-                    && (answered.len() == nodes
-                        || !reported.is_empty()
-                        || self.can_found_every_group(cx, &answered))
-            }
-            InitialCluster::Unknown | InitialCluster::Existing => answered.len() == nodes,
-        };
-        #[cfg(feature = "mutants")]
-        if mutants::founds_unasked() {
-            return Some((FoundingRole::Founder, answered.into_iter().collect()));
-        }
-        if exists_without {
-            return Some((FoundingRole::Joined, reported));
-        }
-        let founders = if reported.is_empty() {
-            answered.into_iter().collect()
-        } else {
-            reported
-        };
-        enough.then_some((FoundingRole::Founder, founders))
-    }
-
-    /// Whether the majority of nodes that has `answered` may go ahead without the others. A node that
-    /// comes later gets its replicas from leaders, so each group must be able to elect one without it.
-    fn can_found_every_group(
-        &self,
-        cx: &Context,
-        answered: &BTreeMap<NodeId, DirectoryId>,
-    ) -> bool {
-        // Nodes that start together should agree on the list, since one that any list omits only joins.
-        let is_list_stable = cx.now.since(self.last_met) >= STABLE_AFTER;
-        cx.all_groups().all(|group| {
-            let voters = cx.router.replicas(group);
-            let present = voters.iter().filter(|node| answered.contains_key(node));
-            voters.len() == cx.config.nodes.len()
-                || (is_list_stable && present.count() > voters.len() / 2)
-        })
-    }
-
-    /// The founding directories of the map's group, once they are known for certain.
-    fn map_founders(
-        &self,
-        cx: &Context,
-        decided: &Directory,
-    ) -> Option<Vec<(NodeId, DirectoryId)>> {
-        let Directory { id, .. } = cx.config.directory;
-        if cx.config.version_max < MAP_VERSION_MIN || cx.config.directory.has_map() {
-            return None;
-        }
-        let own = (cx.config.id, id);
-        let mut answered = BTreeMap::from([own]);
-        let mut reported = &Vec::new();
-        for (peer, state) in &self.peers {
-            let Peer::Known(introduction) = state else {
-                continue;
-            };
-            let directory = &introduction.directory;
-            if directory.has_map() && !directory.map_founders.contains(&own) {
-                return Some(directory.map_founders.clone());
-            }
-            if introduction.version_max >= MAP_VERSION_MIN {
-                answered.insert(*peer, directory.id);
-            }
-            if reported.is_empty() {
-                reported = &directory.map_founders;
-            }
-        }
-        let has_all = (cx.config.nodes.iter()).all(|node| answered.contains_key(node));
-        if !has_all && !self.has_all_founders(cx, decided, &answered) {
-            return None;
-        }
-        Some(if reported.is_empty() {
-            answered.into_iter().collect()
-        } else {
-            reported.clone()
-        })
-    }
-
-    /// Whether this directory and all others that founded the cluster have `answered`, and can
-    /// elect the map's leader among themselves.
-    fn has_all_founders(
-        &self,
-        cx: &Context,
-        decided: &Directory,
-        answered: &BTreeMap<NodeId, DirectoryId>,
-    ) -> bool {
-        #[cfg(feature = "mutants")]
-        if mutants::map_awaits_all_founders() {
-            return false;
-        }
-        let (own, founders) = (cx.config.id, &decided.founders);
-        let takes_part = |(node, id): &(NodeId, DirectoryId)| {
-            answered.get(node) == Some(id) && (*node == own || self.is_extended(*node))
-        };
-        let voters = cx.router.replicas(GroupId::MAP);
-        let present = founders.iter().filter(|(node, _)| voters.contains(node));
-        decided.names(own, decided.id)
-            && founders.iter().all(takes_part)
-            && present.count() > voters.len() / 2
-    }
-
-    /// Puts the decision into effect once it is durable. A founder starts its replicas.
-    pub(crate) fn handle_settled(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
-        let Some(directory) = self.settling.take() else {
-            unreachable!("nothing was to be settled");
-        };
-        let role = directory.standing;
-        let before = core::mem::replace(&mut cx.config.directory, directory);
-        if before.standing == FoundingRole::Undecided {
-            self.query_at = None;
-            cx.emit_event(Event::Settled(role));
-            if role == FoundingRole::Founder {
-                self.begin_founding_replicas(cx, replicas, cx.data_groups());
-            }
-        }
-        if cx.config.directory.has_map() {
-            self.begin_map(cx, replicas);
-        }
-        self.decide(cx);
-    }
-
-    /// Starts this node's replica of the map's group, if the node is one of the group's founders.
-    fn begin_map(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
-        let Directory {
-            id, map_founders, ..
-        } = &cx.config.directory;
-        if map_founders.contains(&(cx.config.id, *id)) {
-            self.founded_map = true;
-            cx.emit_event(Event::MapFounded);
-            self.begin_founding_replicas(cx, replicas, [GroupId::MAP]);
-        }
-    }
-
-    fn begin_founding_replicas(
-        &self,
-        cx: &mut Context,
-        replicas: &mut LocalReplicas,
-        groups: impl IntoIterator<Item = GroupId>,
-    ) {
-        // If all nodes start together, the first election timeout counts from the start, as later
-        // ones count from the leader's last message.
-        let soon = cx.now.since(self.since) < cx.config.raft.election_timeout_min;
-        let now = if soon { self.since } else { cx.now };
-        for id in groups {
-            if cx.router.replicas(id).contains(&cx.config.id) && !replicas.is_suspended(id) {
-                replicas.found(cx, id, now);
-            }
-        }
-    }
-
     /// Asks the other nodes again, and reports those that have not answered.
     pub(crate) fn handle_timeout(&mut self, cx: &mut Context) {
         if self.query_at.is_none_or(|at| cx.now < at) {
@@ -540,91 +336,13 @@ fn is_latecomer(cx: &Context, node: NodeId) -> bool {
     directory.has_map() && !founders.any(|(founder, _)| *founder == node)
 }
 
-/// The first setting in which a peer differs from this node.
-fn mismatch(
-    cx: &Context,
-    version: u16,
-    from: NodeId,
-    theirs: Option<&Introduction>,
-) -> Option<Mismatch> {
-    #[cfg(feature = "mutants")]
-    if mutants::hears_other_clusters() {
-        return None;
-    }
-    let ours = Introduction::of(&cx.config);
-    let setting = match theirs {
-        None => Setting::Unreadable,
-        Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
-            theirs: theirs.nodes.clone(),
-            ours: ours.nodes,
-        },
-        Some(theirs) if theirs.groups != ours.groups => Setting::Groups {
-            theirs: theirs.groups,
-            ours: ours.groups,
-        },
-        Some(theirs) if theirs.replication != ours.replication => Setting::Replication {
-            theirs: theirs.replication,
-            ours: ours.replication,
-        },
-        Some(theirs) if has_other_beginning(cx, from, theirs) => Setting::Beginning {
-            theirs: theirs.beginning,
-            ours: ours.beginning,
-        },
-        Some(theirs) if founded_another(cx, from, &theirs.directory) => Setting::Founding,
-        Some(theirs) => too_old(theirs.version_max, version)?,
-    };
-    let undecided =
-        theirs.map(|introduction| introduction.directory.standing == FoundingRole::Undecided);
-    let wrong = match (undecided, cx.is_undecided()) {
-        (Some(true), false) => Some(from),
-        (Some(false), true) => Some(cx.config.id),
-        _ => None,
-    };
-    Some(refusal(cx, from, setting, wrong))
-}
-
-const fn refusal(cx: &Context, peer: NodeId, setting: Setting, wrong: Option<NodeId>) -> Mismatch {
-    Mismatch {
-        peer,
-        node: cx.config.id,
-        setting,
-        wrong,
-    }
-}
-
-/// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
-/// that join later need none.
-fn has_other_beginning(cx: &Context, from: NodeId, theirs: &Introduction) -> bool {
-    let is_initial = |node| cx.config.nodes.contains(&node);
-    is_initial(from) && is_initial(cx.config.id) && theirs.beginning != cx.config.beginning
-}
-
-/// Whether a peer and this node are founders, and one of them has recorded another directory
-/// for its counterpart.
-fn founded_another(cx: &Context, from: NodeId, theirs: &Directory) -> bool {
-    let ours = &cx.config.directory;
-    let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
-    let contradicts = |of: &Directory, node, id| {
-        let mut named = of.founders.iter();
-        named.any(|(other, named)| *other == node && *named != id)
-    };
-    founders == [true; 2]
-        && (contradicts(ours, from, theirs.id) || contradicts(theirs, cx.config.id, ours.id))
-}
-
 fn introduce_to(cx: &mut Context, to: NodeId, asks: bool) {
     let bytes = cx.config.introduction();
     let item = Item::Introduction { bytes, asks };
     cx.frames.push(to, Lane::Control, &item);
 }
 
-/// The mismatch if the `cluster`'s version is above `theirs`, the highest that a peer supports.
-fn too_old(theirs: u16, cluster: u16) -> Option<Setting> {
-    (theirs < cluster).then_some(Setting::Version { theirs, cluster })
-}
-
 /// How often an undecided node asks again.
 const QUERY_INTERVAL: Duration = Duration::from_millis(500);
-const STABLE_AFTER: Duration = Duration::from_secs(2);
 /// After this time without a decision the operator is told which answers are missing.
 const REPORT_AFTER: Duration = Duration::from_secs(2);

@@ -1,0 +1,91 @@
+//! Decides from a peer's introduction whether it belongs to this node's cluster.
+
+use norikv_types::NodeId;
+
+use crate::base::context::Context;
+#[cfg(feature = "mutants")]
+use crate::base::mutants;
+use crate::wire::Introduction;
+use crate::{Directory, FoundingRole, Mismatch, Setting};
+
+/// The first setting in which a peer differs from this node.
+pub(super) fn mismatch(
+    cx: &Context,
+    version: u16,
+    from: NodeId,
+    theirs: Option<&Introduction>,
+) -> Option<Mismatch> {
+    #[cfg(feature = "mutants")]
+    if mutants::hears_other_clusters() {
+        return None;
+    }
+    let ours = Introduction::of(&cx.config);
+    let setting = match theirs {
+        None => Setting::Unreadable,
+        Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
+            theirs: theirs.nodes.clone(),
+            ours: ours.nodes,
+        },
+        Some(theirs) if theirs.groups != ours.groups => Setting::Groups {
+            theirs: theirs.groups,
+            ours: ours.groups,
+        },
+        Some(theirs) if theirs.replication != ours.replication => Setting::Replication {
+            theirs: theirs.replication,
+            ours: ours.replication,
+        },
+        Some(theirs) if has_other_beginning(cx, from, theirs) => Setting::Beginning {
+            theirs: theirs.beginning,
+            ours: ours.beginning,
+        },
+        Some(theirs) if founded_another(cx, from, &theirs.directory) => Setting::Founding,
+        Some(theirs) => too_old(theirs.version_max, version)?,
+    };
+    let undecided =
+        theirs.map(|introduction| introduction.directory.standing == FoundingRole::Undecided);
+    let wrong = match (undecided, cx.is_undecided()) {
+        (Some(true), false) => Some(from),
+        (Some(false), true) => Some(cx.config.id),
+        _ => None,
+    };
+    Some(refusal(cx, from, setting, wrong))
+}
+
+pub(super) const fn refusal(
+    cx: &Context,
+    peer: NodeId,
+    setting: Setting,
+    wrong: Option<NodeId>,
+) -> Mismatch {
+    Mismatch {
+        peer,
+        node: cx.config.id,
+        setting,
+        wrong,
+    }
+}
+
+/// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
+/// that join later need none.
+fn has_other_beginning(cx: &Context, from: NodeId, theirs: &Introduction) -> bool {
+    let is_initial = |node| cx.config.nodes.contains(&node);
+    is_initial(from) && is_initial(cx.config.id) && theirs.beginning != cx.config.beginning
+}
+
+/// Whether a peer and this node are founders, and one of them has recorded another directory
+/// for its counterpart.
+fn founded_another(cx: &Context, from: NodeId, theirs: &Directory) -> bool {
+    let ours = &cx.config.directory;
+    let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
+    let contradicts = |of: &Directory, node, id| {
+        let mut named = of.founders.iter();
+        named.any(|(other, named)| *other == node && *named != id)
+    };
+    founders == [true; 2]
+        && (contradicts(ours, from, theirs.id) || contradicts(theirs, cx.config.id, ours.id))
+}
+
+/// The mismatch if the `cluster`'s version is above `theirs`, the highest that a peer supports.
+pub(super) fn too_old(theirs: u16, cluster: u16) -> Option<Setting> {
+    (theirs < cluster).then_some(Setting::Version { theirs, cluster })
+}

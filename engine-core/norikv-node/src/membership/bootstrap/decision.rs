@@ -1,0 +1,221 @@
+//! Decides whether this node is an initial member of the cluster, and of the map's group.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_types::{GroupId, NodeId};
+
+use super::{Bootstrap, Peer};
+use crate::base::context::Context;
+#[cfg(feature = "mutants")]
+use crate::base::mutants;
+use crate::config::MAP_VERSION_MIN;
+use crate::io::Output;
+use crate::replicas::LocalReplicas;
+use crate::{Directory, DirectoryId, Event, FoundingRole, InitialCluster};
+
+impl Bootstrap {
+    /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
+    /// Then decides the same for the map's group.
+    pub(crate) fn decide(&mut self, cx: &mut Context) {
+        if self.settling.is_some() {
+            return;
+        }
+        let mut directory = cx.config.directory.clone();
+        if cx.is_undecided() {
+            let Some((role, founders)) = self.decision(cx) else {
+                return;
+            };
+            directory.standing = role;
+            directory.founders = founders;
+        }
+        directory.map_founders = match self.map_founders(cx, &directory) {
+            Some(founders) => founders,
+            None if cx.is_undecided() => Vec::new(),
+            None => return,
+        };
+        self.settling = Some(directory.clone());
+        cx.outbox.push_back(Output::Settle(directory));
+    }
+
+    fn decision(&self, cx: &Context) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
+        let (own, id) = (cx.config.id, cx.config.directory.id);
+        let mut answered = BTreeMap::from([(own, id)]);
+        // The list of founders from the first peer that reports a non-empty one.
+        let mut reported = Vec::new();
+        let mut exists_without = cx.config.initial_cluster == InitialCluster::Existing;
+        for (peer, state) in &self.peers {
+            let directory = match state {
+                Peer::Refused(_) => continue,
+                Peer::Legacy => {
+                    exists_without = true;
+                    continue;
+                }
+                Peer::Known(introduction) => &introduction.directory,
+            };
+            // The answers of nodes that joined later show only that the cluster exists.
+            if cx.config.nodes.contains(peer) {
+                answered.insert(*peer, directory.id);
+            }
+            let decided = directory.standing != FoundingRole::Undecided;
+            exists_without |= decided && !directory.names(own, id);
+            if reported.is_empty() {
+                reported.clone_from(&directory.founders);
+            }
+        }
+        let nodes = cx.config.nodes.len();
+        let enough = match cx.config.initial_cluster {
+            InitialCluster::New => {
+                answered.len() > nodes / 2
+                    && (answered.len() == nodes
+                        || !reported.is_empty()
+                        || self.can_found_every_group(cx, &answered))
+            }
+            InitialCluster::Unknown | InitialCluster::Existing => answered.len() == nodes,
+        };
+        #[cfg(feature = "mutants")]
+        if mutants::founds_unasked() {
+            return Some((FoundingRole::Founder, answered.into_iter().collect()));
+        }
+        if exists_without {
+            return Some((FoundingRole::Joined, reported));
+        }
+        let founders = if reported.is_empty() {
+            answered.into_iter().collect()
+        } else {
+            reported
+        };
+        enough.then_some((FoundingRole::Founder, founders))
+    }
+
+    /// Whether the majority of nodes that has `answered` may go ahead without the others. A node that
+    /// comes later gets its replicas from leaders, so each group must be able to elect one without it.
+    fn can_found_every_group(
+        &self,
+        cx: &Context,
+        answered: &BTreeMap<NodeId, DirectoryId>,
+    ) -> bool {
+        // Nodes that start together should agree on the list, since one that any list omits only joins.
+        let is_list_stable = cx.now.since(self.last_met) >= STABLE_AFTER;
+        cx.all_groups().all(|group| {
+            let voters = cx.router.replicas(group);
+            let present = voters.iter().filter(|node| answered.contains_key(node));
+            voters.len() == cx.config.nodes.len()
+                || (is_list_stable && present.count() > voters.len() / 2)
+        })
+    }
+
+    /// The founding directories of the map's group, once they are known for certain.
+    fn map_founders(
+        &self,
+        cx: &Context,
+        decided: &Directory,
+    ) -> Option<Vec<(NodeId, DirectoryId)>> {
+        let Directory { id, .. } = cx.config.directory;
+        if cx.config.version_max < MAP_VERSION_MIN || cx.config.directory.has_map() {
+            return None;
+        }
+        let own = (cx.config.id, id);
+        let mut answered = BTreeMap::from([own]);
+        let mut reported = &Vec::new();
+        for (peer, state) in &self.peers {
+            let Peer::Known(introduction) = state else {
+                continue;
+            };
+            let directory = &introduction.directory;
+            if directory.has_map() && !directory.map_founders.contains(&own) {
+                return Some(directory.map_founders.clone());
+            }
+            if introduction.version_max >= MAP_VERSION_MIN {
+                answered.insert(*peer, directory.id);
+            }
+            if reported.is_empty() {
+                reported = &directory.map_founders;
+            }
+        }
+        let has_all = (cx.config.nodes.iter()).all(|node| answered.contains_key(node));
+        if !has_all && !self.has_all_founders(cx, decided, &answered) {
+            return None;
+        }
+        Some(if reported.is_empty() {
+            answered.into_iter().collect()
+        } else {
+            reported.clone()
+        })
+    }
+
+    /// Whether this directory and all others that founded the cluster have `answered`, and can
+    /// elect the map's leader among themselves.
+    fn has_all_founders(
+        &self,
+        cx: &Context,
+        decided: &Directory,
+        answered: &BTreeMap<NodeId, DirectoryId>,
+    ) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::map_awaits_all_founders() {
+            return false;
+        }
+        let (own, founders) = (cx.config.id, &decided.founders);
+        let takes_part = |(node, id): &(NodeId, DirectoryId)| {
+            answered.get(node) == Some(id) && (*node == own || self.is_extended(*node))
+        };
+        let voters = cx.router.replicas(GroupId::MAP);
+        let present = founders.iter().filter(|(node, _)| voters.contains(node));
+        decided.names(own, decided.id)
+            && founders.iter().all(takes_part)
+            && present.count() > voters.len() / 2
+    }
+
+    /// Puts the decision into effect once it is durable. A founder starts its replicas.
+    pub(crate) fn handle_settled(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+        let Some(directory) = self.settling.take() else {
+            unreachable!("nothing was to be settled");
+        };
+        let role = directory.standing;
+        let before = core::mem::replace(&mut cx.config.directory, directory);
+        if before.standing == FoundingRole::Undecided {
+            self.query_at = None;
+            cx.emit_event(Event::Settled(role));
+            if role == FoundingRole::Founder {
+                self.begin_founding_replicas(cx, replicas, cx.data_groups());
+            }
+        }
+        if cx.config.directory.has_map() {
+            self.begin_map(cx, replicas);
+        }
+        self.decide(cx);
+    }
+
+    /// Starts this node's replica of the map's group, if the node is one of the group's founders.
+    fn begin_map(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+        let Directory {
+            id, map_founders, ..
+        } = &cx.config.directory;
+        if map_founders.contains(&(cx.config.id, *id)) {
+            self.founded_map = true;
+            cx.emit_event(Event::MapFounded);
+            self.begin_founding_replicas(cx, replicas, [GroupId::MAP]);
+        }
+    }
+
+    fn begin_founding_replicas(
+        &self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        groups: impl IntoIterator<Item = GroupId>,
+    ) {
+        // If all nodes start together, the first election timeout counts from the start, as later
+        // ones count from the leader's last message.
+        let soon = cx.now.since(self.since) < cx.config.raft.election_timeout_min;
+        let now = if soon { self.since } else { cx.now };
+        for id in groups {
+            if cx.router.replicas(id).contains(&cx.config.id) && !replicas.is_suspended(id) {
+                replicas.found(cx, id, now);
+            }
+        }
+    }
+}
+
+const STABLE_AFTER: Duration = Duration::from_secs(2);
