@@ -1,7 +1,19 @@
-//! Carries out the steps of a repair by key range.
+//! Takes the steps of a repair by key range: the storage's half of `disk/repairs`, which defines the terms.
 //!
 //! **Invariant: only a discard changes the state of a group.** Every other step writes records as they are at the
 //! applied index. So it may be interrupted, repeated or lost in a crash.
+//!
+//! The node decides on a step from a state that is already old: applies, compactions and snapshots go on
+//! meanwhile. So every write is checked again and made by a [`Writer`], which excludes applies and snapshots.
+//! A compaction may still run, but changes no result of a lookup. A long step releases its `Writer` after each
+//! piece, so that the group keeps serving.
+//!
+//! | file | steps | writes |
+//! |---|---|---|
+//! | `copy` | `Read`, `Salvage` | nothing |
+//! | `rewrite` | `Patch` | the records that a hole hides, from a peer's copy |
+//! | `narrow` | `Narrow` | the readable records in a hole, so that only the lost keys remain in it |
+//! | `discard` | `Freeze`, `Discard` | the record of discards, and the deletion of the lost keys |
 
 mod copy;
 mod discard;
@@ -10,13 +22,16 @@ mod rewrite;
 
 use alloc::format;
 use alloc::vec::Vec;
+use core::ops::Range;
 
+use bytes::Bytes;
 use nori_env::sync::MutexGuard;
+use nori_lsm::WriteBatch;
 use norikv_types::{GroupId, LogIndex};
 
 use self::rewrite::Fill;
 use super::condition::Condition;
-use super::errors::from_lsm;
+use super::errors::{from_lsm, from_read};
 use super::indexer::IndexState;
 use super::lsm_view::LsmView;
 use super::{Inner, checkpoints};
@@ -31,16 +46,20 @@ struct Writer<'a> {
     group: GroupId,
     /// Applies and replacements take this lock too.
     index: MutexGuard<'a, IndexState>,
+    applied: LogIndex,
 }
 
 impl Inner {
     pub(super) fn repair(&self, group: GroupId, step: &Step) -> Result<RepairResponse, PortError> {
-        let mut attempts = 0;
+        let mut retries = 0;
         let content = loop {
+            // A corrupt table has holes only once it is surveyed.
             self.lsm.survey_damage().map_err(from_lsm)?;
             match self.take_step(group, step) {
                 // The step has found another corrupt table, and can avoid its holes next time.
-                Err(error) if error.kind == PortErrorKind::Corrupt && attempts < 3 => attempts += 1,
+                Err(error) if error.kind == PortErrorKind::Corrupt && retries < RETRIES_MAX => {
+                    retries += 1
+                }
                 result => break result?,
             }
         };
@@ -74,7 +93,8 @@ impl Inner {
     }
 
     fn writer(&self, group: GroupId) -> Result<Writer<'_>, PortError> {
-        let index = self.replica(group).index.state.lock();
+        let replica = self.replica(group);
+        let index = replica.index.state.lock();
         if *index == IndexState::Suspended {
             return Err(rejected(group, "a snapshot is being installed"));
         }
@@ -82,54 +102,67 @@ impl Inner {
             storage: self,
             group,
             index,
+            applied: replica.positions.lock().last().applied.index,
         })
+    }
+
+    /// Whether all of `range` is in the records of `group`.
+    fn is_in_group(&self, group: GroupId, range: &Range<Bytes>) -> bool {
+        let contains = |part: &Range<Bytes>| part.start <= range.start && range.end <= part.end;
+        self.ranges(group).iter().any(contains)
     }
 }
 
 impl Writer<'_> {
-    fn applied(&self) -> LogIndex {
-        self.storage
-            .replica(self.group)
-            .positions
-            .lock()
-            .last()
-            .applied
-            .index
+    /// Writes records that were read or checked under this writer.
+    fn write(&self, batch: WriteBatch) -> Result<(), PortError> {
+        let record = self.storage.replica(self.group).positions.lock().last();
+        assert_eq!(
+            record.applied.index, self.applied,
+            "nothing is applied between a repair's reads and its write"
+        );
+        let lsm = &self.storage.lsm;
+        let written = lsm.try_write(batch);
+        written.map(drop).map_err(|error| from_read(lsm, error))
     }
 
     fn inspect(&self) -> StoredState {
         let replica = self.storage.replica(self.group);
-        let mut holes = Vec::<Hole>::new();
-        for hole in self
-            .storage
-            .holes_in(self.group, &self.storage.holes())
-            .into_iter()
-            .take(HOLES_MAX)
-        {
-            let unchanged_since = self.unchanged_since(&hole);
-            match holes
-                .last_mut()
-                .filter(|last| hole.range.start < last.range.end)
-            {
-                Some(last) => {
-                    last.range.end = hole.range.end.max(last.range.end.clone());
-                    last.unchanged_since = last.unchanged_since.max(unchanged_since);
-                }
-                None => holes.push(Hole {
-                    range: hole.range,
-                    unchanged_since,
-                }),
-            }
-        }
+        let holes = self.disjoint_holes();
         let knows_index = !matches!(*replica.condition.lock(), Condition::RecordUnreadable(_));
         let configuration =
             LsmView::of_writer(&self.storage.lsm).get(&configuration_key(self.group));
         StoredState {
             can_start: replica.discards().is_ok() && configuration.is_ok(),
-            applied: knows_index.then(|| self.applied()),
+            applied: knows_index.then_some(self.applied),
             discards: replica.discards().ok(),
             holes,
         }
+    }
+
+    /// The group's first holes, with those of different tables merged where they overlap.
+    fn disjoint_holes(&self) -> Vec<Hole> {
+        let of_tables = self.storage.holes_in(self.group, &self.storage.holes());
+        let mut holes = Vec::<Hole>::new();
+        for hole in of_tables.into_iter().take(HOLES_MAX) {
+            let unchanged_since = self.unchanged_since(&hole);
+            match holes.last_mut() {
+                Some(last) if hole.range.start < last.range.end => {
+                    last.range.end = hole.range.end.max(last.range.end.clone());
+                    // A copy must be recent enough for both.
+                    last.unchanged_since = last.unchanged_since.max(unchanged_since);
+                }
+                _ => holes.push(Hole {
+                    range: hole.range,
+                    unchanged_since,
+                }),
+            }
+        }
+        assert!(
+            holes.is_sorted_by(|left, right| left.range.end <= right.range.start),
+            "the reported holes are ascending and disjoint"
+        );
+        holes
     }
 
     /// See [`Hole::unchanged_since`].
@@ -148,8 +181,11 @@ impl Writer<'_> {
                 let checkpoint = hole.unchanged_since.and_then(|seqno| {
                     checkpoints::applied_at(&self.storage.lsm, self.group, seqno)
                 });
-                checkpoint.unwrap_or_else(|| self.applied())
+                // Without a checkpoint, the only sound bound is the present. A later write of a key would
+                // end its lookup before the hole.
+                checkpoint.unwrap_or(self.applied)
             });
+        // The index knows exactly when a single key was last written.
         let of_key = single_key(&hole.range).and_then(|key| self.indexed_version(key).ok()?);
         let since = of_key.map_or(of_table, |version| version.index.min(of_table));
         // An older copy may have keys that were discarded.
@@ -168,4 +204,6 @@ fn rejected(group: GroupId, reason: &str) -> PortError {
 const PIECE_BYTES: usize = 256 << 10;
 /// Counts for the lookup of each record.
 const RECORD_COST: usize = 256;
+/// A report has to fit into a frame. Further holes are reported once these are filled.
 const HOLES_MAX: usize = 1_000;
+const RETRIES_MAX: u32 = 3;

@@ -1,4 +1,13 @@
 //! Copies what is readable in a range, for a peer's repair or for an operator's export.
+//!
+//! **Invariant: a copy with an index has only records that are current at that index, and a complete copy has all
+//! of them.** The receiver deletes every unreadable key that a complete copy lacks.
+//!
+//! | this replica | sends |
+//! |---|---|
+//! | can read the piece | a complete copy |
+//! | has a hole there too | an incomplete copy, of the keys that it can look up |
+//! | is too old for the hole, is frozen, or does not know its index | nothing; for a single key, a copy without an index |
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -29,9 +38,12 @@ impl Inner {
         group: GroupId,
         wanted: &[Hole],
     ) -> Result<Content, PortError> {
+        // Under the writer, the snapshot is exactly at the applied index.
         let writer = self.writer(group)?;
         let (state, snapshot) = (writer.inspect(), self.lsm.snapshot());
         drop(writer);
+        // An empty replica may be waiting for its first snapshot, and a frozen one may be half way through a
+        // discard. Neither has the group's state at any index.
         let at = state
             .applied
             .filter(|at| *at > LogIndex(0) && !state.is_frozen());
@@ -48,6 +60,7 @@ impl Inner {
         {
             return self.copy_of_any_age(&snapshot, range).map(Content::Copy);
         }
+        assert!(at.is_some(), "a recent replica knows its index");
         // An intact part gets a piece of its own, since only a complete copy can close a hole.
         let range = match state.first_intact(range) {
             Some(intact) if intact.start == range.start => intact,
@@ -125,6 +138,7 @@ impl Inner {
         Ok(page)
     }
 
+    /// Reads the beginning of `range`, up to about `bytes_max`.
     fn read_piece(
         &self,
         snapshot: &Snapshot,

@@ -1,7 +1,18 @@
 //! A replica's part in the discard of corrupt keys.
 //!
+//! ```text
+//!                    Freeze n, n > done                 Discard n, n = begun
+//! running ──────────────────────────────► frozen ─────────────────────────────────► running
+//! (begun = done)                          (begun > done)   or a snapshot that has it   (begun = done = n)
+//! ```
+//!
 //! **Invariant: a frozen replica continues only with the result of the discard**, which it has made itself or
-//! got in a snapshot. It stays frozen after a crash.
+//! got in a snapshot.
+//!
+//! 1. A freeze is flushed before it is reported, so the replica stays frozen after a crash.
+//! 2. `begun` and `done` only grow here, so a delayed or duplicated step of an earlier discard changes nothing.
+//! 3. The record that ends the discard is written last, and a flush keeps the order of the writes. A crash
+//!    before it leaves a frozen replica, with some or none of the keys deleted. A new discard deletes the rest.
 
 use nori_env::sync::Ordering;
 use nori_lsm::WriteBatch;
@@ -27,6 +38,7 @@ impl Inner {
             begun: before.begun.max(discard),
             ..before
         })?;
+        // Otherwise the storage would not report a frozen group that has no corrupt table.
         self.had_unusable_group.store(true, Ordering::Release);
         Ok(())
     }
@@ -37,19 +49,18 @@ impl Inner {
         discard: u64,
         holes: &[Hole],
     ) -> Result<(), PortError> {
-        if group == GroupId::MAP
-            || holes
-                .iter()
-                .any(|hole| describe_lost(&hole.range).is_none())
-        {
+        let has_client_keys = |hole: &Hole| describe_lost(&hole.range).is_some();
+        if group == GroupId::MAP || !holes.iter().all(has_client_keys) {
             return Err(rejected(group, "only clients' keys can be discarded"));
         }
         self.frozen_writer(group, discard)?.invalidate_index()?;
+        // A hole outside of these stays: the operator has not confirmed its loss.
         for hole in holes {
             self.rewrite(group, hole.range.clone(), Fill::Nothing { discard })?;
         }
+        // Between the pieces, another coordinator may have frozen the replica for a later discard.
         let writer = self.frozen_writer(group, discard)?;
-        let resumed_at = writer.applied().next();
+        let resumed_at = writer.applied.next();
         // The deleted keys have no events, so even a cursor at the applied index is too old.
         self.histories
             .update(group, |history| history.reset(resumed_at));
@@ -73,11 +84,16 @@ impl Inner {
 impl Writer<'_> {
     /// Stores `discards`, and makes all earlier writes durable before anyone can see or report it.
     fn store(self, discards: Discards) -> Result<(), PortError> {
-        let lsm = &self.storage.lsm;
+        let (lsm, replica) = (&self.storage.lsm, self.storage.replica(self.group));
+        let before = replica.discards()?;
+        assert!(
+            discards.begun >= before.begun && discards.done >= before.done,
+            "no step undoes a freeze or a discard"
+        );
         lsm.put(&discards_key(self.group), &encode_discards(discards))
             .and_then(|_| lsm.flush())
             .map_err(|error| from_read(lsm, error))?;
-        *self.storage.replica(self.group).condition.lock() = Condition::Known(discards);
+        *replica.condition.lock() = Condition::Known(discards);
         Ok(())
     }
 

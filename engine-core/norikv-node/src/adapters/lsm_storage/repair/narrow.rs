@@ -3,12 +3,21 @@
 //! A block of a small table spans many keys that it does not hold. So the holes of all replicas can overlap
 //! although each key has an intact copy. The index has every live key with its version, so it tells which ones
 //! the readable blocks lack. That takes a scan of the whole index, so it is not the first thing to try.
+//!
+//! **Invariant: narrowing never closes a hole over a live key whose record is unreadable.**
+//!
+//! 1. The index is complete and has no hole itself, so it has every live key, and the snapshot shows both at
+//!    the same applied index.
+//! 2. A key stays in a hole unless a readable block has its indexed version, or it has expired by the group's
+//!    time, which never goes back.
+//! 3. Applies go on during the scan. But a key that they write or delete can be looked up afterwards, and
+//!    the rewrite keeps the result of every lookup that succeeds.
 
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
-use nori_lsm::{Hole, Salvage, WriteBatch};
+use nori_lsm::{Hole, Salvage};
 use norikv_placement::shard_of;
 use norikv_types::{GroupId, Version, WallMs};
 
@@ -46,6 +55,7 @@ impl Inner {
         let Some(salvage) = self.lsm.salvage(&self.lsm.snapshot()).filter(has_index) else {
             return Ok(());
         };
+        // The scan reads only the snapshot, so the group's applies need not wait for it.
         drop(writer);
         let holes = clip(&salvage.holes, &data_range(&self.shards(group)));
         let Some(lost) = self
@@ -93,6 +103,7 @@ impl Inner {
                     .as_deref()
                     .and_then(split_value)
                     .map(|(version, ..)| version);
+                // A malformed entry proves nothing, so its key counts as lost.
                 let is_dispensable = split_value(&entry).is_some_and(|(version, expires_at, _)| {
                     readable == Some(version) || expires_at.is_some_and(|at| at <= now)
                 });
@@ -112,17 +123,15 @@ impl Inner {
 impl Writer<'_> {
     /// The one key in `range` may have been written since, or the block cache may have its last copy.
     fn close_if_readable(&self, range: &Range<Bytes>) -> Result<(), PortError> {
-        let lsm = &self.storage.lsm;
-        if let Ok(record) = lsm.get(&range.start) {
-            let mut batch = WriteBatch::new();
-            batch.delete_range(&range.start, &range.end);
-            if let Some(record) = record {
-                batch.put(&range.start, &record);
-            }
-            lsm.try_write(batch)
-                .map_err(|error| from_read(lsm, error))?;
-        }
-        Ok(())
+        assert!(
+            single_key(range).is_some(),
+            "a lookup vouches for only one key"
+        );
+        let Ok(record) = self.storage.lsm.get(&range.start) else {
+            return Ok(());
+        };
+        let record = record.map(|record| (range.start.clone(), record));
+        self.replace_range(range, record.as_slice())
     }
 
     /// The version of a client's key by the index; `None` if the key is absent.

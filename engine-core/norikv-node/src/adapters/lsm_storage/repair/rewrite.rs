@@ -3,6 +3,17 @@
 //! A hole hides which keys exist, but a lookup in it is still right unless it fails. So the replica keeps its
 //! own result for every key that it can look up, which includes all later writes and deletes. Only the keys
 //! whose lookup fails come from elsewhere.
+//!
+//! **Invariant: unless it is for a discard, the batch leaves every key as it is at the applied index.** For a
+//! key whose lookup fails, in a hole that is unchanged since index T:
+//!
+//! 1. The key has not been written since T, or the lookup would have ended at that write.
+//! 2. [`Writer::check_fill`] accepts only a copy from an index between T and the applied one. So the copy has
+//!    the key's current record, or lacks the key because it is absent.
+//! 3. The key is visited, since every existing key is in a readable block or in a complete copy. All others
+//!    are absent, and the range deletion keeps them so.
+//!
+//! The deletion and the puts are one batch, so neither a read nor a crash sees the range empty.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -42,15 +53,13 @@ impl Inner {
         mut range: Range<Bytes>,
         fill: Fill<'_>,
     ) -> Result<(), PortError> {
-        if !self
-            .ranges(group)
-            .iter()
-            .any(|own| own.start <= range.start && range.end <= own.end)
-        {
+        if !self.is_in_group(group, &range) {
             return Err(rejected(group, "the range is not in the group"));
         }
         while !range.is_empty() {
-            range.start = self.writer(group)?.rewrite_piece(range.clone(), fill)?;
+            let rest = self.writer(group)?.rewrite_piece(range.clone(), fill)?;
+            assert!(rest > range.start, "every piece makes progress");
+            range.start = rest;
         }
         Ok(())
     }
@@ -64,6 +73,7 @@ impl Writer<'_> {
         let Some(salvage) = lsm.salvage(&snapshot) else {
             return Ok(());
         };
+        // A record from a copy of the wrong age is still right if the index has its version.
         let is_current = self
             .check_fill(Fill::Copy(copy), &clip(&salvage.holes, &copy.range))
             .is_ok();
@@ -79,8 +89,7 @@ impl Writer<'_> {
         }
         if !batch.is_empty() {
             self.put_from_memory(&mut batch, &copy.range)?;
-            lsm.try_write(batch)
-                .map_err(|error| from_read(lsm, error))?;
+            self.write(batch)?;
         }
         Ok(())
     }
@@ -94,12 +103,13 @@ impl Writer<'_> {
             return Ok(range.end);
         };
         let holes = clip(&salvage.holes, &range);
+        // The step may be a repetition, or later writes may have covered the hole.
         if holes.is_empty() {
             return Ok(range.end);
         }
         self.check_fill(fill, &holes)?;
 
-        // Every key that exists is in a readable block, or in the copy.
+        // Visit the keys of the readable blocks and of the copy in one ascending merge.
         let copied = match fill {
             Fill::Copy(copy) => &copy.records[..],
             Fill::Index(_) | Fill::Nothing { .. } => &[],
@@ -120,7 +130,7 @@ impl Writer<'_> {
             .min()
             .cloned()
         {
-            if bytes >= PIECE_BYTES {
+            if bytes >= PIECE_BYTES && key > range.start {
                 range.end = key;
                 break;
             }
@@ -136,7 +146,8 @@ impl Writer<'_> {
             let record = match (lsm.get_at(&key, &snapshot), fill) {
                 #[cfg(feature = "mutants")]
                 (_, Fill::Copy(_)) if mutants::patch_undoes_later_writes() => of_peer,
-                (Ok(own), _) => own,
+                (Ok(local), _) => local,
+                // A new hole, whose age `check_fill` has not seen, or an error of the disk.
                 (Err(error), _) if !salvage.explains(&error) => return Err(read_error(error)),
                 (Err(_), Fill::Copy(_)) => of_peer,
                 (Err(_), Fill::Index(_)) => match maybe_outdated {
@@ -149,14 +160,27 @@ impl Writer<'_> {
             records.extend(record.map(|record| (key, record)));
         }
 
+        self.replace_range(&range, &records)?;
+        Ok(range.end)
+    }
+
+    /// Atomically replaces everything in `range` by `records`, which closes the holes in it.
+    pub(super) fn replace_range(
+        &self,
+        range: &Range<Bytes>,
+        records: &[(Bytes, Bytes)],
+    ) -> Result<(), PortError> {
+        assert!(
+            self.storage.is_in_group(self.group, range),
+            "a writer excludes only the applies of its own group"
+        );
         let mut batch = WriteBatch::new();
         batch.delete_range(&range.start, &range.end);
-        for (key, record) in &records {
+        for (key, record) in records {
             batch.put(key, record);
         }
-        self.put_from_memory(&mut batch, &range)?;
-        lsm.try_write(batch).map_err(read_error)?;
-        Ok(range.end)
+        self.put_from_memory(&mut batch, range)?;
+        self.write(batch)
     }
 
     /// Checks that `fill` is right for the keys in `holes`.
@@ -164,10 +188,11 @@ impl Writer<'_> {
         let discards = self.storage.replica(self.group).discards()?;
         let is_right = match fill {
             Fill::Nothing { discard } => discards.is_frozen() && discards.begun == discard,
+            // The operator has confirmed the holes as they were at the freeze, and a peer may have discarded them.
             _ if discards.is_frozen() => false,
             // Between these two indexes, the unreadable records are the same.
             Fill::Copy(copy) => {
-                let is_applied = copy.at <= Some(self.applied());
+                let is_applied = copy.at <= Some(self.applied);
                 #[cfg(feature = "mutants")]
                 let is_applied = is_applied || crate::base::mutants::patches_ahead_of_log();
                 is_applied
@@ -175,6 +200,7 @@ impl Writer<'_> {
                         .iter()
                         .all(|hole| Some(self.unchanged_since(hole)) <= copy.at)
             }
+            // In a hole that was found after the scan of the index, any key may be lost.
             Fill::Index(checked) => holes
                 .iter()
                 .all(|hole| clip(checked, &hole.range).contains(hole)),
@@ -193,7 +219,8 @@ impl Writer<'_> {
         Ok(self.indexed_version(key)? == Some(version))
     }
 
-    /// A peer stores these two records at other times, so its copies may differ.
+    /// Puts the group's record and its record of discards, if they are in `range`. A peer stores these two at
+    /// other times, so its copies may differ. They come last in the batch, and so override those.
     fn put_from_memory(
         &self,
         batch: &mut WriteBatch,
