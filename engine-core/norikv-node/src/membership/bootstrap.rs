@@ -1,33 +1,17 @@
 //! Bootstraps a cluster, and decides which peers this node accepts.
 //!
 //! **Invariant: a node whose directory is empty holds no replica and votes for nobody until it
-//! knows whether the cluster exists.** It becomes a founder only after every other node has
-//! answered, since this node started, that it is undecided too, or that it counts this directory
-//! among the founders. If any node answers that the cluster exists without this directory, this
-//! node joins instead. It then holds only the replicas that leaders invite it to.
-//!
-//! Why no vote is forgotten: every data directory has a unique id, and a node stores the ids of all
-//! founders before its first vote. That list cannot name a directory that is made later. So a node
-//! that voted and then lost its disk is refused as a founder by every other founder. An empty node
-//! founds a cluster again only if every directory that ever voted is lost; then every acknowledged
-//! write is lost too.
-//!
-//! A node may crash at any step: a directory keeps its id, and an undecided one has promised
-//! nothing. With [`InitialCluster::New`] the operator vouches that there is no cluster yet, and a
-//! majority of answers is enough, if it includes a majority of each group.
-//!
-//! **The group of the cluster's map is founded in the same way**, once all initial nodes support
-//! maps. A node votes in that group as a founder only after each initial node has reported, since
-//! this node started, that it knows of no such group yet, or that it counts this directory among
-//! its founders. If the cluster was founded without some initial nodes, its founding directories
-//! are enough: they hold every vote that their nodes ever cast.
+//! knows whether the cluster exists.** It learns that from the introductions of its peers. Each peer
+//! introduces itself on every connection before its first frame, and again on request.
 //!
 //! **A cluster starts at the highest version that the bootstrapping members of the map's group support.** An initial
 //! node that starts after the first map is rejected if its release is older. Every later increase
 //! needs all members, since one that is absent may hold data by then.
 //!
-//! **Nodes with different settings ignore each other**: they would place keys and count majorities
-//! differently. Each introduces itself on every connection before its first frame.
+//! | file | job |
+//! |---|---|
+//! | `compatibility` | rejects the peers of other clusters, and of releases that are too old |
+//! | `decision` | decides whether this node is a founder, of the cluster and of the map's group |
 
 mod compatibility;
 mod decision;
@@ -56,14 +40,23 @@ pub(crate) struct Bootstrap {
     since: Mono,
     /// When a peer last introduced itself for the first time.
     last_met: Mono,
-    /// When to ask the peers again; `None` after the decision.
-    query_at: Option<Mono>,
-    /// The decision is being made durable.
+    phase: Phase,
+    /// A decision that the host is making durable. It has no effect until then.
     settling: Option<Directory>,
-    /// The nodes whose answers are missing, as last reported.
-    awaited: Vec<NodeId>,
     /// Whether this node has founded the map's group since it started.
     founded_map: bool,
+}
+
+#[derive(Debug)]
+enum Phase {
+    /// The directory is empty, and the node asks its peers whether the cluster exists.
+    Undecided {
+        query_at: Mono,
+        /// The nodes whose responses are missing, as last reported to the operator.
+        reported: Vec<NodeId>,
+    },
+    /// The directory's role is durable. The decision about the map's group may follow later.
+    Decided,
 }
 
 /// Another node, as it introduced itself on its last connection.
@@ -79,20 +72,28 @@ enum Peer {
 
 impl Bootstrap {
     pub(crate) fn new(config: &NodeConfig, now: Mono) -> Self {
-        let undecided = config.directory.standing == FoundingRole::Undecided;
+        let phase = match config.directory.standing {
+            FoundingRole::Undecided => Phase::Undecided {
+                query_at: now + QUERY_INTERVAL,
+                reported: Vec::new(),
+            },
+            FoundingRole::Founder | FoundingRole::Joined => Phase::Decided,
+        };
         Self {
             peers: BTreeMap::new(),
             since: now,
             last_met: now,
-            query_at: undecided.then(|| now + QUERY_INTERVAL),
+            phase,
             settling: None,
-            awaited: Vec::new(),
             founded_map: false,
         }
     }
 
     pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
-        self.query_at
+        match self.phase {
+            Phase::Undecided { query_at, .. } => Some(query_at),
+            Phase::Decided => None,
+        }
     }
 
     /// The highest cluster version that a peer supports; 0 if it has not reported one.
@@ -285,23 +286,22 @@ impl Bootstrap {
 
     /// Asks the other nodes again, and reports those that have not answered.
     pub(crate) fn handle_timeout(&mut self, cx: &mut Context) {
-        if self.query_at.is_none_or(|at| cx.now < at) {
+        if self.poll_timeout().is_none_or(|at| cx.now < at) {
             return;
         }
-        self.query_at = Some(cx.now + QUERY_INTERVAL);
-        let known = |peer: &Peer| matches!(peer, Peer::Known(_));
-        let peers = self.peers.iter();
-        let peers: Vec<NodeId> = peers
-            .filter(|(_, peer)| known(peer))
-            .map(|(id, _)| *id)
-            .collect();
-        for peer in peers {
-            introduce_to(cx, peer, true);
-        }
         let awaited = self.awaited(cx);
-        let is_early = cx.now.since(self.since) < REPORT_AFTER;
-        if !is_early && awaited != self.awaited {
-            self.awaited.clone_from(&awaited);
+        let Phase::Undecided { query_at, reported } = &mut self.phase else {
+            unreachable!("only an undecided node has a timeout");
+        };
+        *query_at = cx.now + QUERY_INTERVAL;
+        // A peer may have decided since it introduced itself.
+        for (node, peer) in &self.peers {
+            if matches!(peer, Peer::Known(_)) {
+                introduce_to(cx, *node, true);
+            }
+        }
+        if cx.now.since(self.since) >= REPORT_AFTER && awaited != *reported {
+            reported.clone_from(&awaited);
             cx.emit_event(Event::AwaitsPeers(awaited));
         }
     }

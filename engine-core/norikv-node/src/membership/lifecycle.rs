@@ -1,13 +1,25 @@
 //! Creates and removes replicas on this node.
 //!
+//! ```text
+//! no replica ── invitation ──► Joining ──► Starting ──► running ◄─────────────┐
+//!     ▲                                                    │                  │
+//!     │                                 removal, or an invitation             │
+//!     │                                 while it is recovering                │
+//!     │                                                    ▼                  │
+//! Finishing ◄── ResettingLog ◄── Clearing ◄── erase ── Draining ──► Rejoining ┘
+//! ```
+//!
+//! A group has a [`Transition`] only while it has no Raft here. Each step is durable before the next begins.
+//!
 //! **Invariant: a replica has its whole history or none, and a replica without history does not
-//! count in any quorum.** An empty replica begins only when a leader invites this node *after* this
-//! node reported that it has none. By then this node is a learner by the configuration in force,
-//! and a quorum has confirmed the leader since that report. The forgotten votes and
-//! acknowledgements of an earlier replica on this node can then decide nothing (`docs/internals/node.md`,
-//! "Replicas that move"). A removed replica is erased before another one of the group can begin
-//! here: first its storage, then its log, and last its [`Origin`] is updated. Each step is durable
-//! before the next.
+//! count in any quorum** (`docs/internals/node.md`, "Replicas that move").
+//!
+//! 1. An empty replica begins only when a leader invites this node *after* this node reported that it has
+//!    none. An invitation names this node's boot, so one from before a restart is ignored.
+//! 2. By then this node is a learner by the configuration in force, and a quorum has confirmed the leader
+//!    since that report. The forgotten votes and acknowledgements of an earlier replica can decide nothing.
+//! 3. A removed replica is erased before another one can begin. Its [`Origin`] marks the erasure from the
+//!    first step to the last, so a start after a crash completes it.
 //!
 //! **A recovering replica, whose vote is in doubt, gives up its log only after a confirmed leader has
 //! committed a configuration in which it is a learner.** Corruption in its log may have destroyed
@@ -43,6 +55,7 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, Mono, Term, Version};
 
 use self::invitations::Invitations;
+use self::origins::OriginCopy;
 use self::rejoin::Rejoin;
 use self::removal::Draining;
 pub(crate) use self::removal::{
@@ -63,11 +76,17 @@ pub(crate) struct Lifecycle {
     invitations: Invitations,
     /// When to ask the peers whether leaderless replicas were removed.
     query_at: Option<Mono>,
-    /// The last terms of replicas that were removed since this node started.
-    removed_terms: BTreeMap<GroupId, Term>,
-    /// When each of them was removed, and what it had applied.
-    removals: BTreeMap<GroupId, (Mono, LogIndex)>,
-    is_copying_origins: bool,
+    /// The last replica of each group that was stopped since this node started.
+    stopped: BTreeMap<GroupId, Stopped>,
+    origin_copy: OriginCopy,
+}
+
+/// What identifies the late messages that were meant for a stopped replica.
+#[derive(Debug, Clone, Copy)]
+struct Stopped {
+    at: Mono,
+    term: Term,
+    applied: LogIndex,
 }
 
 #[derive(Debug)]
@@ -106,9 +125,9 @@ impl Lifecycle {
         if mutants::late_vote_counts() {
             return false;
         }
-        let removed = self.removed_terms.get(&group);
+        let stopped = self.stopped.get(&group);
         matches!(message.body, raft::Body::VoteReply { .. })
-            && removed.is_some_and(|term| message.term <= *term)
+            && stopped.is_some_and(|stopped| message.term <= stopped.term)
     }
 
     /// Notes that the host completed a persist, an apply or an install. Returns whether it belongs
@@ -124,9 +143,7 @@ impl Lifecycle {
             return false;
         };
         match (transition, what) {
-            (Transition::Draining(draining), Completed::Persist) => draining.persisting -= 1,
-            (Transition::Draining(draining), Completed::Apply) => draining.applying -= 1,
-            (Transition::Draining(draining), Completed::Install) => draining.installing = false,
+            (Transition::Draining(draining), what) => draining.note_completed(what),
             (Transition::Starting { since }, Completed::Persist) => {
                 let since = *since;
                 self.transitions.remove(&id);
@@ -153,6 +170,7 @@ impl Lifecycle {
     ) {
         match self.transitions.remove(&id) {
             Some(Transition::Clearing) => {
+                // The origin is now `Cleared`, so no start will replay the log into the empty tables.
                 self.transitions.insert(id, Transition::ResettingLog);
                 reset_log(cx, id, Term(0));
             }
@@ -160,6 +178,7 @@ impl Lifecycle {
             Some(Transition::Joining { since }) => {
                 cx.emit_event(Event::ReplicaBegun { group: id });
                 match since.term {
+                    // A cluster without a map sends no term.
                     Term(0) => self.start_empty(cx, replicas, id, since),
                     term => self.persist_invitation_term(cx, id, term, since),
                 }
@@ -189,13 +208,19 @@ impl Lifecycle {
             }
             // A log that has failed reports that with the next append. The next start repeats the copy.
             StorageStep::CopyOrigins => {
-                self.is_copying_origins = false;
+                assert_eq!(self.origin_copy, OriginCopy::Running);
+                self.origin_copy = OriginCopy::Idle;
                 for group in Vec::from_iter(self.transitions.keys().copied()) {
                     self.continue_if_drained(cx, group);
                 }
             }
         }
         Ok(())
+    }
+
+    fn begin_transition(&mut self, group: GroupId, transition: Transition) {
+        let before = self.transitions.insert(group, transition);
+        assert!(before.is_none(), "{group} is still {before:?}");
     }
 }
 

@@ -62,13 +62,22 @@ struct PeerLiveness {
     boot: Option<u64>,
     at: Mono,
     slack: Slack,
-    /// When its silence was noticed. This node may have been paused itself and have unread messages
-    /// from the peer, so it waits briefly before it marks the peer as silent.
-    suspected_at: Option<Mono>,
-    /// It has sent nothing for longer than the silence timeout.
-    silent: bool,
+    state: PeerState,
     /// How many quiesced local replicas have it as their leader.
     quiesced: u32,
+}
+
+/// Any message takes a peer back to `Responsive`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PeerState {
+    Responsive,
+    /// It has exceeded the silence timeout. This node may have been paused itself and have unread
+    /// messages from the peer, so it waits briefly.
+    Overdue {
+        since: Mono,
+    },
+    /// The groups that depend on it have been woken.
+    Silent,
 }
 
 impl PeerLiveness {
@@ -77,26 +86,29 @@ impl PeerLiveness {
             boot: None,
             at: now,
             slack: Slack(Duration::ZERO),
-            suspected_at: None,
-            silent: false,
+            state: PeerState::Responsive,
             quiesced: 0,
         }
     }
 
     /// When to check it next; `None` if no message is expected from it, or if it is already silent.
     fn deadline(&self, options: &RaftOptions) -> Option<Mono> {
-        let expects_messages = self.quiesced > 0 || self.boot.is_some();
-        (expects_messages && !self.silent).then(|| match self.suspected_at {
-            Some(at) => at + options.heartbeat_interval / 8,
-            None => self.at + silence_timeout(options) + self.slack.0,
-        })
+        match self.state {
+            _ if self.quiesced == 0 && self.boot.is_none() => None,
+            PeerState::Responsive => Some(self.at + silence_timeout(options) + self.slack.0),
+            PeerState::Overdue { since } => Some(since + options.heartbeat_interval / 8),
+            PeerState::Silent => None,
+        }
+    }
+
+    fn is_silent(&self) -> bool {
+        self.state == PeerState::Silent
     }
 
     /// Notes a message from the peer.
     fn record_message(&mut self, now: Mono) {
         self.at = self.at.max(now);
-        self.suspected_at = None;
-        self.silent = false;
+        self.state = PeerState::Responsive;
     }
 }
 
@@ -200,12 +212,12 @@ impl Liveness {
 
     /// Whether a peer has exceeded the silence timeout.
     pub(crate) fn is_silent(&self, node: NodeId) -> bool {
-        self.heard.get(&node).is_some_and(|heard| heard.silent)
+        self.heard.get(&node).is_some_and(PeerLiveness::is_silent)
     }
 
     /// The peers that are disconnected or silent. One may come twice.
     pub(crate) fn absent(&self) -> impl Iterator<Item = NodeId> {
-        let silent = self.heard.iter().filter(|(_, peer)| peer.silent);
+        let silent = self.heard.iter().filter(|(_, peer)| peer.is_silent());
         self.down
             .keys()
             .chain(silent.map(|(node, _)| node))
@@ -245,7 +257,7 @@ impl Liveness {
 
     /// This node did not run for `delay`, and so could not hear its peers.
     pub(crate) fn excuse_delay(&mut self, now: Mono, delay: Duration) {
-        for peer in self.heard.values_mut().filter(|peer| !peer.silent) {
+        for peer in self.heard.values_mut().filter(|peer| !peer.is_silent()) {
             peer.at = now.min(peer.at + delay);
         }
     }
@@ -258,12 +270,14 @@ impl Liveness {
             if heard.deadline(options).is_none_or(|at| at > now) {
                 continue;
             }
-            if heard.suspected_at.is_some() {
-                heard.silent = true;
-                silent.push((*node, heard.at + heard.slack.0));
-            } else {
-                heard.suspected_at = Some(now);
-            }
+            heard.state = match heard.state {
+                PeerState::Responsive => PeerState::Overdue { since: now },
+                PeerState::Overdue { .. } => {
+                    silent.push((*node, heard.at + heard.slack.0));
+                    PeerState::Silent
+                }
+                PeerState::Silent => unreachable!("a silent peer has no deadline"),
+            };
         }
         silent
     }
@@ -293,10 +307,13 @@ impl Liveness {
 
     /// Stops watching the leader of a replica that wakes or is removed.
     pub(crate) fn unwatch_leader(&mut self, replica: &LocalReplica) {
-        let watched = Some(replica.watched_leader).filter(|leader| *leader != NodeId(0));
-        if let Some(peer) = watched.and_then(|leader| self.heard.get_mut(&leader)) {
-            peer.quiesced -= 1;
+        if replica.watched_leader == NodeId(0) {
+            return;
         }
+        let peer = self.heard.get_mut(&replica.watched_leader);
+        let peer = peer.expect("a watched leader stays known");
+        assert!(peer.quiesced > 0, "each replica is counted once");
+        peer.quiesced -= 1;
     }
 
     /// Handles a peer's `Alive`. A new boot number means that the peer has restarted.

@@ -68,6 +68,7 @@ impl MapCopy {
         if self.revision() >= Some(map.revision) {
             return false;
         }
+        // The copy takes effect before it is stored. A crash only returns to an older committed map.
         cx.outbox.push_back(Output::Map(Box::new(map.clone())));
         self.nodes = nodes_of(&map);
         cx.clocks.set_members(&self.nodes);
@@ -314,10 +315,10 @@ impl MapCopy {
         revision: Option<u64>,
     ) {
         self.known.insert(from, revision);
-        let own = self.revision();
-        if own > revision {
+        let local = self.revision();
+        if local > revision {
             self.send(cx, from);
-        } else if own < revision {
+        } else if local < revision {
             self.send_revision(cx, from);
         }
     }

@@ -62,6 +62,7 @@ pub(crate) fn begin(
             let message = format!("{leader} is the last known leader of {group}; ask there");
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
+        // With term 0 the origin would look like that of a cluster without a map.
         let since = Version {
             term: Term(recovery.term.0.max(1)),
             index: LogIndex(0),
@@ -78,6 +79,7 @@ pub(crate) fn begin(
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
     let votes = |node: &NodeId| configuration.is_some_and(|members| members.is_voter(*node));
+    // An earlier request has already taken the group over.
     if replica.leads() && !recovery.gone.iter().any(votes) {
         return Ok(());
     }

@@ -1,4 +1,8 @@
 //! Decides from a peer's introduction whether it belongs to this node's cluster.
+//!
+//! **Invariant: nodes with different settings ignore each other.** They would place keys and count
+//! majorities differently. So do two clusters that were bootstrapped separately with the same settings,
+//! since their logs differ although their terms and indexes may match.
 
 use norikv_types::NodeId;
 
@@ -41,6 +45,7 @@ pub(super) fn mismatch(
         Some(theirs) if founded_another(cx, from, &theirs.directory) => Setting::Founding,
         Some(theirs) => too_old(theirs.version_max, version)?,
     };
+    // If only one of the two has data, the other one is misconfigured.
     let undecided =
         theirs.map(|introduction| introduction.directory.standing == FoundingRole::Undecided);
     let wrong = match (undecided, cx.is_undecided()) {

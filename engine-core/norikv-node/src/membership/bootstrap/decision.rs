@@ -1,4 +1,31 @@
-//! Decides whether this node is an initial member of the cluster, and of the map's group.
+//! Decides whether this node is a founder of the cluster, and of the map's group.
+//!
+//! ```text
+//! Undecided ─┬─ all nodes are undecided, or name this directory ──► settling ──► Founder
+//!            └─ a node has decided without this directory ────────► settling ──► Joined
+//! ```
+//!
+//! A founder starts the replicas that the plan gives it. A node that has joined holds only those that
+//! leaders invite it to.
+//!
+//! **Invariant: a node that has voted and then lost its disk never becomes a founder again**, unless every
+//! directory that ever voted is lost too. Then no acknowledged write is left either.
+//!
+//! 1. Every data directory has a unique id.
+//! 2. A founder stores the ids of all founders before its first vote. That list cannot name a directory
+//!    that is created later.
+//! 3. An empty node becomes a founder only after every other node has responded since it started. Any
+//!    founder among them has a list without the new directory, so the node joins instead.
+//!
+//! A node may crash at any step: a directory keeps its id, and an undecided one has promised
+//! nothing. With [`InitialCluster::New`] the operator vouches that there is no cluster yet, and a
+//! majority of responses is enough, if it includes a majority of each group.
+//!
+//! **The map's group is bootstrapped in the same way**, once all initial nodes support
+//! maps. A node votes in that group as a founder only after each initial node has reported, since
+//! this node started, that it knows of no such group yet, or that it counts this directory among
+//! its founders. If the cluster was bootstrapped without some initial nodes, its founders
+//! are enough: they hold every vote that their nodes ever cast.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -6,7 +33,7 @@ use core::time::Duration;
 
 use norikv_types::{GroupId, NodeId};
 
-use super::{Bootstrap, Peer};
+use super::{Bootstrap, Peer, Phase};
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
@@ -19,6 +46,7 @@ impl Bootstrap {
     /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
     /// Then decides the same for the map's group.
     pub(crate) fn decide(&mut self, cx: &mut Context) {
+        // `handle_settled` decides again, with the introductions that arrive meanwhile.
         if self.settling.is_some() {
             return;
         }
@@ -35,10 +63,12 @@ impl Bootstrap {
             None if cx.is_undecided() => Vec::new(),
             None => return,
         };
+        assert_ne!(directory.standing, FoundingRole::Undecided);
         self.settling = Some(directory.clone());
         cx.outbox.push_back(Output::Settle(directory));
     }
 
+    /// This directory's role and the list of founders, once they are certain.
     fn decision(&self, cx: &Context) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
         let (own, id) = (cx.config.id, cx.config.directory.id);
         let mut answered = BTreeMap::from([(own, id)]);
@@ -81,6 +111,7 @@ impl Bootstrap {
         if exists_without {
             return Some((FoundingRole::Joined, reported));
         }
+        // All founders must store the same list, so a peer's list takes precedence.
         let founders = if reported.is_empty() {
             answered.into_iter().collect()
         } else {
@@ -176,11 +207,14 @@ impl Bootstrap {
         let role = directory.standing;
         let before = core::mem::replace(&mut cx.config.directory, directory);
         if before.standing == FoundingRole::Undecided {
-            self.query_at = None;
+            self.phase = Phase::Decided;
             cx.emit_event(Event::Settled(role));
             if role == FoundingRole::Founder {
                 self.begin_founding_replicas(cx, replicas, cx.data_groups());
             }
+        } else {
+            assert_eq!(role, before.standing, "a directory keeps its role");
+            assert!(!before.has_map(), "the map's group is bootstrapped once");
         }
         if cx.config.directory.has_map() {
             self.begin_map(cx, replicas);
@@ -211,6 +245,7 @@ impl Bootstrap {
         let soon = cx.now.since(self.since) < cx.config.raft.election_timeout_min;
         let now = if soon { self.since } else { cx.now };
         for id in groups {
+            // A suspended replica has a history already, which a new one would forget.
             if cx.router.replicas(id).contains(&cx.config.id) && !replicas.is_suspended(id) {
                 replicas.found(cx, id, now);
             }

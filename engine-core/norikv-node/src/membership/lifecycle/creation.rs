@@ -2,6 +2,10 @@
 //!
 //! The steps are: report that there is no replica, store the origin, persist the leader's term,
 //! start the Raft. Each write is durable before the next step.
+//!
+//! **Invariant: the origin is durable before the replica votes or acknowledges anything.** So a start can
+//! tell a replica that was never invited from one that has lost its log, and keeps a new replica from voting
+//! until it has the entries that its leader had at the invitation.
 
 use nori_raft as raft;
 use norikv_types::{GroupId, NodeId, Term, Version};
@@ -73,7 +77,7 @@ impl Lifecycle {
         // The free space does not show the replicas that are still being filled.
         for other in &cx.volumes.announced {
             let is_filling = match replicas.get(other.group) {
-                Some(own) => own.applied.index < own.bookkeeping().member_since,
+                Some(replica) => replica.applied.index < replica.bookkeeping().member_since,
                 None => {
                     self.is_rejoining(other.group)
                         || matches!(
@@ -91,8 +95,7 @@ impl Lifecycle {
 
     /// Starts to create an empty replica, which belongs to its group from `since` on.
     pub(crate) fn create_empty(&mut self, cx: &mut Context, group: GroupId, since: Version) {
-        self.transitions
-            .insert(group, Transition::Joining { since });
+        self.begin_transition(group, Transition::Joining { since });
         let origin = match since.term {
             // No term was sent: an older release may still have to read what is stored here.
             Term(0) => Origin::Invited,
@@ -110,18 +113,22 @@ impl Lifecycle {
         term: Term,
         since: Version,
     ) {
-        self.transitions.insert(id, Transition::Starting { since });
+        self.begin_transition(id, Transition::Starting { since });
         reset_log(cx, id, term);
     }
 
     /// Begins a replica without history.
-    pub(crate) fn start_empty(
+    pub(super) fn start_empty(
         &mut self,
         cx: &mut Context,
         replicas: &mut LocalReplicas,
         id: GroupId,
         since: Version,
     ) {
+        assert!(
+            !replicas.contains(id) && !replicas.is_suspended(id),
+            "an empty replica never replaces one with a history"
+        );
         replicas.start_empty(cx, id, since);
         self.schedule_member_queries(cx);
     }

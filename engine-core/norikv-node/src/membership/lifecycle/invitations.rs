@@ -2,6 +2,14 @@
 //!
 //! **Invariant: a leader invites a node only if the node is a learner by a committed
 //! configuration, and a quorum has confirmed the leader since the node's report.**
+//!
+//! ```text
+//! NoReplica from a voter, twice ──► make it a learner
+//! NoReplica from a learner ───────► linearizable read ── confirmed ──► Invite
+//! ```
+//!
+//! The leader stores nothing. The node repeats its report in response to every heartbeat, so a lost message
+//! or a change of leader only delays the invitation.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -104,6 +112,7 @@ impl Lifecycle {
         let Some(replica) = replicas.get_mut(group).filter(|replica| replica.leads()) else {
             return true;
         };
+        // The configuration may have changed while the quorum was asked.
         let configuration = replica.raft.configuration();
         let is_learner = configuration.is_some_and(|members| members.is_learner(node));
         if is_learner && replica.is_configuration_applied() {
@@ -120,7 +129,8 @@ impl Lifecycle {
                 Item::Join { group, index, boot }
             };
             if bootstrap.reads(node, Item::SIZE) {
-                let is_needed = configuration.is_some_and(|it| map.lacks_voters(cx, group, it));
+                let is_needed =
+                    configuration.is_some_and(|members| map.lacks_voters(cx, group, members));
                 let size = cx.volumes.size_of(group, is_needed);
                 cx.frames.push(node, Lane::Control, &Item::Size(size));
             }

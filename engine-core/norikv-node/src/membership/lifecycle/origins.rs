@@ -18,6 +18,14 @@ use crate::ports::RepairRequest;
 use crate::ports::repair::Step;
 use crate::replicas::LocalReplicas;
 
+/// Whether the host is copying origins. No replica finishes draining meanwhile.
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+pub(super) enum OriginCopy {
+    #[default]
+    Idle,
+    Running,
+}
+
 impl Lifecycle {
     /// Copies the origins of all running replicas, if one has started since the last copy. The log skips those
     /// that it has already.
@@ -30,11 +38,17 @@ impl Lifecycle {
         let is_supported = cluster_version >= VERSION_MIN && cx.config.has_repair_ports;
         #[cfg(feature = "mutants")]
         let is_supported = is_supported && !crate::base::mutants::keeps_origin_only_in_tables();
-        if !replicas.has_uncopied_origin || !is_supported || self.is_copying_origins {
+        if !replicas.has_uncopied_origin || !is_supported || self.origin_copy == OriginCopy::Running
+        {
             return;
         }
-        (replicas.has_uncopied_origin, self.is_copying_origins) = (false, true);
+        replicas.has_uncopied_origin = false;
+        self.origin_copy = OriginCopy::Running;
         let groups = replicas.groups_where(|_| true);
+        assert!(
+            (groups.iter()).all(|group| !self.transitions.contains_key(group)),
+            "the origin of a running replica is final"
+        );
         cx.outbox.push_back(Output::Repair {
             step: StorageStep::CopyOrigins.id(),
             group: GroupId::MAP,

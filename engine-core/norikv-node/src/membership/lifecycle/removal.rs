@@ -1,7 +1,7 @@
 //! Finds out that a replica on this node was removed from its group, and starts to erase it.
 //!
 //! **Invariant: erasing, or a rejoin, starts only after the replica's writes, applies, install and
-//! reads are done.**
+//! reads are done.** A late write would otherwise land in the log or the tables of the next replica.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
-use super::{Lifecycle, Rejoin, Transition};
+use super::{Completed, Lifecycle, OriginCopy, Rejoin, Stopped, Transition};
 use crate::base::context::Context;
 use crate::io::Output;
 use crate::membership::map::MapCopy;
@@ -19,10 +19,10 @@ use crate::{Lane, Origin, ReadToken};
 
 /// The outputs of a removed replica that the host has not completed yet.
 #[derive(Debug)]
-pub(crate) struct Draining {
-    pub(crate) persisting: u32,
-    pub(crate) applying: u32,
-    pub(crate) installing: bool,
+pub(super) struct Draining {
+    persisting: u32,
+    applying: u32,
+    installing: bool,
     /// Reads in flight. They must not see a partly erased group.
     reading: BTreeSet<ReadToken>,
     applied: LogIndex,
@@ -42,6 +42,16 @@ pub(crate) enum AfterDrain {
 impl Draining {
     pub(super) const fn rejoins(&self) -> bool {
         matches!(self.next, AfterDrain::Rejoin { .. })
+    }
+
+    pub(super) fn note_completed(&mut self, what: Completed) {
+        let outstanding = match what {
+            Completed::Persist => &mut self.persisting,
+            Completed::Apply => &mut self.applying,
+            Completed::Install => return self.installing = false,
+        };
+        assert!(*outstanding > 0, "the host completes each output once");
+        *outstanding -= 1;
     }
 
     fn is_done(&self) -> bool {
@@ -70,14 +80,14 @@ impl Lifecycle {
             return;
         }
         self.query_at = None;
-        let own = cx.config.id;
-        let unsure =
-            replicas.groups_where(|replica| replica.leader().is_none() || !replica.has_member(own));
+        let local = cx.config.id;
+        let unsure = replicas
+            .groups_where(|replica| replica.leader().is_none() || !replica.has_member(local));
         if !unsure.is_empty() {
             self.schedule_member_queries(cx);
         }
         for group in unsure {
-            for node in map.nodes().iter().filter(|node| **node != own) {
+            for node in map.nodes().iter().filter(|node| **node != local) {
                 let item = Item::MemberQuery { group };
                 cx.frames.push(*node, Lane::Control, &item);
             }
@@ -101,7 +111,7 @@ impl Lifecycle {
             return;
         };
         // A copy under way could store this replica's origin after the reset of its log.
-        if !draining.is_done() || self.is_copying_origins {
+        if !draining.is_done() || self.origin_copy == OriginCopy::Running {
             return;
         }
         let next = match draining.next {
@@ -122,8 +132,8 @@ impl Lifecycle {
     pub(crate) fn is_late_invitation(&self, cx: &Context, group: GroupId, index: LogIndex) -> bool {
         // The rule ends, because a recovery can shorten a log.
         let lasts = cx.config.raft.election_timeout_max * 10;
-        let removal = self.removals.get(&group);
-        removal.is_some_and(|(at, applied)| index < *applied && cx.now.since(*at) < lasts)
+        let stopped = self.stopped.get(&group);
+        stopped.is_some_and(|stopped| index < stopped.applied && cx.now.since(stopped.at) < lasts)
     }
 
     /// Waits for the outputs of a removed replica that are in flight, and for its `reads`.
@@ -144,12 +154,13 @@ impl Lifecycle {
             applied: replica.applied.index,
             next,
         };
-        self.removals
-            .insert(replica.id, (cx.now, replica.applied.index));
-        self.removed_terms
-            .insert(replica.id, replica.raft.status().term);
-        self.transitions
-            .insert(replica.id, Transition::Draining(draining));
+        let stopped = Stopped {
+            at: cx.now,
+            term: replica.raft.status().term,
+            applied: replica.applied.index,
+        };
+        self.stopped.insert(replica.id, stopped);
+        self.begin_transition(replica.id, Transition::Draining(draining));
     }
 }
 
@@ -181,8 +192,9 @@ pub(crate) fn answer_member_query(
         return;
     };
     let in_force = replica.raft.configuration();
-    let known = in_force.is_none_or(|configuration| configuration.contains(from));
-    if !known && replica.is_configuration_applied() {
+    let may_be_member = in_force.is_none_or(|configuration| configuration.contains(from));
+    // The node erases its replica on this message, so a configuration that may still be overwritten is not enough.
+    if !may_be_member && replica.is_configuration_applied() {
         let index = replica.bookkeeping().configuration_index;
         let item = Item::NotMember { group: id, index };
         cx.frames.push(from, Lane::Control, &item);
@@ -197,18 +209,19 @@ pub(crate) fn is_removed_at(
     id: GroupId,
     index: LogIndex,
 ) -> bool {
-    let own = cx.config.id;
+    let local = cx.config.id;
     let Some(replica) = replicas.get(id) else {
         return false;
     };
     let bookkeeping = replica.bookkeeping();
+    // The sender may be behind, and describe a time before this replica became a member.
     let known_until = if bookkeeping.member {
         replica.applied.index.max(bookkeeping.member_since)
     } else {
         bookkeeping.member_since
     };
     // A newer configuration in the log may have added this node again.
-    let is_added_again = replica.has_member(own) && bookkeeping.in_force_index > index;
+    let is_added_again = replica.has_member(local) && bookkeeping.in_force_index > index;
     index > known_until && !is_added_again
 }
 

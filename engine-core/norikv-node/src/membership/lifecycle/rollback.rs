@@ -2,6 +2,9 @@
 //!
 //! Only the leader knows what a follower has acknowledged, and only the follower knows whether its
 //! log is damaged. So the leader reports, and the follower decides.
+//!
+//! **Invariant: a replica that has lost an acknowledged entry without corruption becomes recovering.** Its disk
+//! may have lost a vote too.
 
 use norikv_types::{NodeId, Version};
 

@@ -12,7 +12,12 @@ fn vote_for_removed_replica_does_not_count_for_its_successor() {
         body: raft::Body::VoteReply { granted: true },
     };
     assert!(!lifecycle.is_vote_for_earlier(GROUP, &vote(7)));
-    lifecycle.removed_terms.insert(GROUP, Term(7));
+    let stopped = Stopped {
+        at: Mono::ZERO,
+        term: Term(7),
+        applied: LogIndex(0),
+    };
+    lifecycle.stopped.insert(GROUP, stopped);
     assert!(lifecycle.is_vote_for_earlier(GROUP, &vote(7)));
     assert!(!lifecycle.is_vote_for_earlier(GROUP, &vote(8)));
     let _planted = Mutant::LateVoteCounts.plant();

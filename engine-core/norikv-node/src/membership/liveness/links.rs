@@ -14,7 +14,7 @@ impl Liveness {
     /// The members from which nothing has arrived for a while, ascending.
     pub(crate) fn unheard(&self, now: Mono, map: &MapCopy) -> Vec<NodeId> {
         let is_unheard = |node: &NodeId| {
-            let silent = self.heard.get(node).filter(|peer| peer.silent);
+            let silent = self.heard.get(node).filter(|peer| peer.is_silent());
             let is_long = |since: Mono| now.since(since) >= UNHEARD_AFTER;
             silent.is_some_and(|peer| is_long(peer.at))
                 || self.down.get(node).is_some_and(|since| is_long(*since))
