@@ -16,12 +16,12 @@
 
 pub mod benchmark;
 mod config;
-mod eyes;
 mod fault;
 mod figures;
 mod invariant;
 mod journal;
 mod report;
+mod views;
 mod violation;
 mod world;
 

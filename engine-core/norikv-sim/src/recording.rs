@@ -193,12 +193,12 @@ impl Simulation {
     /// Takes the whole trace so far; `None` if the run is not [recorded](SimConfig::recorded), or
     /// if the trace was taken already. Nothing is recorded after this.
     pub fn take_trace(&mut self) -> Option<Recording> {
-        let recorder = self.trace.recorder.take()?;
+        let recorder = self.cluster.trace_mut().recorder.take()?;
         Some(recorder.finish(End {
-            to_the_end: self.trace.to_the_end,
-            steps: self.steps,
-            records: self.trace.events(),
-            hash: self.trace.value(),
+            to_the_end: self.cluster.trace().to_the_end,
+            steps: self.steps(),
+            records: self.cluster.trace().events(),
+            hash: self.cluster.trace().value(),
         }))
     }
 }

@@ -13,10 +13,6 @@ use serde::{Deserialize, Serialize};
 pub struct Tally<K: Ord>(BTreeMap<K, u64>);
 
 impl<K: Ord + Copy> Tally<K> {
-    pub(crate) const fn new() -> Self {
-        Self(BTreeMap::new())
-    }
-
     pub(crate) fn count(&mut self, kind: K) {
         *self.0.entry(kind).or_default() += 1;
     }

@@ -10,8 +10,9 @@ use norikv_protocol::Role;
 use serde::{Deserialize, Serialize};
 
 use crate::Tally;
+use crate::cluster::Worker;
 use crate::cluster::plan::FaultKind;
-use crate::cluster::{Simulation, Worker};
+use crate::cluster::system::Cluster;
 
 /// Counts of faults and of (fault, state) pairs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,13 +82,6 @@ impl TransactionState {
 }
 
 impl Coverage {
-    pub(crate) const fn new() -> Self {
-        Self {
-            faults: Tally::new(),
-            pairs: Tally::new(),
-        }
-    }
-
     pub(crate) fn record_fault(&mut self, kind: FaultKind, phases: Vec<Phase>) {
         self.faults.count(kind);
         for phase in phases {
@@ -128,28 +122,9 @@ impl Phase {
         Self::Lagging,
         Self::Asleep,
     ];
-}
-
-impl Simulation {
-    /// How many faults were injected while a transaction across groups was in each state.
-    #[must_use]
-    pub const fn faults_in_transactions(&self) -> &Tally<TransactionState> {
-        &self.nemesis.in_transactions
-    }
-
-    pub(crate) fn count_transaction_states(&mut self) {
-        let cutting = self
-            .clients
-            .tasks
-            .awaits_cut()
-            .then_some(TransactionState::Cutting);
-        for state in self.invariants.serial.states().chain(cutting) {
-            self.nemesis.in_transactions.count(state);
-        }
-    }
 
     /// The states that currently hold at `host`, or at any host if `host` is `None`.
-    pub(crate) fn phases(&self, host: Option<usize>) -> Vec<Phase> {
+    pub(crate) fn current(cluster: &Cluster, host: Option<usize>) -> Vec<Self> {
         let mut phases = Vec::new();
         let mut holds = |phase| {
             if !phases.contains(&phase) {
@@ -157,24 +132,24 @@ impl Simulation {
             }
         };
         let mut leaders = BTreeMap::new();
-        for (nth, machine) in self.hosts.iter().enumerate() {
+        for (nth, machine) in cluster.hosts().iter().enumerate() {
             let own = host.is_none_or(|host| host == nth);
             let Some(process) = &machine.process else {
                 if own {
-                    holds(Phase::Down);
+                    holds(Self::Down);
                 }
                 continue;
             };
-            if machine.paused_until > self.now {
-                holds(Phase::Paused);
+            if machine.paused_until > cluster.now() {
+                holds(Self::Paused);
             }
             if own {
                 let queues = &process.queues;
                 for (worker, phase) in [
-                    (Worker::Log, Phase::Writing),
-                    (Worker::Apply, Phase::Applying),
-                    (Worker::Job, Phase::Maintaining),
-                    (Worker::Snapshot, Phase::Snapshot),
+                    (Worker::Log, Self::Writing),
+                    (Worker::Apply, Self::Applying),
+                    (Worker::Job, Self::Maintaining),
+                    (Worker::Snapshot, Self::Snapshot),
                 ] {
                     if queues.busy & worker.bit() != 0 {
                         holds(phase);
@@ -188,13 +163,13 @@ impl Simulation {
                 };
                 if own {
                     holds(match replica.role {
-                        Role::Leader => Phase::Leading,
-                        Role::Candidate | Role::PreCandidate => Phase::Campaigning,
-                        _ => Phase::Following,
+                        Role::Leader => Self::Leading,
+                        Role::Candidate | Role::PreCandidate => Self::Campaigning,
+                        _ => Self::Following,
                     });
                 }
                 if own && replica.asleep {
-                    holds(Phase::Asleep);
+                    holds(Self::Asleep);
                 }
                 let lags = |peer: &norikv_protocol::PeerStatus| {
                     peer.match_index.0 + LAG < replica.last_index.0
@@ -203,18 +178,18 @@ impl Simulation {
                     peer.state == norikv_protocol::PeerState::Snapshot
                 };
                 if replica.peers.iter().any(installs) {
-                    holds(Phase::Snapshot);
+                    holds(Self::Snapshot);
                 }
                 if replica.peers.iter().any(lags) {
-                    holds(Phase::Lagging);
+                    holds(Self::Lagging);
                 }
             }
         }
         if leaders.values().any(|known| !known) {
-            holds(Phase::Leaderless);
+            holds(Self::Leaderless);
         }
-        if self.network.cuts().next().is_some() {
-            holds(Phase::Parted);
+        if cluster.network().cuts().next().is_some() {
+            holds(Self::Parted);
         }
         phases
     }

@@ -20,16 +20,27 @@ mod watches;
 
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::ops::{Deref, DerefMut};
 use core::time::Duration;
 
 use norikv_protocol::{Answer, Call, Failure};
-use norikv_types::{ErrorKind, NodeId};
+use norikv_types::{ErrorKind, NodeId, Prng};
 
-use crate::cluster::client::{CallResult, Caller};
 use crate::cluster::plan::{Action, Incident};
+use crate::cluster::system::{CallResult, Caller, Cluster};
 use crate::cluster::{Simulation, Violation};
 
-impl Simulation {
+/// Runs incidents. It dereferences to the cluster, and adds the means to let time pass.
+#[derive(Debug)]
+pub(super) struct Script<'a> {
+    world: &'a mut Simulation,
+}
+
+impl<'a> Script<'a> {
+    pub(super) const fn new(world: &'a mut Simulation) -> Self {
+        Self { world }
+    }
+
     /// Runs the incidents that must lose no write.
     pub(super) fn run_incidents(&mut self) {
         for (incident, host) in self.incidents() {
@@ -55,8 +66,8 @@ impl Simulation {
             if self.prepare_incident(host) {
                 self.start_random_operations();
                 script(self, host);
-                self.stop_random_operations();
-                self.wait_for_convergence();
+                self.world.workload.stop_random_operations();
+                self.world.wait_for_convergence();
             }
         }
     }
@@ -81,7 +92,7 @@ impl Simulation {
 
     fn incidents(&self) -> Vec<(Incident, usize)> {
         let incidents = self
-            .config
+            .config()
             .plan
             .iter()
             .filter_map(|entry| match entry.action {
@@ -95,63 +106,50 @@ impl Simulation {
 
     /// Waits for the operator's earlier commands. Returns whether the cluster can then spare `host`.
     fn prepare_incident(&mut self, host: usize) -> bool {
-        self.wait_while(|world| {
+        self.world.wait_while(|world| {
             world
                 .operator
                 .is_busy()
                 .then(|| "the operator is busy".into())
         });
-        self.wait_for_convergence();
+        self.world.wait_for_convergence();
         let is_intact = |host: usize| {
-            !self.hosts[host].retired
+            !self.host(host).retired
                 && !self.has_disk_damage(host)
-                && !self.nemesis.damaged_disks.contains(&self.hosts[host].id)
+                && !self.damage().damaged_disks.contains(&self.host(host).id)
         };
-        let is_ready = self.violation.is_none()
-            && self.config.spare_replicas() > 0
+        let is_ready = self.violation().is_none()
+            && self.config().spare_replicas() > 0
             && self.newest_map().is_some()
-            && !self.hosts[host].gone
+            && !self.host(host).gone
             && self.members().into_iter().all(is_intact);
-        self.nemesis.held_back += u64::from(!is_ready);
+        if !is_ready {
+            self.world.nemesis.hold_back();
+        }
         is_ready
-    }
-
-    /// The machines that are not gone.
-    fn members(&self) -> Vec<usize> {
-        (0..self.hosts.len())
-            .filter(|host| !self.hosts[*host].gone)
-            .collect()
     }
 
     /// A random member that is not among `hosts`.
     fn pick_other(&mut self, hosts: &[usize]) -> usize {
         let mut others = self.members();
         others.retain(|host| !hosts.contains(host));
-        self.operator.prng.shuffle(&mut others);
+        self.prng().shuffle(&mut others);
         others[0]
     }
 
     fn below(&mut self, bound: u64) -> u64 {
-        self.operator.prng.below(bound)
+        self.prng().below(bound)
     }
 
     fn run_for_ms(&mut self, ms: u64) {
-        self.run_until(self.now + Duration::from_millis(ms));
-    }
-
-    /// Cuts `hosts` off from all other nodes.
-    fn cut_off(&mut self, hosts: &[usize]) {
-        let inside = Vec::from_iter(hosts.iter().map(|host| self.hosts[*host].id));
-        let all = self.hosts.iter().map(|host| host.id);
-        let outside = Vec::from_iter(all.filter(|node| !inside.contains(node)));
-        self.partition(&[&inside, &outside]);
+        self.world.run_until(self.now() + Duration::from_millis(ms));
     }
 
     /// Sends a call, and runs until it has a result.
     fn call(&mut self, host: usize, call: Call) -> Result<Answer, Failure> {
-        let request = self.send_call(Caller::Incident, host, call, None);
-        while !self.operator.results.contains_key(&request) && self.step().is_some() {}
-        match self.operator.results.remove(&request) {
+        let request = self.send_call(Caller::Script, host, call, None);
+        while self.result(request).is_none() && self.world.step().is_some() {}
+        match self.take_result(request) {
             Some(CallResult::Answered(result)) => result,
             _ => Err(Failure::refused(ErrorKind::TimedOut, "no answer")),
         }
@@ -159,7 +157,7 @@ impl Simulation {
 
     /// Repeats a call as a client does, while no leader answers it.
     fn call_with_retries(&mut self, host: usize, call: &Call) -> Result<Answer, Failure> {
-        let deadline = self.now + RETRY_TIMEOUT;
+        let deadline = self.now() + RETRY_TIMEOUT;
         loop {
             let result = self.call(host, call.clone());
             let kind = result.as_ref().err().map(|failure| failure.kind);
@@ -167,7 +165,7 @@ impl Simulation {
                 kind,
                 Some(ErrorKind::NoLeader | ErrorKind::NotLeader | ErrorKind::TimedOut)
             );
-            if !may_pass || self.now > deadline || self.violation.is_some() {
+            if !may_pass || self.now() > deadline || self.violation().is_some() {
                 return result;
             }
             self.run_for_ms(50);
@@ -176,6 +174,40 @@ impl Simulation {
 
     fn mishandled(&mut self, what: String) {
         self.record_violation(Violation::Mishandled { what });
+    }
+
+    const fn prng(&mut self) -> &mut Prng {
+        self.world.operator.prng()
+    }
+
+    fn wait_while(&mut self, reason: impl Fn(&Cluster) -> Option<String>) {
+        self.world.wait_while(|world| reason(&world.cluster));
+    }
+
+    fn start_random_operations(&mut self) {
+        self.world
+            .workload
+            .start_random_operations(&mut self.world.cluster);
+    }
+
+    fn start_invited(&mut self) {
+        self.world.operator.start_invited(&mut self.world.cluster);
+    }
+}
+
+impl Deref for Script<'_> {
+    type Target = Cluster;
+
+    fn deref(&self) -> &Cluster {
+        &self.world.cluster
+    }
+}
+
+impl DerefMut for Script<'_> {
+    fn deref_mut(&mut self) -> &mut Cluster {
+        // A script continues after a violation, so the scene is taken before it changes anything.
+        self.world.capture_violation();
+        &mut self.world.cluster
     }
 }
 

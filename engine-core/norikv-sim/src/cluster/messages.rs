@@ -54,8 +54,8 @@ impl MessageCounts {
         config.links.delay.min = TICK;
         config.links.delay.max = TICK;
         let mut world = Simulation::new(config);
-        world.run_until(world.now + PHASE * 3);
-        world.diverted = Some(Vec::new());
+        world.run_until(world.now() + PHASE * 3);
+        world.cluster.take_diverted();
         let mut counter = Counter {
             world,
             prng: Prng::new(1),
@@ -96,8 +96,8 @@ impl MessageCounts {
 impl Counter {
     fn per_second(&mut self) -> f64 {
         self.frames = 0;
-        let end = self.world.now + PHASE;
-        while self.world.now < end {
+        let end = self.world.now() + PHASE;
+        while self.world.now() < end {
             self.tick();
         }
         f64::from(self.frames) / PHASE.as_secs_f64()
@@ -105,26 +105,26 @@ impl Counter {
 
     fn per_request(&mut self, idle_rate: f64, call_for: fn(Bytes) -> Call) -> f64 {
         self.frames = 0;
-        let started = self.world.now;
+        let started = self.world.now();
         for number in 0..REQUESTS {
             let key = format!("key{}", self.prng.below(10_000));
             self.send(
-                number as usize % self.world.hosts.len(),
+                number as usize % self.world.cluster.hosts().len(),
                 call_for(key.into()),
             );
             while self.replies < self.requests {
                 self.tick();
             }
         }
-        let idle = idle_rate * self.world.now.since(started).as_secs_f64();
+        let idle = idle_rate * self.world.now().since(started).as_secs_f64();
         (f64::from(self.frames) - idle) / f64::from(REQUESTS)
     }
 
     fn send(&mut self, host: usize, call: Call) {
         self.requests += 1;
         let request = RequestId(self.requests);
-        let deadline = self.world.hosts[host].local(self.world.now) + PHASE * 3;
-        self.world.feed(
+        let deadline = self.world.cluster.host(host).local(self.world.now()) + PHASE * 3;
+        self.world.cluster.feed(
             host,
             Input::Call {
                 request,
@@ -135,15 +135,15 @@ impl Counter {
     }
 
     fn tick(&mut self) {
-        self.world.run_until(self.world.now + TICK);
-        for (host, task) in self.world.diverted.replace(Vec::new()).unwrap_or_default() {
+        self.world.run_until(self.world.now() + TICK);
+        for (host, task) in self.world.cluster.take_diverted() {
             if let Task::Reply { result, .. } = task {
                 assert!(result.is_ok(), "{result:?}");
                 self.replies += 1;
             } else {
                 self.frames += u32::from(matches!(task, Task::Send { .. }));
-                self.world.run_task(host, task);
-                self.world.schedule_work(host);
+                self.world.cluster.run_task(host, task);
+                self.world.cluster.schedule_work(host);
             }
         }
         assert!(

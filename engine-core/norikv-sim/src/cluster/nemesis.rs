@@ -4,59 +4,38 @@
 //! for permanent damage. Writes that were lost in a power cut stay lost.
 
 mod end;
-mod harm;
 mod links;
-mod salvage;
+mod logs;
+mod tables;
 
-pub use self::salvage::Salvaged;
+pub(crate) use self::end::heal_rest;
 
-use alloc::collections::BTreeSet;
-use alloc::vec::Vec;
 use core::time::Duration;
 
 use nori_env::{IoErrorKind, IoOp};
-use norikv_testkit::{FailPoint, LinkFaults};
-use norikv_types::{GroupId, Mono, NodeId, Prng};
+use norikv_testkit::FailPoint;
+use norikv_types::NodeId;
 
-use crate::cluster::Simulation;
-use crate::cluster::coverage::Coverage;
+use crate::Tally;
+use crate::cluster::TransactionState;
+use crate::cluster::coverage::{Coverage, Phase};
+use crate::cluster::operator::Operator;
 use crate::cluster::plan::{Action, FaultKind};
-use crate::cluster::simulation::SimEvent;
+use crate::cluster::system::{Cluster, Upcall};
 use crate::cluster::view::Happened;
 
-/// The fault injector's state: the active faults and the counts of past faults.
-#[derive(Debug)]
+/// Injects faults, and counts them.
+#[derive(Debug, Default)]
 pub(crate) struct Nemesis {
-    prng: Prng,
-    pub(crate) coverage: Coverage,
-    pub(crate) in_transactions: crate::Tally<crate::cluster::TransactionState>,
-    /// The cut link directions, as (end time, from, to).
-    cuts: Vec<(Mono, NodeId, NodeId)>,
-    /// The flapping link directions, as (end time, from, to, period).
-    flaps: Vec<(Mono, NodeId, NodeId, Duration)>,
-    /// Network-wide faults and their end times. Only the last active one applies.
-    storms: Vec<(Mono, LinkFaults)>,
-    /// Nodes whose disks lost data that a restart cannot recover.
-    pub(crate) damaged_disks: BTreeSet<NodeId>,
-    /// Nodes whose logs lost entries that their peers can restore.
-    pub(crate) damaged_logs: BTreeSet<NodeId>,
-    /// Replicas that have reported damaged log entries and are not repaired yet.
-    pub(crate) in_repair: BTreeSet<(NodeId, GroupId)>,
-    /// Counts of detected and repaired log damage.
-    pub(crate) salvaged: Salvaged,
-    /// Nodes that stay broken while the healed majority must serve requests.
-    pub(crate) left_broken: BTreeSet<NodeId>,
+    coverage: Coverage,
+    in_transactions: Tally<TransactionState>,
     /// Faults that were skipped because they would have left too few intact replicas.
-    pub(crate) held_back: u64,
-    /// Nodes that detected permanent damage and stopped.
-    pub(crate) detected: u64,
+    held_back: u64,
 }
 
 /// A scheduled follow-up to a fault, usually its end.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum NemesisEvent {
-    /// A link fault may have ended.
-    Links,
     SlowDiskEnds {
         host: usize,
     },
@@ -69,292 +48,238 @@ pub(crate) enum NemesisEvent {
     DiskFullEnds {
         host: usize,
     },
-    Restart {
-        host: usize,
-    },
     /// The configuration of a node is corrected.
     Correct {
         host: usize,
     },
-    /// The operator restores a drained node, so that it takes replicas again.
-    Restore {
-        host: usize,
-    },
-    /// The operator checks that an invitation took effect: the cluster should have `count`
-    /// machines.
-    Invited {
-        count: usize,
-    },
-    /// The operator removes a lost node from the members.
-    Remove {
-        host: usize,
-    },
-    /// The operator checks the nodes.
-    Operator,
     /// The last fault is over.
     End,
 }
 
-impl Nemesis {
-    pub(crate) fn new(prng: Prng) -> Self {
-        Self {
-            prng,
-            coverage: Coverage::new(),
-            in_transactions: crate::Tally::new(),
-            cuts: Vec::new(),
-            flaps: Vec::new(),
-            storms: Vec::new(),
-            damaged_disks: BTreeSet::new(),
-            damaged_logs: BTreeSet::new(),
-            in_repair: BTreeSet::new(),
-            salvaged: Salvaged::default(),
-            left_broken: BTreeSet::new(),
-            held_back: 0,
-            detected: 0,
+impl NemesisEvent {
+    pub(crate) fn run(self, cluster: &mut Cluster) {
+        match self {
+            Self::SlowDiskEnds { host } => {
+                if cluster.now() >= cluster.host(host).disk_slow_until {
+                    cluster.host_mut(host).disk_slowness = 1;
+                }
+            }
+            Self::SlowCpuEnds { host } => {
+                if cluster.now() >= cluster.host(host).cpu_slow_until {
+                    cluster.host_mut(host).input_cost = Duration::ZERO;
+                }
+            }
+            Self::SlowReceiverEnds { host } => {
+                if cluster.now() >= cluster.host(host).receiver_slow_until {
+                    let node = cluster.host(host).id;
+                    cluster.network_mut().slow_receiver(node, Duration::ZERO);
+                }
+            }
+            Self::DiskFullEnds { host } => end_disk_full(cluster, host),
+            Self::Correct { host } => correct(cluster, host),
+            Self::End => end::end_faults(cluster),
         }
     }
 }
 
-impl Simulation {
-    /// Schedules the entries of the plan.
-    pub(crate) fn begin_plan(&mut self) {
-        for (nth, entry) in self.config.plan.iter().enumerate() {
-            let at = Mono::ZERO + Duration::from_millis(entry.at_ms);
-            self.schedule.push(at, SimEvent::Entry(nth));
-        }
-        let end = self.config.faults_end_ms();
-        if end > 0 {
-            self.nemesis_at(Duration::from_millis(end), NemesisEvent::End);
-        }
-        if self.operator.enabled {
-            self.nemesis_after(0, NemesisEvent::Operator);
-        }
-    }
-
-    pub(crate) fn nemesis(&mut self, event: NemesisEvent) {
-        match event {
-            NemesisEvent::Links => self.links_expire(),
-            NemesisEvent::SlowDiskEnds { host } => {
-                if self.now >= self.hosts[host].disk_slow_until {
-                    self.hosts[host].disk_slowness = 1;
-                }
-            }
-            NemesisEvent::SlowCpuEnds { host } => {
-                if self.now >= self.hosts[host].cpu_slow_until {
-                    self.hosts[host].input_cost = Duration::ZERO;
-                }
-            }
-            NemesisEvent::SlowReceiverEnds { host } => {
-                if self.now >= self.hosts[host].receiver_slow_until {
-                    self.network
-                        .slow_receiver(self.hosts[host].id, Duration::ZERO);
-                }
-            }
-            NemesisEvent::DiskFullEnds { host } => self.end_disk_full(host),
-            NemesisEvent::Restart { host } => self.restart_host(host),
-            NemesisEvent::Correct { host } => self.correct(host),
-            NemesisEvent::Restore { host } => self.restore(host),
-            NemesisEvent::Invited { count } => self.invite_again(count),
-            NemesisEvent::Remove { host } => self.remove(host),
-            NemesisEvent::Operator => self.operator_tick(),
-            NemesisEvent::End => self.end_faults(),
-        }
-    }
-
-    /// Injects the fault of a plan entry.
-    pub(crate) fn inject(&mut self, action: &Action) {
+impl Nemesis {
+    /// Injects the fault of a plan entry. `awaits_cut` says whether a client is waiting for a cut.
+    pub(crate) fn inject(
+        &mut self,
+        cluster: &mut Cluster,
+        operator: &mut Operator,
+        action: &Action,
+        awaits_cut: bool,
+    ) {
         let Some(kind) = action.fault() else {
             return;
         };
         let host = match action.node() {
-            Some(node) => match self.host_of(NodeId(u64::from(node))) {
+            Some(node) => match cluster.host_of(NodeId(u64::from(node))) {
                 Some(host) => host,
                 // The plan names a node that does not exist.
                 None => return,
             },
             None => 0,
         };
-        if action.node().is_some() && self.hosts[host].gone {
+        if action.node().is_some() && cluster.host(host).gone {
             return;
         }
-        if kind.is_permanent() && !self.may_damage(self.hosts[host].id) {
-            self.nemesis.held_back += 1;
+        if kind.is_permanent() && !cluster.may_damage(cluster.host(host).id) {
+            self.held_back += 1;
             return;
         }
-        let phases = self.phases(action.node().map(|_| host));
-        if self.apply_fault(host, action) {
-            self.nemesis.coverage.record_fault(kind, phases);
-            self.count_transaction_states();
-            self.events.push(self.now, || Happened::Fault { kind });
-            self.events
-                .push_for_playback(self.now, || Happened::Injected(action.clone()));
+        let phases = Phase::current(cluster, action.node().map(|_| host));
+        if apply_fault(cluster, operator, host, action) {
+            self.coverage.record_fault(kind, phases);
+            let cutting = awaits_cut.then_some(TransactionState::Cutting);
+            for state in cluster.invariants().serial.states().chain(cutting) {
+                self.in_transactions.count(state);
+            }
+            cluster.push_event(|| Happened::Fault { kind });
+            cluster.push_for_playback(|| Happened::Injected(action.clone()));
+        } else if kind == FaultKind::Gone {
+            // Too few nodes would have been left.
+            self.held_back += 1;
         }
     }
 
-    /// Applies a fault. Returns `false` if it had no effect.
-    fn apply_fault(&mut self, host: usize, action: &Action) -> bool {
-        let runs = self.hosts[host].process.is_some();
-        match action {
-            Action::Kill { for_ms, .. } => {
-                self.take_down(host, false, *for_ms);
-                return runs;
-            }
-            // A power cut also loses the unsynced writes of a process that had already died.
-            Action::PowerCut { for_ms, .. } => self.take_down(host, true, *for_ms),
-            Action::Blackout { for_ms } => {
-                for host in 0..self.hosts.len() {
-                    self.take_down(host, true, *for_ms);
-                }
-            }
-            Action::CrashAtWrite {
-                disk,
-                writes,
-                for_ms,
-                ..
-            } => {
-                if runs {
-                    self.hosts[host].disk_failing = true;
-                    self.hosts[host]
-                        .disk(*disk)
-                        .power_off_after(u64::from(*writes));
-                    self.restart_after(host, *for_ms);
-                }
-                return runs;
-            }
-            Action::Pause { for_ms, .. } => {
-                if runs {
-                    self.pause(host, *for_ms);
-                }
-                return runs;
-            }
-            Action::SlowCpu {
-                input_us, for_ms, ..
-            } => {
-                let until = self.now + ms(*for_ms);
-                let machine = &mut self.hosts[host];
-                machine.input_cost = Duration::from_micros(u64::from(*input_us));
-                machine.cpu_slow_until = until;
-                self.nemesis_after(*for_ms, NemesisEvent::SlowCpuEnds { host });
-            }
-            Action::JumpWall { by_ms, .. } => self.jump_wall(host, *by_ms),
-            Action::JumpClock { by_ms, .. } => {
-                self.hosts[host].jump_clock(ms(*by_ms));
-                self.invariants
-                    .jumps
-                    .unchecked(i64::try_from(*by_ms).unwrap_or(i64::MAX));
-            }
-            Action::SlowDisk { times, for_ms, .. } => {
-                let until = self.now + ms(*for_ms);
-                let machine = &mut self.hosts[host];
-                machine.disk_slowness = (*times).max(1);
-                machine.disk_slow_until = until;
-                self.nemesis_after(*for_ms, NemesisEvent::SlowDiskEnds { host });
-            }
-            Action::SyncFailure {
-                disk,
-                syncs,
-                for_ms,
-                ..
-            } => {
-                let machine = &mut self.hosts[host];
-                if runs {
-                    machine.disk_failing = true;
-                    let nth = u64::from(*syncs);
-                    let point = FailPoint::nth(IoOp::Sync, nth, IoErrorKind::SyncFailed);
-                    machine.disk(*disk).fail(point);
-                    self.restart_after(host, *for_ms);
-                }
-                return runs;
-            }
-            Action::DiskFull { disk, for_ms, .. } => {
-                let machine = &mut self.hosts[host];
-                machine.full_until = machine.full_until.max(self.now + ms(*for_ms));
-                let full = machine.disk(*disk).used();
-                machine.disk(*disk).set_capacity(Some(full));
-                self.nemesis_after(*for_ms, NemesisEvent::DiskFullEnds { host });
-            }
-            Action::BitRot { .. } | Action::LatentSector { .. } | Action::Misdirect { .. } => {
-                return self.damage(host, action);
-            }
-            Action::Wipe { .. } => return self.wipe(host),
-            Action::Replace { for_ms, .. } => self.replace(host, *for_ms),
-            Action::Misconfigure { for_ms, .. } => {
-                self.replace(host, 0);
-                self.hosts[host].misconfigured = true;
-                self.nemesis_after(*for_ms, NemesisEvent::Correct { host });
-            }
-            Action::Transfer { .. } | Action::ChangeReplicas { .. } | Action::Drain { .. } => {
-                return self.operate(action);
-            }
-            Action::Join => return self.invite(),
-            Action::Gone { removed, .. } => return self.lose(host, *removed),
-            Action::Rename { for_ms, .. } => {
-                self.hosts[host].renamed += 1;
-                self.take_down(host, false, *for_ms);
-            }
-            _ => return self.inject_link_fault(action),
+    /// Counts a fault that was skipped.
+    pub(crate) const fn hold_back(&mut self) {
+        self.held_back += 1;
+    }
+
+    pub(crate) const fn held_back(&self) -> u64 {
+        self.held_back
+    }
+
+    pub(crate) const fn coverage(&self) -> &Coverage {
+        &self.coverage
+    }
+
+    pub(crate) const fn in_transactions(&self) -> &Tally<TransactionState> {
+        &self.in_transactions
+    }
+}
+
+/// Applies a fault. Returns `false` if it had no effect.
+fn apply_fault(
+    cluster: &mut Cluster,
+    operator: &mut Operator,
+    host: usize,
+    action: &Action,
+) -> bool {
+    let runs = cluster.host(host).process.is_some();
+    match action {
+        Action::Kill { for_ms, .. } => {
+            cluster.take_down(host, false, *for_ms);
+            return runs;
         }
-        true
-    }
-
-    pub(super) fn pause(&mut self, host: usize, for_ms: u64) {
-        let machine = &mut self.hosts[host];
-        machine.paused_until = machine.paused_until.max(self.now + ms(for_ms));
-    }
-
-    pub(super) fn jump_wall(&mut self, host: usize, by_ms: i64) {
-        self.hosts[host].jump_wall(by_ms);
-        if self.config.upgraded || self.config.nodes < 3 {
-            self.invariants.jumps.unchecked(by_ms);
-        } else {
-            self.invariants.jumps.wall(host, by_ms);
+        // A power cut also loses the unsynced writes of a process that had already died.
+        Action::PowerCut { for_ms, .. } => cluster.take_down(host, true, *for_ms),
+        Action::Blackout { for_ms } => {
+            for host in 0..cluster.hosts().len() {
+                cluster.take_down(host, true, *for_ms);
+            }
         }
-    }
-
-    /// Ends a disk-full fault. A running node simply continues, and a halted node is restarted.
-    fn end_disk_full(&mut self, host: usize) {
-        let machine = &mut self.hosts[host];
-        if self.now < machine.full_until {
-            return;
+        Action::CrashAtWrite {
+            disk,
+            writes,
+            for_ms,
+            ..
+        } => {
+            if runs {
+                cluster.host_mut(host).disk_failing = true;
+                cluster
+                    .host(host)
+                    .disk(*disk)
+                    .power_off_after(u64::from(*writes));
+                cluster.restart_after(host, *for_ms);
+            }
+            return runs;
         }
-        machine.log_disk.set_capacity(None);
-        machine.data_disk.set_capacity(None);
-        if machine.halted || machine.process.is_none() {
-            self.restart_host(host);
+        Action::Pause { for_ms, .. } => {
+            if runs {
+                cluster.pause(host, *for_ms);
+            }
+            return runs;
         }
-    }
-
-    /// Schedules the restart of a node after `for_ms`.
-    pub(crate) fn restart_after(&mut self, host: usize, for_ms: u64) {
-        self.nemesis_after(for_ms, NemesisEvent::Restart { host });
-    }
-
-    /// Restarts a misconfigured node with the correct configuration.
-    fn correct(&mut self, host: usize) {
-        if core::mem::take(&mut self.hosts[host].misconfigured) {
-            self.stop(host, false);
-            self.restart_host(host);
+        Action::SlowCpu {
+            input_us, for_ms, ..
+        } => {
+            let until = cluster.now() + ms(*for_ms);
+            let machine = cluster.host_mut(host);
+            machine.input_cost = Duration::from_micros(u64::from(*input_us));
+            machine.cpu_slow_until = until;
+            cluster.set_timer_after(*for_ms, Upcall::Nemesis(NemesisEvent::SlowCpuEnds { host }));
         }
+        Action::JumpWall { by_ms, .. } => cluster.jump_wall(host, *by_ms),
+        Action::JumpClock { by_ms, .. } => {
+            cluster.host_mut(host).jump_clock(ms(*by_ms));
+            cluster
+                .invariants_mut()
+                .jumps
+                .unchecked(i64::try_from(*by_ms).unwrap_or(i64::MAX));
+        }
+        Action::SlowDisk { times, for_ms, .. } => {
+            let until = cluster.now() + ms(*for_ms);
+            let machine = cluster.host_mut(host);
+            machine.disk_slowness = (*times).max(1);
+            machine.disk_slow_until = until;
+            cluster.set_timer_after(
+                *for_ms,
+                Upcall::Nemesis(NemesisEvent::SlowDiskEnds { host }),
+            );
+        }
+        Action::SyncFailure {
+            disk,
+            syncs,
+            for_ms,
+            ..
+        } => {
+            let machine = cluster.host_mut(host);
+            if runs {
+                machine.disk_failing = true;
+                let nth = u64::from(*syncs);
+                let point = FailPoint::nth(IoOp::Sync, nth, IoErrorKind::SyncFailed);
+                machine.disk(*disk).fail(point);
+                cluster.restart_after(host, *for_ms);
+            }
+            return runs;
+        }
+        Action::DiskFull { disk, for_ms, .. } => {
+            let until = cluster.now() + ms(*for_ms);
+            let machine = cluster.host_mut(host);
+            machine.full_until = machine.full_until.max(until);
+            let full = machine.disk(*disk).used();
+            machine.disk(*disk).set_capacity(Some(full));
+            cluster.set_timer_after(
+                *for_ms,
+                Upcall::Nemesis(NemesisEvent::DiskFullEnds { host }),
+            );
+        }
+        Action::BitRot { .. } | Action::LatentSector { .. } | Action::Misdirect { .. } => {
+            return tables::damage(cluster, host, action);
+        }
+        Action::Wipe { .. } => return cluster.wipe(host),
+        Action::Replace { for_ms, .. } => cluster.replace(host, *for_ms),
+        Action::Misconfigure { for_ms, .. } => {
+            cluster.replace(host, 0);
+            cluster.host_mut(host).misconfigured = true;
+            cluster.set_timer_after(*for_ms, Upcall::Nemesis(NemesisEvent::Correct { host }));
+        }
+        Action::Transfer { .. } | Action::ChangeReplicas { .. } | Action::Drain { .. } => {
+            return operator.operate(cluster, action);
+        }
+        Action::Join => return operator.invite(cluster),
+        Action::Gone { removed, .. } => return operator.lose(cluster, host, *removed),
+        Action::Rename { for_ms, .. } => {
+            cluster.host_mut(host).renamed += 1;
+            cluster.take_down(host, false, *for_ms);
+        }
+        _ => return links::inject_link_fault(cluster, action),
     }
+    true
+}
 
-    fn take_down(&mut self, host: usize, power_cut: bool, for_ms: u64) {
-        self.stop(host, power_cut);
-        self.restart_after(host, for_ms);
+/// Ends a disk-full fault. A running node simply continues, and a halted node is restarted.
+fn end_disk_full(cluster: &mut Cluster, host: usize) {
+    let machine = cluster.host(host);
+    if cluster.now() < machine.full_until {
+        return;
     }
-
-    pub(crate) fn others(&self, node: NodeId) -> Vec<NodeId> {
-        let ids = self.hosts.iter().map(|host| host.id);
-        ids.filter(|id| *id != node).collect()
+    machine.log_disk.set_capacity(None);
+    machine.data_disk.set_capacity(None);
+    if machine.halted || machine.process.is_none() {
+        cluster.restart_host(host);
     }
+}
 
-    pub(crate) fn nemesis_after(&mut self, for_ms: u64, event: NemesisEvent) {
-        let at = self.now + ms(for_ms);
-        self.schedule.push(at, SimEvent::Nemesis(event));
-    }
-
-    fn nemesis_at(&mut self, at: Duration, event: NemesisEvent) {
-        self.schedule
-            .push(Mono::ZERO + at, SimEvent::Nemesis(event));
+/// Restarts a misconfigured node with the correct configuration.
+fn correct(cluster: &mut Cluster, host: usize) {
+    if core::mem::take(&mut cluster.host_mut(host).misconfigured) {
+        cluster.stop(host, false);
+        cluster.restart_host(host);
     }
 }
 

@@ -113,7 +113,7 @@ fn lost_groups(seed: u64) -> Result<(), Stall> {
             disk: FAST_RATE,
         },
     )?;
-    let router = &driver.world.router;
+    let router = &driver.world.cluster.router();
     let victims: Vec<NodeId> = router.replicas(GroupId(0))[..2].to_vec();
     let is_lost = |group: &GroupId| {
         victims

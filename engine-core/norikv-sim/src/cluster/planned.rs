@@ -6,27 +6,22 @@
 use norikv_node::RequestId;
 
 use crate::cluster::Simulation;
-use crate::cluster::client::CallResult;
+use crate::cluster::system::{CallResult, Cluster};
+use crate::cluster::workload::Workload;
 
 #[derive(Debug)]
 pub(crate) struct Planned {
     pub(crate) execute_entry: fn(&mut Simulation, usize),
-    pub(crate) send_task_call: fn(&mut Simulation, usize),
-    pub(crate) on_task_result: fn(&mut Simulation, usize, CallResult),
-    pub(crate) poll_watcher: fn(&mut Simulation, usize),
-    pub(crate) on_watcher_result: fn(&mut Simulation, usize, RequestId, CallResult),
+    pub(crate) send_task_call: fn(&mut Workload, &mut Cluster, usize),
+    pub(crate) on_task_result: fn(&mut Workload, &mut Cluster, usize, CallResult),
+    pub(crate) poll_watcher: fn(&mut Workload, &mut Cluster, usize),
+    pub(crate) on_watcher_result: fn(&mut Workload, &mut Cluster, usize, RequestId, CallResult),
 }
 
 pub(crate) const PLANNED: Planned = Planned {
     execute_entry: Simulation::execute_entry,
-    send_task_call: Simulation::send_task_call,
-    on_task_result: Simulation::on_task_result,
-    poll_watcher: Simulation::poll_watcher,
-    on_watcher_result: Simulation::on_watcher_result,
+    send_task_call: Workload::send_task_call,
+    on_task_result: Workload::on_task_result,
+    poll_watcher: Workload::poll_watcher,
+    on_watcher_result: Workload::on_watcher_result,
 };
-
-impl Simulation {
-    pub(crate) const fn planned(&self) -> &'static Planned {
-        (self.planned).expect("a calm run has no plan and no watchers")
-    }
-}

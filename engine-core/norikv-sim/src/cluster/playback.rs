@@ -30,9 +30,13 @@ use alloc::vec::Vec;
 use norikv_types::Mono;
 
 use self::act::TimedAct;
+use self::chart::OtherChart;
+use self::scene::Viewer;
+use crate::cluster::{EventView, Happened, Simulation};
+
 pub use self::address::Query;
 pub(crate) use self::camera::Camera;
-pub(crate) use self::chart::OtherChart;
+
 pub use self::chart::{Bar, Chart};
 pub(crate) use self::entries::RecentEntries;
 pub use self::entries::{Fate, LogEntry};
@@ -40,7 +44,6 @@ pub use self::history::{KeyHistory, KeyOperation, Visit};
 pub use self::named::StoredValue;
 pub use self::scene::{ClientCall, Flight, Focus, Machine, Scene};
 pub use self::witness::Witness;
-use crate::cluster::{EventView, Happened, Simulation};
 
 /// A run that only moves forward. To go back, a host opens it again or restores its own memory.
 #[derive(Debug)]
@@ -50,6 +53,9 @@ pub struct Playback {
     performed: usize,
     ending: Option<Ending>,
     is_finished: bool,
+    other_chart: Option<OtherChart>,
+    /// How many nodes the visitor has invited.
+    invitations: u32,
 }
 
 /// The end of a plan, and the checks that follow. The pointer keeps the checks out of a program
@@ -79,13 +85,15 @@ impl Moment {
 
 impl Playback {
     fn new(mut world: Simulation, ending: Option<Ending>) -> Self {
-        world.events.is_playback = true;
+        world.cluster.events_mut().is_playback = true;
         Self {
             world,
             acts: Vec::new(),
             performed: 0,
             ending,
             is_finished: false,
+            other_chart: None,
+            invitations: 0,
         }
     }
 
@@ -96,7 +104,7 @@ impl Playback {
     pub fn set_acts(&mut self, acts: &str) -> Result<bool, String> {
         let acts = act::parse(acts)?;
         let future = acts.strip_prefix(&self.acts[..self.performed]);
-        let fits = future.is_some_and(|acts| acts.iter().all(|act| act.at >= self.world.now));
+        let fits = future.is_some_and(|acts| acts.iter().all(|act| act.at >= self.world.now()));
         if fits {
             self.acts = acts;
         }
@@ -108,11 +116,14 @@ impl Playback {
     /// The final checks are a script that cannot be interrupted. For a goal among them they all
     /// run, and the scene of `focus` at the goal is kept.
     pub fn run(&mut self, goal: Moment, focus: Focus, steps_max: u64) -> bool {
-        let slice_end = self.world.steps.saturating_add(steps_max);
+        let slice_end = self.world.steps().saturating_add(steps_max);
         let ending = self.ending();
         let until = goal.at.min(ending.map_or(TIME_MAX, |(end, _)| end));
-        while !self.is_finished && self.world.violation.is_none() && self.world.steps < goal.steps {
-            if self.world.steps >= slice_end {
+        while !self.is_finished
+            && self.world.violation().is_none()
+            && self.world.steps() < goal.steps
+        {
+            if self.world.steps() >= slice_end {
                 return false;
             }
             let act = self.acts.get(self.performed).filter(|act| act.at <= until);
@@ -123,14 +134,15 @@ impl Playback {
             }
             self.world.run_until(stop);
             if let Some(timed) = act {
-                let refusal = self.world.perform(&timed.act).err();
-                let act = timed.text.clone();
+                let TimedAct { act, text, .. } = timed.clone();
+                let refusal = self.perform(&act).err();
+                let act = text;
                 self.world
-                    .events
-                    .push(stop, || Happened::Acted { act, refusal });
+                    .cluster
+                    .push_event(|| Happened::Acted { act, refusal });
                 self.performed += 1;
             } else if let Some((_, check)) = ending.filter(|_| goal.at > until) {
-                self.world.camera = Some(Camera::new(goal, focus));
+                self.world.camera = Some(Camera::new(goal, focus, self.other_chart));
                 check(&mut self.world);
                 self.is_finished = true;
             } else {
@@ -160,8 +172,8 @@ impl Playback {
     /// Whether the run can go no further.
     #[must_use]
     pub fn is_over(&self) -> bool {
-        let is_out_of_time = self.ending().is_none() && self.world.now >= TIME_MAX;
-        self.is_finished || self.world.violation.is_some() || is_out_of_time
+        let is_out_of_time = self.ending().is_none() && self.world.now() >= TIME_MAX;
+        self.is_finished || self.world.violation().is_some() || is_out_of_time
     }
 
     /// The simulation.
@@ -174,12 +186,17 @@ impl Playback {
     #[must_use]
     pub fn scene(&self, focus: Focus) -> Scene {
         let kept = self.world.camera.as_ref().and_then(Camera::scene);
-        kept.unwrap_or_else(|| self.world.scene(focus))
+        let viewer = Viewer {
+            cluster: &self.world.cluster,
+            workload: &self.world.workload,
+            other_chart: self.other_chart,
+        };
+        kept.unwrap_or_else(|| viewer.scene(focus))
     }
 
     /// The events since the last call.
     pub fn take_events(&mut self) -> Vec<EventView> {
-        self.world.events.take()
+        self.world.cluster.events_mut().take()
     }
 }
 

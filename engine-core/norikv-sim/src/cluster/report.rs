@@ -6,8 +6,9 @@ use norikv_testkit::{DiskCounters, NetworkCounters};
 use norikv_types::Mono;
 use serde::Serialize;
 
-use crate::cluster::client::ClientCounters;
-use crate::cluster::{Coverage, OperatorCounters, Salvaged, SimConfig, Simulation, Violation};
+use crate::cluster::operator::OperatorCounters;
+use crate::cluster::workload::ClientCounters;
+use crate::cluster::{Coverage, Salvaged, SimConfig, Simulation, Violation};
 
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -75,31 +76,39 @@ impl Simulation {
     #[must_use]
     pub fn report(&self) -> Report {
         let mut disks = DiskCounters::default();
-        for host in &self.hosts {
+        for host in self.cluster.hosts() {
             disks += host.log_disk.counters();
             disks += host.data_disk.counters();
         }
+        let counters = self.cluster.counters();
         Report {
-            seed: self.config.seed,
+            seed: self.cluster.config().seed,
             hash: self.trace_hash(),
-            steps: self.steps,
-            trace_events: self.trace.events(),
-            at: self.now,
-            clients: self.clients.counters,
-            coverage: self.nemesis.coverage.clone(),
-            held_back: self.nemesis.held_back,
-            detected: self.nemesis.detected,
-            salvaged: self.nemesis.salvaged,
-            leader_after_ms: self.convergence.after_ms.iter().copied().max(),
-            slept: self.slept,
-            woke: self.woke,
-            snapshots_installed: self.snapshots_installed,
-            snapshots_resumed: self.snapshots_resumed,
-            operator: self.operator.counters,
-            network: self.network.counters(),
+            steps: self.cluster.steps(),
+            trace_events: self.cluster.trace().events(),
+            at: self.cluster.now(),
+            clients: self.workload.counters(&self.cluster),
+            coverage: self.nemesis.coverage().clone(),
+            held_back: self.nemesis.held_back(),
+            detected: counters.detected,
+            salvaged: counters.salvaged,
+            leader_after_ms: self
+                .cluster
+                .checkers()
+                .convergence
+                .after_ms
+                .iter()
+                .copied()
+                .max(),
+            slept: counters.quiesced,
+            woke: counters.woke,
+            snapshots_installed: counters.snapshots_installed,
+            snapshots_resumed: counters.snapshots_resumed,
+            operator: counters.operator,
+            network: self.cluster.network().counters(),
             disks,
-            undecided_key: self.undecided_key,
-            violation: self.violation.clone(),
+            undecided_key: self.workload.undecided_key(),
+            violation: self.cluster.violation().cloned(),
         }
     }
 }

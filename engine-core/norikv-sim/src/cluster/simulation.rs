@@ -1,35 +1,31 @@
-//! The event loop that drives the machines, the network, the clients and the faults.
+//! The event loop, which connects the cluster with the parts that drive it.
 //!
-//! **Invariant: the next event is the earliest of the scheduled events, the message arrivals and
-//! the node deadlines.** Ties are broken in that order, and between nodes by id. Nothing else
-//! affects the order, so the seed determines the whole run.
-
-use alloc::string::ToString;
-use alloc::vec::Vec;
-use core::time::Duration;
+//! ```text
+//!   verdict, incidents, playback     scripts: they act, run the loop, and check the result
+//!                │
+//!            Simulation              routes each upcall to its owner
+//!       ┌────────┼─────────┐
+//!   Workload  Nemesis ► Operator     each has private state, and gets the cluster as an argument
+//!       └────────┼─────────┘
+//!             Cluster ► Checkers
+//! ```
 
 use bytes::Bytes;
-use norikv_node::adapters::PlacementRouter;
-use norikv_node::host::Task;
-use norikv_node::io::Input;
-use norikv_node::{Directory, PortErrorKind, Router};
-use norikv_testkit::{Message, Network, Schedule};
-use norikv_types::{GroupId, Mono, NodeId, Prng};
+use norikv_node::RequestId;
+use norikv_protocol::{Call, Put};
+use norikv_types::{Mono, NodeId};
 
-use crate::cluster::client::{ClientEvent, ClientSide};
-use crate::cluster::health::Claims;
-use crate::cluster::host::{Host, Worker};
-use crate::cluster::invariant::{Convergence, Invariants, content};
+use crate::Tally;
+use crate::cluster::health::HealthChecker;
+use crate::cluster::host::Worker;
 use crate::cluster::nemesis::{Nemesis, NemesisEvent};
-use crate::cluster::operator::Operator;
-use crate::cluster::packet::Packet;
+use crate::cluster::operator::{Operator, OperatorEvent};
 use crate::cluster::planned::{PLANNED, Planned};
-use crate::cluster::playback::{Camera, OtherChart, Witness};
-use crate::cluster::view::EventLog;
-use crate::cluster::workload::Tags;
-use crate::cluster::{Action, SimConfig, Violation};
+use crate::cluster::playback::Camera;
+use crate::cluster::system::{Caller, Cluster, Upcall};
+use crate::cluster::workload::{ClientEvent, Workload};
+use crate::cluster::{Action, SimConfig, Task, TransactionState, Violation};
 use crate::recording::Recorder;
-use crate::trace::{Encode, Trace};
 
 /// A deterministic simulation of a cluster.
 ///
@@ -48,47 +44,13 @@ use crate::trace::{Encode, Trace};
 /// ```
 #[derive(Debug)]
 pub struct Simulation {
-    pub(crate) config: SimConfig,
-    pub(crate) now: Mono,
-    pub(crate) steps: u64,
-    pub(crate) hosts: Vec<Host>,
-    pub(crate) network: Network<Packet>,
-    /// While the forward lanes are narrow: the frames that wait, with sender and receiver.
-    pub(crate) backlog: Option<Vec<(usize, NodeId, Bytes)>>,
-    /// In a run under [overload](super::overload): the tasks that its driver carries out, by host.
-    pub(crate) diverted: Option<Vec<(usize, Task)>>,
-    pub(crate) schedule: Schedule<SimEvent>,
-    pub(crate) prng: Prng,
-    pub(crate) router: PlacementRouter,
-    pub(crate) tags: Tags,
-    pub(crate) invariants: Invariants,
-    pub(crate) convergence: Convergence,
-    pub(crate) claims: Claims,
-    /// A recovery has split the groups' histories, so the checks of Raft's rules no longer apply.
-    pub(crate) is_split: bool,
-    pub(crate) trace: Trace,
-    pub(crate) clients: ClientSide,
-    pub(crate) nemesis: Nemesis,
-    pub(crate) operator: Operator,
-    pub(crate) events: EventLog,
-    pub(crate) camera: Option<Camera>,
-    pub(crate) planned: Option<&'static Planned>,
-    pub(crate) other_chart: Option<OtherChart>,
-    /// Whether the run has the named keys of the page's lessons.
-    pub(crate) has_named_keys: bool,
-    pub(crate) violation: Option<Violation>,
-    pub(crate) witness: Option<Witness>,
-    /// A key for which the linearizability checker hit its search limit.
-    pub(crate) undecided_key: Option<u32>,
-    /// When every fault of the plan has ended.
-    pub(crate) faults_end: Mono,
-    pub(crate) delivered: u64,
-    /// How often replicas quiesced and woke up.
-    pub(crate) slept: u64,
-    pub(crate) woke: u64,
-    /// How often snapshots were installed, and interrupted transfers resumed.
-    pub(crate) snapshots_installed: u64,
-    pub(crate) snapshots_resumed: u64,
+    pub(crate) cluster: Cluster,
+    pub(super) workload: Workload,
+    pub(super) nemesis: Nemesis,
+    pub(super) operator: Operator,
+    pub(super) camera: Option<Camera>,
+    health: HealthChecker,
+    planned: Option<&'static Planned>,
 }
 
 /// Describes the event that one [`Simulation::step`] processed.
@@ -122,34 +84,6 @@ pub enum StepKind {
     Fault,
 }
 
-/// A scheduled event.
-#[derive(Debug)]
-pub(crate) enum SimEvent {
-    Work {
-        host: usize,
-        generation: u64,
-        worker: Worker,
-    },
-    /// A node's decision about bootstrapping the cluster becomes durable.
-    Settle {
-        host: usize,
-        generation: u64,
-        directory: Directory,
-    },
-    /// A message that arrived while the receiver was paused.
-    Deliver(Message<Packet>),
-    /// A connection may come up or go down, as `host` sees it.
-    Connection {
-        host: usize,
-        peer: NodeId,
-        up: bool,
-    },
-    Client(ClientEvent),
-    /// The plan entry with this index.
-    Entry(usize),
-    Nemesis(NemesisEvent),
-}
-
 impl Simulation {
     /// Creates a simulation in which every machine has just been switched on.
     ///
@@ -167,434 +101,205 @@ impl Simulation {
     /// A recorder writes TOML. A program that only calls this without one links none of that.
     /// The run can have no plan and no watchers until it gets [`PLANNED`].
     pub(crate) fn with_recorder(config: SimConfig, recorder: Option<Recorder>) -> Self {
-        let mut prng = Prng::new(config.seed);
-        let ids: Vec<NodeId> = (1..=u64::from(config.nodes)).map(NodeId).collect();
-        let router = match PlacementRouter::new(&ids, config.groups, config.replication) {
-            Ok(router) => router,
-            Err(error) => panic!("invalid cluster: {error}"),
-        };
-        let hosts = ids
-            .iter()
-            .map(|id| Host::new(*id, &config, &mut prng))
-            .collect();
-        let mut world = Self {
-            now: Mono::ZERO,
-            steps: 0,
-            hosts,
-            network: Network::new(config.links, prng.fork()),
-            backlog: None,
-            diverted: None,
-            schedule: Schedule::new(),
-            tags: Tags::new(|key| router.group_of(router.shard_of(key))),
-            router,
-            invariants: Invariants::new(config.replication as usize, config.groups),
-            convergence: Convergence::default(),
-            claims: Claims::default(),
-            is_split: false,
-            trace: Trace::new(&config, recorder),
-            clients: ClientSide::new(&config, prng.fork()),
-            nemesis: Nemesis::new(prng.fork()),
-            operator: Operator::new(&config),
-            events: EventLog::new(config.watched),
-            camera: None,
-            planned: None,
-            other_chart: None,
-            has_named_keys: false,
-            violation: None,
-            witness: None,
-            undecided_key: None,
-            faults_end: Mono::ZERO + Duration::from_millis(config.faults_end_ms()),
-            delivered: 0,
-            slept: 0,
-            woke: 0,
-            snapshots_installed: 0,
-            snapshots_resumed: 0,
-            prng,
-            config,
-        };
-        world.leave_out_absent_founder();
-        for host in 0..world.hosts.len() {
-            world.start(host);
+        let mut cluster = Cluster::new(config, recorder);
+        let workload = Workload::new(&mut cluster);
+        let operator = Operator::new(cluster.config());
+        operator.leave_out_absent_founder(&mut cluster);
+        for host in 0..cluster.hosts().len() {
+            cluster.start(host);
         }
-        world.begin_clients();
-        world.begin_plan();
-        world
+        workload.begin_clients(&mut cluster);
+        for nth in 0..cluster.config().plan.len() {
+            cluster.set_timer_after(cluster.config().plan[nth].at_ms, Upcall::Entry(nth));
+        }
+        let end_ms = cluster.config().faults_end_ms();
+        if end_ms > 0 {
+            cluster.set_timer_after(end_ms, Upcall::Nemesis(NemesisEvent::End));
+        }
+        if operator.is_enabled() {
+            cluster.set_timer_after(0, Upcall::Operator(OperatorEvent::Tick));
+        }
+        Self {
+            cluster,
+            workload,
+            nemesis: Nemesis::default(),
+            operator,
+            camera: None,
+            health: HealthChecker::default(),
+            planned: None,
+        }
     }
 
     /// Runs the next event. Returns `None` if there is no event or an invariant was violated.
     pub fn step(&mut self) -> Option<Step> {
-        if self.violation.is_some() {
+        if self.violation().is_some() {
             return None;
         }
-        let scheduled = self.schedule.next_at().unwrap_or(Mono::MAX);
-        let arriving = self.network.next_at().unwrap_or(Mono::MAX);
-        let (due, host) = self.next_deadline();
-        let at = scheduled.min(arriving).min(due);
-        if at == Mono::MAX {
-            return None;
+        let next = self.cluster.next_event()?;
+        self.capture_before(next.at);
+        let (step, upcall) = self.cluster.run_event(next);
+        if let Some(upcall) = upcall {
+            self.dispatch(upcall);
         }
-        self.capture_before(at);
-        self.now = self.now.max(at);
-        self.steps += 1;
-        let (node, kind) = if scheduled == at {
-            self.next_scheduled()
-        } else if arriving == at {
-            self.next_arrival()
-        } else {
-            self.feed(host, Input::Timeout);
-            (Some(self.hosts[host].id), StepKind::Timeout)
-        };
-        if self.steps.is_multiple_of(DIGEST_INTERVAL_STEPS) {
-            self.digest();
-        }
-        if self.convergence.waits() {
-            self.check_leaders();
-        }
-        self.check_health();
-        Some(Step {
-            number: self.steps,
-            at: self.now,
-            node,
-            kind,
-        })
+        self.cluster.end_step();
+        self.health.check(&mut self.cluster);
+        self.capture_violation();
+        Some(step)
     }
 
     /// Runs every event that is due up to `until`, then advances the time to `until`.
     pub fn run_until(&mut self, until: Mono) {
-        while self.violation.is_none() && self.next_at().is_some_and(|at| at <= until) {
+        while self.violation().is_none() && self.next_at().is_some_and(|at| at <= until) {
             self.step();
         }
-        if self.violation.is_none() {
+        if self.violation().is_none() {
             self.capture_before(until);
-            self.now = self.now.max(until);
+            self.cluster.advance_to(until);
         }
     }
 
     /// When the next event is due.
     #[must_use]
     pub fn next_at(&mut self) -> Option<Mono> {
-        let scheduled = self.schedule.next_at().unwrap_or(Mono::MAX);
-        let arriving = self.network.next_at().unwrap_or(Mono::MAX);
-        let next = scheduled.min(arriving).min(self.next_deadline().0);
-        (next < Mono::MAX).then_some(next)
+        self.cluster.next_event().map(|next| next.at)
     }
 
     /// The current virtual time.
     #[must_use]
     pub const fn now(&self) -> Mono {
-        self.now
+        self.cluster.now()
     }
 
     /// Steps so far.
     #[must_use]
     pub const fn steps(&self) -> u64 {
-        self.steps
+        self.cluster.steps()
     }
 
     /// The xxh3-64 hash of the run so far. It covers every node input and output with its time and
     /// node, as little-endian bytes. Every 1,000 steps it also covers each node's state and disks.
     #[must_use]
     pub fn trace_hash(&self) -> u64 {
-        self.trace.value()
+        self.cluster.trace().value()
     }
 
     /// The invariant violation that stopped the run, if any.
     #[must_use]
     pub const fn violation(&self) -> Option<&Violation> {
-        self.violation.as_ref()
+        self.cluster.violation()
+    }
+
+    /// How many answers showed the effect of their task: a changed value, a removed or listed key, an
+    /// expiry event. A task without a count was not tested.
+    #[must_use]
+    pub const fn task_successes(&self) -> &Tally<Task> {
+        self.workload.successes()
+    }
+
+    /// How many faults were injected while a transaction across groups was in each state.
+    #[must_use]
+    pub const fn faults_in_transactions(&self) -> &Tally<TransactionState> {
+        self.nemesis.in_transactions()
+    }
+
+    /// Sends a write for a visitor of the demo page. The result appears in the events of the view.
+    pub fn put(&mut self, key: &[u8], value: &[u8]) -> RequestId {
+        let call = Call::Put(Put::new(
+            Bytes::copy_from_slice(key),
+            Bytes::copy_from_slice(value),
+        ));
+        let writes = Some(self.cluster.group_of(key));
+        let host = self.cluster.pick_host();
+        self.cluster.send_call(Caller::Visitor, host, call, writes)
     }
 
     /// Kills a node's process. Its unsynced writes survive, as they do in a page cache.
     pub fn kill(&mut self, node: NodeId) {
-        if let Some(host) = self.host_of(node) {
-            self.stop(host, false);
-        }
+        self.cluster.kill(node);
     }
 
     /// Cuts a node's power. Unsynced writes are lost or torn.
     pub fn cut_power(&mut self, node: NodeId) {
-        if let Some(host) = self.host_of(node) {
-            self.stop(host, true);
-        }
+        self.cluster.cut_power(node);
     }
 
     /// Starts a node's process, stopping it first if it is running.
     pub fn restart(&mut self, node: NodeId) {
-        if let Some(host) = self.host_of(node) {
-            self.stop(host, false);
-            self.start(host);
-        }
+        self.cluster.restart(node);
     }
 
     /// Partitions the network into the given sets of nodes.
     pub fn partition(&mut self, groups: &[&[NodeId]]) {
-        for group in groups {
-            let apart = groups.iter().filter(|other| *other != group);
-            let others: Vec<NodeId> = apart.flat_map(|other| other.iter().copied()).collect();
-            let cuts = group
-                .iter()
-                .flat_map(|from| others.iter().map(|to| (*from, *to)));
-            self.cut_until(Mono::MAX, cuts);
-        }
+        self.cluster.partition(groups);
     }
 
     /// Cuts one direction of one link.
     pub fn cut(&mut self, from: NodeId, to: NodeId) {
-        self.cut_until(Mono::MAX, [(from, to)]);
+        self.cluster.cut(from, to);
     }
 
     /// Restores every link.
     pub fn heal(&mut self) {
-        self.heal_links();
+        self.cluster.heal();
     }
 
-    pub(crate) fn host_of(&self, node: NodeId) -> Option<usize> {
-        let host = usize::try_from(node.0.checked_sub(1)?).ok()?;
-        (host < self.hosts.len()).then_some(host)
-    }
-
-    /// Passes an input to a node and executes its outputs. The input is dropped if the node's
-    /// process is not running.
-    pub(crate) fn feed(&mut self, host: usize, input: Input) {
-        let machine = &mut self.hosts[host];
-        let id = machine.id;
-        let local = machine.read_clock(self.now);
-        let (wall, space) = (machine.wall(), machine.space(self.now));
-        let Some(process) = &mut machine.process else {
-            return;
-        };
-        self.trace.input(self.now, id, &input);
-        self.invariants.set_time(self.now);
-        match &input {
-            Input::Durable { group, write } => self.invariants.durable(id, *group, *write),
-            Input::Cleared {
-                group,
-                result: Ok(()),
-            } => self.invariants.cleared(id, *group),
-            _ => {}
-        }
-        if let Input::Installed {
-            session,
-            result: Ok(configuration),
-            ..
-        } = &input
+    /// Lets the camera take the scene of a violation.
+    pub(super) fn capture_violation(&mut self) {
+        if let Some(camera) = &mut self.camera
+            && self.cluster.violation().is_some()
         {
-            let configuration = configuration.clone();
-            self.invariants.installed(id, *session, configuration);
+            camera.capture(&self.cluster, &self.workload, self.cluster.now());
         }
-        if process.is_wall_update_due(local) {
-            process.queues.reclaim = Some((local, wall));
-            let wall = Input::Wall(wall);
-            self.trace.input(self.now, id, &wall);
-            process.node.handle_input(local, wall);
-            if let Some(space) = space {
-                self.trace.input(self.now, id, &space);
-                process.node.handle_input(local, space);
-            }
-        }
-        if let Some(wait) = process.disk_wait(local) {
-            self.trace.input(self.now, id, &wait);
-            process.node.handle_input(local, wait);
-        }
-        let restored = match &input {
-            Input::Restored { group, result } => {
-                (**result).clone().ok().map(|stored| (*group, stored))
-            }
-            _ => None,
-        };
-        process.node.handle_input(local, input);
-        if !machine.input_cost.is_zero() {
-            let busy_until = self.now + machine.input_cost;
-            machine.paused_until = machine.paused_until.max(busy_until);
-        }
-        if let Some((group, stored)) = restored {
-            self.check_late_start(host, group, stored);
-        }
-        self.drain(host);
-    }
-
-    /// Stops the run with `violation`, unless an earlier violation was recorded.
-    pub(crate) fn record_violation(&mut self, violation: Violation) {
-        self.violation.get_or_insert(violation);
-        self.capture(self.now);
-    }
-
-    pub(crate) fn check(&mut self, checked: Result<(), Violation>) {
-        if let Err(violation) = checked {
-            self.record_violation(violation);
-        }
-    }
-
-    /// The earliest node deadline, and that node's index in `hosts`.
-    fn next_deadline(&self) -> (Mono, usize) {
-        let mut next = (Mono::MAX, 0);
-        for (nth, host) in self.hosts.iter().enumerate() {
-            if let Some(deadline) = host.deadline {
-                let due = deadline.max(host.paused_until);
-                if due < next.0 {
-                    next = (due, nth);
-                }
-            }
-        }
-        next
-    }
-
-    fn next_scheduled(&mut self) -> (Option<NodeId>, StepKind) {
-        let Some((_, mut event)) = self.schedule.pop() else {
-            return (None, StepKind::Fault);
-        };
-        let paused_until = event
-            .host()
-            .map_or(Mono::ZERO, |host| self.hosts[host].paused_until);
-        if paused_until > self.now {
-            let kind = event.kind();
-            if let SimEvent::Client(ClientEvent::Arrive {
-                host, generation, ..
-            }) = &mut event
-            {
-                generation.get_or_insert(self.hosts[*host].generation);
-            }
-            self.schedule.push(paused_until, event);
-            return (None, kind);
-        }
-        let node = event.host().map(|host| self.hosts[host].id);
-        let kind = event.kind();
-        match event {
-            SimEvent::Work {
-                host,
-                generation,
-                worker,
-            } => self.work(host, generation, worker),
-            SimEvent::Settle {
-                host,
-                generation,
-                directory,
-            } => self.settle(host, generation, directory),
-            SimEvent::Deliver(message) => self.deliver(message),
-            SimEvent::Connection { host, peer, up } => self.connection_changes(host, peer, up),
-            SimEvent::Client(event) => self.client(event),
-            SimEvent::Entry(nth) => (self.planned().execute_entry)(self, nth),
-            SimEvent::Nemesis(event) => self.nemesis(event),
-        }
-        (node, kind)
-    }
-
-    fn work(&mut self, host: usize, generation: u64, worker: Worker) {
-        let machine = &mut self.hosts[host];
-        let id = machine.id;
-        if machine.generation != generation {
-            return;
-        }
-        let local = machine.read_clock(self.now);
-        let Some(process) = &mut machine.process else {
-            return;
-        };
-        if machine.hung == Some(worker) {
-            (process.hung_since, process.disk_report_at) = (Some(local), Some(local));
-            return;
-        }
-        process.queues.busy &= !worker.bit();
-        let worked = process.work(worker);
-        for input in worked.inputs {
-            if let (Input::Applied { group, results }, Some(task)) = (&input, &worked.applied)
-                && !self.is_split
-            {
-                let checked = self.invariants.decided(id, *group, &task.entries, results);
-                self.check(checked);
-                let last = task.entries.last();
-                if last.is_some_and(|entry| content::is_due(entry.index)) {
-                    self.check_content(host, *group);
-                }
-            }
-            self.feed(host, input);
-        }
-        if matches!(worker, Worker::Apply | Worker::Snapshot) {
-            self.read_named_keys(host);
-        }
-        self.schedule_work(host);
-    }
-
-    /// Checks the content of a replica. A read error is allowed if the disk is damaged.
-    pub(crate) fn check_content(&mut self, host: usize, group: GroupId) {
-        let machine = &self.hosts[host];
-        let (id, Some(process)) = (machine.id, &machine.process) else {
-            return;
-        };
-        let checked = match content::digest(&*process.storage, group) {
-            Ok((at, digest)) => self.invariants.content(id, group, at, digest),
-            // The disk may have lost power, or be about to.
-            Err(_) if machine.disk_failing || machine.data_disk.is_off() => Ok(()),
-            Err(error) if error.kind == PortErrorKind::Corrupt && self.has_disk_damage(host) => {
-                Ok(())
-            }
-            Err(error) => Err(Violation::CannotOpen {
-                node: id,
-                error: error.to_string(),
-            }),
-        };
-        self.check(checked);
-    }
-
-    fn check_leaders(&mut self) {
-        let is_led = |group| {
-            let up = self.hosts.iter().filter(|host| host.process.is_some());
-            let reachable = up.filter(|host| !self.nemesis.left_broken.contains(&host.id));
-            self.invariants.is_led(group, reachable.map(|host| host.id))
-        };
-        let checked = self.convergence.poll(self.now, is_led);
-        self.check(checked);
     }
 
     pub(super) fn execute_entry(&mut self, nth: usize) {
-        let action = self.config.plan[nth].action.clone();
+        let cluster = &mut self.cluster;
+        let action = cluster.config().plan[nth].action.clone();
         if let Action::Task { task, seed } = action {
-            return self.begin_task(nth, task, seed);
-        }
-        match action.client() {
-            Some(client) => self.enqueue_action(client, action),
-            None => self.inject(&action),
+            self.workload.begin_task(cluster, nth, task, seed);
+        } else if let Some(client) = action.client() {
+            self.workload.enqueue_action(cluster, client, action);
+        } else {
+            let awaits_cut = self.workload.awaits_cut();
+            self.nemesis
+                .inject(cluster, &mut self.operator, &action, awaits_cut);
         }
     }
 
-    fn digest(&mut self) {
-        for host in &self.hosts {
-            let status = host.process.as_ref().map(|process| process.node.status());
-            let mut bytes = Vec::new();
-            status.encode(&mut bytes);
-            let state = xxhash_rust::xxh3::xxh3_64(&bytes);
-            for digest in [state, host.log_disk.digest(), host.data_disk.digest()] {
-                self.trace.digest(self.now, host.id, digest);
+    fn dispatch(&mut self, upcall: Upcall) {
+        let (cluster, workload) = (&mut self.cluster, &mut self.workload);
+        let planned = || {
+            self.planned
+                .expect("a calm run has no plan and no watchers")
+        };
+        match upcall {
+            Upcall::Entry(nth) => (planned().execute_entry)(self, nth),
+            Upcall::Nemesis(event) => event.run(cluster),
+            Upcall::Operator(event) => self.operator.on_event(cluster, event),
+            Upcall::Client(ClientEvent::Watch { watcher }) => {
+                (planned().poll_watcher)(workload, cluster, watcher);
             }
+            Upcall::Client(_) if workload.has_left() => {}
+            Upcall::Client(ClientEvent::Wake { client }) => workload.step_client(cluster, client),
+            Upcall::Client(ClientEvent::Task { id }) => {
+                (planned().send_task_call)(workload, cluster, id);
+            }
+            Upcall::Result(request, call, result) => match call.caller {
+                Caller::Watcher(nth) => {
+                    (planned().on_watcher_result)(workload, cluster, nth, request, result);
+                }
+                Caller::Task(id) => (planned().on_task_result)(workload, cluster, id, result),
+                Caller::Operator(group, moves) => self
+                    .operator
+                    .on_operator_result(cluster, group, moves, &result),
+                _ => workload.on_call_result(cluster, request, &call, result),
+            },
         }
     }
 
-    pub(crate) fn group_of(&self, key: &[u8]) -> GroupId {
-        self.router.group_of(self.router.shard_of(key))
+    fn capture_before(&mut self, next: Mono) {
+        if let Some(camera) = &mut self.camera {
+            camera.capture_before(&self.cluster, &self.workload, next);
+        }
     }
 }
-
-impl SimEvent {
-    fn host(&self) -> Option<usize> {
-        match self {
-            Self::Work { host, .. } | Self::Connection { host, .. } | Self::Settle { host, .. } => {
-                Some(*host)
-            }
-            Self::Deliver(message) => usize::try_from(message.to.0.checked_sub(1)?).ok(),
-            Self::Client(event) => event.host(),
-            Self::Entry(_) | Self::Nemesis(_) => None,
-        }
-    }
-
-    const fn kind(&self) -> StepKind {
-        match self {
-            Self::Work { worker, .. } => StepKind::Worked(*worker),
-            Self::Settle { .. } => StepKind::Worked(Worker::Log),
-            Self::Deliver(_) => StepKind::Delivered,
-            Self::Connection { .. } => StepKind::Connection,
-            Self::Client(_) => StepKind::Client,
-            Self::Entry(_) | Self::Nemesis(_) => StepKind::Fault,
-        }
-    }
-}
-
-const DIGEST_INTERVAL_STEPS: u64 = 1_000;

@@ -4,6 +4,8 @@
 //! **Invariant: the cluster gets time to recover before each check.** Only the first violation is
 //! kept.
 
+mod probe;
+
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -16,33 +18,33 @@ use norikv_node::ports::Query;
 use norikv_protocol::{Answer, Item, MemberState, Role};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
-use crate::cluster::host::Host;
-use crate::cluster::invariant::{placed, zones};
+use crate::cluster::incident::Script;
 use crate::cluster::workload::HistoryVerdict;
-use crate::cluster::{Simulation, Violation};
+use crate::cluster::{Simulation, Violation, nemesis};
 
 impl Simulation {
     /// Runs the plan, waits until the cluster converges, and performs the final checks.
     pub fn run_to_the_end(&mut self) {
-        self.trace.to_the_end = true;
-        let end = Duration::from_millis(self.config.plan_end_ms());
+        self.cluster.trace_mut().to_the_end = true;
+        let end = Duration::from_millis(self.cluster.config().plan_end_ms());
         self.run_until(Mono::ZERO + end);
-        self.stop_random_operations();
+        self.workload.stop_random_operations();
         self.wait_for_convergence();
-        if !self.nemesis.left_broken.is_empty() {
+        if !self.cluster.damage().left_broken.is_empty() {
             self.must_serve();
-            self.heal_rest();
+            nemesis::heal_rest(&mut self.cluster);
             self.wait_for_convergence();
         }
         self.must_serve();
-        self.run_incidents();
-        self.clients.watching = false;
+        Script::new(self).run_incidents();
+        self.workload.stop_watching();
         self.must_have_expired();
         self.must_serve_after_idling();
         self.wait_for_convergence();
         self.compare_replicas();
-        self.check_linearizable();
-        self.run_last_incident();
+        self.workload.check_linearizable(&mut self.cluster);
+        Script::new(self).run_last_incident();
+        self.capture_violation();
     }
 
     /// Runs until every client is done and the replicas of each group have applied the same
@@ -53,28 +55,30 @@ impl Simulation {
 
     /// Runs while there is a `reason` to wait. A reason that lasts too long is a violation.
     pub(super) fn wait_while(&mut self, reason: impl Fn(&Self) -> Option<String>) {
-        let began = self.now;
-        while self.violation.is_none()
+        let began = self.cluster.now();
+        while self.cluster.violation().is_none()
             && let Some(what) = reason(self)
         {
-            let after = self.now.since(began);
+            let after = self.cluster.now().since(began);
             if after > CONVERGENCE_TIMEOUT {
                 let after_ms = u64::try_from(after.as_millis()).unwrap_or(u64::MAX);
-                return self.record_violation(Violation::NotConverged { after_ms, what });
+                return self
+                    .cluster
+                    .record_violation(Violation::NotConverged { after_ms, what });
             }
-            self.run_until(self.now + POLL_INTERVAL);
+            self.run_until(self.cluster.now() + POLL_INTERVAL);
         }
     }
 
     /// Checks that the healed cluster or majority answers a linearizable read of every key.
     pub(super) fn must_serve(&mut self) {
-        let before = self.clients.counters;
-        self.read_all_keys();
+        let before = self.workload.counters(&self.cluster);
+        self.workload.read_all_keys(&mut self.cluster);
         self.wait_for_convergence();
-        let after = self.clients.counters;
+        let after = self.workload.counters(&self.cluster);
         let failed = after.refused + after.unknown - before.refused - before.unknown;
         if failed > 0 {
-            self.record_violation(Violation::NotConverged {
+            self.cluster.record_violation(Violation::NotConverged {
                 after_ms: 0,
                 what: format!(
                     "{failed} reads were rejected although the relevant faults were healed"
@@ -85,45 +89,46 @@ impl Simulation {
 
     /// Checks that every value with a TTL expires and has its event, even if wall clocks jumped.
     fn must_have_expired(&mut self) {
-        if !self.clients.has_written_ttl_values() {
+        if !self.workload.has_written_ttl_values() {
             return;
         }
-        self.run_until(self.now + TTL_MAX);
+        self.run_until(self.cluster.now() + TTL_MAX);
         // This comes before the reads, which would wake the groups.
-        let deadline = self.now + EXPIRY_DELAY_MAX;
-        while self.violation.is_none()
-            && self.now < deadline
-            && self.invariants.all_expiries_decided().is_err()
+        let deadline = self.cluster.now() + EXPIRY_DELAY_MAX;
+        while self.cluster.violation().is_none()
+            && self.cluster.now() < deadline
+            && self.cluster.invariants().all_expiries_decided().is_err()
         {
-            self.run_until(self.now + POLL_INTERVAL);
+            self.run_until(self.cluster.now() + POLL_INTERVAL);
         }
-        self.check(self.invariants.all_expiries_decided());
-        self.clients.all_expired = true;
-        self.read_all_ttl_keys();
+        self.cluster
+            .check(self.cluster.invariants().all_expiries_decided());
+        self.workload.expect_all_expired(true);
+        self.workload.read_all_ttl_keys(&mut self.cluster);
         self.wait_for_convergence();
     }
 
     /// Returns the reason why the cluster has not converged, or `None` if it has.
     fn not_converged_reason(&self) -> Option<String> {
         let mut suspects = Vec::new();
-        if !self.clients.is_idle() {
+        if !self.workload.is_idle() {
             return Some(String::from("a client is still waiting"));
         }
-        if let Some(left) = self.invariants.serial.unresolved() {
+        if let Some(left) = self.cluster.invariants().serial.unresolved() {
             return Some(left);
         }
         let mut led = BTreeMap::<GroupId, NodeId>::new();
         let mut followed = BTreeMap::<GroupId, NodeId>::new();
         let mut reached = BTreeMap::<GroupId, (NodeId, u64)>::new();
-        for host in &self.hosts {
-            if host.retired || self.nemesis.left_broken.contains(&host.id) {
+        for host in self.cluster.hosts() {
+            if host.retired || self.cluster.damage().left_broken.contains(&host.id) {
                 continue;
             }
             let Some(process) = &host.process else {
                 return Some(format!("{} is down", host.id));
             };
             let status = process.node.status();
-            if self.nemesis.left_broken.is_empty() {
+            if self.cluster.damage().left_broken.is_empty() {
                 if let Some(damage) = &status.damage {
                     return Some(format!("{} has not repaired {damage}", host.id));
                 }
@@ -137,7 +142,7 @@ impl Simulation {
                 let Some(replica) = group.replica else {
                     continue;
                 };
-                if self.is_lacking(host.id, group.group) {
+                if self.cluster.is_lacking(host.id, group.group) {
                     return Some(format!("{} lacks entries of {}", host.id, group.group));
                 }
                 if replica.role == Role::Leader {
@@ -156,18 +161,23 @@ impl Simulation {
                 }
             }
         }
-        let retired = self.hosts.iter().find(|host| host.retired && !host.gone);
-        let looked_after = self.operator.enabled || retired.is_none();
-        if looked_after && self.nemesis.left_broken.is_empty() {
+        let retired = self
+            .cluster
+            .hosts()
+            .iter()
+            .find(|host| host.retired && !host.gone);
+        let looked_after = self.operator.is_enabled() || retired.is_none();
+        if looked_after && self.cluster.damage().left_broken.is_empty() {
             if let Some(host) = retired {
                 return Some(format!("{} is waiting for new disks", host.id));
             }
             let why = |group| {
-                self.under_replicated(group)
-                    .or_else(|| self.stray_replica(group))
+                self.cluster
+                    .under_replicated(group)
+                    .or_else(|| self.cluster.stray_replica(group))
             };
-            let restored = self.all_groups().find_map(why);
-            if let Some(why) = restored.or_else(|| self.misplaced()) {
+            let restored = self.cluster.all_groups().find_map(why);
+            if let Some(why) = restored.or_else(|| self.cluster.misplaced()) {
                 return Some(why);
             }
         }
@@ -180,46 +190,23 @@ impl Simulation {
         }
         // A node that stays down may be suspected.
         let up = |node: NodeId| {
-            let host = self.host_of(node);
-            host.is_some_and(|host| !self.hosts[host].retired && self.hosts[host].process.is_some())
+            let host = self.cluster.host_of(node);
+            host.is_some_and(|host| {
+                !self.cluster.host(host).retired && self.cluster.host(host).process.is_some()
+            })
         };
         suspects.retain(|(_, node, _)| up(*node));
         let Some((by, node, state)) = suspects.first() else {
-            return self.health_problem();
+            return self.cluster.health_problem();
         };
         Some(format!("{by} considers {node} {state:?}"))
-    }
-
-    /// Describes a misplaced replica, or a node whose address or zone is outdated in the cluster
-    /// map.
-    fn misplaced(&self) -> Option<String> {
-        let map = self.newest_map()?;
-        let is_there = |node| !self.is_retired(node);
-        let knows = |host: &Host| {
-            map.member(host.id).is_some_and(|known| {
-                let entry = host.entry(&self.config);
-                (&known.peer_address, &known.zone) == (&entry.peer_address, &entry.zone)
-            })
-        };
-        let mut hosts = self.hosts.iter().filter(|host| !host.retired);
-        if let Some(host) = hosts.find(|host| !knows(host)) {
-            return Some(format!(
-                "the cluster map lacks the current address or zone of {}",
-                host.id
-            ));
-        }
-        map.group_ids().find_map(|group| {
-            let own = self.invariants.configuration(group)?;
-            placed::misplaced(map, group, own, is_there)
-                .or_else(|| zones::shared(map, group, is_there))
-        })
     }
 
     /// Checks that all replicas of a group hold the same keys, values and versions.
     pub(super) fn compare_replicas(&mut self) {
         let mut contents = BTreeMap::<GroupId, (NodeId, Vec<Item>)>::new();
         let mut differ = None;
-        for (nth, host) in self.hosts.iter().enumerate() {
+        for (nth, host) in self.cluster.hosts().iter().enumerate() {
             // A node that stopped because of damage has stale content.
             if host.retired {
                 continue;
@@ -227,7 +214,7 @@ impl Simulation {
             let Some(process) = &host.process else {
                 continue;
             };
-            host.read_clock(self.now);
+            host.read_clock(self.cluster.now());
             for group in hosted_groups(&process.node) {
                 let query = Query::Scan {
                     group,
@@ -246,7 +233,8 @@ impl Simulation {
                         continue;
                     }
                     Err(error)
-                        if error.kind == PortErrorKind::Corrupt && self.has_disk_damage(nth) =>
+                        if error.kind == PortErrorKind::Corrupt
+                            && self.cluster.has_disk_damage(nth) =>
                     {
                         continue;
                     }
@@ -270,33 +258,15 @@ impl Simulation {
                 }
             }
         }
-        if let (Some(violation), None) = (differ, &self.violation) {
-            self.record_violation(violation);
+        if let (Some(violation), None) = (differ, &self.cluster.violation()) {
+            self.cluster.record_violation(violation);
         }
-        for host in 0..self.hosts.len() {
-            let machine = &self.hosts[host];
+        for host in 0..self.cluster.hosts().len() {
+            let machine = self.cluster.host(host);
             let process = machine.process.as_ref().filter(|_| !machine.retired);
             let groups = process.map_or_else(Vec::new, |process| hosted_groups(&process.node));
             for group in groups {
-                self.check_content(host, group);
-            }
-        }
-    }
-
-    /// Checks the history for linearizability. An earlier violation, if any, takes precedence.
-    pub(crate) fn check_linearizable(&mut self) {
-        match self.clients.histories.check_linearizable() {
-            HistoryVerdict::Yes => {}
-            HistoryVerdict::Unknown { key } => self.undecided_key = Some(key),
-            HistoryVerdict::No {
-                space,
-                key,
-                at,
-                text,
-                ..
-            } => {
-                let violation = Violation::NotLinearizable { key, text };
-                self.record_in_history(violation, space.first_key() + key, at);
+                self.cluster.check_content(host, group);
             }
         }
     }
@@ -305,7 +275,7 @@ impl Simulation {
     /// checker found no counterexample.
     #[must_use]
     pub fn drawing(&self) -> Option<String> {
-        match self.clients.histories.check_linearizable() {
+        match self.workload.histories().check_linearizable() {
             HistoryVerdict::No { svg, .. } => Some(svg),
             HistoryVerdict::Yes | HistoryVerdict::Unknown { .. } => None,
         }

@@ -19,9 +19,9 @@ use norikv_testkit::{DiskCounters, SimDisk};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 use serde::Serialize;
 
-use crate::cluster::client::ClientCounters;
 use crate::cluster::plan::{Action, FaultKind};
 use crate::cluster::playback::Visit;
+use crate::cluster::workload::ClientCounters;
 use crate::cluster::{Simulation, frame};
 
 /// The state of the simulation at one moment.
@@ -277,24 +277,26 @@ impl EventLog {
 impl Simulation {
     /// Returns the state of the simulation and the events since the last view.
     pub fn view(&mut self) -> View {
-        let events = self.events.take();
-        let events_dropped = core::mem::take(&mut self.events.dropped);
+        let events = self.cluster.events_mut().take();
+        let events_dropped = core::mem::take(&mut self.cluster.events_mut().dropped);
         View {
-            at: self.now,
-            steps: self.steps,
+            at: self.cluster.now(),
+            steps: self.cluster.steps(),
             trace_hash: format!("{:016x}", self.trace_hash()),
-            nodes: (0..self.hosts.len()).map(|host| self.node(host)).collect(),
+            nodes: (0..self.cluster.hosts().len())
+                .map(|host| self.node(host))
+                .collect(),
             messages: self.messages(),
-            cuts: self.network.cuts().collect(),
-            clients: self.clients.counters,
+            cuts: self.cluster.network().cuts().collect(),
+            clients: self.workload.counters(&self.cluster),
             events,
             events_dropped,
-            violation: self.violation.as_ref().map(ToString::to_string),
+            violation: self.cluster.violation().map(ToString::to_string),
         }
     }
 
     fn node(&self, host: usize) -> NodeView {
-        let machine = &self.hosts[host];
+        let machine = self.cluster.host(host);
         let status = machine
             .process
             .as_ref()
@@ -302,16 +304,19 @@ impl Simulation {
         NodeView {
             node: machine.id,
             alive: machine.process.is_some(),
-            paused: machine.paused_until > self.now,
+            paused: machine.paused_until > self.cluster.now(),
             starts: machine.generation,
             status,
             logs: self
-                .router
+                .cluster
+                .router()
                 .groups_of(machine.id)
                 .into_iter()
                 .map(|group| {
-                    let (entries, durable_index) =
-                        self.invariants.log_tail(machine.id, group, LOG_CELLS);
+                    let (entries, durable_index) = self
+                        .cluster
+                        .invariants()
+                        .log_tail(machine.id, group, LOG_CELLS);
                     let cells = entries.into_iter();
                     LogColumn {
                         group,
@@ -326,7 +331,8 @@ impl Simulation {
     }
 
     fn messages(&self) -> Vec<MessageView> {
-        self.network
+        self.cluster
+            .network()
             .in_flight()
             .take(MESSAGES_MAX)
             .map(|(slot, message)| {

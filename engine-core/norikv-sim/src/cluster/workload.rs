@@ -1,598 +1,505 @@
-//! Converts client operations to node calls, and records them with their answers for the
-//! linearizability checker.
+//! Simulated clients. Each client sends a call, retries it with the same idempotency key if
+//! necessary, and records the answer.
+//!
+//! **Invariant: the history holds only information that the clients can observe.** An unanswered
+//! attempt may have taken effect. An operation counts as refused only if every attempt was refused.
 
 mod histories;
-
-use alloc::format;
-use alloc::string::ToString;
-use alloc::vec::Vec;
-
-use bytes::Bytes;
-use norikv_protocol::{
-    Answer, Call, Check, Compare, Consistency, Delete, Expect, Expiry, Failure, Get, Increment,
-    Page, Put, Scan, StepAnswer, Transact,
-};
-use norikv_testkit as testkit;
-use norikv_testkit::{
-    CounterInput, CounterOutput, MortalInput, OperationId, TransactionOutput, ValueId,
-    VersionedInput, VersionedOutput,
-};
-use norikv_types::{ErrorKind, GroupId, Mono, Version, WallMs};
+mod operation;
+mod responses;
+mod task;
+mod visitor;
+mod watcher;
 
 pub(crate) use self::histories::{Histories, HistoryVerdict, Space};
-use crate::cluster::plan::Deal;
+pub(crate) use self::operation::{SPREAD, TAGS, decimal, key_bytes};
 
-/// One operation of a client.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Op {
-    Put {
-        key: u32,
-        value: ValueId,
-        expect: Expect,
-        /// Whether the write has no idempotency key. A retry would then count as another write.
-        once: bool,
-    },
-    Delete {
-        key: u32,
-        expect: Expect,
-    },
-    Get {
-        key: u32,
-        consistency: Consistency,
-    },
-    /// Reads every key.
-    Scan {
-        consistency: Consistency,
-    },
-    Lend {
-        key: u32,
-        value: ValueId,
-        ttl_ms: u64,
-        /// The absolute expiry time, if the client sends that instead of a TTL.
-        until: Option<WallMs>,
-        expect: Expect,
-    },
-    TakeBack {
-        key: u32,
-    },
-    Look {
-        key: u32,
-        consistency: Consistency,
-    },
-    Add {
-        key: u32,
-        by: i64,
-    },
-    Count {
-        key: u32,
-        consistency: Consistency,
-    },
-    Transact {
-        tag: u32,
-        deal: Deal,
-        values: [ValueId; 2],
-        seen: Option<ValueId>,
-    },
-}
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
 
-/// The keys that transactions use. A tag is a set of three keys in the same group. The last tag,
-/// [`SPREAD`], takes its keys from any groups.
+use bytes::Bytes;
+use norikv_node::RequestId;
+use norikv_placement::Tenant;
+use norikv_protocol::{Consistency, Expect};
+use norikv_testkit::{OperationId, ValueId};
+use norikv_types::{Mono, Prng, Version, WallMs};
+
+use self::operation::{Freshness, Op, Tags};
+use self::task::Tasks;
+use self::watcher::Watcher;
+use crate::cluster::draw::draw_operation;
+use crate::cluster::host::WALL_AT_START;
+use crate::cluster::plan::{Action, Wanted};
+use crate::cluster::system::{Caller, Cluster, Upcall};
+
+/// The clients of a run, and the history of their operations.
 #[derive(Debug)]
-pub(crate) struct Tags(Vec<[Bytes; 3]>);
+pub(crate) struct Workload {
+    tags: Tags,
+    histories: Histories,
+    /// A key for which the linearizability checker hit its search limit.
+    undecided_key: Option<u32>,
+    clients: Vec<Client>,
+    watchers: Vec<Watcher>,
+    tasks: Tasks,
+    /// Whether the watchers keep polling.
+    watching: bool,
+    free: bool,
+    /// Draws the next random operation of a client, given the number of keys.
+    draw: fn(&mut Prng, u32, u32) -> Action,
+    /// Whether leases are safe. If they are not, lease reads are sent as linearizable reads.
+    leases: bool,
+    /// Whether wall clocks are roughly correct, so that a client may send an absolute expiry time.
+    accurate_wall_clocks: bool,
 
-impl Tags {
-    pub(crate) fn new(group_of: impl Fn(&[u8]) -> GroupId) -> Self {
-        let of_tag = |tag: u32| {
-            let first = Bytes::from(format!("t/{tag}/0"));
-            let group = group_of(&first);
-            let mut others = (1..)
-                .map(|nth| Bytes::from(format!("t/{tag}/{nth}")))
-                .filter(|key| tag == SPREAD || group_of(key) == group);
-            let mut next = || others.next().unwrap_or_default();
-            [first, next(), next()]
-        };
-        Self((0..=SPREAD).map(of_tag).collect())
+    next_value: u64,
+    /// The last version of each key that any client saw.
+    versions: BTreeMap<u32, Version>,
+    /// The newest acknowledged version of each key.
+    acknowledged: BTreeMap<u32, Version>,
+    /// The value last seen under the first key of each tag. A tag is a set of transaction keys.
+    first_seen: BTreeMap<u32, ValueId>,
+    /// Set once every value with a TTL must have expired.
+    all_expired: bool,
+    /// They send nothing more, not even retries.
+    have_left: bool,
+    counters: ClientCounters,
+}
+
+/// Counts the client operations of a run by outcome.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
+pub struct ClientCounters {
+    /// Operations started.
+    pub invoked: u64,
+    /// Operations that got an answer.
+    pub answered: u64,
+    /// Operations that certainly had no effect.
+    pub refused: u64,
+    /// Operations whose outcome is unknown.
+    pub unknown: u64,
+    /// Calls sent, including retries.
+    pub calls: u64,
+    /// Planned operations that were skipped because the client's queue was full.
+    pub let_be: u64,
+    /// Changes that watchers received.
+    pub watched: u64,
+    /// Scan pages that were checked against the applied writes.
+    pub scanned: u64,
+    /// Watches whose cursor was already compacted.
+    pub compacted: u64,
+    /// Reads of a key with a TTL that found no value.
+    pub ended: u64,
+    /// Successful increments.
+    pub added: u64,
+    /// Transactions that were executed.
+    pub transacted: u64,
+    /// Retried writes that were refused because the group may have forgotten their idempotency
+    /// keys.
+    pub expired: u64,
+}
+
+impl ClientCounters {
+    /// Adds the counts of another run.
+    pub(crate) const fn add(&mut self, other: &Self) {
+        self.invoked += other.invoked;
+        self.answered += other.answered;
+        self.refused += other.refused;
+        self.unknown += other.unknown;
+        self.calls += other.calls;
+        self.let_be += other.let_be;
+        self.watched += other.watched;
+        self.scanned += other.scanned;
+        self.compacted += other.compacted;
+        self.ended += other.ended;
+        self.added += other.added;
+        self.transacted += other.transacted;
+        self.expired += other.expired;
     }
-
-    fn key(&self, tag: u32, key: u8) -> Bytes {
-        let tag = self.0.get(tag as usize);
-        let key = tag.and_then(|keys| keys.get(usize::from(key)));
-        key.cloned().unwrap_or_default()
-    }
 }
 
-/// The keys for which an operation must see the latest acknowledged version.
-pub(crate) enum Freshness {
-    Key(u32),
-    Everything,
-    /// The operation may see older versions, or is not checked for freshness.
-    MaybeStale,
+#[derive(Debug, Default)]
+struct Client {
+    active: Option<Active>,
+    /// The queue of operations that the client has not started yet.
+    script: VecDeque<Action>,
+    /// Set for a visitor of the page, who sends one operation once, to this host.
+    visits: Option<usize>,
 }
 
-/// A read of `key` returned a value that was never written to it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Unknown {
-    pub(crate) key: u32,
+/// An operation in progress.
+#[derive(Debug)]
+struct Active {
+    op: Op,
+    operations: Vec<OperationId>,
+    idempotency_key: Bytes,
+    /// When the operation started and its idempotency key was created.
+    started_at: Mono,
+    attempts: u32,
+    attempts_max: u32,
+    /// The versions of the operation's keys that were acknowledged before it started. The operation
+    /// must not see an older version.
+    floor: BTreeMap<u32, Version>,
+    /// The attempt in flight.
+    in_flight: Option<RequestId>,
+    /// Whether some attempt may have taken effect, or may still do so.
+    maybe_applied: bool,
 }
 
-impl Op {
-    /// Builds the call to send. `tags` provides the keys of transactions.
-    pub(crate) fn call(&self, idempotency_key: Bytes, value_bytes_max: u32, tags: &Tags) -> Call {
-        let bytes = |value: ValueId| value.bytes(value_bytes_max);
-        match *self {
-            Self::Put {
-                key,
-                value,
-                expect,
-                once,
-            } => Call::Put(
-                Put::new(key_bytes(key), bytes(value))
-                    .with_expect(expect)
-                    .with_idempotency((!once).then_some(idempotency_key)),
-            ),
-            Self::Delete { key, expect } => Call::Delete(
-                Delete::new(key_bytes(key))
-                    .with_expect(expect)
-                    .with_idempotency(idempotency_key),
-            ),
-            Self::Get { key, consistency } => Call::Get(Get::new(key_bytes(key), consistency)),
-            Self::Scan { consistency } => {
-                Call::Scan(Scan::new(Bytes::from_static(PREFIX), 10_000, consistency))
-            }
-            Self::Lend {
-                key,
-                value,
-                until: Some(expires_at),
-                expect,
-                ..
-            } => Call::Put(
-                Put::new(expiring_key_bytes(key), bytes(value))
-                    .with_expect(expect)
-                    .with_expiry(Expiry::At(expires_at))
-                    .with_idempotency(idempotency_key),
-            ),
-            Self::Lend {
-                key,
-                value,
-                ttl_ms,
-                until: None,
-                expect,
-            } => Call::Put(
-                Put::new(expiring_key_bytes(key), bytes(value))
-                    .with_expect(expect)
-                    .with_expiry(Expiry::AfterMs(ttl_ms))
-                    .with_idempotency(idempotency_key),
-            ),
-            Self::TakeBack { key } => {
-                Call::Delete(Delete::new(expiring_key_bytes(key)).with_idempotency(idempotency_key))
-            }
-            Self::Look { key, consistency } => {
-                Call::Get(Get::new(expiring_key_bytes(key), consistency))
-            }
-            Self::Add { key, by } => Call::Increment(
-                Increment::new(number_bytes(key), by).with_idempotency(idempotency_key),
-            ),
-            Self::Count { key, consistency } => Call::Get(Get::new(number_bytes(key), consistency)),
-            Self::Transact { tag, .. } if let Some(plain) = self.plain() => match plain {
-                testkit::Action::Put(key, value) => Call::Put(
-                    Put::new(tags.key(tag, key), bytes(value)).with_idempotency(idempotency_key),
-                ),
-                testkit::Action::Get(key) | testkit::Action::Delete(key) => {
-                    Call::Get(Get::new(tags.key(tag, key), Consistency::Linearizable))
-                }
-            },
-            Self::Transact { tag, .. } => {
-                let model = self.transaction();
-                let compare = |(key, comparison): &(u8, testkit::Comparison<ValueId>)| Compare {
-                    key: tags.key(tag, *key),
-                    check: match comparison {
-                        testkit::Comparison::Absent => Check::Absent,
-                        testkit::Comparison::Present => Check::Exists,
-                        testkit::Comparison::Equals(value) => Check::Value(bytes(*value)),
-                    },
-                };
-                let step = |action: &testkit::Action<u8, ValueId>| match action {
-                    testkit::Action::Get(key) => norikv_protocol::Step::Get {
-                        key: tags.key(tag, *key),
-                    },
-                    testkit::Action::Put(key, value) => norikv_protocol::Step::Put {
-                        key: tags.key(tag, *key),
-                        value: bytes(*value),
-                        ttl_ms: None,
-                    },
-                    testkit::Action::Delete(key) => norikv_protocol::Step::Delete {
-                        key: tags.key(tag, *key),
-                    },
-                };
-                Call::Transact(
-                    Transact::new(norikv_protocol::Transaction {
-                        compares: model.compare.iter().map(compare).collect(),
-                        then: model.then.iter().map(step).collect(),
-                        otherwise: model.otherwise.iter().map(step).collect(),
-                    })
-                    .with_idempotency(idempotency_key)
-                    .with_across_groups(tag == SPREAD),
-                )
-            }
+/// A timer of the workload.
+#[derive(Debug)]
+pub(crate) enum ClientEvent {
+    /// The client continues its operation or starts a new one.
+    Wake { client: usize },
+    /// A watcher requests its next page.
+    Watch { watcher: usize },
+    /// A task sends its call.
+    Task { id: usize },
+}
+
+impl Workload {
+    pub(crate) fn new(cluster: &mut Cluster) -> Self {
+        let watchers = 0..cluster.config().clients.watchers;
+        let watchers = watchers
+            .map(|_| Watcher::new(cluster.client_prng()))
+            .collect();
+        let config = cluster.config();
+        Self {
+            watchers,
+            tasks: Tasks::default(),
+            watching: true,
+            tags: Tags::new(|key| cluster.group_of(key)),
+            histories: Histories::new(),
+            undecided_key: None,
+            clients: (0..config.clients.count)
+                .map(|_| Client::default())
+                .collect(),
+            free: config.clients.free,
+            draw: draw_operation,
+            leases: config.has_leases(),
+            accurate_wall_clocks: config.has_accurate_wall_clocks(),
+
+            next_value: 1,
+            versions: BTreeMap::new(),
+            acknowledged: BTreeMap::new(),
+            first_seen: BTreeMap::new(),
+            all_expired: false,
+            have_left: false,
+            counters: ClientCounters::default(),
         }
     }
 
-    /// The one action of an operation on the tag [`SPREAD`] that is sent as a plain get or put.
-    fn plain(&self) -> Option<testkit::Action<u8, ValueId>> {
-        let Self::Transact {
-            tag: SPREAD,
-            deal,
-            values: [value, _],
-            ..
-        } = *self
-        else {
-            return None;
+    /// Whether no client has an active or queued operation.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.clients
+            .iter()
+            .all(|client| client.active.is_none() && client.script.is_empty())
+            && self.tasks.are_idle()
+    }
+
+    /// Whether any client may have written a value that expires.
+    pub(crate) fn has_written_ttl_values(&self) -> bool {
+        !self.histories.expiring.operations().is_empty() || self.tasks.have_begun
+    }
+
+    /// Converts a plan action to a client operation. Returns `None` for a fault.
+    fn op(&mut self, action: &Action, now: Mono) -> Option<Op> {
+        let expect = |key: &u32, wanted: &Wanted| match (wanted, self.versions.get(key)) {
+            (Wanted::Any, _) | (Wanted::Seen, None) => Expect::Any,
+            (Wanted::Absent, _) => Expect::Absent,
+            (Wanted::Seen, Some(version)) => Expect::Version(*version),
         };
-        let key = u8::try_from(value.0 % 7).ok().filter(|key| *key < 3)?;
-        Some(match deal {
-            Deal::Fill => testkit::Action::Put(key, value),
-            Deal::Move | Deal::Exchange | Deal::Read => testkit::Action::Get(key),
+        Some(match action {
+            Action::Put {
+                key,
+                expect: want,
+                once,
+                ..
+            } => {
+                let expect = expect(key, want);
+                let value = self.new_value();
+                Op::Put {
+                    key: *key,
+                    value,
+                    expect,
+                    once: *once,
+                }
+            }
+            Action::Delete {
+                key, expect: want, ..
+            } => Op::Delete {
+                key: *key,
+                expect: expect(key, want),
+            },
+            Action::Get {
+                key, consistency, ..
+            } => Op::Get {
+                key: *key,
+                consistency: self.effective_consistency(*consistency),
+            },
+            Action::Scan { consistency, .. } => Op::Scan {
+                consistency: self.effective_consistency(*consistency),
+            },
+            Action::Lend {
+                key,
+                ttl_ms,
+                expect: want,
+                ..
+            } => Op::PutWithTtl {
+                key: *key,
+                value: self.new_value(),
+                ttl_ms: *ttl_ms,
+                until: (self.accurate_wall_clocks && ttl_ms % 2 == 0)
+                    .then(|| WallMs(WALL_AT_START + now.as_nanos() / 1_000_000 + ttl_ms)),
+                expect: match want {
+                    Wanted::Absent => Expect::Absent,
+                    Wanted::Any | Wanted::Seen => Expect::Any,
+                },
+            },
+            Action::TakeBack { key, .. } => Op::DeleteExpiring { key: *key },
+            Action::Look {
+                key, consistency, ..
+            } => Op::GetExpiring {
+                key: *key,
+                consistency: self.effective_consistency(*consistency),
+            },
+            Action::Add { key, by, .. } => Op::Add { key: *key, by: *by },
+            Action::Count {
+                key, consistency, ..
+            } => Op::Count {
+                key: *key,
+                consistency: self.effective_consistency(*consistency),
+            },
+            Action::Transact { tag, deal, .. } => Op::Transact {
+                tag: *tag % (TAGS + 1),
+                deal: *deal,
+                values: [self.new_value(), self.new_value()],
+                seen: self.first_seen.get(&(*tag % (TAGS + 1))).copied(),
+            },
+            _ => return None,
         })
     }
 
-    pub(crate) fn is_write(&self) -> bool {
-        match self {
-            _ if matches!(self.plain(), Some(testkit::Action::Get(_))) => false,
-            Self::Put { .. }
-            | Self::Delete { .. }
-            | Self::Lend { .. }
-            | Self::TakeBack { .. }
-            | Self::Add { .. }
-            | Self::Transact { .. } => true,
-            Self::Get { .. } | Self::Scan { .. } | Self::Look { .. } | Self::Count { .. } => false,
+    const fn new_value(&mut self) -> ValueId {
+        let value = ValueId(self.next_value);
+        self.next_value += 1;
+        value
+    }
+
+    const fn effective_consistency(&self, wanted: Consistency) -> Consistency {
+        match wanted {
+            Consistency::Lease if !self.leases => Consistency::Linearizable,
+            wanted => wanted,
         }
     }
 
-    /// Whether the operation must be sent only once, because a retry could take effect again.
-    pub(crate) const fn is_once(&self) -> bool {
-        matches!(self, Self::Put { once: true, .. })
-    }
-
-    /// The key space that the operation uses.
-    pub(crate) const fn space(&self) -> Space {
-        match self {
-            Self::Put { .. } | Self::Delete { .. } | Self::Get { .. } | Self::Scan { .. } => {
-                Space::Keys
+    pub(crate) fn begin_clients(&self, cluster: &mut Cluster) {
+        for watcher in 0..self.watchers.len() {
+            let at = cluster.now() + Duration::from_millis(cluster.client_prng().below(500));
+            let wake = ClientEvent::Watch { watcher };
+            cluster.set_timer(at, Upcall::Client(wake));
+        }
+        for client in 0..self.clients.len() {
+            if !self.free {
+                return;
             }
-            Self::Lend { .. } | Self::TakeBack { .. } | Self::Look { .. } => Space::Expiring,
-            Self::Add { .. } | Self::Count { .. } => Space::Numbers,
-            Self::Transact { .. } => Space::Tags,
+            let at = cluster.now() + Duration::from_millis(100 + cluster.client_prng().below(400));
+            self.wake(cluster, client, at);
         }
     }
 
-    /// The number of the operation's key, which is unique across all key spaces.
-    pub(crate) const fn key(&self) -> Option<u32> {
-        let (Self::Put { key, .. }
-        | Self::Delete { key, .. }
-        | Self::Get { key, .. }
-        | Self::Lend { key, .. }
-        | Self::TakeBack { key }
-        | Self::Look { key, .. }
-        | Self::Add { key, .. }
-        | Self::Count { key, .. }) = *self
-        else {
-            return None;
+    /// Queues a linearizable read of every key. The keys are divided among the clients.
+    pub(crate) fn read_all_keys(&mut self, cluster: &mut Cluster) {
+        let count = self.clients.len();
+        for key in 0..cluster.config().clients.keys {
+            let Some(client) = (key as usize).checked_rem(count) else {
+                return;
+            };
+            self.clients[client].script.push_back(Action::Get {
+                client: u32::try_from(client).unwrap_or(0),
+                key,
+                consistency: Consistency::Linearizable,
+            });
+        }
+        for client in 0..count {
+            self.wake(cluster, client, cluster.now());
+        }
+    }
+
+    /// Queues reads that check that every value with a TTL has expired.
+    pub(crate) fn read_all_ttl_keys(&mut self, cluster: &mut Cluster) {
+        let count = self.clients.len();
+        for key in 0..cluster.config().clients.keys {
+            let Some(client) = (key as usize).checked_rem(count) else {
+                return;
+            };
+            self.clients[client].script.push_back(Action::Look {
+                client: u32::try_from(client).unwrap_or(0),
+                key,
+                consistency: Consistency::Linearizable,
+            });
+            self.wake(cluster, client, cluster.now());
+        }
+    }
+
+    /// Queues an action for a client. A client whose queue is full skips it.
+    pub(crate) fn enqueue_action(&mut self, cluster: &mut Cluster, client: u32, action: Action) {
+        let nth = client as usize;
+        match self.clients.get_mut(nth) {
+            Some(client) if client.script.len() < SCRIPT_MAX => {
+                client.script.push_back(action);
+                self.wake(cluster, nth, cluster.now());
+            }
+            _ => self.counters.let_be += 1,
+        }
+    }
+
+    /// Lets every client run random operations.
+    pub(crate) fn start_random_operations(&mut self, cluster: &mut Cluster) {
+        self.free = true;
+        for client in 0..self.clients.len() {
+            self.wake(cluster, client, cluster.now());
+        }
+    }
+
+    /// Stops random operations. From now on, clients only follow the plan.
+    pub(crate) fn stop_random_operations(&mut self) {
+        self.free = false;
+    }
+
+    pub(crate) fn step_client(&mut self, cluster: &mut Cluster, client: usize) {
+        if self.clients[client].active.is_none() {
+            let action = match self.clients[client].script.pop_front() {
+                Some(action) => action,
+                None if self.free && self.clients[client].visits.is_none() => {
+                    let own = u32::try_from(client).unwrap_or(0);
+                    let keys = cluster.config().clients.keys;
+                    (self.draw)(cluster.client_prng(), own, keys)
+                }
+                None => return,
+            };
+            if let Some(op) = self.op(&action, cluster.now()) {
+                self.begin(cluster, client, op);
+            }
+        }
+        let value_bytes_max = cluster.config().clients.value_bytes_max;
+        let Some(active) = &mut self.clients[client].active else {
+            return;
         };
-        Some(self.space().first_key() + key)
-    }
-
-    const fn consistency(&self) -> Consistency {
-        match *self {
-            Self::Get { consistency, .. }
-            | Self::Scan { consistency }
-            | Self::Look { consistency, .. }
-            | Self::Count { consistency, .. } => consistency,
-            _ => Consistency::Linearizable,
+        if active.in_flight.is_some() {
+            return;
         }
-    }
-
-    /// The keys for which the operation must see the latest acknowledged version.
-    pub(crate) const fn freshness(&self) -> Freshness {
-        match (self.consistency(), self, self.key()) {
-            (Consistency::StaleOk, ..) => Freshness::MaybeStale,
-            (_, Self::Scan { .. }, _) => Freshness::Everything,
-            (.., Some(key)) => Freshness::Key(key),
-            (.., None) => Freshness::MaybeStale,
-        }
-    }
-
-    /// Whether the operation is recorded in the history. Reads that allow stale data are not.
-    const fn is_judged(&self) -> bool {
-        !matches!(self.consistency(), Consistency::StaleOk)
-    }
-
-    /// The transaction as the checker's model represents it.
-    fn transaction(&self) -> testkit::Transaction<u8, ValueId> {
-        use testkit::Action::{Delete, Get, Put};
-        use testkit::Comparison::{Absent, Equals, Present};
-        let Self::Transact {
-            deal, values, seen, ..
-        } = *self
-        else {
-            return testkit::Transaction::always([]);
+        active.attempts += 1;
+        let mut call = active
+            .op
+            .call(active.idempotency_key.clone(), value_bytes_max, &self.tags);
+        // An upper bound on the age of the call when it reaches a node.
+        let age = cluster.now().since(active.started_at)
+            + Duration::from_millis(cluster.config().clients.patience_ms);
+        let age = if active.maybe_applied {
+            age
+        } else {
+            Duration::ZERO
         };
-        if let Some(plain) = self.plain() {
-            return testkit::Transaction::always([plain]);
+        let has_idempotency_key = active.op.is_write() && !active.op.is_once();
+        let written = call.keys().next().filter(|_| call.is_write());
+        let writes = written.map(|key| cluster.group_of(key));
+        if let Some(idempotency) = call.idempotency_mut().filter(|_| has_idempotency_key) {
+            idempotency.age_ms = Some(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
+            if client % 4 == 3 {
+                idempotency.tenant = Tenant::named("other");
+            }
         }
-        let all = || alloc::vec![Get(0), Get(1), Get(2)];
-        let [one, other] = values;
-        let (compare, then, otherwise) = match (deal, seen) {
-            (Deal::Fill, _) => (
-                alloc::vec![(0, Absent)],
-                alloc::vec![Put(0, one), Get(0), Put(1, other)],
-                alloc::vec![Get(0), Get(1)],
-            ),
-            (Deal::Move, _) => (
-                alloc::vec![(0, Present)],
-                alloc::vec![Get(0), Delete(0), Put(1, one), Get(0)],
-                alloc::vec![Put(0, other)],
-            ),
-            (Deal::Exchange, Some(seen)) => (
-                alloc::vec![(0, Equals(seen))],
-                alloc::vec![Put(0, one), Put(2, other)],
-                all(),
-            ),
-            (Deal::Exchange | Deal::Read, _) => (Vec::new(), all(), Vec::new()),
+        let host = self.clients[client]
+            .visits
+            .unwrap_or_else(|| cluster.pick_host());
+        let request = cluster.send_call(Caller::Client(client), host, call, writes);
+        if let Some(active) = &mut self.clients[client].active {
+            active.in_flight = Some(request);
+        }
+    }
+
+    fn begin(&mut self, cluster: &mut Cluster, client: usize, op: Op) {
+        let keys = cluster.config().clients.keys;
+
+        self.counters.invoked += 1;
+        let operations = if cluster.config().clients.judged {
+            op.invoke(&mut self.histories, client as u64, keys, cluster.now())
+        } else {
+            Vec::new()
         };
-        testkit::Transaction {
-            compare,
-            then,
-            otherwise,
+        let may_retry = self.clients[client].visits.is_none()
+            && !op.is_once()
+            && (cluster.client_prng().below(10) != 0 || !op.is_write());
+        let mut floor = BTreeMap::new();
+        match op.freshness() {
+            Freshness::Key(key) => floor.extend(self.acknowledged.get_key_value(&key)),
+            Freshness::Everything => floor.clone_from(&self.acknowledged),
+            Freshness::MaybeStale => {}
         }
+        self.clients[client].active = Some(Active {
+            op,
+            operations,
+            idempotency_key: Bytes::from(format!("client-{client}/{}", self.counters.invoked)),
+            started_at: cluster.now(),
+            attempts: 0,
+            attempts_max: if may_retry { ATTEMPTS_MAX } else { 1 },
+            floor,
+            in_flight: None,
+            maybe_applied: false,
+        });
     }
 
-    /// Records the invocation in the history. A scan is recorded as one read per key.
-    pub(crate) fn invoke(
-        &self,
-        histories: &mut Histories,
-        client: u64,
-        keys: u32,
-        at: Mono,
-    ) -> Vec<OperationId> {
-        if !self.is_judged() {
-            return Vec::new();
-        }
-        let history = &mut histories.keys;
-        let mut begin = |key, input| history.invoke(client, key, input, at);
-        let begun = match *self {
-            Self::Put {
-                key, value, expect, ..
-            } => {
-                let expect = model_expect(expect);
-                begin(key, VersionedInput::Put { value, expect })
-            }
-            Self::Delete { key, expect } => {
-                let expect = model_expect(expect);
-                begin(key, VersionedInput::Delete { expect })
-            }
-            Self::Get { key, .. } => begin(key, VersionedInput::Get),
-            Self::Scan { .. } => {
-                return (0..keys)
-                    .map(|key| begin(key, VersionedInput::Get))
-                    .collect();
-            }
-            Self::Lend {
-                key, value, expect, ..
-            } => {
-                let expect = model_expect(expect);
-                let asked = VersionedInput::Put { value, expect };
-                let input = MortalInput { asked, ends: true };
-                histories.expiring.invoke(client, key, input, at)
-            }
-            Self::TakeBack { key } => {
-                let expect = testkit::Expect::Any;
-                let asked = VersionedInput::Delete { expect };
-                let input = MortalInput { asked, ends: false };
-                histories.expiring.invoke(client, key, input, at)
-            }
-            Self::Look { key, .. } => {
-                let asked = VersionedInput::Get;
-                let input = MortalInput { asked, ends: false };
-                histories.expiring.invoke(client, key, input, at)
-            }
-            Self::Add { key, by } => {
-                let history = &mut histories.numbers;
-                history.invoke(client, key, CounterInput::Add(by), at)
-            }
-            Self::Count { key, .. } => {
-                let history = &mut histories.numbers;
-                history.invoke(client, key, CounterInput::Read, at)
-            }
-            Self::Transact { tag, .. } => {
-                let history = &mut histories.tags;
-                history.invoke(client, tag, self.transaction(), at)
-            }
-        };
-        alloc::vec![begun]
+    fn wake(&self, cluster: &mut Cluster, client: usize, at: Mono) {
+        let wake = ClientEvent::Wake { client };
+        cluster.set_timer(at, Upcall::Client(wake));
     }
 
-    /// Records the answer in the history.
-    pub(crate) fn answered(
-        &self,
-        histories: &mut Histories,
-        operations: &[OperationId],
-        answer: &Answer,
-        value_bytes_max: u32,
-        at: Mono,
-    ) -> Result<(), Unknown> {
-        let parse =
-            |key: u32, value: &Bytes| ValueId::parse(value, value_bytes_max).ok_or(Unknown { key });
-        if let (Self::Scan { .. }, Answer::Page(page)) = (self, answer) {
-            return scanned(histories, operations, page, value_bytes_max, at);
-        }
-        let Some(id) = operations.first() else {
-            return Ok(());
-        };
-        let versioned = |key: u32| match answer {
-            Answer::Value { value, version, .. } => {
-                Ok(VersionedOutput::Value(parse(key, value)?, *version))
-            }
-            Answer::Written { version } => Ok(VersionedOutput::Written(*version)),
-            // An answer of the wrong kind is recorded as `Absent`, which no write can return.
-            _ => Ok(VersionedOutput::Absent),
-        };
-        match *self {
-            Self::Put { key, .. } | Self::Delete { key, .. } | Self::Get { key, .. } => {
-                histories.keys.returned(*id, versioned(key)?, at);
-            }
-            Self::Scan { .. } => {}
-            Self::Lend { key, .. } | Self::TakeBack { key } | Self::Look { key, .. } => {
-                histories.expiring.returned(*id, versioned(key)?, at);
-            }
-            Self::Add { key, .. } | Self::Count { key, .. } => {
-                let number = match answer {
-                    Answer::Counted { value, .. } => *value,
-                    Answer::Value { value, .. } => decimal(value).ok_or(Unknown { key })?,
-                    _ => 0,
-                };
-                let output = CounterOutput(number);
-                histories.numbers.returned(*id, output, at);
-            }
-            Self::Transact { tag, .. } => {
-                let (held, got) = match answer {
-                    Answer::Transacted {
-                        succeeded, answers, ..
-                    } => {
-                        let got = answers.iter().filter_map(|answer| match answer {
-                            StepAnswer::Done => None,
-                            StepAnswer::Value { value, .. } => Some(parse(tag, value).map(Some)),
-                            StepAnswer::Absent => Some(Ok(None)),
-                        });
-                        (*succeeded, got.collect::<Result<_, _>>()?)
-                    }
-                    Answer::Value { value, .. } => (true, alloc::vec![Some(parse(tag, value)?)]),
-                    Answer::Absent => (true, alloc::vec![None]),
-                    _ => (true, Vec::new()),
-                };
-                let output = TransactionOutput { held, got };
-                histories.tags.returned(*id, output, at);
-            }
-        }
-        Ok(())
+    pub(crate) const fn stop_watching(&mut self) {
+        self.watching = false;
     }
 
-    /// Records in the history that the write's condition failed.
-    pub(crate) fn conflicted(
-        &self,
-        histories: &mut Histories,
-        operations: &[OperationId],
-        failure: &Failure,
-        at: Mono,
-    ) {
-        debug_assert_eq!(failure.kind, ErrorKind::PreconditionFailed);
-        for id in operations {
-            let output = VersionedOutput::Conflict(failure.actual);
-            match self.space() {
-                Space::Keys => histories.keys.returned(*id, output, at),
-                Space::Expiring => histories.expiring.returned(*id, output, at),
-                // These operations have no condition that can fail.
-                Space::Numbers | Space::Tags => {}
-            }
-        }
+    /// From now on, no read may find a value that has a TTL.
+    pub(crate) const fn expect_all_expired(&mut self, all_expired: bool) {
+        self.all_expired = all_expired;
     }
 
-    /// The value that a transaction wrote or found under the first key of its tag, if there is one.
-    pub(crate) fn seen_first(&self, answer: &Answer, value_bytes_max: u32) -> Option<ValueId> {
-        let (
-            Self::Transact { deal, values, .. },
-            Answer::Transacted {
-                succeeded, answers, ..
-            },
-        ) = (self, answer)
-        else {
-            return None;
-        };
-        match (deal, succeeded, answers.first()) {
-            (Deal::Fill | Deal::Exchange, true, _) => Some(values[0]),
-            (_, _, Some(StepAnswer::Value { value, .. })) => ValueId::parse(value, value_bytes_max),
-            _ => None,
+    /// The clients send nothing more, not even retries.
+    pub(crate) const fn leave(&mut self) {
+        self.have_left = true;
+    }
+
+    /// The clients stop sending absolute expiry times.
+    pub(crate) const fn distrust_wall_clocks(&mut self) {
+        self.accurate_wall_clocks = false;
+    }
+
+    /// Replaces the generator of random operations.
+    pub(crate) const fn set_generator(&mut self, draw: fn(&mut Prng, u32, u32) -> Action) {
+        self.draw = draw;
+    }
+
+    pub(crate) const fn has_left(&self) -> bool {
+        self.have_left
+    }
+
+    pub(crate) const fn histories(&self) -> &Histories {
+        &self.histories
+    }
+
+    pub(crate) const fn undecided_key(&self) -> Option<u32> {
+        self.undecided_key
+    }
+
+    pub(crate) const fn counters(&self, cluster: &Cluster) -> ClientCounters {
+        ClientCounters {
+            calls: cluster.calls_sent(),
+            ..self.counters
         }
     }
 }
 
-/// Records a scan page in the history as one read per key.
-fn scanned(
-    histories: &mut Histories,
-    operations: &[OperationId],
-    page: &Page,
-    value_bytes_max: u32,
-    at: Mono,
-) -> Result<(), Unknown> {
-    let history = &mut histories.keys;
-    let items = page.items.iter();
-    let items = items.filter_map(|item| Some((key_number(&item.key)?, item)));
-    let mut seen = Vec::new();
-    for (key, item) in items {
-        let value = ValueId::parse(&item.value, value_bytes_max).ok_or(Unknown { key })?;
-        seen.push((key, value, item.version));
-    }
-    for (key, id) in (0..).zip(operations) {
-        match seen.iter().find(|(own, ..)| *own == key) {
-            Some((_, value, version)) => {
-                history.returned(*id, VersionedOutput::Value(*value, *version), at);
-            }
-            None if covers(page, key) => history.returned(*id, VersionedOutput::Absent, at),
-            None => history.refused(*id),
-        }
-    }
-    Ok(())
-}
-
-pub(crate) fn key_bytes(key: u32) -> Bytes {
-    Bytes::from(format!("k/{key:05}"))
-}
-
-/// Keys whose values expire.
-pub(crate) fn expiring_key_bytes(key: u32) -> Bytes {
-    Bytes::from(format!("m/{key:05}"))
-}
-
-/// Keys that hold numbers.
-fn number_bytes(key: u32) -> Bytes {
-    Bytes::from(format!("n/{key:05}"))
-}
-
-/// The key of this number in `space`. For a tag, its first key.
-pub(crate) fn bytes_of_key(space: Space, key: u32, tags: &Tags) -> Bytes {
-    match space {
-        Space::Keys => key_bytes(key),
-        Space::Expiring => expiring_key_bytes(key),
-        Space::Numbers => number_bytes(key),
-        Space::Tags => tags.key(key, 0),
-    }
-}
-
-pub(crate) fn key_number(bytes: &[u8]) -> Option<u32> {
-    let digits = bytes.strip_prefix(PREFIX)?;
-    core::str::from_utf8(digits).ok()?.parse().ok()
-}
-
-pub(crate) fn decimal(bytes: &[u8]) -> Option<i64> {
-    let number: i64 = core::str::from_utf8(bytes).ok()?.parse().ok()?;
-    (number.to_string().as_bytes() == bytes).then_some(number)
-}
-
-/// Whether `key` is within the key range that the page covers.
-fn covers(page: &Page, key: u32) -> bool {
-    let last = page.items.last().and_then(|item| key_number(&item.key));
-    !page.more || last.is_some_and(|last| key <= last)
-}
-
-const fn model_expect(expect: Expect) -> testkit::Expect<Version> {
-    match expect {
-        Expect::Any => testkit::Expect::Any,
-        Expect::Absent => testkit::Expect::Absent,
-        Expect::Version(version) => testkit::Expect::Version(version),
-    }
-}
-
-pub(crate) const PREFIX: &[u8] = b"k/";
-/// The number of tags whose keys share a group.
-pub(crate) const TAGS: u32 = 3;
-/// The tag after them. Higher numbers wrap around.
-pub(crate) const SPREAD: u32 = TAGS;
+/// The maximum number of queued actions per client.
+const SCRIPT_MAX: usize = 4;
+const ATTEMPTS_MAX: u32 = 40;

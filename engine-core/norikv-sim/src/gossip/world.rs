@@ -19,11 +19,11 @@ use xxhash_rust::xxh3::Xxh3;
 
 use self::disaster::{Cut, Due};
 use self::news::{Broadcast, Death, StateChange};
-use super::eyes::{Truth, Views};
 use super::figures::Figures;
 use super::invariant::{bounds, convergence, incarnations};
 use super::journal::Journal;
 use super::report::{GossipCounters, GossipReport};
+use super::views::{Truth, Views};
 use super::{GossipConfig, GossipViolation};
 
 /// A run in progress.
@@ -39,7 +39,7 @@ pub(super) struct World {
     /// Links that are cut for a while.
     cuts: Vec<Cut>,
     cuts_made: u64,
-    eyes: Views,
+    views: Views,
     deaths: Vec<Death>,
     /// Metadata changes that are still spreading.
     broadcasts: Vec<Broadcast>,
@@ -101,7 +101,7 @@ impl World {
             due: Schedule::new(),
             cuts: Vec::new(),
             cuts_made: 0,
-            eyes: Views::new(config.members),
+            views: Views::new(config.members),
             deaths: Vec::new(),
             broadcasts: Vec::new(),
             prng,
@@ -127,7 +127,7 @@ impl World {
         self.heal()?;
         if let Some(misjudged) = self.config.misjudge {
             let index = usize::try_from(misjudged).unwrap_or(0);
-            self.eyes.set_truth(index.saturating_sub(1), Truth::Down);
+            self.views.set_truth(index.saturating_sub(1), Truth::Down);
         }
         let bound = if self.config.lossy_to_the_end {
             convergence::detection(&self.config)
@@ -138,13 +138,13 @@ impl World {
             if world.config.lossy_to_the_end {
                 world.deaths.iter().all(|death| death.unaware == 0)
             } else {
-                world.eyes.wrong() == 0
+                world.views.wrong() == 0
             }
         };
         self.run_until(until + bound, judged)?;
         self.settled_after = self.now.since(until);
         self.end_broadcasts();
-        if !self.config.lossy_to_the_end && self.eyes.wrong() > 0 {
+        if !self.config.lossy_to_the_end && self.views.wrong() > 0 {
             return Err(self.not_converged());
         }
         self.check_deaths_detected(until)?;
@@ -309,19 +309,19 @@ impl World {
         if subject >= self.members.len() {
             return Ok(());
         }
-        let before = self.eyes.reported(observer, subject);
+        let before = self.views.reported(observer, subject);
         let (observer_id, subject_id) = (self.members[observer].id, self.members[subject].id);
         incarnations::reported(observer_id, subject_id, before, current)?;
         self.trace.update(&current.0.0.to_le_bytes());
         self.trace.update(current.1.as_str().as_bytes());
-        self.eyes.record_report(observer, subject, current);
+        self.views.record_report(observer, subject, current);
         if let Some(journal) = &mut self.journal {
             let before = before.map(|(_, state)| state);
             journal.believed(observer_id, subject_id, before, Some(current.1));
         }
         match current.1 {
             MemberState::Suspect => self.counters.suspicions += 1,
-            MemberState::Faulty if self.eyes.truth(subject) == Truth::Up => {
+            MemberState::Faulty if self.views.truth(subject) == Truth::Up => {
                 self.counters.false_verdicts += 1;
                 self.counters.false_positives += u64::from(!self.members[subject].was_degraded);
             }
@@ -358,15 +358,15 @@ impl World {
     }
 
     fn not_converged(&self) -> GossipViolation {
-        let (observer, subject) = self.eyes.first_wrong().unwrap_or_default();
+        let (observer, subject) = self.views.first_wrong().unwrap_or_default();
         GossipViolation::NotConverged {
-            wrong: self.eyes.wrong(),
-            pairs: self.eyes.pairs(),
+            wrong: self.views.wrong(),
+            pairs: self.views.pairs(),
             after_ms: u64::try_from(self.settled_after.as_millis()).unwrap_or(u64::MAX),
             observer: self.members[observer].id,
             subject: self.members[subject].id,
             seen: self
-                .eyes
+                .views
                 .reported(observer, subject)
                 .map(|(_, state)| state),
         }
@@ -375,7 +375,7 @@ impl World {
     /// Checks that no member still sees a permanently dead member as live.
     fn check_deaths_detected(&self, faults_until: Mono) -> Checked {
         for death in &self.deaths {
-            let left = self.eyes.live_view_count(death.subject);
+            let left = self.views.live_view_count(death.subject);
             let after = self.now.since(death.at.max(faults_until));
             if left > 0 && after >= convergence::detection(&self.config) {
                 return Err(GossipViolation::NotNoticed {

@@ -140,7 +140,7 @@ fn recording_does_not_change_the_run_and_replays_identically() {
 fn replay_reports_the_first_differing_record() {
     let mut world = ran(SimConfig::calm(1, 3), 300);
     world.kill(NodeId(2));
-    let killed_at = world.trace.events() - 1;
+    let killed_at = world.cluster.trace().events() - 1;
     world.run_until(Mono::ZERO + Duration::from_millis(600));
     let recording = world.take_trace().expect("it is recorded");
     assert_ne!(recording.run_again().trace_hash(), recording.hash());

@@ -10,16 +10,15 @@ use norikv_placement::MapChange;
 use norikv_protocol::{Admin, Call};
 use norikv_types::{ErrorKind, GroupId, WallMs};
 
-use super::CUT_NOTICED_MS;
-use crate::cluster::Simulation;
-use crate::cluster::client::Caller;
+use super::{CUT_NOTICED_MS, Script};
 use crate::cluster::operator::CALL_TIMEOUT_MS;
+use crate::cluster::system::Caller;
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn command_at_a_bad_moment(&mut self, away: usize) {
-        let node = self.hosts[away].id;
+        let node = self.host(away).id;
         let is_silent = self.take_away(away);
-        self.invariants.replication = 1;
+        self.invariants_mut().replication = 1;
         let mut given = Vec::new();
         for _ in 0..=self.below(3) {
             let command = self.draw_command();
@@ -38,9 +37,10 @@ impl Simulation {
                 ));
             }
         }
-        self.must_take_writes(&format!("while {node} is unavailable, after {given:?}"));
+        self.world
+            .must_take_writes(&format!("while {node} is unavailable, after {given:?}"));
         self.heal();
-        if self.hosts[away].process.is_none() {
+        if self.host(away).process.is_none() {
             self.start(away);
         }
         self.undo_commands();
@@ -66,8 +66,8 @@ impl Simulation {
 
     fn draw_command(&mut self) -> Call {
         let host = self.pick_other(&[]);
-        let node = self.hosts[host].id;
-        let group = GroupId(u32::try_from(self.below(self.config.groups.into())).unwrap_or(0));
+        let node = self.host(host).id;
+        let group = GroupId(u32::try_from(self.below(self.config().groups.into())).unwrap_or(0));
         let change = |add, remove| Call::Admin(Admin::ChangeReplicas { group, add, remove });
         Call::ChangeMap(match self.below(14) {
             0 | 1 => return change(vec![], vec![node]),
@@ -90,7 +90,7 @@ impl Simulation {
     fn give(&mut self, command: &Call, away: usize) {
         for _ in 0..=self.below(2) {
             let host = self.pick_other(&[away]);
-            self.send_call(Caller::Incident, host, command.clone(), None);
+            self.send_call(Caller::Script, host, command.clone(), None);
             let delay_ms = self.below(30);
             self.run_for_ms(delay_ms);
             if self.below(6) == 0 {
@@ -104,16 +104,18 @@ impl Simulation {
         let mut changes = Vec::from_iter(
             self.members()
                 .iter()
-                .map(|host| MapChange::Restore(self.hosts[*host].id)),
+                .map(|host| MapChange::Restore(self.host(*host).id)),
         );
-        changes.push(MapChange::SetReplication(self.config.replication));
+        changes.push(MapChange::SetReplication(self.config().replication));
         changes.extend([MapChange::Pause(false), MapChange::Rebalance]);
         for change in changes {
             self.change_map_at_a_member(change);
         }
         self.scrap_removed();
         self.start_invited();
-        while self.violation.is_none() && self.members().len() < self.config.replication as usize {
+        while self.violation().is_none()
+            && self.members().len() < self.config().replication as usize
+        {
             self.change_map_at_a_member(MapChange::Invite {
                 until: WallMs(u64::MAX),
             });
@@ -137,7 +139,7 @@ impl Simulation {
 
     fn scrap_removed(&mut self) {
         for host in self.members() {
-            let node = self.hosts[host].id;
+            let node = self.host(host).id;
             if self.newest_map().is_some_and(|map| map.was_removed(node)) {
                 self.scrap(host);
             }

@@ -6,36 +6,36 @@ use core::time::Duration;
 use bytes::Bytes;
 use norikv_protocol::{Call, Put};
 
-use crate::cluster::Simulation;
-use crate::cluster::client::Caller;
+use super::Script;
 use crate::cluster::host::REMEMBERED_KEYS_MAX;
+use crate::cluster::system::Caller;
 
-impl Simulation {
+impl Script<'_> {
     /// The invariant `once` judges the outcome.
     pub(super) fn delay_write(&mut self, host: usize) {
-        let began = self.now;
+        let began = self.now();
         let put = |nth: u32, age_ms| {
             let mut put = Put::new(Bytes::from_static(b"delayed"), Bytes::new());
             put.idempotency.key = Some(format!("delayed/{began}/{nth}").into());
             put.idempotency.age_ms = Some(age_ms);
             Call::Put(put)
         };
-        let (node, until) = (self.hosts[host].id, began + DELAY);
+        let (node, until) = (self.host(host).id, began + DELAY);
         if self.below(2) == 0 {
-            self.hosts[host].paused_until = until;
+            self.host_mut(host).paused_until = until;
         } else {
             for peer in self.others(node) {
-                self.network.clog(node, peer, until);
+                self.network_mut().clog(node, peer, until);
             }
         }
-        self.send_call(Caller::Incident, host, put(0, 0), None);
+        self.send_call(Caller::Script, host, put(0, 0), None);
         self.run_for_ms(1_000);
         let other = self.pick_other(&[host]);
-        let _any = self.call(other, put(0, 1_000 + self.config.clients.patience_ms));
+        let _any = self.call(other, put(0, 1_000 + self.config().clients.patience_ms));
         for nth in 1..=REMEMBERED_KEYS_MAX {
             let _any = self.call(other, put(nth, 0));
         }
-        self.run_until(until);
+        self.world.run_until(until);
     }
 }
 

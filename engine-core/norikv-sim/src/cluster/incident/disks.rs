@@ -9,10 +9,12 @@ use norikv_protocol::{Call, Consistency, Scan};
 use norikv_testkit::Scope;
 use norikv_types::ErrorKind;
 
+use super::Script;
 use super::service::OUTAGE_MAX;
-use crate::cluster::{Simulation, Worker};
+use crate::cluster::Worker;
+use crate::cluster::system::Cluster;
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn hang_disk(&mut self, host: usize) {
         let worker = match self.below(5) {
             0 => Worker::Apply,
@@ -26,9 +28,9 @@ impl Simulation {
         if !has_majority {
             hung.extend(sound.drain(1..));
         }
-        let began = self.now;
+        let began = self.now();
         for host in &hung {
-            self.hosts[*host].hung = Some(worker);
+            self.host_mut(*host).hung = Some(worker);
         }
         if self.below(4) == 0 {
             // The call returns, perhaps while its node hands over.
@@ -54,7 +56,7 @@ impl Simulation {
     }
 
     pub(super) fn end_hang(&mut self, host: usize, worker: Worker) {
-        let machine = &mut self.hosts[host];
+        let machine = self.host_mut(host);
         machine.hung = None;
         if let Some(process) = &mut machine.process
             && process.hung_since.take().is_some()
@@ -66,7 +68,7 @@ impl Simulation {
 
     pub(super) fn rot_tables(&mut self, host: usize) {
         self.calm_links();
-        self.must_take_writes("before the corruption");
+        self.world.must_take_writes("before the corruption");
         let other = self.pick_other(&[host]);
         let (mut rotten, mut running) = (alloc::vec![host], self.members());
         let variant = self.below(4);
@@ -81,7 +83,7 @@ impl Simulation {
         for host in &rotten {
             self.flip_bits(*host);
         }
-        let began = self.now;
+        let began = self.now();
         self.must_scan_past_damage(host);
         if variant == 2 {
             let repairs_ms = self.below(1_500);
@@ -91,20 +93,20 @@ impl Simulation {
         }
         self.must_serve_again(&running, began);
         // An export that waits to be resumed keeps tables on the disk that are no longer live.
-        let exports_end = self.now + SnapshotOptions::default().keep_for;
-        while self.violation.is_none()
-            && self.now < exports_end
-            && rotten.iter().any(|host| self.keeps_damaged_table(*host))
+        let exports_end = self.now() + SnapshotOptions::default().keep_for;
+        while self.violation().is_none()
+            && self.now() < exports_end
+            && rotten.iter().any(|host| keeps_damaged_table(self, *host))
         {
             self.run_for_ms(100);
         }
-        self.wait_while(|world| {
+        self.wait_while(|cluster| {
             let host = rotten
                 .iter()
-                .find(|host| world.keeps_damaged_table(**host))?;
+                .find(|host| keeps_damaged_table(cluster, **host))?;
             Some(format!(
                 "{} still has a corrupt table",
-                world.hosts[*host].id
+                cluster.host(*host).id
             ))
         });
         if variant == 1 {
@@ -113,33 +115,29 @@ impl Simulation {
         self.heal();
     }
 
-    fn keeps_damaged_table(&self, host: usize) -> bool {
-        let disk = &self.hosts[host].data_disk;
-        let objects = disk.list().unwrap_or_default();
-        disk.damage().iter().any(|it| objects.contains(&it.object))
-    }
-
     /// Flushes, and waits until no table is being written.
     pub(super) fn settle_tables(&mut self, host: usize) {
-        if let Some(process) = &mut self.hosts[host].process {
+        if let Some(process) = &mut self.host_mut(host).process {
             process.storage.flush();
             process.queues.maintain = true;
         }
         self.schedule_work(host);
-        let is_busy = |world: &Self| {
-            let process = world.hosts[host].process.as_ref();
+        let is_busy = |cluster: &Cluster| {
+            let process = cluster.host(host).process.as_ref();
             process.is_some_and(|process| process.queues.maintain)
         };
-        while is_busy(self) && self.step().is_some() {}
+        while is_busy(self) && self.world.step().is_some() {}
     }
 
     fn flip_bits(&mut self, host: usize) {
         self.settle_tables(host);
         for _ in 0..=self.below(4) {
             let tables = Scope::Kind(ObjectKind::Table);
-            self.hosts[host]
+            self.world
+                .cluster
+                .host(host)
                 .data_disk
-                .rot(&mut self.operator.prng, tables);
+                .rot(self.world.operator.prng(), tables);
         }
     }
 
@@ -154,4 +152,10 @@ impl Simulation {
             ));
         }
     }
+}
+
+fn keeps_damaged_table(cluster: &Cluster, host: usize) -> bool {
+    let disk = &cluster.host(host).data_disk;
+    let objects = disk.list().unwrap_or_default();
+    disk.damage().iter().any(|it| objects.contains(&it.object))
 }

@@ -12,20 +12,20 @@ use nori_wal::{Inspected, Wal};
 use norikv_protocol::{Call, Delete, Put};
 use norikv_types::LogIndex;
 
-use crate::cluster::Simulation;
-use crate::cluster::client::Caller;
+use super::Script;
 use crate::cluster::host::RESERVE_BYTES;
+use crate::cluster::system::Caller;
 
-impl Simulation {
+impl Script<'_> {
     /// `keeper` is the node whose tables stay intact.
     pub(super) fn leave_last_copy(&mut self, keeper: usize) {
         self.calm_links();
-        self.clients.all_expired = false;
+        self.world.workload.expect_all_expired(false);
         for host in self.members() {
             if self.below(3) > 0 {
                 self.replace(host, 0);
                 self.run_for_ms(500);
-                self.wait_for_convergence();
+                self.world.wait_for_convergence();
             }
         }
         let cold_keys = Vec::from_iter((0..COLD_KEYS).map(|number| key(number * 2, 0)));
@@ -43,16 +43,16 @@ impl Simulation {
             _ => self.corrupt_footers(keeper, victims),
         }
         let mut hosts = self.members();
-        self.operator.prng.shuffle(&mut hosts);
+        self.prng().shuffle(&mut hosts);
         for host in hosts {
-            if self.hosts[host].process.is_none() {
+            if self.host(host).process.is_none() {
                 self.start(host);
                 let delay_ms = self.below(500);
                 self.run_for_ms(delay_ms);
             }
         }
         self.run_for_ms(6_000);
-        if let Some(volume_bytes) = &mut self.hosts[keeper].volume_bytes {
+        if let Some(volume_bytes) = &mut self.host_mut(keeper).volume_bytes {
             *volume_bytes = 1 << 30;
         }
         self.must_repair_everything();
@@ -68,7 +68,7 @@ impl Simulation {
         );
         self.compact_all();
         self.stop(keeper, false);
-        self.must_take_writes("while one node is down");
+        self.world.must_take_writes("while one node is down");
         self.send_all(victim, doomed().map(|key| Call::Delete(Delete::new(key))));
         self.compact_all();
         self.stop(absent, false);
@@ -88,15 +88,15 @@ impl Simulation {
         cold_keys: &[Bytes],
     ) {
         self.compact_all();
-        self.must_take_writes("before the corruption");
-        self.must_take_writes("before the corruption");
+        self.world.must_take_writes("before the corruption");
+        self.world.must_take_writes("before the corruption");
         for victim in victims {
             self.corrupt_value(victim, &cold_keys[COLD_KEYS / 2]);
         }
         self.corrupt_end_of_log(keeper);
         if self.below(2) == 0 {
             // It has no space for a second copy.
-            self.hosts[keeper].volume_bytes = Some(RESERVE_BYTES);
+            self.host_mut(keeper).volume_bytes = Some(RESERVE_BYTES);
         }
         for host in self.members() {
             self.stop(host, false);
@@ -114,7 +114,7 @@ impl Simulation {
         for victim in victims {
             self.settle_tables(victim);
         }
-        if self.hosts[keeper].process.is_some() {
+        if self.host(keeper).process.is_some() {
             self.settle_tables(keeper);
             stored = self.flushed_indexes(keeper);
         }
@@ -130,7 +130,7 @@ impl Simulation {
         for victim in victims {
             self.stop(victim, false);
             // The oldest table has the lowest keys, among them the origins and the groups' own records.
-            let disk = &self.hosts[victim].data_disk;
+            let disk = &self.host(victim).data_disk;
             let table = self.tables(victim).min().expect("it has flushed");
             let size = disk.open(table).and_then(|table| table.len());
             let footer = size.expect("the disk is healthy") - 20;
@@ -140,7 +140,7 @@ impl Simulation {
 
     /// By group, how far the tables of `host` are; `None` without a replica.
     fn flushed_indexes(&self, host: usize) -> Vec<Option<LogIndex>> {
-        let process = self.hosts[host].process.as_ref();
+        let process = self.host(host).process.as_ref();
         let flushed = |group| {
             let process = process.filter(|process| process.node.holds(group))?;
             Some(process.storage.flushed(group))
@@ -149,7 +149,7 @@ impl Simulation {
     }
 
     fn has_log_after(&self, host: usize, indexes: &[Option<LogIndex>]) -> bool {
-        let process = self.hosts[host].process.as_ref();
+        let process = self.host(host).process.as_ref();
         self.all_groups().zip(indexes).all(|(group, index)| {
             let replica = process.and_then(|process| process.node.replica(group));
             (replica.zip(*index))
@@ -159,7 +159,7 @@ impl Simulation {
 
     /// Flips a bit in the last record that is known to be synced. Usually no table of all groups follows it.
     fn corrupt_end_of_log(&mut self, host: usize) {
-        let machine = &self.hosts[host];
+        let machine = self.host(host);
         let Some((number, proven)) = machine
             .process
             .as_ref()
@@ -177,13 +177,14 @@ impl Simulation {
         });
         inspected.expect("the disk is healthy");
         if offset.is_some_and(|offset| machine.log_disk.flip_bit(segment, offset * 8)) {
-            self.nemesis.damaged_logs.insert(machine.id);
+            let node = machine.id;
+            self.damage_mut().damaged_logs.insert(node);
         }
     }
 
     fn send_all(&mut self, host: usize, calls: impl Iterator<Item = Call>) {
         for call in calls {
-            self.send_call(Caller::Incident, host, call, None);
+            self.send_call(Caller::Script, host, call, None);
             self.run_for_ms(1);
         }
         self.run_for_ms(500);
@@ -192,7 +193,7 @@ impl Simulation {
     /// Has every running node compact all its tables, which drops their tombstones.
     fn compact_all(&mut self) {
         for host in self.members() {
-            if let Some(process) = &self.hosts[host].process {
+            if let Some(process) = &self.host(host).process {
                 process.storage.compact().expect("the disk is healthy");
                 self.settle_tables(host);
             }

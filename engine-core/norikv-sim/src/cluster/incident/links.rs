@@ -5,25 +5,24 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_node::Lane;
-use norikv_node::io::Input;
 use norikv_types::NodeId;
 
-use crate::cluster::client::Caller;
-use crate::cluster::{Simulation, Violation};
+use super::Script;
+use crate::cluster::Violation;
+use crate::cluster::system::Caller;
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn cut_one_link(&mut self, host: usize) {
         self.calm_links();
         let other = self.pick_other(&[host]);
-        let (one_end, other_end) = (self.hosts[host].id, self.hosts[other].id);
+        let (one_end, other_end) = (self.host(host).id, self.host(other).id);
         let is_idle = self.below(2) == 0;
         if is_idle {
-            self.stop_random_operations();
-            self.run_for_ms(self.config.quiesce_after_ms + 1_000);
+            self.world.workload.stop_random_operations();
+            self.run_for_ms(self.config().quiesce_after_ms + 1_000);
         }
         // A node that has lost its disk may wait for a vote that the link holds up.
-        let (began, unready) = (self.now, self.unready_nodes());
+        let (began, unready) = (self.now(), self.unready_nodes());
         self.cut(one_end, other_end);
         if self.below(2) == 0 {
             self.cut(other_end, one_end);
@@ -37,14 +36,15 @@ impl Simulation {
             self.mishandled(format!("{node} serves every key, but is not ready"));
         }
         let third = self.pick_other(&[host, other]);
-        let node = self.hosts[third].id;
+        let node = self.host(third).id;
         let (health, voters) = (self.health(), BTreeSet::from([one_end, other_end, node]));
         let mut bridged = health.iter().filter(|own| own.voters() == voters);
         if let Some(group) = bridged.find(|own| own.can_spare(node)).map(|own| own.group) {
             self.record_violation(Violation::UnsafeStop { node, group });
         } else if health.iter().all(|own| own.can_spare(node)) {
             self.stop(third, false);
-            self.must_take_writes(&format!("after {node} was allowed to stop"));
+            self.world
+                .must_take_writes(&format!("after {node} was allowed to stop"));
             self.start(third);
         }
         self.heal();
@@ -59,59 +59,32 @@ impl Simulation {
         self.calm_links();
         // The frames that the links have harmed arrive first.
         self.run_for_ms(2_000);
-        self.backlog = Some(Vec::new());
-        let (calls, deadline) = (self.probe_calls(), self.now + CALL_TIMEOUT);
+        self.throttle_forwarding(true);
+        let (calls, deadline) = (self.probe_calls(), self.now() + CALL_TIMEOUT);
         let (mut open, mut congested) = (Vec::new(), Vec::new());
         let mut burst = calls.iter().cycle().take(BURST_CALLS);
-        while self.violation.is_none() && self.now < deadline {
+        while self.violation().is_none() && self.now() < deadline {
             // Later calls meet the congestion that earlier ones have caused.
             for (group, call) in burst.by_ref().take(BURST_CALLS / 8).cloned() {
                 let writes = call.is_write().then_some(group);
-                open.push(self.send_call_within(
-                    Caller::Incident,
-                    host,
-                    call,
-                    writes,
-                    CALL_TIMEOUT,
-                ));
+                open.push(self.send_call_within(Caller::Script, host, call, writes, CALL_TIMEOUT));
             }
             self.run_for_ms(5);
             self.drain_lanes(&mut congested);
-            open.retain(|request| !self.operator.results.contains_key(request));
+            open.retain(|request| self.result(*request).is_none());
             if open.is_empty() && congested.is_empty() {
                 break;
             }
         }
         if !open.is_empty() {
-            let node = self.hosts[host].id;
+            let node = self.host(host).id;
             self.record_violation(Violation::ForwardedLost { node });
         }
-        while !congested.is_empty() && self.violation.is_none() {
+        while !congested.is_empty() && self.violation().is_none() {
             self.drain_lanes(&mut congested);
         }
-        self.backlog = None;
+        self.throttle_forwarding(false);
         self.heal();
-    }
-
-    /// Sends one frame on each lane, and tells the nodes which lanes are `congested`, as a host does.
-    fn drain_lanes(&mut self, congested: &mut Vec<(usize, NodeId)>) {
-        let (mut used, mut full) = (Vec::new(), Vec::new());
-        for (host, to, frame) in self.backlog.replace(Vec::new()).unwrap_or_default() {
-            if used.contains(&(host, to)) {
-                full.extend((!full.contains(&(host, to))).then_some((host, to)));
-                self.backlog.get_or_insert_default().push((host, to, frame));
-            } else {
-                used.push((host, to));
-                self.send(host, to, Some(Lane::Forward), frame);
-            }
-        }
-        let before = core::mem::replace(congested, full);
-        for &(host, peer) in before.iter().chain(&*congested) {
-            let is_congested = congested.contains(&(host, peer));
-            if is_congested != before.contains(&(host, peer)) {
-                self.feed(host, Input::Congested { peer, is_congested });
-            }
-        }
     }
 }
 

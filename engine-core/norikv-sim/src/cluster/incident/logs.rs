@@ -7,12 +7,12 @@
 use nori_env::{BlockStore as _, ObjectId, ObjectKind};
 use nori_wal::{Inspected, Wal};
 
-use crate::cluster::Simulation;
+use super::Script;
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn break_last_log_sector(&mut self, host: usize) {
         let behind = self.leave_one_behind(host);
-        let Some(process) = &self.hosts[host].process else {
+        let Some(process) = &self.host(host).process else {
             return;
         };
         process.wal.seal().expect("the disk is healthy");
@@ -21,7 +21,7 @@ impl Simulation {
 
         // The last sector is the one most likely to be mistaken for a torn tail.
         let sectors_back = self.below(4).saturating_sub(1);
-        let (disk, segment) = (&self.hosts[host].log_disk, ObjectId::log(active.number));
+        let (disk, segment) = (&self.host(host).log_disk, ObjectId::log(active.number));
         let mut last_frame = 0;
         let inspected = Wal::inspect(disk, segment, &mut |inspected| {
             if let Inspected::Frame(frame) = inspected {
@@ -31,7 +31,8 @@ impl Simulation {
         inspected.expect("the disk is healthy");
         let offset = last_frame.saturating_sub(sectors_back * u64::from(disk.geometry().unit));
         assert!(disk.break_sector(segment, offset), "the sector exists");
-        self.nemesis.damaged_logs.insert(self.hosts[host].id);
+        let node = self.host(host).id;
+        self.damage_mut().damaged_logs.insert(node);
         self.boot_healthy_nodes_last([host, behind]);
     }
 
@@ -40,7 +41,7 @@ impl Simulation {
         self.cut_power_during_seals();
 
         let leaves_empty_files = self.below(2) == 0;
-        let disk = &self.hosts[host].log_disk;
+        let disk = &self.host(host).log_disk;
         for id in disk.list().expect("the disk is healthy") {
             if id.kind == ObjectKind::Log {
                 disk.delete(id).expect("the disk is healthy");
@@ -49,7 +50,7 @@ impl Simulation {
                 }
             }
         }
-        self.hosts[host].is_log_deleted = true;
+        self.host_mut(host).is_log_deleted = true;
         self.boot_healthy_nodes_last([host, behind]);
         // The node has refused to start. The operator moves its store aside.
         self.replace(host, 0);
@@ -60,8 +61,8 @@ impl Simulation {
     fn leave_one_behind(&mut self, host: usize) -> usize {
         let behind = self.pick_other(&[host]);
         self.stop(behind, false);
-        self.must_take_writes("while one node is down");
-        self.stop_random_operations();
+        self.world.must_take_writes("while one node is down");
+        self.world.workload.stop_random_operations();
         self.run_for_ms(IDLE_MS);
         behind
     }
@@ -70,7 +71,7 @@ impl Simulation {
     fn cut_power_during_seals(&mut self) {
         for host in self.members() {
             let operations = self.below(6);
-            let machine = &self.hosts[host];
+            let machine = self.host(host);
             if let Some(process) = &machine.process {
                 machine.log_disk.power_off_after(operations);
                 let _interrupted = process.wal.seal();
@@ -91,7 +92,8 @@ impl Simulation {
                 self.start(host);
             }
         }
-        self.must_take_writes("after the healthy nodes have booted");
+        self.world
+            .must_take_writes("after the healthy nodes have booted");
     }
 }
 

@@ -16,15 +16,17 @@ use norikv_protocol::{
 };
 use norikv_types::GroupId;
 
-use crate::cluster::Simulation;
-use crate::cluster::client::Caller;
+use super::Script;
 use crate::cluster::invariant::content;
+use crate::cluster::system::{Caller, Cluster};
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn judge_losses(&mut self, keys: &[Bytes]) {
         self.calm_links();
         let losses = self.wait_for_repairs();
-        self.check_linearizable();
+        self.world
+            .workload
+            .check_linearizable(&mut self.world.cluster);
         if losses.is_empty() {
             return self.must_serve_and_agree();
         }
@@ -35,11 +37,11 @@ impl Simulation {
             .values()
             .all(|corruption| corruption.state == CorruptionState::Lost)
         {
-            self.clients.have_left = true;
+            self.world.workload.leave();
             self.run_for_ms(6_000);
             self.must_not_block_on_known_loss(&losses);
             // The models know nothing of a discard.
-            self.is_split = true;
+            self.checkers_mut().is_split = true;
             for group in losses.into_keys() {
                 self.discard_and_compare(group, keys);
             }
@@ -57,16 +59,16 @@ impl Simulation {
     }
 
     fn must_serve_and_agree(&mut self) {
-        self.wait_for_convergence();
-        self.must_serve();
-        self.compare_replicas();
+        self.world.wait_for_convergence();
+        self.world.must_serve();
+        self.world.compare_replicas();
     }
 
     /// Waits until no repair makes progress any more. Returns the groups that are not intact.
     fn wait_for_repairs(&mut self) -> BTreeMap<GroupId, Corruption> {
-        let deadline = self.now + REPAIR_TIME_MAX;
-        let (mut previous, mut stable_since) = (BTreeMap::new(), self.now);
-        while self.violation.is_none() {
+        let deadline = self.now() + REPAIR_TIME_MAX;
+        let (mut previous, mut stable_since) = (BTreeMap::new(), self.now());
+        while self.violation().is_none() {
             self.run_for_ms(1_500);
             let groups = self.find_corrupt_groups();
             let current = BTreeMap::from_iter(
@@ -82,11 +84,11 @@ impl Simulation {
                     )
                 });
             if !is_settled || current != previous {
-                (previous, stable_since) = (current, self.now);
-            } else if current.is_empty() || self.now.since(stable_since) > ATTEMPT_INTERVAL_MAX {
+                (previous, stable_since) = (current, self.now());
+            } else if current.is_empty() || self.now().since(stable_since) > ATTEMPT_INTERVAL_MAX {
                 break;
             }
-            if self.now > deadline {
+            if self.now() > deadline {
                 self.mishandled(format!(
                     "the repairs of {groups:?} do not finish: {previous:?}"
                 ));
@@ -97,7 +99,7 @@ impl Simulation {
 
     /// Reads every replica in full, as a scrub would in time.
     fn find_corrupt_groups(&self) -> Vec<GroupId> {
-        let processes = || self.hosts.iter().filter_map(|host| host.process.as_ref());
+        let processes = || self.hosts().iter().filter_map(|host| host.process.as_ref());
         self.all_groups()
             .filter(|group| {
                 processes()
@@ -118,7 +120,8 @@ impl Simulation {
 
     fn must_be_unreadable(&mut self, group: GroupId, corruption: &Corruption) {
         for host in self.furthest_replicas(group) {
-            let storage = &self.hosts[host]
+            let storage = &self
+                .host(host)
                 .process
                 .as_ref()
                 .expect("it has a replica")
@@ -140,7 +143,7 @@ impl Simulation {
             {
                 self.mishandled(format!(
                     "{} can read data that {group} reports as lost: {corruption:?}",
-                    self.hosts[host].id
+                    self.host(host).id
                 ));
             }
         }
@@ -156,7 +159,7 @@ impl Simulation {
     fn furthest_replicas(&self, group: GroupId) -> Vec<usize> {
         let applied = |host: usize| {
             Some(
-                self.hosts[host]
+                self.host(host)
                     .process
                     .as_ref()?
                     .storage
@@ -174,7 +177,8 @@ impl Simulation {
     }
 
     fn must_not_block_on_known_loss(&mut self, losses: &BTreeMap<GroupId, Corruption>) {
-        let is_blocked = |world: &Self| world.views().iter().any(|view| !view.blocked.is_empty());
+        let is_blocked =
+            |cluster: &Cluster| cluster.views().iter().any(|view| !view.blocked.is_empty());
         if let Some(Lost::Key(key)) = losses
             .values()
             .flat_map(|corruption| &corruption.lost)
@@ -196,16 +200,16 @@ impl Simulation {
 
     fn discard_and_compare(&mut self, group: GroupId, keys: &[Bytes]) {
         let kept = self.settled_values(group, keys);
-        let deadline = self.now + REPAIR_TIME_MAX;
+        let deadline = self.now() + REPAIR_TIME_MAX;
         let mut crashes = self.below(3);
-        while self.violation.is_none() {
+        while self.violation().is_none() {
             let listed = self.list_corruption(group);
             match listed
                 .as_ref()
                 .map(|corruption| (corruption.state, corruption.confirmation))
             {
                 Some((CorruptionState::Intact, _)) => break,
-                _ if self.now > deadline => {
+                _ if self.now() > deadline => {
                     self.mishandled(format!(
                         "the discard in {group} does not finish: {listed:?}"
                     ));
@@ -214,7 +218,7 @@ impl Simulation {
                     let (host, victim, after_ms) =
                         (self.pick_other(&[]), self.pick_other(&[]), self.below(100));
                     self.send_call(
-                        Caller::Incident,
+                        Caller::Script,
                         host,
                         Call::Admin(Admin::DiscardCorruption {
                             group,
@@ -270,7 +274,7 @@ impl Simulation {
 
     /// All replicas must reach one index, with the same records, and serve a scan.
     fn must_agree(&mut self, group: GroupId) {
-        self.wait_while(|world| {
+        self.wait_while(|cluster| {
             let scan = Query::Scan {
                 group,
                 prefix: Bytes::new(),
@@ -278,8 +282,8 @@ impl Simulation {
                 limit: u32::MAX,
                 bytes_max: u32::MAX,
             };
-            let processes = world
-                .hosts
+            let processes = cluster
+                .hosts()
                 .iter()
                 .filter_map(|host| host.process.as_ref())
                 .filter(|process| process.node.holds(group));

@@ -13,10 +13,11 @@ use norikv_node::ports::Query;
 use norikv_protocol::{Admin, Answer, Call, Delete, Execute, Expiry, Put, Txn, TxnStep};
 use norikv_testkit::Scope;
 
-use crate::cluster::client::Caller;
-use crate::cluster::{Simulation, Worker};
+use super::Script;
+use crate::cluster::Worker;
+use crate::cluster::system::Caller;
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn mix_faults(&mut self, unlucky: usize) {
         // The faults aim at a few keys of one group, so that they meet each other.
         let group = self.group_of(b"m/0");
@@ -26,17 +27,19 @@ impl Simulation {
             self.write_target(key.clone(), 0);
         }
         self.run_for_ms(500);
-        self.clients.all_expired = false;
+        self.world.workload.expect_all_expired(false);
         self.start_random_operations();
         for _ in 0..4 + self.below(12) {
             let host = self.pick_other(&[]);
             match self.below(16) {
                 0..=5 => self.corrupt_targets(&keys),
-                6 | 7 if self.hosts[host].process.is_some() => {
+                6 | 7 if self.host(host).process.is_some() => {
                     self.settle_tables(host);
-                    self.hosts[host]
+                    self.world
+                        .cluster
+                        .host(host)
                         .data_disk
-                        .rot(&mut self.operator.prng, Scope::Kind(ObjectKind::Table));
+                        .rot(self.world.operator.prng(), Scope::Kind(ObjectKind::Table));
                 }
                 6..=9 => {
                     let (power_cut, down_ms) = (self.below(2) == 0, self.below(1_000));
@@ -46,14 +49,15 @@ impl Simulation {
                 10 => self.cut_off(&[host]),
                 11 => {
                     let other = self.pick_other(&[host]);
-                    self.partition(&[&[self.hosts[host].id], &[self.hosts[other].id]]);
+                    let [one, other] = [host, other].map(|host| self.host(host).id);
+                    self.partition(&[&[one], &[other]]);
                 }
                 12 => self.delay_disk(host, &keys),
                 13 => {
                     let other = self.pick_other(&[host]);
-                    let (add, remove) = (vec![self.hosts[host].id], vec![self.hosts[other].id]);
+                    let (add, remove) = (vec![self.host(host).id], vec![self.host(other).id]);
                     self.send_call(
-                        Caller::Incident,
+                        Caller::Script,
                         host,
                         Call::Admin(Admin::ChangeReplicas { group, add, remove }),
                         None,
@@ -64,7 +68,7 @@ impl Simulation {
             }
             self.use_targets(&keys);
         }
-        self.stop_random_operations();
+        self.world.workload.stop_random_operations();
         self.heal();
         if self.below(6) == 0 {
             self.lose_every_copy(&keys[0]);
@@ -88,7 +92,7 @@ impl Simulation {
     fn corrupt_targets(&mut self, keys: &[Bytes]) {
         let is_same_key = self.below(8) == 0;
         let mut keys = keys.to_vec();
-        self.operator.prng.shuffle(&mut keys);
+        self.prng().shuffle(&mut keys);
         for (nth, host) in self.members().into_iter().enumerate() {
             self.settle_tables(host);
             self.corrupt_value(host, &keys[if is_same_key { 0 } else { nth }]);
@@ -104,7 +108,7 @@ impl Simulation {
         let Some(Ok(Answer::Value { value, .. })) = self.stored_value(host, key) else {
             return;
         };
-        let disk = &self.hosts[host].data_disk;
+        let disk = &self.host(host).data_disk;
         for id in self.tables(host) {
             let table = disk.open(id).expect("the disk is healthy");
             let mut bytes = vec![
@@ -129,7 +133,8 @@ impl Simulation {
         key: &Bytes,
     ) -> Option<Result<Answer, PortError>> {
         let group = self.group_of(key);
-        let process = self.hosts[host]
+        let process = self
+            .host(host)
             .process
             .as_ref()
             .filter(|process| process.node.holds(group))?;
@@ -140,7 +145,7 @@ impl Simulation {
     }
 
     pub(super) fn tables(&self, host: usize) -> impl Iterator<Item = ObjectId> + use<> {
-        self.hosts[host]
+        self.host(host)
             .data_disk
             .list()
             .unwrap_or_default()
@@ -162,8 +167,7 @@ impl Simulation {
     /// Overwrites `key`, deletes it, or reads it in a transaction. Higher ways do nothing.
     pub(super) fn write_target(&mut self, key: Bytes, way: u64) {
         // It does not compress, so it can be found in a table.
-        let value =
-            Bytes::from_iter((0..16).flat_map(|_| self.operator.prng.next_u64().to_le_bytes()));
+        let value = Bytes::from_iter((0..16).flat_map(|_| self.prng().next_u64().to_le_bytes()));
         let call = match way {
             0 | 1 => Call::Put(Put::new(key, value)),
             2 => Call::Delete(Delete::new(key)),
@@ -174,14 +178,14 @@ impl Simulation {
             _ => return,
         };
         let host = self.pick_other(&[]);
-        self.send_call(Caller::Incident, host, call, None);
+        self.send_call(Caller::Script, host, call, None);
     }
 
     fn delay_disk(&mut self, host: usize, keys: &[Bytes]) {
         let worker = [Worker::Log, Worker::Apply, Worker::Read]
             [usize::try_from(self.below(3)).expect("it is small")];
         for _ in 0..3 {
-            self.hosts[host].hung = Some(worker);
+            self.host_mut(host).hung = Some(worker);
             self.use_targets(keys);
             self.end_hang(host, worker);
             self.run_for_ms(2);
@@ -190,26 +194,24 @@ impl Simulation {
 
     /// The node must refuse to start without its tables. The operator then moves its store aside.
     fn lose_files(&mut self, host: usize) {
-        if self.hosts[host].process.is_none() || !self.may_damage(self.hosts[host].id) {
+        let node = self.host(host).id;
+        if self.host(host).process.is_none() || !self.may_damage(node) {
             return;
         }
         self.settle_tables(host);
-        let has_tables = self.hosts[host]
+        let has_tables = self
+            .host(host)
             .process
             .as_ref()
             .is_some_and(|process| process.storage.stored_bytes() > 0);
         self.stop(host, false);
         for table in self.tables(host) {
-            self.hosts[host]
+            self.host(host)
                 .data_disk
                 .delete(table)
                 .expect("the disk is healthy");
         }
-        if has_tables
-            && self.hosts[host]
-                .start(self.now, &self.config, &self.router, 0)
-                .is_ok()
-        {
+        if has_tables && self.starts_unchecked(host) {
             self.mishandled("a node starts without its tables".into());
         }
         self.replace(host, 0);

@@ -16,12 +16,11 @@ use norikv_protocol::{
 };
 use norikv_types::{ErrorKind, GroupId, NodeId};
 
-use super::CUT_NOTICED_MS;
-use crate::cluster::Simulation;
-use crate::cluster::client::Caller;
+use super::{CUT_NOTICED_MS, Script};
+use crate::cluster::system::{Caller, Cluster};
 use crate::cluster::verdict::hosted_groups;
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn lose_majority_and_recover(&mut self, first: usize) {
         let second = self.pick_other(&[first]);
         let survivor = self.pick_other(&[first, second]);
@@ -37,26 +36,30 @@ impl Simulation {
         let cursor = self.newest_cursor();
         let is_dead = self.below(2) == 0;
         for host in &lost {
-            self.nemesis.left_broken.insert(self.hosts[*host].id);
+            let node = self.host(*host).id;
+            self.damage_mut().left_broken.insert(node);
             if is_dead {
                 self.stop(*host, true);
             }
         }
         self.must_name_losses();
         let Some(plan) = self.plan_recovery() else {
-            return self.must_take_writes("although the health model sees nothing to recover");
+            return self
+                .world
+                .must_take_writes("although the health model sees nothing to recover");
         };
-        self.is_split = true;
+        self.checkers_mut().is_split = true;
         self.recover(&plan);
         self.must_keep_values(survivor, &plan);
-        self.must_take_writes("after a recovery");
+        self.world.must_take_writes("after a recovery");
         self.must_watch_writes(survivor, cursor);
         self.bring_back(&lost);
-        self.must_take_writes("after the lost nodes came back");
-        self.wait_while(Self::health_problem);
+        self.world
+            .must_take_writes("after the lost nodes came back");
+        self.wait_while(Cluster::health_problem);
         // The recovery may have torn a transaction, but it leaves no key locked.
-        self.wait_while(|world| {
-            let lock = world
+        self.wait_while(|cluster| {
+            let lock = cluster
                 .views()
                 .into_iter()
                 .flat_map(|view| view.locks)
@@ -70,7 +73,7 @@ impl Simulation {
         for nth in 0..4 {
             let steps = (0..4).map(|key| TxnStep::increment(format!("r/{nth}/{key}"), 1));
             let call = Call::Execute(Execute::new(Txn::new(steps.collect())));
-            self.send_call(Caller::Incident, host, call, None);
+            self.send_call(Caller::Script, host, call, None);
         }
         let ms = self.below(12);
         self.run_for_ms(ms);
@@ -86,17 +89,17 @@ impl Simulation {
                 .take(8)
                 .map(|key| Call::Put(Put::new(key.clone(), Bytes::new())));
             for call in puts.chain([Call::ChangeMap(MapChange::Pause(round % 2 == 0))]) {
-                self.send_call(Caller::Incident, host, call, None);
+                self.send_call(Caller::Script, host, call, None);
             }
         }
     }
 
     fn must_name_losses(&mut self) {
-        self.wait_while(|world| {
-            let mut dead = world
+        self.wait_while(|cluster| {
+            let mut dead = cluster
                 .health()
                 .into_iter()
-                .filter(|own| !world.can_serve(own.group));
+                .filter(|own| !cluster.can_serve(own.group));
             let unnamed = dead.find(|own| own.condition() != Condition::NoMajority)?;
             Some(format!(
                 "the health model does not report a lost majority: {unnamed:?}"
@@ -106,33 +109,34 @@ impl Simulation {
 
     /// Plans as `norikv cluster recover` does, and follows its advice. `None`: nothing is to do.
     fn plan_recovery(&mut self) -> Option<RecoveryPlan> {
-        while self.violation.is_none() {
-            self.wait_while(|world| {
-                let mut members = world.views().into_iter().flat_map(|view| view.members);
+        while self.violation().is_none() {
+            self.wait_while(|cluster| {
+                let mut members = cluster.views().into_iter().flat_map(|view| view.members);
                 let heard = members.find(|own| {
-                    own.state == MemberState::Alive && world.nemesis.left_broken.contains(&own.node)
+                    own.state == MemberState::Alive
+                        && cluster.damage().left_broken.contains(&own.node)
                 })?;
                 Some(format!("the survivors still hear from {}", heard.node))
             });
             let views = self.views();
             let maps = views
                 .iter()
-                .filter_map(|view| self.hosts[self.host_of(view.node)?].map.as_ref());
+                .filter_map(|view| self.host(self.host_of(view.node)?).map.as_ref());
             let Some(map) = maps.max_by_key(|map| map.revision) else {
                 self.mishandled("no survivor has the cluster map".into());
                 break;
             };
             let scrapped = self
-                .hosts
+                .hosts()
                 .iter()
                 .filter(|host| host.gone && map.member(host.id).is_some());
             let mut gone: BTreeSet<NodeId> = scrapped.map(|host| host.id).collect();
-            gone.extend(&self.nemesis.left_broken);
+            gone.extend(&self.damage().left_broken);
             match RecoveryPlan::new(&gone, &views, map.replicas(GroupId::MAP)) {
                 Ok(plan) => return Some(plan).filter(|plan| !plan.steps.is_empty()),
                 Err(empty) => {
                     for node in empty.nodes {
-                        self.nemesis.left_broken.insert(node);
+                        self.damage_mut().left_broken.insert(node);
                         self.kill(node);
                     }
                 }
@@ -146,11 +150,11 @@ impl Simulation {
         let count = self.below(plan.steps.len() as u64 * 2);
         self.take_steps(plan.steps.iter().take(usize::try_from(count).unwrap_or(0)));
         let host = self.pick_other(&[]);
-        if !self.nemesis.left_broken.contains(&self.hosts[host].id) {
+        if !self.damage().left_broken.contains(&self.host(host).id) {
             // A server syncs its copy of the map, and a sole survivor depends on that.
-            let map = self.hosts[host].map.clone();
+            let map = self.host(host).map.clone();
             self.stop(host, true);
-            self.hosts[host].map = map;
+            self.host_mut(host).map = map;
             self.start(host);
         }
         self.run_for_ms(1_000);
@@ -212,14 +216,14 @@ impl Simulation {
     fn bring_back(&mut self, lost: &[usize]) {
         self.heal();
         for host in lost {
-            if self.hosts[*host].process.is_none() {
+            if self.host(*host).process.is_none() {
                 self.start(*host);
             }
         }
-        let held = |world: &Self| {
+        let held = |cluster: &Cluster| {
             let processes = lost
                 .iter()
-                .filter_map(|host| world.hosts[*host].process.as_ref());
+                .filter_map(|host| cluster.host(*host).process.as_ref());
             Vec::from_iter(processes.map(|process| hosted_groups(&process.node)))
         };
         let before = held(self);
@@ -230,7 +234,7 @@ impl Simulation {
                     .call(*host, Call::Put(Put::new(key.clone(), Bytes::new())))
                     .is_ok()
                 {
-                    let node = self.hosts[*host].id;
+                    let node = self.host(*host).id;
                     return self.mishandled(format!(
                         "{node} was declared lost, but accepts a write to {group}"
                     ));

@@ -8,10 +8,11 @@ use norikv_node::health::Condition;
 use norikv_protocol::{Call, Consistency, Get, Put};
 use norikv_types::{GroupId, Mono, NodeId};
 
-use crate::cluster::client::{CallResult, Caller};
-use crate::cluster::{Simulation, Violation};
+use super::Script;
+use crate::cluster::Violation;
+use crate::cluster::system::Caller;
 
-impl Simulation {
+impl Script<'_> {
     /// Every key must serve at each of `hosts` within [`OUTAGE_MAX`] of a fault that `began`.
     pub(super) fn must_serve_again(&mut self, hosts: &[usize], began: Mono) {
         if let Some((node, group)) = self.find_outage(hosts, began + OUTAGE_MAX) {
@@ -22,12 +23,12 @@ impl Simulation {
     /// Waits until the fault is [`OUTAGE_MAX`] old. Then every key must serve at every node, unless the
     /// health model reports a problem.
     pub(super) fn must_tell_the_truth(&mut self, began: Mono) {
-        self.run_until(began + OUTAGE_MAX);
+        self.world.run_until(began + OUTAGE_MAX);
         let is_well = self.health().iter().all(|own| {
             own.condition() == Condition::Serves && own.missing().is_empty() && !own.is_impaired()
         });
         if is_well
-            && let Some((node, group)) = self.find_outage(&self.members(), self.now + RETRIES_MAX)
+            && let Some((node, group)) = self.find_outage(&self.members(), self.now() + RETRIES_MAX)
         {
             self.record_violation(Violation::OutageUnreported { node, group });
         }
@@ -54,19 +55,20 @@ impl Simulation {
         for host in hosts {
             open.extend((0..calls.len()).map(|nth| (*host, nth, Vec::new())));
         }
-        while self.violation.is_none() && self.now < deadline && !open.is_empty() {
+        while self.violation().is_none() && self.now() < deadline && !open.is_empty() {
             for (host, nth, attempts) in &mut open {
                 let (group, call) = calls[*nth].clone();
                 let writes = call.is_write().then_some(group);
-                attempts.push(self.send_call(Caller::Incident, *host, call, writes));
+                attempts.push(self.send_call(Caller::Script, *host, call, writes));
             }
-            self.run_until(deadline.min(self.now + RESEND_INTERVAL));
-            let results = &self.operator.results;
-            let has_passed = |id: &_| matches!(results.get(id), Some(CallResult::Answered(Ok(_))));
-            open.retain(|(.., attempts)| !attempts.iter().any(has_passed));
+            self.world
+                .run_until(deadline.min(self.now() + RESEND_INTERVAL));
+            open.retain(|(.., attempts)| {
+                !attempts.iter().any(|request| self.has_succeeded(*request))
+            });
         }
         let (host, nth, _) = open.first()?;
-        Some((self.hosts[*host].id, calls[*nth].0))
+        Some((self.host(*host).id, calls[*nth].0))
     }
 }
 

@@ -8,15 +8,16 @@ use bytes::Bytes;
 use norikv_protocol::{Answer, Call, Watch};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
-use crate::cluster::{Simulation, Violation};
+use super::Script;
+use crate::cluster::Violation;
 
 pub(super) type Cursor = Vec<(GroupId, LogIndex)>;
 
-impl Simulation {
+impl Script<'_> {
     pub(super) fn watch_while_cut_off(&mut self, host: usize) {
         let cursor = self.newest_cursor();
         self.cut_off(&[host]);
-        self.must_take_writes("while one node is cut off");
+        self.world.must_take_writes("while one node is cut off");
         self.must_watch_writes(host, cursor);
         self.heal();
     }
@@ -24,8 +25,8 @@ impl Simulation {
     /// The furthest position that any node can have given to a watch.
     pub(super) fn newest_cursor(&self) -> Cursor {
         let mut cursor =
-            Cursor::from_iter((0..self.config.groups).map(|group| (GroupId(group), LogIndex(0))));
-        for process in self.hosts.iter().filter_map(|host| host.process.as_ref()) {
+            Cursor::from_iter((0..self.config().groups).map(|group| (GroupId(group), LogIndex(0))));
+        for process in self.hosts().iter().filter_map(|host| host.process.as_ref()) {
             for ((_, newest), group) in cursor.iter_mut().zip(process.node.status().groups) {
                 *newest = group
                     .replica
@@ -38,17 +39,19 @@ impl Simulation {
     /// Every group has taken a write since `cursor`. A watch must deliver them all, or fail.
     pub(super) fn must_watch_writes(&mut self, host: usize, mut cursor: Cursor) {
         let mut unseen: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
-        let deadline = self.now + TIMEOUT;
+        let deadline = self.now() + TIMEOUT;
         while let Some(&group) = unseen.first() {
-            if self.now > deadline {
-                let node = self.hosts[host].id;
+            if self.now() > deadline {
+                let node = self.host(host).id;
                 return self.record_violation(Violation::WatchIncomplete { node, group });
             }
             let watch = Watch::new(Bytes::from_static(b"probe/"), cursor.clone(), 1_000);
             let page = match self.call(host, Call::Watch(watch)) {
                 Ok(Answer::Watched(page)) => page,
                 // The answer was lost on its way.
-                Err(failure) if failure.kind == ErrorKind::TimedOut && self.violation.is_none() => {
+                Err(failure)
+                    if failure.kind == ErrorKind::TimedOut && self.violation().is_none() =>
+                {
                     continue;
                 }
                 _ => return,

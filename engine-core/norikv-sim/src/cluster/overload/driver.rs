@@ -92,7 +92,7 @@ impl Driver {
         config.storage.keep_log_entries = 16_384;
         let mut world = Simulation::new(config);
         world.run_until(Mono::ZERO + SETTLING);
-        world.diverted = Some(Vec::new());
+        world.cluster.take_diverted();
         let mut driver = Self {
             world,
             capacity: Capacity::new(rates),
@@ -116,12 +116,12 @@ impl Driver {
 
     /// Applies `load`, and counts once it has reached its steady state.
     pub(super) fn measure(&mut self, load: Load) -> Result<Phase, Stall> {
-        let counted_from = self.world.now + WARM_UP;
+        let counted_from = self.world.now() + WARM_UP;
         let end = counted_from + MEASURED;
-        let mut next_write = self.world.now;
+        let mut next_write = self.world.now();
         let mut next_small = counted_from;
-        while self.world.now < end {
-            let now = self.world.now;
+        while self.world.now() < end {
+            let now = self.world.now();
             if now <= counted_from {
                 self.phase = Phase::default();
             }
@@ -146,7 +146,12 @@ impl Driver {
     }
 
     pub(super) fn leader_of(&self, group: GroupId) -> Option<NodeId> {
-        let mut processes = self.world.hosts.iter().flat_map(|host| &host.process);
+        let mut processes = self
+            .world
+            .cluster
+            .hosts()
+            .iter()
+            .flat_map(|host| &host.process);
         processes.find_map(|process| process.node.replica(group)?.leader())
     }
 
@@ -169,43 +174,43 @@ impl Driver {
         };
         self.phase.small_sent += 1;
         let request = self.send(self.small_tenant, call);
-        self.small_requests.insert(request, self.world.now);
+        self.small_requests.insert(request, self.world.now());
     }
 
     fn send(&mut self, tenant: &str, call: Call) -> RequestId {
         self.last_request += 1;
         let request = RequestId(self.last_request);
         let node = pick(&mut self.prng, &self.entry_nodes);
-        let host = self.world.host_of(node).expect("it is a member");
+        let host = self.world.cluster.host_of(node).expect("it is a member");
         let input = Input::ClientCall {
             request,
             source: Source::new(Tenant::named(tenant), self.prng.below(8)),
             call,
-            deadline: self.world.hosts[host].local(self.world.now) + TIMEOUT,
+            deadline: self.world.cluster.host(host).local(self.world.now()) + TIMEOUT,
         };
-        self.world.feed(host, input);
+        self.world.cluster.feed(host, input);
         request
     }
 
     fn key_in(&self, group: GroupId, prefix: &str) -> Bytes {
         let mut keys = (0..u32::MAX).map(|number| Bytes::from(format!("{prefix}-{number}")));
-        keys.find(|key| self.world.group_of(key) == group)
+        keys.find(|key| self.world.cluster.group_of(key) == group)
             .expect("every group has keys")
     }
 
     fn tick(&mut self) -> Result<(), Stall> {
-        self.world.run_until(self.world.now + TICK);
-        for (host, task) in self.world.diverted.replace(Vec::new()).unwrap_or_default() {
+        self.world.run_until(self.world.now() + TICK);
+        for (host, task) in self.world.cluster.take_diverted() {
             self.count(&task);
             match task {
                 Task::Reply { .. } => {}
-                Task::Event(_) => self.world.run_task(host, task),
+                Task::Event(_) => self.world.cluster.run_task(host, task),
                 _ => self.capacity.push(host, task),
             }
         }
         for (host, task) in self.capacity.tick() {
-            self.world.run_task(host, task);
-            self.world.schedule_work(host);
+            self.world.cluster.run_task(host, task);
+            self.world.cluster.schedule_work(host);
         }
         match self.world.violation() {
             Some(violation) => Err(Stall::Unsafe(violation.clone().into())),
@@ -217,7 +222,7 @@ impl Driver {
         match task {
             Task::Reply { request, result } => match self.small_requests.remove(request) {
                 Some(sent_at) => {
-                    let is_prompt = result.is_ok() && self.world.now.since(sent_at) <= PROMPT;
+                    let is_prompt = result.is_ok() && self.world.now().since(sent_at) <= PROMPT;
                     self.phase.small_prompt += u64::from(is_prompt);
                 }
                 None => {

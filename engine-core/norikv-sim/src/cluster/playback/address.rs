@@ -11,6 +11,7 @@ use norikv_protocol::Consistency;
 use norikv_types::Prng;
 
 use super::chart::other_chart;
+use super::named::NAMES;
 use super::{Moment, NODES_MAX, Playback};
 use crate::Scenario;
 use crate::cluster::{Action, SimConfig, Simulation, Wanted};
@@ -25,7 +26,7 @@ impl Playback {
     /// When a parameter is wrong. The message names it.
     pub fn open(query: &Query<'_>) -> Result<Self, String> {
         let mut playback = Self::open_any(query)?;
-        playback.world.other_chart = Some(other_chart);
+        playback.other_chart = Some(other_chart);
         Ok(playback)
     }
 
@@ -72,7 +73,7 @@ impl Playback {
                 config.clients.think_max_ms = 100;
                 config.clients.value_bytes_max = 64;
                 let mut playback = Self::new(Simulation::with_recorder(config, None), None);
-                playback.world.clients.draw = put_or_get;
+                playback.world.workload.set_generator(put_or_get);
                 playback
             }
             Some(run @ ("quiet" | "bank")) => {
@@ -82,7 +83,7 @@ impl Playback {
                 config.links.delay.min = Duration::from_millis(24);
                 config.links.delay.max = Duration::from_millis(36);
                 let mut playback = Self::new(Simulation::with_recorder(config, None), None);
-                playback.world.has_named_keys = true;
+                playback.world.cluster.observe_keys(&NAMES);
                 playback
             }
             Some(run) => {

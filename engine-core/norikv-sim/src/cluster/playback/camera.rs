@@ -4,8 +4,11 @@ use alloc::boxed::Box;
 
 use norikv_types::Mono;
 
+use super::chart::OtherChart;
+use super::scene::Viewer;
 use super::{Focus, Moment, Scene};
-use crate::cluster::Simulation;
+use crate::cluster::system::Cluster;
+use crate::cluster::workload::Workload;
 
 /// Takes the scene at its goal, or at a violation before that.
 #[derive(Debug)]
@@ -13,40 +16,45 @@ pub(crate) struct Camera {
     goal: Moment,
     focus: Focus,
     /// A pointer, so that a program without a playback does not link the scene.
-    take: fn(&Simulation, Focus) -> Scene,
+    take: fn(&Viewer<'_>, Focus) -> Scene,
+    other_chart: Option<OtherChart>,
     scene: Option<Box<Scene>>,
 }
 
 impl Camera {
-    pub(super) fn new(goal: Moment, focus: Focus) -> Self {
+    pub(super) fn new(goal: Moment, focus: Focus, other_chart: Option<OtherChart>) -> Self {
         Self {
             goal,
             focus,
-            take: Simulation::scene,
+            other_chart,
+            take: |viewer, focus| viewer.scene(focus),
             scene: None,
+        }
+    }
+
+    /// Takes the scene if moving on to `next` would pass the goal.
+    pub(crate) fn capture_before(&mut self, cluster: &Cluster, workload: &Workload, next: Mono) {
+        if cluster.steps() >= self.goal.steps {
+            self.capture(cluster, workload, cluster.now());
+        } else if next > self.goal.at {
+            self.capture(cluster, workload, self.goal.at);
+        }
+    }
+
+    /// Takes the scene, unless it has one.
+    pub(crate) fn capture(&mut self, cluster: &Cluster, workload: &Workload, at: Mono) {
+        if self.scene.is_none() {
+            let viewer = Viewer {
+                cluster,
+                workload,
+                other_chart: self.other_chart,
+            };
+            let scene = (self.take)(&viewer, self.focus);
+            self.scene = Some(Box::new(Scene { at, ..scene }));
         }
     }
 
     pub(super) fn scene(&self) -> Option<Scene> {
         self.scene.as_deref().cloned()
-    }
-}
-
-impl Simulation {
-    /// Takes the scene if moving on to `next` would pass the camera's goal.
-    pub(crate) fn capture_before(&mut self, next: Mono) {
-        match self.camera.as_ref().map(|camera| camera.goal) {
-            Some(goal) if self.steps >= goal.steps => self.capture(self.now),
-            Some(goal) if next > goal.at => self.capture(goal.at),
-            _ => {}
-        }
-    }
-
-    pub(crate) fn capture(&mut self, at: Mono) {
-        if let Some(mut camera) = self.camera.take_if(|camera| camera.scene.is_none()) {
-            let scene = (camera.take)(self, camera.focus);
-            camera.scene = Some(Box::new(Scene { at, ..scene }));
-            self.camera = Some(camera);
-        }
     }
 }

@@ -2,10 +2,9 @@
 
 mod words;
 
-use alloc::format;
 use alloc::string::String;
-use alloc::vec;
 use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use norikv_testkit::{
     Counter, History, Limit, Model, MortalKey, Operation, OperationId, Outcome, Transactions,
@@ -14,7 +13,7 @@ use norikv_testkit::{
 use norikv_types::{GroupId, Mono, Version};
 
 use self::words::Words;
-use crate::cluster::Simulation;
+use super::scene::Viewer;
 use crate::cluster::workload::Space;
 
 /// The operations on one key, and the checker's verdict on them.
@@ -75,18 +74,18 @@ pub(super) struct Checked<'a, M: Model> {
 
 /// Charts a key that is not a plain one. Only a host that calls
 /// [`Playback::open`](super::Playback::open) links these checkers.
-pub(crate) type OtherChart = fn(&Simulation, u32) -> Option<Chart>;
+pub(super) type OtherChart = fn(&Viewer<'_>, u32) -> Option<Chart>;
 
-pub(super) fn other_chart(world: &Simulation, key: u32) -> Option<Chart> {
-    let histories = &world.clients.histories;
+pub(super) fn other_chart(viewer: &Viewer<'_>, key: u32) -> Option<Chart> {
+    let histories = viewer.workload.histories();
     let (space, nth) = Space::of(key);
     Some(match space {
         Space::Keys => return None,
         Space::Expiring => {
-            Checked::new(&histories.expiring, nth, &MortalKey::new()).chart(world, key)
+            Checked::new(&histories.expiring, nth, &MortalKey::new()).chart(viewer, key)
         }
-        Space::Numbers => Checked::new(&histories.numbers, nth, &Counter).chart(world, key),
-        Space::Tags => Checked::new(&histories.tags, nth, &Transactions::new()).chart(world, key),
+        Space::Numbers => Checked::new(&histories.numbers, nth, &Counter).chart(viewer, key),
+        Space::Tags => Checked::new(&histories.tags, nth, &Transactions::new()).chart(viewer, key),
     })
 }
 
@@ -101,7 +100,7 @@ impl<'a, M: Words> Checked<'a, M> {
         }
     }
 
-    pub(super) fn chart(&self, world: &Simulation, key: u32) -> Chart {
+    pub(super) fn chart(&self, viewer: &Viewer<'_>, key: u32) -> Chart {
         let (is_linearizable, violation) = match &self.verdict {
             Verdict::Yes => (Some(true), None),
             Verdict::No(violation) => (Some(false), Some(violation)),
@@ -134,9 +133,9 @@ impl<'a, M: Words> Checked<'a, M> {
         let states = violation.into_iter().flat_map(|it| &it.states);
         Chart {
             name: format!("{} {}", M::NOUN, Space::of(key).1),
-            group: world.group_of_key(key),
+            group: viewer.workload.group_of_key(viewer.cluster, key),
             is_linearizable,
-            clients: world.config.clients.count,
+            clients: viewer.cluster.config().clients.count,
             checked: self.operations.len(),
             bars: bars.collect(),
             states: states.map(M::state).collect(),

@@ -14,7 +14,7 @@ use norikv_testkit::ValueId;
 use norikv_types::{GroupId, LogIndex, Term, Version};
 
 use super::Machine;
-use crate::cluster::Simulation;
+use super::scene::Viewer;
 use crate::cluster::workload::decimal;
 
 /// An entry in one node's log.
@@ -67,13 +67,14 @@ impl RecentEntries {
     }
 }
 
-impl Simulation {
+impl Viewer<'_> {
     /// The highest index that any replica has known to be committed.
     pub(super) fn commit_index(&self, group: GroupId, machines: &[Machine]) -> LogIndex {
         let replicas = machines.iter().filter_map(|own| own.replica.as_ref());
         let known = replicas.map(|replica| replica.commit_index).max();
         // A recovery starts another history, which the checks do not follow.
-        let applied = (!self.is_split).then(|| self.invariants.last_applied(group));
+        let applied = (!self.cluster.checkers().is_split)
+            .then(|| self.cluster.invariants().last_applied(group));
         known.max(applied).unwrap_or_default()
     }
 
@@ -86,14 +87,20 @@ impl Simulation {
     ) -> Vec<LogEntry> {
         let commit_index = self.commit_index(group, machines);
         let committed_term = |index| {
-            let applied = self.invariants.applied_term(group, index);
+            let applied = self.cluster.invariants().applied_term(group, index);
             applied.or_else(|| machines.iter().find_map(|own| known_term(own, index)))
         };
-        let machine = &self.hosts[host];
+        let machine = self.cluster.host(host);
         let entry = |&(index, term): &(LogIndex, Term)| {
             let version = Version { term, index };
             let fate = match committed_term(index.min(commit_index)) {
-                _ if self.invariants.is_unreadable(machine.id, group, index) => Fate::Unreadable,
+                _ if self
+                    .cluster
+                    .invariants()
+                    .is_unreadable(machine.id, group, index) =>
+                {
+                    Fate::Unreadable
+                }
                 // The terms of the committed log never fall.
                 Some(last) if index > commit_index && term < last => Fate::Conflicting,
                 Some(own) if index <= commit_index && term != own => Fate::Conflicting,

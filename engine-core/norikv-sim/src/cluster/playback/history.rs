@@ -9,7 +9,7 @@ use norikv_types::{GroupId, NodeId, Version};
 use serde::Serialize;
 
 use super::chart::{Chart, Checked};
-use crate::cluster::Simulation;
+use super::scene::Viewer;
 use crate::cluster::workload::Space;
 
 /// An operation on a plain key.
@@ -53,18 +53,18 @@ pub enum Visit {
     Unknown,
 }
 
-impl Simulation {
+impl Viewer<'_> {
     /// The chart of any key, and the whole history if it is a plain key.
     pub(super) fn key_history(&self, key: u32) -> (Option<Chart>, Option<KeyHistory>) {
         if Space::of(key).0 != Space::Keys {
             return (self.other_chart.and_then(|chart| chart(self, key)), None);
         }
-        let checked = Checked::new(&self.clients.histories.keys, key, &VersionedKey::new());
+        let checked = Checked::new(&self.workload.histories().keys, key, &VersionedKey::new());
         let chart = checked.chart(self, key);
         let operations = checked.operations.into_iter();
         let history = KeyHistory {
             operations: operations.map(|(id, own)| (id, own.clone())).collect(),
-            clients: self.config.clients.count,
+            clients: self.cluster.config().clients.count,
             verdict: checked.verdict,
             order: checked.order,
         };

@@ -3,19 +3,15 @@
 //! **Invariant: a node's values are read from its storage, as a part of the run.** A read warms
 //! caches, so a scene must not make one.
 
-use alloc::format;
 use alloc::string::ToString;
-use alloc::vec;
-use alloc::vec::Vec;
+use alloc::{format, vec};
 
 use bytes::Bytes;
-use norikv_node::ports::Query;
-use norikv_protocol::{Answer, Call, Execute, Put, Relation, Test, Txn, TxnStep};
+use norikv_protocol::{Call, Execute, Put, Relation, Test, Txn, TxnStep};
 use norikv_types::GroupId;
 
-use crate::cluster::Simulation;
-use crate::cluster::client::Caller;
-use crate::cluster::workload::decimal;
+use super::Playback;
+use crate::cluster::system::Caller;
 
 /// A named key in one node's storage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,13 +27,15 @@ pub struct StoredValue {
     pub is_locked: bool,
 }
 
-impl Simulation {
+impl Playback {
     /// Sends `host` a write of the key `NAMES[key]`.
     pub(super) fn set(&mut self, host: usize, key: usize, value: u32) {
         let key = NAMES[key];
         let call = Call::Put(Put::new(Bytes::from(key), Bytes::from(value.to_string())));
-        let group = self.group_of(key.as_bytes());
-        self.send_call(Caller::Named(value), host, call, Some(group));
+        let group = self.world.cluster.group_of(key.as_bytes());
+        self.world
+            .cluster
+            .send_call(Caller::Named(value), host, call, Some(group));
     }
 
     /// Sends `host` a transaction that moves `amount` from Ada to Bob, if she has that much.
@@ -50,41 +48,17 @@ impl Simulation {
         ];
         let is_covered = Test::Number(Relation::GreaterOrEqual, by);
         let mut execute = Execute::new(Txn::new(steps).when(from, is_covered));
-        let name = format!("visitor/{}", self.clients.counters.calls);
+        let name = format!("visitor/{}", self.world.cluster.calls_sent());
         execute.idempotency.key = Some(name.into());
         let call = Call::Execute(execute);
-        self.invariants.serial.note_request(&call, false);
-        self.send_call(Caller::Named(amount), host, call, None);
-    }
-
-    /// Reads the named keys from the storage of `host`, if the run has them.
-    pub(crate) fn read_named_keys(&mut self, host: usize) {
-        let process = self.hosts[host].process.as_ref();
-        let Some(process) = process.filter(|_| self.has_named_keys) else {
-            return;
-        };
-        let read = |key: &'static str| {
-            let group = self.group_of(key.as_bytes());
-            let query = process.node.holds(group).then(|| Query::Get {
-                group,
-                key: key.into(),
-            });
-            let (answer, is_locked) = match process.storage.query(&query?).ok()? {
-                Answer::Locked { answer, .. } => (*answer, true),
-                answer => (answer, false),
-            };
-            let Answer::Value { value, .. } = answer else {
-                return None;
-            };
-            Some(StoredValue {
-                key,
-                group,
-                value: decimal(&value)?,
-                is_locked,
-            })
-        };
-        let values: Vec<_> = NAMES.into_iter().filter_map(read).collect();
-        self.hosts[host].values = values;
+        self.world
+            .cluster
+            .invariants_mut()
+            .serial
+            .note_request(&call, false);
+        self.world
+            .cluster
+            .send_call(Caller::Named(amount), host, call, None);
     }
 }
 

@@ -10,41 +10,46 @@ use norikv_placement::MapChange;
 use norikv_protocol::Call;
 use norikv_types::{GroupId, NodeId, WallMs};
 
-use super::NODES_MAX;
 use super::act::{Act, MessageAct, NodeAct};
 use super::named::NAMES;
-use crate::cluster::client::Caller;
+use super::{NODES_MAX, Playback};
 use crate::cluster::invariant::Convergence;
-use crate::cluster::nemesis::NemesisEvent;
-use crate::cluster::{Action, Simulation, Wanted};
+use crate::cluster::system::Caller;
+use crate::cluster::{Action, Wanted};
 
 type Refusable<T = ()> = Result<T, &'static str>;
 
-impl Simulation {
+impl Playback {
     pub(super) fn perform(&mut self, act: &Act) -> Refusable {
         // The deadline for new leaders assumes that nobody interferes.
-        self.convergence = Convergence::default();
+        self.world.cluster.checkers_mut().convergence = Convergence::default();
         match *act {
             Act::Node(node, act) => self.act_on_node(node, act)?,
             Act::Message(id, act) => self.act_on_message(id.into(), act)?,
-            Act::Cut { from, to } => self.cut(self.existing(from)?, self.existing(to)?),
-            Act::Mend(one, other) => self.heal_link(self.existing(one)?, self.existing(other)?),
+            Act::Cut { from, to } => self
+                .world
+                .cluster
+                .cut(self.existing(from)?, self.existing(to)?),
+            Act::Mend(one, other) => self
+                .world
+                .cluster
+                .heal_link(self.existing(one)?, self.existing(other)?),
             Act::Split(ref nodes) => {
                 let side = nodes.iter().map(|node| self.existing(*node));
                 let side = side.collect::<Refusable<Vec<_>>>()?;
-                let all = self.hosts.iter().map(|host| host.id);
+                let all = self.world.cluster.hosts().iter().map(|host| host.id);
                 let rest: Vec<_> = all.filter(|node| !side.contains(node)).collect();
-                self.heal();
-                self.partition(&[&side, &rest]);
+                self.world.cluster.heal();
+                self.world.cluster.partition(&[&side, &rest]);
             }
-            Act::Heal => self.heal(),
-            Act::Add if self.config.nodes + self.operator.invitations >= NODES_MAX => {
+            Act::Heal => self.world.cluster.heal(),
+            Act::Add if self.world.cluster.config().nodes + self.invitations >= NODES_MAX => {
                 return Err("The demo supports at most nine nodes.");
             }
             Act::Add => {
                 let until = WallMs(u64::MAX);
                 self.ask_map_leader(MapChange::Invite { until })?;
-                self.operator.invitations += 1;
+                self.invitations += 1;
             }
         }
         Ok(())
@@ -52,42 +57,51 @@ impl Simulation {
 
     fn existing(&self, node: u32) -> Refusable<NodeId> {
         let id = NodeId(node.into());
-        self.host_of(id).map(|_| id).ok_or(NO_NODE)
+        self.world.cluster.host_of(id).map(|_| id).ok_or(NO_NODE)
     }
 
     fn act_on_node(&mut self, node: u32, act: NodeAct) -> Refusable {
         let id = NodeId(node.into());
-        let host = self.host_of(id).ok_or(NO_NODE)?;
-        let (client, expect) = (self.config.clients.count, Wanted::Any);
+        let host = self.world.cluster.host_of(id).ok_or(NO_NODE)?;
+        let (client, expect) = (self.world.cluster.config().clients.count, Wanted::Any);
         match act {
-            _ if self.hosts[host].retired => return Err("That machine is permanently lost."),
-            NodeAct::Unplug => self.cut_power(id),
-            NodeAct::Restart => self.restart(id),
+            _ if self.world.cluster.host(host).retired => {
+                return Err("That machine is permanently lost.");
+            }
+            NodeAct::Unplug => self.world.cluster.cut_power(id),
+            NodeAct::Restart => self.world.cluster.restart(id),
             NodeAct::Drain => self.ask_map_leader(MapChange::Drain(id))?,
             NodeAct::Restore => self.ask_map_leader(MapChange::Restore(id))?,
             NodeAct::Replace => {
-                if !self.may_damage(id) {
+                if !self.world.cluster.may_damage(id) {
                     return Err(
                         "No cluster survives the loss of a majority of its disks. Wait until the empty nodes have caught up.",
                     );
                 }
-                self.replace(host, REPLACE_MS);
+                self.world.cluster.replace(host, REPLACE_MS);
             }
-            _ if self.hosts[host].process.is_none() => return Err("That node is down."),
-            NodeAct::Kill => self.kill(id),
-            NodeAct::Pause => self.pause(host, PAUSE_MS),
+            _ if self.world.cluster.host(host).process.is_none() => {
+                return Err("That node is down.");
+            }
+            NodeAct::Kill => self.world.cluster.kill(id),
+            NodeAct::Pause => self.world.cluster.pause(host, PAUSE_MS),
             NodeAct::Skew => {
-                self.clients.accurate_wall_clocks = false;
-                self.jump_wall(host, SKEW_MS);
+                self.world.workload.distrust_wall_clocks();
+                self.world.cluster.jump_wall(host, SKEW_MS);
             }
-            NodeAct::Set(..) | NodeAct::Pay(_) if !self.has_named_keys => return Err(NO_KEY),
+            NodeAct::Set(..) | NodeAct::Pay(_) if self.world.cluster.observed_keys().is_empty() => {
+                return Err(NO_KEY);
+            }
             NodeAct::Set(key, _) if key as usize >= NAMES.len() => return Err(NO_KEY),
             NodeAct::Set(key, value) => self.set(host, key as usize, value),
             NodeAct::Pay(amount) => self.pay(host, amount),
-            NodeAct::Put(key) | NodeAct::Get(key, _) if key >= self.config.clients.keys => {
+            NodeAct::Put(key) | NodeAct::Get(key, _)
+                if key >= self.world.cluster.config().clients.keys =>
+            {
                 return Err(NO_KEY);
             }
-            NodeAct::Put(key) => self.begin_visit(
+            NodeAct::Put(key) => self.world.workload.begin_visit(
+                &mut self.world.cluster,
                 host,
                 Action::Put {
                     client,
@@ -96,7 +110,8 @@ impl Simulation {
                     expect,
                 },
             ),
-            NodeAct::Get(key, consistency) => self.begin_visit(
+            NodeAct::Get(key, consistency) => self.world.workload.begin_visit(
+                &mut self.world.cluster,
                 host,
                 Action::Get {
                     client,
@@ -110,48 +125,60 @@ impl Simulation {
 
     fn act_on_message(&mut self, id: u64, act: MessageAct) -> Refusable {
         let found = self
-            .network
+            .world
+            .cluster
+            .network()
             .in_flight()
             .find(|(slot, _)| slot.sequence == id);
         let (slot, message) = found.ok_or("That message is no longer in flight.")?;
         let mut message = message.clone();
         match act {
-            MessageAct::Drop => drop(self.network.remove(slot)),
+            MessageAct::Drop => drop(self.world.cluster.network_mut().remove(slot)),
             _ if message.channel.strict => {
                 return Err(
                     "That message is part of a stream, which never reorders or duplicates messages.",
                 );
             }
             MessageAct::Hold => {
-                self.network.remove(slot);
+                self.world.cluster.network_mut().remove(slot);
                 message.sent += HOLD;
-                message.payload.held_until = message.payload.held_until.max(self.now) + HOLD;
-                self.network.insert(slot.at + HOLD, message);
+                message.payload.held_until =
+                    message.payload.held_until.max(self.world.cluster.now()) + HOLD;
+                self.world
+                    .cluster
+                    .network_mut()
+                    .insert(slot.at + HOLD, message);
             }
             MessageAct::Double => {
-                let arrives = self.now + slot.at.since(message.sent);
-                message.sent = self.now;
-                message.payload.held_until = self.now;
-                self.network.insert(arrives, message);
+                let arrives = self.world.cluster.now() + slot.at.since(message.sent);
+                message.sent = self.world.cluster.now();
+                message.payload.held_until = self.world.cluster.now();
+                self.world.cluster.network_mut().insert(arrives, message);
             }
         }
         Ok(())
     }
 
     fn ask_map_leader(&mut self, change: MapChange) -> Refusable {
-        let leaders = self.hosts.iter().enumerate().filter_map(|(nth, host)| {
-            let replica = host.process.as_ref()?.node.replica(GroupId::MAP)?;
-            (replica.leader() == Some(host.id)).then_some((replica.term(), nth))
-        });
+        let leaders = self
+            .world
+            .cluster
+            .hosts()
+            .iter()
+            .enumerate()
+            .filter_map(|(nth, host)| {
+                let replica = host.process.as_ref()?.node.replica(GroupId::MAP)?;
+                (replica.leader() == Some(host.id)).then_some((replica.term(), nth))
+            });
         let (_, host) = leaders
             .max()
             .ok_or("The group that stores the cluster membership currently has no leader.")?;
         let caller = Caller::Operator(GroupId::MAP, false);
-        self.send_call(caller, host, Call::ChangeMap(change), None);
+        self.world
+            .cluster
+            .send_call(caller, host, Call::ChangeMap(change), None);
         // The operator starts the machines that were invited.
-        if !core::mem::replace(&mut self.operator.enabled, true) {
-            self.nemesis_after(0, NemesisEvent::Operator);
-        }
+        self.world.operator.enable(&mut self.world.cluster);
         Ok(())
     }
 }

@@ -10,9 +10,11 @@ use norikv_placement::NodeRole;
 use norikv_protocol::Member;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 
+use super::chart::OtherChart;
 use super::{Chart, KeyHistory, LogEntry, StoredValue, Witness};
-use crate::cluster::workload::key_bytes;
-use crate::cluster::{Simulation, Violation};
+use crate::cluster::Violation;
+use crate::cluster::system::Cluster;
+use crate::cluster::workload::{Workload, key_bytes};
 
 /// What a scene shows.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -138,23 +140,35 @@ pub struct ClientCall {
     pub is_visitor: bool,
 }
 
-impl Simulation {
+/// Reads a run to make its scenes.
+#[derive(Debug)]
+pub(super) struct Viewer<'a> {
+    pub(super) cluster: &'a Cluster,
+    pub(super) workload: &'a Workload,
+    pub(super) other_chart: Option<OtherChart>,
+}
+
+impl Viewer<'_> {
     pub(super) fn scene(&self, focus: Focus) -> Scene {
         let group = GroupId(focus.group);
-        let flights = self.network.in_flight().map(|(slot, message)| Flight {
-            id: slot.sequence,
-            from: message.from,
-            to: message.to,
-            sent: message.sent,
-            arrives: slot.at,
-            held_until: message.payload.held_until,
-            is_gossip: message.payload.lane.is_none(),
-            bytes: message.payload.bytes.clone(),
-        });
-        let keys = 0..self.config.clients.keys.min(KEYS_MAX);
-        let judged = focus.key.filter(|_| self.config.clients.judged);
+        let flights = self
+            .cluster
+            .network()
+            .in_flight()
+            .map(|(slot, message)| Flight {
+                id: slot.sequence,
+                from: message.from,
+                to: message.to,
+                sent: message.sent,
+                arrives: slot.at,
+                held_until: message.payload.held_until,
+                is_gossip: message.payload.lane.is_none(),
+                bytes: message.payload.bytes.clone(),
+            });
+        let keys = 0..self.cluster.config().clients.keys.min(KEYS_MAX);
+        let judged = focus.key.filter(|_| self.cluster.config().clients.judged);
         let (chart, history) = judged.map(|key| self.key_history(key)).unwrap_or_default();
-        let hosts = 0..self.hosts.len();
+        let hosts = 0..self.cluster.hosts().len();
         let mut machines: Vec<_> = hosts
             .clone()
             .map(|host| self.machine(host, group))
@@ -169,30 +183,32 @@ impl Simulation {
             .and_then(|own| own.configuration.as_ref());
         Scene {
             configuration: newest
-                .or_else(|| self.invariants.configuration(group))
+                .or_else(|| self.cluster.invariants().configuration(group))
                 .cloned(),
             commit_index: self.commit_index(group, &machines),
-            at: self.now,
-            steps: self.steps,
-            hash: self.trace_hash(),
-            seed: self.config.seed,
-            groups: self.config.groups,
-            keys: keys.map(|key| self.group_of(&key_bytes(key))).collect(),
+            at: self.cluster.now(),
+            steps: self.cluster.steps(),
+            hash: self.cluster.trace().value(),
+            seed: self.cluster.config().seed,
+            groups: self.cluster.config().groups,
+            keys: keys
+                .map(|key| self.cluster.group_of(&key_bytes(key)))
+                .collect(),
             machines,
             flights: flights.take(FLIGHTS_MAX).collect(),
-            calls: self.calls_in_flight(group),
-            cuts: self.network.cuts().collect(),
+            calls: self.workload.calls_in_flight(self.cluster, group),
+            cuts: self.cluster.network().cuts().collect(),
             history,
             chart,
-            answers: self.answers_in_flight(),
-            witness: self.witness,
-            is_undecided: self.undecided_key.is_some(),
-            violation: self.violation.clone(),
+            answers: self.workload.answers_in_flight(self.cluster),
+            witness: self.cluster.checkers().witness(),
+            is_undecided: self.workload.undecided_key().is_some(),
+            violation: self.cluster.violation().cloned(),
         }
     }
 
     fn machine(&self, nth: usize, group: GroupId) -> Machine {
-        let host = &self.hosts[nth];
+        let host = self.cluster.host(nth);
         let node = host.process.as_ref().map(|process| &process.node);
         let replica = node.and_then(|node| node.replica(group));
         let is_asleep = replica.is_some_and(|own| own.is_quiescent());
@@ -204,17 +220,24 @@ impl Simulation {
             lease_until: status.lease_until.map(|until| host.world(until)),
             ..status
         });
-        let member = self.newest_map().and_then(|map| map.member(host.id));
-        let (mut log, durable_index) = self.invariants.log_tail(host.id, group, LOG_ENTRIES);
+        let member = self
+            .cluster
+            .newest_map()
+            .and_then(|map| map.member(host.id));
+        let (mut log, durable_index) =
+            self.cluster
+                .invariants()
+                .log_tail(host.id, group, LOG_ENTRIES);
         // The checks remember the log of a disk that is lost, and follow none after a recovery.
-        if self.is_split || !self.invariants.is_present(host.id, group) {
+        if self.cluster.checkers().is_split || !self.cluster.invariants().is_present(host.id, group)
+        {
             log.clear();
         }
         Machine {
             id: host.id,
             is_running: node.is_some(),
             // A slow processor is busy after each input, which is no pause.
-            paused_until: if host.paused_until > self.now + host.input_cost {
+            paused_until: if host.paused_until > self.cluster.now() + host.input_cost {
                 host.paused_until
             } else {
                 Mono::ZERO

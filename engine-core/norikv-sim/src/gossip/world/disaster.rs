@@ -9,8 +9,8 @@ use norikv_types::{Mono, NodeId};
 
 use super::{Checked, World, index, send};
 use crate::gossip::GossipViolation;
-use crate::gossip::eyes::Truth;
 use crate::gossip::fault::{GossipFaultKind, GossipKind};
+use crate::gossip::views::Truth;
 
 /// A scheduled event.
 #[derive(Debug, Clone)]
@@ -77,7 +77,7 @@ impl World {
         member.incarnation = config.incarnation;
         let swim = Swim::new(config, self.now);
         member.swim = Some(swim.map_err(|error| GossipViolation::Settings { error })?);
-        self.eyes.set_truth(nth, Truth::Up);
+        self.views.set_truth(nth, Truth::Up);
         let seeds = (1..=SEEDS).map(NodeId).collect();
         self.input(nth, Input::Join { seeds })
     }
@@ -165,7 +165,7 @@ impl World {
                 if let Some(nth) = running(self, member) {
                     self.counters.faults.count(GossipKind::Leave);
                     self.members[nth].left = true;
-                    self.eyes.set_truth(nth, Truth::Down);
+                    self.views.set_truth(nth, Truth::Down);
                     return self.input(nth, Input::Leave);
                 }
             }
@@ -183,10 +183,10 @@ impl World {
         member.outbox.clear();
         self.network.drop_node(member.id);
         self.set_deadline(nth);
-        self.eyes.set_truth(nth, Truth::Down);
+        self.views.set_truth(nth, Truth::Down);
         if let Some(journal) = &mut self.journal {
             for subject in (0..self.members.len()).filter(|subject| *subject != nth) {
-                let before = self.eyes.reported(nth, subject).map(|(_, state)| state);
+                let before = self.views.reported(nth, subject).map(|(_, state)| state);
                 journal.believed(self.members[nth].id, self.members[subject].id, before, None);
             }
         }
@@ -249,7 +249,7 @@ impl World {
                 Some(swim.map_err(|error| GossipViolation::Settings { error })?);
             self.set_deadline(nth);
         }
-        self.eyes.form();
+        self.views.form();
         Ok(())
     }
 

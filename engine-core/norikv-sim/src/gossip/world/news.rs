@@ -3,7 +3,7 @@
 use norikv_types::Mono;
 
 use super::World;
-use crate::gossip::eyes::Truth;
+use crate::gossip::views::Truth;
 use nori_swim::{Incarnation, MemberState};
 
 /// A member's permanent death, and how far the news has spread.
@@ -51,12 +51,12 @@ impl World {
             at: self.now,
             suspected: false,
             declared_faulty: false,
-            unaware: self.eyes.live_view_count(subject),
+            unaware: self.views.live_view_count(subject),
         });
     }
 
     pub(super) fn announced(&mut self, subject: usize, incarnation: Incarnation) {
-        let listeners = self.eyes.live_view_count(subject);
+        let listeners = self.views.live_view_count(subject);
         self.figures.broadcasts += 1;
         self.figures.listeners += u64::from(listeners);
         self.broadcasts.push(Broadcast {
@@ -78,7 +78,7 @@ impl World {
             ..
         } = *reported;
         let was_live = before.is_some_and(|(_, state)| state.is_live());
-        let counts = self.eyes.truth(observer) == Truth::Up;
+        let counts = self.views.truth(observer) == Truth::Up;
         let mut deaths = self.deaths.iter_mut();
         let Some(death) = deaths.find(|death| death.subject == subject) else {
             return;

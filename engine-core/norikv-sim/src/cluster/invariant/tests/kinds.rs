@@ -16,8 +16,8 @@ use norikv_testkit::ValueId;
 use norikv_types::{ErrorKind, Mono, NodeId, Term};
 
 use super::{GROUP, at, begun, entry, erase_log, moved, operations, persist_entry, term_1, voters};
-use crate::cluster::client::{CallResult, ClientEvent};
 use crate::cluster::invariant::{Invariants, bounded};
+use crate::cluster::system::CallResult;
 use crate::cluster::{Action, SimConfig, Simulation, Violation};
 
 pub(super) type Checked = Result<(), Violation>;
@@ -186,9 +186,9 @@ fn long_queue(broken: bool) -> Checked {
 fn flood(broken: bool) -> Checked {
     let mut world = running();
     for _ in 0..if broken { 25_000 } else { 100 } {
-        world.send(0, NodeId(2), None, Bytes::new());
+        world.cluster.send(0, NodeId(2), None, Bytes::new());
     }
-    outcome(world)
+    outcome(&world)
 }
 
 /// A frame grants a vote in the first term, or in a term in which its receiver never campaigned.
@@ -196,7 +196,7 @@ fn unsolicited_vote(broken: bool) -> Checked {
     let mut world = running();
     let mut sent = loop {
         world.step().expect("leaders send heartbeats");
-        match world.network.pop() {
+        match world.cluster.network_mut().pop() {
             Some((_, sent)) if sent.payload.lane == Some(Lane::Control) => break sent,
             _ => {}
         }
@@ -207,28 +207,30 @@ fn unsolicited_vote(broken: bool) -> Checked {
     let raft_item = 0_u32;
     let frame = postcard::to_allocvec(&(envelope, raft_item, GROUP, vote));
     sent.payload.bytes = frame.expect("it can be encoded").into();
-    world.deliver(sent);
-    outcome(world)
+    world.cluster.deliver(sent);
+    outcome(&world)
 }
 
 /// A node stores a write. In the broken history the checks hold it for misconfigured.
 fn misconfigured_node_stores(broken: bool) -> Checked {
     let mut world = running();
     // If only one node were marked, its frames would break the rule `apart` first.
-    for host in &mut world.hosts {
-        host.misconfigured = broken;
+    for host in 0..world.cluster.hosts().len() {
+        world.cluster.host_mut(host).misconfigured = broken;
     }
     world.put(b"key", b"value");
     world.run_until(world.now() + Duration::from_millis(100));
-    outcome(world)
+    outcome(&world)
 }
 
 /// A node reports a failed sync after a fault struck its disk, or without one.
 fn halt(broken: bool) -> Checked {
     let mut world = running();
-    world.hosts[0].disk_failing = !broken;
-    world.halted(0, &PortError::new(PortErrorKind::SyncFailed, "the log"));
-    outcome(world)
+    world.cluster.host_mut(0).disk_failing = !broken;
+    world
+        .cluster
+        .halted(0, &PortError::new(PortErrorKind::SyncFailed, "the log"));
+    outcome(&world)
 }
 
 fn foreign_value(broken: bool) -> Checked {
@@ -254,13 +256,13 @@ fn refusal(broken: bool) -> Checked {
 /// After all values have expired, a read finds none, or still finds one.
 fn late_value(broken: bool) -> Checked {
     let mut world = running();
-    world.clients.all_expired = true;
+    world.workload.expect_all_expired(true);
     let answer = if broken {
         valid_value(&world)
     } else {
         Answer::Absent
     };
-    answers(world, LOOK, Ok(answer))
+    answers(world, GET_EXPIRING, Ok(answer))
 }
 
 /// Node 1 leads the first term with the vote of node 2.
@@ -314,21 +316,25 @@ fn running() -> Simulation {
 
 /// The client sends `read`, and gets `result` before any node has answered.
 fn answers(mut world: Simulation, read: Action, result: Result<Answer, Failure>) -> Checked {
-    world.enqueue_action(0, read);
-    world.client(ClientEvent::Wake { client: 0 });
+    let Simulation {
+        cluster, workload, ..
+    } = &mut world;
+    workload.enqueue_action(cluster, 0, read);
+    workload.step_client(cluster, 0);
     // Requests are numbered from 1.
-    let request = RequestId(world.clients.counters.calls);
-    let call_result = CallResult::Answered(result);
-    world.client(ClientEvent::Receive {
-        request,
-        call_result,
-    });
-    outcome(world)
+    let request = RequestId(cluster.calls_sent());
+    let call = cluster
+        .pending_calls()
+        .last()
+        .expect("it was just sent")
+        .clone();
+    workload.on_call_result(cluster, request, &call, CallResult::Answered(result));
+    outcome(&world)
 }
 
 /// A value in the form that clients write.
 fn valid_value(world: &Simulation) -> Answer {
-    value(ValueId(1).bytes(world.config.clients.value_bytes_max))
+    value(ValueId(1).bytes(world.cluster.config().clients.value_bytes_max))
 }
 
 fn value(value: Bytes) -> Answer {
@@ -339,8 +345,8 @@ fn value(value: Bytes) -> Answer {
     }
 }
 
-fn outcome(world: Simulation) -> Checked {
-    world.violation.map_or(Ok(()), Err)
+fn outcome(world: &Simulation) -> Checked {
+    world.violation().cloned().map_or(Ok(()), Err)
 }
 
 const GET: Action = Action::Get {
@@ -349,7 +355,7 @@ const GET: Action = Action::Get {
     consistency: Consistency::Linearizable,
 };
 /// Reads a key whose values expire.
-const LOOK: Action = Action::Look {
+const GET_EXPIRING: Action = Action::Look {
     client: 0,
     key: 0,
     consistency: Consistency::Linearizable,

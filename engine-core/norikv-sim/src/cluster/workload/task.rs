@@ -18,13 +18,13 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Prng, Remedy, Wa
 
 use self::draw::Draw;
 use self::script::Script;
+use super::{ClientEvent, Workload};
 use crate::Tally;
-use crate::cluster::client::{CallResult, Caller, ClientEvent};
 use crate::cluster::host::WALL_AT_START;
 use crate::cluster::invariant::Floor;
 use crate::cluster::invariant::serial::MARKER;
-use crate::cluster::simulation::SimEvent;
-use crate::cluster::{Simulation, Task, Violation};
+use crate::cluster::system::{CallResult, Caller, Cluster, Upcall};
+use crate::cluster::{Task, Violation};
 
 /// The tasks of a run.
 #[derive(Debug, Default)]
@@ -55,40 +55,28 @@ struct Running {
 }
 
 impl Tasks {
-    /// Whether a task waits for a cut, which may pause the groups.
-    pub(crate) fn awaits_cut(&self) -> bool {
-        (self.running.values()).any(|running| matches!(running.call, Call::Cut(_)))
-    }
-
     /// Whether only watches are left.
     pub(crate) fn are_idle(&self) -> bool {
         (self.running.values()).all(|running| matches!(running.call, Call::Watch(_)))
     }
 }
 
-impl Simulation {
-    /// How many answers showed the effect of their task: a changed value, a removed or listed key, an
-    /// expiry event. A task without a count was not tested.
-    #[must_use]
-    pub const fn task_successes(&self) -> &Tally<Task> {
-        &self.clients.tasks.successes
-    }
-
-    pub(crate) fn begin_task(&mut self, id: usize, task: Task, seed: u32) {
+impl Workload {
+    pub(crate) fn begin_task(&mut self, cluster: &mut Cluster, id: usize, task: Task, seed: u32) {
         let mut prng = Prng::new(seed.into());
-        let wall = WallMs(WALL_AT_START + self.now.as_nanos() / 1_000_000);
+        let wall = WallMs(WALL_AT_START + cluster.now().as_nanos() / 1_000_000);
         let draw = Draw::new(
             prng.fork(),
-            self.clients.accurate_wall_clocks.then_some(wall),
-            self.clients.leases,
+            self.accurate_wall_clocks.then_some(wall),
+            self.leases,
         );
-        let tasks = &mut self.clients.tasks;
+        let tasks = &mut self.tasks;
         let (script, call) = Script::begin(task, draw, &tasks.cursor);
         let running = Running {
             script,
             prng,
             call,
-            made_at: self.now,
+            made_at: cluster.now(),
             maybe_applied: false,
             floor: Floor::new(),
             step: 0,
@@ -96,11 +84,11 @@ impl Simulation {
         };
         tasks.running.insert(id, running);
         tasks.have_begun = true;
-        self.send_task_call(id);
+        self.send_task_call(cluster, id);
     }
 
-    pub(crate) fn send_task_call(&mut self, id: usize) {
-        let Some(running) = self.clients.tasks.running.get_mut(&id) else {
+    pub(crate) fn send_task_call(&mut self, cluster: &mut Cluster, id: usize) {
+        let Some(running) = self.tasks.running.get_mut(&id) else {
             return;
         };
         let name = format!("task-{id}/{}", running.made_at.as_nanos());
@@ -116,48 +104,67 @@ impl Simulation {
         if !running.is_once()
             && let Some(idempotency) = running.call.idempotency_mut()
         {
-            let age_ms = (self.now.as_nanos() - running.made_at.as_nanos()) / 1_000_000
-                + self.config.clients.patience_ms;
+            let age_ms = (cluster.now().as_nanos() - running.made_at.as_nanos()) / 1_000_000
+                + cluster.config().clients.patience_ms;
             idempotency.key = Some(name.into());
             idempotency.age_ms = Some(if running.maybe_applied { age_ms } else { 0 });
         }
-        (running.floor, running.step) = (self.invariants.floor(), self.invariants.serial.step);
-        self.invariants.serial.note_request(&running.call, false);
-        let host = usize::try_from(running.prng.below(self.hosts.len() as u64)).unwrap_or(0);
+        (running.floor, running.step) = (
+            cluster.invariants().floor(),
+            cluster.invariants().serial.step,
+        );
+        cluster
+            .invariants_mut()
+            .serial
+            .note_request(&running.call, false);
+        let host = usize::try_from(running.prng.below(cluster.hosts().len() as u64)).unwrap_or(0);
         let call = running.call.clone();
-        let writes = self.invariants.group_of(&call).filter(|_| call.is_write());
-        self.send_call(Caller::Task(id), host, call, writes);
+        let writes = cluster
+            .invariants()
+            .group_of(&call)
+            .filter(|_| call.is_write());
+        cluster.send_call(Caller::Task(id), host, call, writes);
     }
 
-    pub(crate) fn on_task_result(&mut self, id: usize, result: CallResult) {
-        let Some(mut running) = self.clients.tasks.running.remove(&id) else {
+    pub(crate) fn on_task_result(&mut self, cluster: &mut Cluster, id: usize, result: CallResult) {
+        let Some(mut running) = self.tasks.running.remove(&id) else {
             return;
         };
         let goes_on = match result {
-            CallResult::Answered(Ok(answer)) => self.task_answered(&mut running, &answer),
-            CallResult::Answered(Err(failure)) => self.task_failed(&mut running, &failure),
+            CallResult::Answered(Ok(answer)) => self.task_answered(cluster, &mut running, &answer),
+            CallResult::Answered(Err(failure)) => self.task_failed(cluster, &mut running, &failure),
             CallResult::NotConnected => running.retry(false),
             CallResult::NoResponse => running.retry(true),
         };
         if goes_on {
             // A long pause lets a short TTL end, and its expiry be decided.
             let pause_ms_max = if running.prng.below(4) == 0 { 500 } else { 30 };
-            let at = self.now + Duration::from_millis(1 + running.prng.below(pause_ms_max));
-            self.clients.tasks.running.insert(id, running);
-            self.schedule
-                .push(at, SimEvent::Client(ClientEvent::Task { id }));
+            let at = cluster.now() + Duration::from_millis(1 + running.prng.below(pause_ms_max));
+            self.tasks.running.insert(id, running);
+            cluster.set_timer(at, Upcall::Client(ClientEvent::Task { id }));
         }
     }
 
     /// Returns whether the task goes on.
-    fn task_answered(&mut self, running: &mut Running, answer: &Answer) -> bool {
-        (self.invariants).raise_floor(&mut running.floor, running.step, &running.call);
-        let checked = (self.invariants).answered(&running.call, &running.floor, answer);
-        let group = (self.invariants).group_of_answer(&running.call, &running.floor, answer);
-        self.check_answer(group, checked);
+    fn task_answered(
+        &mut self,
+        cluster: &mut Cluster,
+        running: &mut Running,
+        answer: &Answer,
+    ) -> bool {
+        cluster
+            .invariants()
+            .raise_floor(&mut running.floor, running.step, &running.call);
+        let checked = cluster
+            .invariants()
+            .answered(&running.call, &running.floor, answer);
+        let group = cluster
+            .invariants()
+            .group_of_answer(&running.call, &running.floor, answer);
+        self.check_answer(cluster, group, checked);
         if running.script.task == Task::Audit && across::total(answer) != Some(0) {
             let (call, answer) = ("an audit".into(), format!("{answer:?}"));
-            self.record_violation(Violation::AnsweredWrong { call, answer });
+            cluster.record_violation(Violation::AnsweredWrong { call, answer });
         }
         // Some clients act as if the answer was lost.
         if running.call.is_write() && !running.is_once() && running.prng.below(10) == 0 {
@@ -166,7 +173,7 @@ impl Simulation {
             }
             return running.retry(true);
         }
-        let tasks = &mut self.clients.tasks;
+        let tasks = &mut self.tasks;
         // If the cursor stays, the next watch reads the same events at another replica.
         if let Answer::Watched(page) = answer
             && (tasks.cursor.is_empty() || running.prng.below(2) == 0)
@@ -180,16 +187,30 @@ impl Simulation {
         let Some(call) = next else {
             return false;
         };
-        (running.call, running.made_at, running.maybe_applied) = (call, self.now, false);
+        (running.call, running.made_at, running.maybe_applied) = (call, cluster.now(), false);
         true
     }
 
     /// Returns whether the task goes on.
-    fn task_failed(&mut self, running: &mut Running, failure: &Failure) -> bool {
-        let checked = (self.invariants).failed(&running.call, running.maybe_applied, failure);
-        self.check_answer(self.invariants.group_of(&running.call), checked);
+    fn task_failed(
+        &mut self,
+        cluster: &mut Cluster,
+        running: &mut Running,
+        failure: &Failure,
+    ) -> bool {
+        let checked = cluster
+            .invariants()
+            .failed(&running.call, running.maybe_applied, failure);
+        self.check_answer(
+            cluster,
+            cluster.invariants().group_of(&running.call),
+            checked,
+        );
         if failure.applied == Applied::No && !running.maybe_applied {
-            self.invariants.serial.note_request(&running.call, true);
+            cluster
+                .invariants_mut()
+                .serial
+                .note_request(&running.call, true);
         }
         match failure.kind {
             _ if failure.needs_upgrade => {}
@@ -197,15 +218,24 @@ impl Simulation {
             | ErrorKind::IdempotencyExpired
             | ErrorKind::NotANumber
             | ErrorKind::Overflow => {}
-            ErrorKind::Compacted => self.clients.tasks.cursor.clear(),
-            ErrorKind::Corrupt if self.any_damage() => {}
+            ErrorKind::Compacted => self.tasks.cursor.clear(),
+            ErrorKind::Corrupt if cluster.any_damage() => {}
             kind if kind.remedy() == Remedy::Fix || kind == ErrorKind::Corrupt => {
                 let message = failure.message.clone();
-                self.record_violation(Violation::UnexpectedFailure { kind, message });
+                cluster.record_violation(Violation::UnexpectedFailure { kind, message });
             }
             _ => return running.retry(failure.applied != Applied::No),
         }
         false
+    }
+
+    pub(crate) const fn successes(&self) -> &Tally<Task> {
+        &self.tasks.successes
+    }
+
+    /// Whether a task waits for a cut, which may pause the groups.
+    pub(crate) fn awaits_cut(&self) -> bool {
+        (self.tasks.running.values()).any(|running| matches!(running.call, Call::Cut(_)))
     }
 }
 

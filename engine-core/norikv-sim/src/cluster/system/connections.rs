@@ -12,13 +12,12 @@ use core::time::Duration;
 use norikv_node::io::Input;
 use norikv_types::NodeId;
 
-use crate::cluster::Simulation;
-use crate::cluster::simulation::SimEvent;
+use super::{Cluster, SimEvent};
 use crate::cluster::view::Happened;
 
-impl Simulation {
+impl Cluster {
     /// Schedules connections in both directions after a process has started.
-    pub(crate) fn connect(&mut self, host: usize) {
+    pub(super) fn connect(&mut self, host: usize) {
         let id = self.hosts[host].id;
         for other in 0..self.hosts.len() {
             if other == host {
@@ -32,7 +31,7 @@ impl Simulation {
     }
 
     /// Schedules the disconnects by which peers notice that a process has stopped.
-    pub(crate) fn disconnect(&mut self, node: NodeId) {
+    pub(super) fn disconnect(&mut self, node: NodeId) {
         for other in 0..self.hosts.len() {
             if self.hosts[other].connected.contains_key(&node) {
                 let delay = self.prng.duration(NOTICE_MIN, NOTICE_MAX);
@@ -43,7 +42,7 @@ impl Simulation {
 
     /// Reacts to links being cut or restored. Connections on cut links go down after the idle
     /// timeout, and missing connections on intact links come up.
-    pub(crate) fn links_changed(&mut self) {
+    pub(super) fn links_changed(&mut self) {
         let cuts = self.network.cuts().collect();
         self.events.push(self.now, || Happened::Links { cuts });
         for host in 0..self.hosts.len() {
@@ -67,7 +66,7 @@ impl Simulation {
     }
 
     /// Applies a scheduled connection change if it is still possible.
-    pub(crate) fn connection_changes(&mut self, host: usize, peer: NodeId, up: bool) {
+    pub(super) fn connection_changes(&mut self, host: usize, peer: NodeId, up: bool) {
         let Some(other) = self.host_of(peer) else {
             return;
         };
@@ -105,7 +104,7 @@ impl Simulation {
     }
 
     /// Handles corrupt bytes on a connection. Both ends drop the connection and redial.
-    pub(crate) fn connection_breaks(&mut self, host: usize, peer: NodeId) {
+    pub(super) fn connection_breaks(&mut self, host: usize, peer: NodeId) {
         let id = self.hosts[host].id;
         let Some(other) = self.host_of(peer) else {
             return;

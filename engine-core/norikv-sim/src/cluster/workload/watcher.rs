@@ -12,9 +12,8 @@ use norikv_node::RequestId;
 use norikv_protocol::{Answer, Call, Consistency, Page, Scan, Watch, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Prng};
 
-use crate::cluster::Simulation;
-use crate::cluster::client::{CallResult, Caller, ClientEvent};
-use crate::cluster::simulation::SimEvent;
+use super::{ClientEvent, Workload};
+use crate::cluster::system::{CallResult, Caller, Cluster, Upcall};
 
 /// A watch client.
 #[derive(Debug)]
@@ -36,16 +35,16 @@ impl Watcher {
     }
 }
 
-impl Simulation {
+impl Workload {
     /// Requests a watcher's next page.
-    pub(crate) fn poll_watcher(&mut self, nth: usize) {
-        let Some(watcher) = self.clients.watchers.get(nth) else {
+    pub(crate) fn poll_watcher(&mut self, cluster: &mut Cluster, nth: usize) {
+        let Some(watcher) = self.watchers.get(nth) else {
             return;
         };
-        if watcher.in_flight.is_some() || !self.clients.watching {
+        if watcher.in_flight.is_some() || !self.watching {
             return;
         }
-        let limit = 1 + u32::try_from(self.clients.prng.below(40)).unwrap_or(0);
+        let limit = 1 + u32::try_from(cluster.client_prng().below(40)).unwrap_or(0);
         let call = if watcher.cursor.is_empty() && nth.is_multiple_of(2) {
             Call::Scan(Scan::new(
                 watcher.prefix.clone(),
@@ -59,19 +58,20 @@ impl Simulation {
                 limit,
             ))
         };
-        let host = self.pick_host();
-        let request = self.send_call(Caller::Watcher(nth), host, call, None);
-        self.clients.watchers[nth].in_flight = Some(request);
+        let host = cluster.pick_host();
+        let request = cluster.send_call(Caller::Watcher(nth), host, call, None);
+        self.watchers[nth].in_flight = Some(request);
     }
 
     /// Handles the result of a watcher's call.
     pub(crate) fn on_watcher_result(
         &mut self,
+        cluster: &mut Cluster,
         nth: usize,
         request: RequestId,
         call_result: CallResult,
     ) {
-        let watcher = &mut self.clients.watchers[nth];
+        let watcher = &mut self.watchers[nth];
         if watcher.in_flight != Some(request) {
             return;
         }
@@ -79,41 +79,41 @@ impl Simulation {
         let mut pause_ms = 20;
         match call_result {
             CallResult::Answered(Ok(Answer::Watched(page))) => {
-                self.check_page(nth, &page);
-                self.clients.counters.watched += page.events.len() as u64;
-                self.clients.watchers[nth].cursor = page.cursor;
+                self.check_page(cluster, nth, &page);
+                self.counters.watched += page.events.len() as u64;
+                self.watchers[nth].cursor = page.cursor;
             }
             CallResult::Answered(Ok(Answer::Page(page))) => {
                 let prefix = watcher.prefix.clone();
-                self.check_scan(&prefix, &page);
-                self.clients.watchers[nth].cursor = page.cursor;
+                self.check_scan(cluster, &prefix, &page);
+                self.watchers[nth].cursor = page.cursor;
             }
             CallResult::Answered(Err(failure)) if failure.kind == ErrorKind::Compacted => {
-                self.clients.counters.compacted += 1;
+                self.counters.compacted += 1;
                 watcher.cursor.clear();
             }
             _ => pause_ms = 100,
         }
-        let pause = Duration::from_millis(1 + self.clients.prng.below(pause_ms));
+        let pause = Duration::from_millis(1 + cluster.client_prng().below(pause_ms));
         let wake = ClientEvent::Watch { watcher: nth };
-        self.schedule.push(self.now + pause, SimEvent::Client(wake));
+        cluster.set_timer(cluster.now() + pause, Upcall::Client(wake));
     }
 
     /// Checks a scan's first page.
-    pub(crate) fn check_scan(&mut self, prefix: &[u8], page: &Page) {
+    pub(super) fn check_scan(&mut self, cluster: &mut Cluster, prefix: &[u8], page: &Page) {
         let scan = Scan::new(
             Bytes::copy_from_slice(prefix),
             u32::MAX,
             Consistency::StaleOk,
         );
-        let checked = self.invariants.scanned(&scan, page);
-        self.clients.counters.scanned += 1;
-        self.check(checked);
+        let checked = cluster.invariants().scanned(&scan, page);
+        self.counters.scanned += 1;
+        cluster.check(checked);
     }
 
-    fn check_page(&mut self, nth: usize, page: &WatchPage) {
-        let watcher = &self.clients.watchers[nth];
+    fn check_page(&self, cluster: &mut Cluster, nth: usize, page: &WatchPage) {
+        let watcher = &self.watchers[nth];
         let watch = Watch::new(watcher.prefix.clone(), watcher.cursor.clone(), u32::MAX);
-        self.check(self.invariants.watched(&watch, page));
+        cluster.check(cluster.invariants().watched(&watch, page));
     }
 }

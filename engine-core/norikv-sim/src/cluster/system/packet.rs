@@ -9,9 +9,9 @@ use norikv_node::io::Input;
 use norikv_testkit::{Channel, Message, Payload};
 use norikv_types::{Mono, NodeId, Prng};
 
+use super::{Cluster, SimEvent};
+use crate::cluster::Violation;
 use crate::cluster::invariant::{apart, bounded};
-use crate::cluster::simulation::{SimEvent, StepKind};
-use crate::cluster::{Simulation, Violation};
 
 /// A frame or datagram that a node sent.
 #[derive(Debug, Clone)]
@@ -37,11 +37,9 @@ impl Payload for Packet {
     }
 }
 
-impl Simulation {
-    pub(crate) fn next_arrival(&mut self) -> (Option<NodeId>, StepKind) {
-        let Some((_, message)) = self.network.pop() else {
-            return (None, StepKind::Delivered);
-        };
+impl Cluster {
+    pub(super) fn next_arrival(&mut self) -> Option<NodeId> {
+        let (_, message) = self.network.pop()?;
         let to = message.to;
         let paused_until = self
             .host_of(to)
@@ -51,7 +49,7 @@ impl Simulation {
         } else {
             self.deliver(message);
         }
-        (Some(to), StepKind::Delivered)
+        Some(to)
     }
 
     pub(crate) fn deliver(&mut self, message: Message<Packet>) {
@@ -97,8 +95,8 @@ impl Simulation {
                 self.record_violation(Violation::PassedToStranger { node, from });
             }
         }
-        self.delivered += 1;
-        if self.config.flip == Some(self.delivered) {
+        self.counters.delivered += 1;
+        if self.config.flip == Some(self.counters.delivered) {
             let mut flipped = bytes.to_vec();
             if let Some(last) = flipped.last_mut() {
                 *last ^= 1;

@@ -7,47 +7,60 @@ use norikv_protocol::Answer;
 use norikv_testkit::ValueId;
 use norikv_types::{Applied, GroupId, Version};
 
-use super::{Active, CallResult, Caller, Client, PendingCall};
+use super::operation::Op;
+use super::{Active, Client, Workload};
 use crate::cluster::playback::{ClientCall, Visit};
-use crate::cluster::workload::{Op, key_bytes};
-use crate::cluster::{Action, Happened, Simulation};
+use crate::cluster::system::{CallResult, Caller, Cluster, PendingCall};
+use crate::cluster::workload::key_bytes;
+use crate::cluster::{Action, Happened};
 
-impl Simulation {
+impl Workload {
     /// Each operation gets a client of its own, so that the visitor need not wait for an answer.
-    pub(crate) fn begin_visit(&mut self, host: usize, action: Action) {
-        self.clients.clients.push(Client {
+    pub(crate) fn begin_visit(&mut self, cluster: &mut Cluster, host: usize, action: Action) {
+        self.clients.push(Client {
             active: None,
             script: [action].into(),
             visits: Some(host),
         });
-        self.step_client(self.clients.clients.len() - 1);
+        self.step_client(cluster, self.clients.len() - 1);
     }
 
-    pub(super) fn end_visit(&mut self, client: usize, active: &Active, answer: Option<&Answer>) {
-        if self.clients.clients[client].visits.is_none() {
+    pub(super) fn end_visit(
+        &self,
+        cluster: &mut Cluster,
+        client: usize,
+        active: &Active,
+        answer: Option<&Answer>,
+    ) {
+        if self.clients[client].visits.is_none() {
             return;
         }
         let visit = match (answer, active.op) {
             (Some(&Answer::Written { version }), Op::Put { key, value, .. }) => {
-                self.written(value.0, self.group_of(&key_bytes(key)), version)
+                self.written(cluster, value.0, cluster.group_of(&key_bytes(key)), version)
             }
             (Some(Answer::Value { value, .. }), _) => {
-                let value = ValueId::parse(value, self.config.clients.value_bytes_max);
+                let value = ValueId::parse(value, cluster.config().clients.value_bytes_max);
                 Visit::Read(value.map(|value| value.0))
             }
             (Some(_), _) => Visit::Read(None),
             (None, _) if active.maybe_applied => Visit::Unknown,
             (None, _) => Visit::Refused,
         };
-        self.events
-            .push_for_playback(self.now, || Happened::Visited(visit));
+        cluster.push_for_playback(|| Happened::Visited(visit));
     }
 
     /// Reports the answer to a write of `number` to a named key, or to a transfer of that amount.
-    pub(super) fn end_named_visit(&mut self, call: &PendingCall, number: u32, result: &CallResult) {
+    pub(super) fn end_named_visit(
+        &self,
+        cluster: &mut Cluster,
+        call: &PendingCall,
+        number: u32,
+        result: &CallResult,
+    ) {
         let happened = match (result, call.writes) {
             (CallResult::Answered(Ok(Answer::Written { version })), Some(group)) => {
-                Happened::Visited(self.written(number.into(), group, *version))
+                Happened::Visited(self.written(cluster, number.into(), group, *version))
             }
             (CallResult::Answered(Ok(Answer::Executed(executed))), _) => Happened::Transferred {
                 amount: number,
@@ -55,11 +68,16 @@ impl Simulation {
             },
             _ => return,
         };
-        self.events.push_for_playback(self.now, || happened);
+        cluster.push_for_playback(|| happened);
     }
 
     /// Reports why a call of the visitor failed, if it did. A visitor never tries again.
-    pub(super) fn report_failure(&mut self, call: &PendingCall, result: &CallResult) {
+    pub(super) fn report_failure(
+        &self,
+        cluster: &mut Cluster,
+        call: &PendingCall,
+        result: &CallResult,
+    ) {
         let (reason, applied) = match result {
             CallResult::Answered(Ok(_)) => return,
             CallResult::Answered(Err(failure)) => (failure.message.as_str(), failure.applied),
@@ -67,20 +85,19 @@ impl Simulation {
             CallResult::NoResponse => ("the node did not respond", Applied::Unknown),
         };
         let is_write = call.writes.is_some() || matches!(call.caller, Caller::Named(_));
-        self.events
-            .push_for_playback(self.now, || Happened::VisitFailed {
-                maybe_applied: is_write && applied != Applied::No,
-                reason: reason.to_string(),
-            });
+        cluster.push_for_playback(|| Happened::VisitFailed {
+            maybe_applied: is_write && applied != Applied::No,
+            reason: reason.to_string(),
+        });
     }
 
     /// The writes to `group` and the visitor's calls that have not reached their node yet.
-    pub(crate) fn calls_in_flight(&self, group: GroupId) -> Vec<ClientCall> {
-        let calls = self.clients.pending.values().filter_map(|call| {
+    pub(crate) fn calls_in_flight(&self, cluster: &Cluster, group: GroupId) -> Vec<ClientCall> {
+        let calls = cluster.pending_calls().filter_map(|call| {
             let is_visitor = self.is_visitor(call.caller);
             let is_write = matches!(call.caller, Caller::Client(_)) && call.writes == Some(group);
-            (call.arrives > self.now && (is_visitor || is_write)).then(|| ClientCall {
-                to: self.hosts[call.host].id,
+            (call.arrives > cluster.now() && (is_visitor || is_write)).then(|| ClientCall {
+                to: cluster.host(call.host).id,
                 sent: call.sent,
                 arrives: call.arrives,
                 is_visitor,
@@ -90,11 +107,11 @@ impl Simulation {
     }
 
     /// The answers on their way to the visitor.
-    pub(crate) fn answers_in_flight(&self) -> Vec<ClientCall> {
-        let answers = self.clients.pending.values().filter_map(|call| {
+    pub(crate) fn answers_in_flight(&self, cluster: &Cluster) -> Vec<ClientCall> {
+        let answers = cluster.pending_calls().filter_map(|call| {
             let (sent, arrives) = call.answer.filter(|_| self.is_visitor(call.caller))?;
             Some(ClientCall {
-                to: self.hosts[call.host].id,
+                to: cluster.host(call.host).id,
                 sent,
                 arrives,
                 is_visitor: true,
@@ -105,16 +122,16 @@ impl Simulation {
 
     pub(super) fn is_visitor(&self, caller: Caller) -> bool {
         match caller {
-            Caller::Client(client) => self.clients.clients[client].visits.is_some(),
+            Caller::Client(client) => self.clients[client].visits.is_some(),
             caller => matches!(caller, Caller::Named(_)),
         }
     }
 
-    fn written(&self, value: u64, group: GroupId, version: Version) -> Visit {
-        let nodes = self.hosts.iter().map(|host| host.id);
+    fn written(&self, cluster: &Cluster, value: u64, group: GroupId, version: Version) -> Visit {
+        let nodes = cluster.hosts().iter().map(|host| host.id);
         let holders = nodes.filter(|node| {
-            self.invariants.is_present(*node, group)
-                && self.invariants.is_durable(*node, group, version)
+            cluster.invariants().is_present(*node, group)
+                && cluster.invariants().is_durable(*node, group, version)
         });
         Visit::Written {
             value,

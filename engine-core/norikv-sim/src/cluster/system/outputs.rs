@@ -11,13 +11,13 @@ use norikv_node::io::{Input, Output};
 use norikv_node::{Directory, Event, FoundingRole, Lane, Origin, Router as _};
 use norikv_types::{GroupId, NodeId, Prng};
 
+use super::{Cluster, SimEvent};
 use crate::cluster::host::{Queues, RecoveredGroup, Worker};
 use crate::cluster::invariant::{Lease, bounded, lease};
-use crate::cluster::simulation::SimEvent;
 use crate::cluster::view::Happened;
-use crate::cluster::{Simulation, Violation, frame, overload};
+use crate::cluster::{Violation, frame, overload};
 
-impl Simulation {
+impl Cluster {
     /// Carries out the outputs of a node until there are none left.
     pub(crate) fn drain(&mut self, host: usize) {
         let id = self.hosts[host].id;
@@ -54,33 +54,44 @@ impl Simulation {
                 from: *from,
                 detail: detail.clone(),
             }),
-            _ if self.is_split => Ok(()),
+            _ if self.checkers.is_split => Ok(()),
             Output::Persist { group, .. } if self.is_misconfigured(node) => {
                 let group = *group;
                 Err(Violation::StoredByStranger { node, group })
             }
-            Output::Persist { group, persist } => self.invariants.persist(node, *group, persist),
-            Output::Apply { group, entries } => self.invariants.apply(node, *group, entries),
+            Output::Persist { group, persist } => {
+                self.checkers.invariants.persist(node, *group, persist)
+            }
+            Output::Apply { group, entries } => {
+                self.checkers.invariants.apply(node, *group, entries)
+            }
             Output::Install { session, group, at } => {
-                self.invariants.install(node, *session, *group, *at);
+                self.checkers
+                    .invariants
+                    .install(node, *session, *group, *at);
                 Ok(())
             }
             Output::Clear {
                 group,
                 origin: Origin::Since(at),
             } => {
-                self.invariants.invited.insert((node, *group), at.index);
+                self.checkers
+                    .invariants
+                    .invited
+                    .insert((node, *group), at.index);
                 Ok(())
             }
             Output::ReleaseLog { group, up_to } => {
-                self.invariants.released(node, *group, *up_to);
+                self.checkers.invariants.released(node, *group, *up_to);
                 Ok(())
             }
             Output::Event(Event::Raft {
                 group,
                 event: nori_raft::Event::RoleChanged { role, term },
             }) => {
-                self.invariants.role_changed(node, *group, *role, *term)?;
+                self.checkers
+                    .invariants
+                    .role_changed(node, *group, *role, *term)?;
                 match role {
                     nori_raft::Role::Leader => {
                         let leases = self.leases(*group);
@@ -92,27 +103,30 @@ impl Simulation {
             Output::Event(Event::Raft {
                 group,
                 event: nori_raft::Event::CommitAdvanced { commit_index },
-            }) => self.invariants.commit_advanced(node, *group, *commit_index),
+            }) => self
+                .checkers
+                .invariants
+                .commit_advanced(node, *group, *commit_index),
             Output::Event(Event::Raft {
                 event: nori_raft::Event::Quiesced { .. },
                 ..
             }) => {
-                self.slept += 1;
+                self.counters.quiesced += 1;
                 Ok(())
             }
             Output::Event(Event::Raft {
                 event: nori_raft::Event::Woke { .. },
                 ..
             }) => {
-                self.woke += 1;
+                self.counters.woke += 1;
                 Ok(())
             }
             Output::Event(Event::SnapshotInstalled { .. }) => {
-                self.snapshots_installed += 1;
+                self.counters.snapshots_installed += 1;
                 Ok(())
             }
             Output::Event(Event::SnapshotResumed { .. }) => {
-                self.snapshots_resumed += 1;
+                self.counters.snapshots_resumed += 1;
                 Ok(())
             }
             Output::Event(Event::Settled(FoundingRole::Founder)) => {
@@ -120,30 +134,34 @@ impl Simulation {
             }
             Output::Event(Event::MapFounded) => self.founded(node, [GroupId::MAP]),
             Output::Event(Event::ReplicaRemoved { group }) => {
-                self.operator.counters.removed += 1;
-                self.nemesis.in_repair.remove(&(node, *group));
-                if self.invariants.is_doubtful(node, *group) {
-                    self.operator.incomplete.insert(node);
+                self.counters.operator.removed += 1;
+                self.damage.in_repair.remove(&(node, *group));
+                if self.checkers.invariants.is_doubtful(node, *group) {
+                    self.damage.incomplete.insert(node);
                 }
-                self.invariants.removed(node, *group)
+                self.checkers.invariants.removed(node, *group)
             }
             Output::Event(Event::ReplicaRejoins { group, .. }) => {
-                self.nemesis.in_repair.remove(&(node, *group));
-                self.operator.incomplete.insert(node);
-                self.invariants.rejoins(node, *group)
+                self.damage.in_repair.remove(&(node, *group));
+                self.damage.incomplete.insert(node);
+                self.checkers.invariants.rejoins(node, *group)
             }
             Output::Event(Event::ReplicaBegun { group }) => {
-                self.operator.counters.begun += 1;
-                self.invariants.begun(node, *group)
+                self.counters.operator.begun += 1;
+                self.checkers.invariants.begun(node, *group)
             }
-            Output::Event(Event::RolledBack { group }) => self.invariants.rolled_back(node, *group),
+            Output::Event(Event::RolledBack { group }) => {
+                self.checkers.invariants.rolled_back(node, *group)
+            }
             Output::Send {
                 to,
                 lane: Lane::Control | Lane::Append,
                 frame,
             } => frame::raft_messages(frame)
                 .iter()
-                .try_for_each(|(group, message)| self.invariants.said(node, *to, *group, message)),
+                .try_for_each(|(group, message)| {
+                    self.checkers.invariants.said(node, *to, *group, message)
+                }),
             _ => Ok(()),
         }
     }
@@ -164,7 +182,7 @@ impl Simulation {
                     founders: founders.to_vec(),
                     restored: nori_raft::Restored::fresh(),
                 };
-                self.invariants.restarted(node, &found)?;
+                self.checkers.invariants.restarted(node, &found)?;
             }
         }
         Ok(())
@@ -193,7 +211,7 @@ impl Simulation {
         match task {
             // A simulated host reserves nothing for a call.
             Task::Blocked(_) => {}
-            Task::Send { to, lane, frame } => match &mut self.backlog {
+            Task::Send { to, lane, frame } => match &mut self.links.backlog {
                 Some(backlog) if lane == Lane::Forward => backlog.push((host, to, frame)),
                 _ => self.send(host, to, Some(lane), frame),
             },
@@ -243,7 +261,7 @@ impl Simulation {
         self.schedule.push(at, event);
     }
 
-    pub(crate) fn settle(&mut self, host: usize, generation: u64, directory: Directory) {
+    pub(super) fn settle(&mut self, host: usize, generation: u64, directory: Directory) {
         let machine = &mut self.hosts[host];
         if machine.generation == generation && machine.process.is_some() {
             machine.directory = directory;
@@ -282,7 +300,7 @@ impl Simulation {
 
     /// A leader that was replaced without knowing it must not renew its lease by late answers.
     fn check_lost_leases(&mut self, node: NodeId) {
-        let groups: Vec<GroupId> = self.invariants.stale_leader_groups(node).collect();
+        let groups: Vec<GroupId> = self.checkers.invariants.stale_leader_groups(node).collect();
         for group in groups {
             let own = self.leases(group).filter(|lease| lease.holder == node);
             let checked = lease::check(group, own);
@@ -295,7 +313,7 @@ impl Simulation {
         let trusted = self
             .hosts
             .iter()
-            .filter(|_| self.clients.leases && !self.is_split);
+            .filter(|_| self.checkers.has_leases && !self.checkers.is_split);
         trusted.filter_map(move |host| {
             let groups = host.process.as_ref()?.node.status().groups;
             let replica = groups.into_iter().find(|own| own.group == group)?.replica?;

@@ -10,16 +10,16 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_protocol::{Call, Consistency, Get, Put};
-use norikv_types::GroupId;
 
-use super::Caller;
+use crate::cluster::system::Caller;
 use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
     /// Lets the cluster idle until its groups sleep. Then every group must answer a read and a
     /// write.
     pub(crate) fn must_serve_after_idling(&mut self) {
-        let asleep = self.now + Duration::from_millis(self.config.quiesce_after_ms);
+        let asleep =
+            self.cluster.now() + Duration::from_millis(self.cluster.config().quiesce_after_ms);
         self.run_until(asleep + IDLE);
         self.probe("read after idle time", |key| {
             Call::Get(Get::new(key, Consistency::Linearizable))
@@ -36,47 +36,36 @@ impl Simulation {
 
     /// Sends a call to every group, and repeats it like a client: links still lose messages.
     fn probe(&mut self, what: &str, call: fn(Bytes) -> Call) {
-        let keys = self.key_of_each_group();
-        self.clients.probed.clear();
-        let began = self.now;
+        let keys = self.cluster.key_of_each_group();
+        let mut silent = BTreeMap::from_iter(keys.keys().map(|group| (*group, Vec::new())));
+        let began = self.cluster.now();
         let mut resend_at = began;
-        while self.violation.is_none() {
-            let groups = keys.keys().copied();
-            let silent: Vec<GroupId> = groups
-                .filter(|group| !self.clients.probed.contains(group))
-                .collect();
-            let Some(first) = silent.first() else {
+        while self.cluster.violation().is_none() {
+            silent.retain(|_, attempts| {
+                !attempts
+                    .iter()
+                    .any(|request| self.cluster.has_succeeded(*request))
+            });
+            let Some(first) = silent.keys().next() else {
                 return;
             };
-            let waited = self.now.since(began);
+            let waited = self.cluster.now().since(began);
             if waited > TIMEOUT {
-                return self.record_violation(Violation::NotConverged {
+                return self.cluster.record_violation(Violation::NotConverged {
                     after_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX),
                     what: format!("{first} does not respond to a {what}"),
                 });
             }
-            if self.now >= resend_at {
-                resend_at = self.now + RESEND_INTERVAL;
-                for group in silent {
-                    let (call, host) = (call(keys[&group].clone()), self.pick_host());
+            if self.cluster.now() >= resend_at {
+                resend_at = self.cluster.now() + RESEND_INTERVAL;
+                for (&group, attempts) in &mut silent {
+                    let (call, host) = (call(keys[&group].clone()), self.cluster.pick_host());
                     let writes = call.is_write().then_some(group);
-                    self.send_call(Caller::Probe(group), host, call, writes);
+                    attempts.push(self.cluster.send_call(Caller::Script, host, call, writes));
                 }
             }
-            self.run_until(self.now + POLL_INTERVAL);
+            self.run_until(self.cluster.now() + POLL_INTERVAL);
         }
-    }
-
-    /// A key in each group that no client or watcher uses.
-    pub(crate) fn key_of_each_group(&self) -> BTreeMap<GroupId, Bytes> {
-        let mut keys = BTreeMap::new();
-        let mut number = 0;
-        while keys.len() < self.config.groups as usize {
-            let key = Bytes::from(format!("probe/{number}"));
-            keys.entry(self.group_of(&key)).or_insert(key);
-            number += 1;
-        }
-        keys
     }
 }
 

@@ -1,0 +1,295 @@
+//! How a client handles the results of its requests.
+//!
+//! **Invariant: an operation completes exactly once.** It is answered, or definitely refused, or
+//! its outcome stays unknown forever.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_node::RequestId;
+use norikv_node::compat::downgrade_result;
+use norikv_protocol::{Answer, Failure};
+use norikv_types::{Applied, ErrorKind, GroupId, Mono, Remedy, Version};
+
+use super::operation::{Op, PREFIX, bytes_of_key, key_number};
+use super::{HistoryVerdict, Workload};
+use crate::cluster::Violation;
+use crate::cluster::invariant::fresh;
+use crate::cluster::playback::Witness;
+use crate::cluster::system::{CallResult, Caller, Cluster, PendingCall};
+use crate::cluster::view::Happened;
+use crate::cluster::workload::Space;
+
+impl Workload {
+    pub(crate) fn on_call_result(
+        &mut self,
+        cluster: &mut Cluster,
+        request: RequestId,
+        pending: &PendingCall,
+        call_result: CallResult,
+    ) {
+        if self.is_visitor(pending.caller) {
+            self.report_failure(cluster, pending, &call_result);
+        }
+        if let Caller::Named(number) = pending.caller {
+            return self.end_named_visit(cluster, pending, number, &call_result);
+        }
+        let Caller::Client(client) = pending.caller else {
+            let node = cluster.host(pending.host).id;
+            cluster.push_event(|| Happened::Visitor {
+                request,
+                node,
+                result: downgrade_result(match call_result {
+                    CallResult::Answered(result) => result,
+                    CallResult::NotConnected => Err(Failure::refused(
+                        ErrorKind::NoLeader,
+                        "no process listens there",
+                    )),
+                    CallResult::NoResponse => Err(Failure::new(
+                        ErrorKind::TimedOut,
+                        Applied::Unknown,
+                        "no answer",
+                    )),
+                }),
+            });
+            return;
+        };
+        // Ignore the result of an abandoned attempt.
+        match &mut self.clients[client].active {
+            Some(active) if active.in_flight == Some(request) => active.in_flight = None,
+            _ => return,
+        }
+        match call_result {
+            CallResult::Answered(Ok(answer)) => self.answered(cluster, client, &answer),
+            CallResult::Answered(Err(failure)) => self.failed(cluster, client, &failure),
+            CallResult::NotConnected => self.retry(cluster, client),
+            CallResult::NoResponse => {
+                self.mark_maybe_applied(client);
+                self.retry(cluster, client);
+            }
+        }
+    }
+
+    fn answered(&mut self, cluster: &mut Cluster, client: usize, answer: &Answer) {
+        let Some(active) = self.clients[client].active.take() else {
+            return;
+        };
+        self.end_visit(cluster, client, &active, Some(answer));
+        let value_bytes_max = cluster.config().clients.value_bytes_max;
+        // This comes first, so that the scene of a violation has the answer in its history.
+        let written = active.op.answered(
+            &mut self.histories,
+            &active.operations,
+            answer,
+            value_bytes_max,
+            cluster.now(),
+        );
+        let seen: Vec<(Option<u32>, Version)> = match (answer, active.op) {
+            (_, Op::Transact { .. }) => Vec::new(),
+            (
+                Answer::Written { version }
+                | Answer::Value { version, .. }
+                | Answer::Counted { version, .. },
+                op,
+            ) => alloc::vec![(op.key(), *version)],
+            (Answer::Page(page), _) => page
+                .items
+                .iter()
+                .map(|item| (key_number(&item.key), item.version))
+                .collect(),
+            _ => Vec::new(),
+        };
+        if let (Answer::Written { version } | Answer::Counted { version, .. }, Some(key)) =
+            (answer, active.op.key())
+        {
+            let last = self.acknowledged.entry(key).or_default();
+            *last = (*last).max(*version);
+        }
+        if let (Answer::Page(page), Op::Scan { .. }) = (answer, active.op) {
+            self.check_scan(cluster, PREFIX, page);
+        }
+        for (key, version) in seen {
+            if let Some(key) = key {
+                if let Err(violation) = fresh::check(key, version, &active.floor) {
+                    self.record_in_history(cluster, violation, key, cluster.now());
+                }
+                self.versions.insert(key, version);
+            }
+        }
+
+        self.counters.answered += 1;
+        match (answer, active.op) {
+            (Answer::Absent, Op::GetExpiring { .. }) => self.counters.ended += 1,
+            (Answer::Counted { .. }, _) => self.counters.added += 1,
+            (Answer::Transacted { .. }, Op::Transact { tag, .. }) => {
+                self.counters.transacted += 1;
+                if let Some(value) = active.op.seen_first(answer, value_bytes_max) {
+                    self.first_seen.insert(tag, value);
+                }
+            }
+            (Answer::Value { .. }, Op::GetExpiring { key, .. }) if self.all_expired => {
+                let key_number = Space::Expiring.first_key() + key;
+                self.record_in_history(
+                    cluster,
+                    Violation::Outlived { key },
+                    key_number,
+                    cluster.now(),
+                );
+            }
+            _ => {}
+        }
+        if let Err(unknown) = written {
+            let group = active.op.key().map(|key| self.group_of_key(cluster, key));
+            self.check_answer(
+                cluster,
+                group,
+                Err(Violation::UnknownValue { key: unknown.key }),
+            );
+        }
+        self.schedule_next_operation(cluster, client);
+    }
+
+    fn failed(&mut self, cluster: &mut Cluster, client: usize, failure: &Failure) {
+        let Some(active) = &mut self.clients[client].active else {
+            return;
+        };
+        if failure.applied != Applied::No && active.op.is_write() {
+            active.maybe_applied = true;
+        }
+        match failure.kind {
+            ErrorKind::PreconditionFailed => {
+                let (maybe_applied, mut stale) = (active.maybe_applied, None);
+                if let (Some(key), Some(actual)) = (active.op.key(), failure.actual) {
+                    stale = fresh::check(key, actual, &active.floor)
+                        .err()
+                        .zip(Some(key));
+                }
+                let operations = core::mem::take(&mut active.operations);
+                let op = active.op;
+                self.clients[client].active = None;
+                if maybe_applied {
+                    // An earlier attempt may still take effect, whatever the result of this one.
+                    self.counters.unknown += 1;
+                } else {
+                    self.counters.answered += 1;
+                    let histories = &mut self.histories;
+                    op.conflicted(histories, &operations, failure, cluster.now());
+                }
+                if let Some((violation, key)) = stale {
+                    self.record_in_history(cluster, violation, key, cluster.now());
+                }
+                self.schedule_next_operation(cluster, client);
+            }
+            ErrorKind::IdempotencyExpired => {
+                self.counters.expired += 1;
+                self.give_up(cluster, client);
+            }
+            // `reply` has checked that the cluster is too old.
+            ErrorKind::SeveralGroups => self.give_up(cluster, client),
+            // A node may report corruption if a fault has permanently damaged a disk.
+            ErrorKind::Corrupt if cluster.any_damage() => self.retry(cluster, client),
+            kind if kind.remedy() == Remedy::Fix || kind == ErrorKind::Corrupt => {
+                cluster.record_violation(Violation::UnexpectedFailure {
+                    kind,
+                    message: failure.message.clone(),
+                });
+            }
+            _ => self.retry(cluster, client),
+        }
+    }
+
+    fn mark_maybe_applied(&mut self, client: usize) {
+        if let Some(active) = &mut self.clients[client].active {
+            active.maybe_applied |= active.op.is_write();
+        }
+    }
+
+    /// Schedules a retry, or abandons the operation if no attempts are left.
+    fn retry(&mut self, cluster: &mut Cluster, client: usize) {
+        let Some(active) = &mut self.clients[client].active else {
+            return;
+        };
+        if active.attempts < active.attempts_max {
+            let at = cluster.now() + Duration::from_millis(5 + cluster.client_prng().below(100));
+            self.wake(cluster, client, at);
+            return;
+        }
+        self.give_up(cluster, client);
+    }
+
+    fn give_up(&mut self, cluster: &mut Cluster, client: usize) {
+        let Some(active) = self.clients[client].active.take() else {
+            return;
+        };
+        self.end_visit(cluster, client, &active, None);
+        if active.maybe_applied {
+            self.counters.unknown += 1;
+        } else {
+            self.counters.refused += 1;
+            for id in active.operations {
+                self.histories.refused(active.op.space(), id);
+            }
+        }
+        self.schedule_next_operation(cluster, client);
+    }
+
+    fn schedule_next_operation(&self, cluster: &mut Cluster, client: usize) {
+        let idle = self.clients[client].script.is_empty();
+        let think = if idle && self.free {
+            Duration::from_millis(cluster.config().clients.think_max_ms)
+        } else {
+            Duration::from_millis(1)
+        };
+        let pause = cluster.client_prng().duration(Duration::ZERO, think);
+        self.wake(cluster, client, cluster.now() + pause);
+    }
+
+    /// Records a violation that the history of `key` shows at `at`.
+    fn record_in_history(&self, cluster: &mut Cluster, violation: Violation, key: u32, at: Mono) {
+        let witness = Witness {
+            at,
+            group: Some(self.group_of_key(cluster, key)),
+            key: cluster.config().clients.judged.then_some(key),
+        };
+        cluster.checkers_mut().record(violation, Some(witness));
+    }
+
+    /// Checks the answer to a call that went to `group`.
+    pub(super) fn check_answer(
+        &self,
+        cluster: &mut Cluster,
+        group: Option<GroupId>,
+        checked: Result<(), Violation>,
+    ) {
+        if let Err(violation) = checked {
+            let (at, key) = (cluster.now(), None);
+            cluster
+                .checkers_mut()
+                .record(violation, Some(Witness { at, group, key }));
+        }
+    }
+
+    /// The group of a key of any space. For a tag, that of its first key.
+    pub(crate) fn group_of_key(&self, cluster: &Cluster, key: u32) -> GroupId {
+        let (space, nth) = Space::of(key);
+        cluster.group_of(&bytes_of_key(space, nth, &self.tags))
+    }
+
+    /// Checks the history for linearizability. An earlier violation, if any, takes precedence.
+    pub(crate) fn check_linearizable(&mut self, cluster: &mut Cluster) {
+        match self.histories.check_linearizable() {
+            HistoryVerdict::Yes => {}
+            HistoryVerdict::Unknown { key } => self.undecided_key = Some(key),
+            HistoryVerdict::No {
+                space,
+                key,
+                at,
+                text,
+                ..
+            } => {
+                let violation = Violation::NotLinearizable { key, text };
+                self.record_in_history(cluster, violation, space.first_key() + key, at);
+            }
+        }
+    }
+}
