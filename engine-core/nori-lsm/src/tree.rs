@@ -27,6 +27,7 @@ use alloc::vec::Vec;
 use nori_env::sync::{AtomicBool, AtomicU64, Mutex, MutexGuard, Ordering};
 use nori_env::{BlockStore, ObjectId};
 use nori_sstable::{BlockCache, TableBuilder, TableMeta, ValueFileMeta};
+use norikv_types::Threshold;
 
 use crate::Error;
 use crate::base::Context;
@@ -98,7 +99,7 @@ impl Tree {
         let mut table = self.context.options.table.clone();
         table.bits_per_key = filter_bits.unwrap_or(table.bits_per_key);
         // A whole filter stays in memory, so these would outgrow the cache. Partitions are evicted.
-        let pinned_max = (self.cache.capacity() / 8 * 5).max(PINNED_BYTES_MIN);
+        let pinned_max = (self.cache.capacity() / 8 * 5).max(PINNED_BYTES_MIN.get());
         table.partition_filters |= self.cache.stats().pinned > pinned_max;
         let extractor = table.prefix_extractor;
         table.prefix_extractor = extractor.map(|it| it.with_offset(keys::ID_LENGTH));
@@ -174,4 +175,4 @@ impl ManifestGuard<'_> {
 }
 
 /// Filters may take this much memory, however small the cache is.
-const PINNED_BYTES_MIN: u64 = 256 << 10;
+const PINNED_BYTES_MIN: Threshold<u64> = Threshold::new("lsm_pinned_bytes", 256 << 10);

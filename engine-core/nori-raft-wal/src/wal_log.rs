@@ -33,7 +33,7 @@ use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Entropy, IoErrorKind};
 use nori_raft::{Entry, HardState, IndexRange};
 use nori_wal::{Lsn, Wal};
-use norikv_types::{GroupId, LogIndex, Version};
+use norikv_types::{GroupId, LogIndex, Threshold, Version};
 use smallvec::SmallVec;
 
 use crate::{
@@ -86,7 +86,7 @@ const BATCH_DIVISOR: u64 = 8;
 const BATCH_BYTES_MAX: u64 = 1 << 20;
 /// A table is written after this many bytes of log. This limits how much of the log damage can make
 /// unreliable.
-const STATE_BYTES: u64 = 256 << 10;
+const STATE_BYTES: Threshold<u64> = Threshold::new("log_state_interval_bytes", 256 << 10);
 /// Tables take at most 1/`STATE_DIVISOR` of the log.
 const STATE_DIVISOR: u64 = 32;
 /// Bytes of a group in a table, without its origin.
@@ -439,7 +439,7 @@ impl ReplicatedLog for WalLog {
             self.append_one(&mut state, persist)?;
         }
         let row_bytes = STATE_DIVISOR * ROW_BYTES * state.groups.len() as u64;
-        let due = state.table_end.0 + row_bytes.max(STATE_BYTES);
+        let due = state.table_end.0 + row_bytes.max(STATE_BYTES.get());
         if self.wal.end_lsn().0 >= due {
             self.write_table(&mut state)?;
         }

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_env::BlockObject;
+use norikv_types::Threshold;
 
 use crate::{
     Error, InternalKeyRef, KEY_BYTES_MAX, Properties, RangeTombstone, RangeTombstones, SeqNo,
@@ -55,7 +56,7 @@ pub struct TableBuilder {
 }
 
 /// Bytes that are gathered before an append.
-const APPEND_BYTES: usize = 256 << 10;
+const APPEND_BYTES: Threshold<usize> = Threshold::new("table_append_bytes", 256 << 10);
 
 impl TableBuilder {
     /// A builder into `object`, which has to be empty. Draw `uid` at random for each table: it
@@ -400,7 +401,7 @@ impl TableBuilder {
     }
 
     fn append_if_large(&mut self) -> Result<(), Error> {
-        if self.pending.len() < APPEND_BYTES {
+        if self.pending.len() < APPEND_BYTES.get() {
             return Ok(());
         }
         self.append()

@@ -11,6 +11,7 @@ use core::fmt;
 
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering, RwLock};
+use norikv_types::Threshold;
 
 use crate::{block::Block, cache::shard::Shard, filter::Filter};
 
@@ -68,14 +69,14 @@ pub(crate) struct CacheKey {
 }
 
 /// Bytes a shard should have at least, so that one large block does not empty it.
-const SHARD_BYTES_MIN: u64 = 512 << 10;
+const SHARD_BYTES_MIN: Threshold<u64> = Threshold::new("table_cache_shard_bytes", 512 << 10);
 const SHARDS_MAX: u64 = 64;
 
 impl BlockCache {
     /// A cache of at most `bytes`; with 0 every look-up misses.
     #[must_use]
     pub fn new(bytes: u64) -> Arc<Self> {
-        let count = (bytes / SHARD_BYTES_MIN).clamp(1, SHARDS_MAX);
+        let count = (bytes / SHARD_BYTES_MIN.get()).clamp(1, SHARDS_MAX);
         // A power of two, rounded down.
         let count = 1 << count.ilog2();
         let shards = (0..count)

@@ -9,6 +9,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use norikv_types::Threshold;
 
 use crate::{
     Damage, Error, InternalKeyRef, SeqNo, Table, ValueKind, block::Block, cursor::Cursor,
@@ -51,7 +52,7 @@ struct ReadAhead {
     last: Option<BlockHandle>,
 }
 
-const READ_AHEAD_FIRST: u32 = 16 << 10;
+const READ_AHEAD_FIRST: Threshold<u32> = Threshold::new("table_read_ahead_bytes", 16 << 10);
 
 impl Default for IterOptions {
     fn default() -> Self {
@@ -388,7 +389,7 @@ impl TableIter {
             return self.table.read_data_block(handle, fill);
         }
         ahead.next_bytes = (ahead.next_bytes * 2)
-            .max(READ_AHEAD_FIRST)
+            .max(READ_AHEAD_FIRST.get())
             .min(self.options.read_ahead_bytes);
         if ahead.next_bytes <= handle.length || !ahead.load(&self.table, handle, direction) {
             return self.table.read_data_block(handle, fill);

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use nori_env::sync::{AtomicU64, Mutex, Ordering};
 use nori_env::{BlockObject, IoError};
+use norikv_types::Threshold;
 
 use crate::walker::Walker;
 use crate::{LogId, Lsn};
@@ -86,7 +87,7 @@ impl Segment {
         let mut marks = self.marks.lock();
         if marks
             .last()
-            .is_none_or(|last| frame - last >= MARK_DISTANCE)
+            .is_none_or(|last| frame - last >= MARK_DISTANCE.get())
         {
             marks.push(frame);
         }
@@ -145,4 +146,4 @@ impl Segment {
     }
 }
 
-const MARK_DISTANCE: u64 = 256 << 10;
+const MARK_DISTANCE: Threshold<u64> = Threshold::new("wal_mark_distance_bytes", 256 << 10);

@@ -8,7 +8,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use norikv_types::Mono;
+use norikv_types::{Mono, Threshold};
 
 use crate::event::Events;
 use crate::format::{FrameBuf, Kind};
@@ -168,7 +168,7 @@ impl State {
     /// towards the end of the segment, because the rotation makes a writer wait for the rest.
     pub(crate) fn unsynced_bytes_max(&self, synced: u64) -> u64 {
         let end = self.segments.back().map_or(0, |it| it.base + it.capacity);
-        (end.saturating_sub(synced) / 2).clamp(EARLY_SYNC_BYTES_MIN, Wal::UNSYNCED_BYTES_MAX)
+        (end.saturating_sub(synced) / 2).clamp(EARLY_SYNC_BYTES_MIN.get(), Wal::UNSYNCED_BYTES_MAX)
     }
 
     /// Whether no append and no sync has failed.
@@ -190,4 +190,4 @@ impl State {
 }
 
 /// A sync of fewer bytes would take hardly less time.
-const EARLY_SYNC_BYTES_MIN: u64 = 1 << 20;
+const EARLY_SYNC_BYTES_MIN: Threshold<u64> = Threshold::new("wal_early_sync_bytes", 1 << 20);

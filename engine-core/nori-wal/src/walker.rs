@@ -7,6 +7,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_env::{BlockObject, IoError, IoErrorKind};
+use norikv_types::Threshold;
 
 use crate::format::{FRAME_HEADER_LEN, FrameHeader, Kind, STEP};
 
@@ -62,7 +63,7 @@ impl Walker {
             at,
             window: Vec::new(),
             window_start: 0,
-            read_len: WINDOW_MIN,
+            read_len: WINDOW_MIN.get(),
             unit,
             half: Vec::new(),
             ended: false,
@@ -184,7 +185,7 @@ impl Walker {
         let held = self.window_start..self.window_start + self.window.len() as u64;
         if offset < held.start || offset + len > held.end {
             let ahead = self.read_len.min(self.content.saturating_sub(offset));
-            self.read_len = WINDOW_MAX.min(self.read_len * 2);
+            self.read_len = WINDOW_MAX.get().min(self.read_len * 2);
             let want = len.max(ahead).min(self.extent - offset);
             let want = usize::try_from(want).unwrap_or(usize::MAX);
             self.window.resize(want, 0);
@@ -236,7 +237,7 @@ impl Walker {
     pub(crate) fn content_end(&mut self, from: u64) -> Result<u64, IoError> {
         let (mut at, mut end) = (from, from);
         while at < self.content {
-            let len = WINDOW_MAX.min(self.content - at);
+            let len = WINDOW_MAX.get().min(self.content - at);
             let bytes = self.bytes(at, len)?;
             let content = bytes.len() - trailing_zeros(bytes);
             if content > 0 {
@@ -269,6 +270,6 @@ fn is_zero(block: &[u8]) -> bool {
 
 /// Zeros are skipped in blocks of this size; a multiple of [`STEP`].
 const BLOCK: usize = 128;
-const WINDOW_MIN: u64 = 16 << 10;
-const WINDOW_MAX: u64 = 256 << 10;
+const WINDOW_MIN: Threshold<u64> = Threshold::new("wal_first_read_bytes", 16 << 10);
+const WINDOW_MAX: Threshold<u64> = Threshold::new("wal_read_bytes", 256 << 10);
 const UNREADABLE: u8 = 0xEE;

@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_protocol::{Consistency, Cut, Listing, Turn, Walk};
-use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Threshold, Version, WallMs};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ pub(crate) use self::snapshot::{
 pub(crate) const PROTOCOL: u16 = 1;
 
 /// A frame is closed once it has this many bytes. Its last item may exceed them.
-const FRAME_BYTES: usize = 512 << 10;
+const FRAME_BYTES: Threshold<usize> = Threshold::new("node_frame_bytes", 512 << 10);
 
 /// Initial capacity of a frame: the heartbeats of a few groups.
 const FRAME_BYTES_FIRST: usize = 192;
@@ -520,7 +520,7 @@ impl FrameWriter {
             append(buffer, &envelope);
         }
         append(buffer, item);
-        if buffer.len() >= FRAME_BYTES {
+        if buffer.len() >= FRAME_BYTES.get() {
             self.full.push((to, lane, close(buffer)));
         }
     }

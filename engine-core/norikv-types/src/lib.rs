@@ -14,6 +14,7 @@ mod error_kind;
 mod id;
 mod mutant;
 mod prng;
+mod threshold;
 mod time;
 pub mod varint;
 mod version;
@@ -24,5 +25,7 @@ pub use id::{GroupId, NodeId, ShardId};
 pub use mutant::Planted;
 pub use mutant::{Mutant, World, breaks};
 pub use prng::Prng;
+#[doc(hidden)]
+pub use threshold::{InvalidThreshold, Threshold, Thresholds, ThresholdsGuard};
 pub use time::{Mono, WallMs};
 pub use version::{LogIndex, Term, Version};

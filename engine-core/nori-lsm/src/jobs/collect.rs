@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use nori_env::{IoErrorKind, ObjectId};
+use norikv_types::Threshold;
 
 use crate::Error;
 use crate::base::event::Event;
@@ -25,7 +26,7 @@ impl Collect {
         if self.objects.is_empty() {
             scheduler.writer.prove_manifest()?;
         }
-        for _ in 0..DELETES_PER_STEP {
+        for _ in 0..DELETES_PER_STEP.get() {
             let Some(&id) = self.objects.last() else {
                 return Ok(true);
             };
@@ -47,4 +48,4 @@ impl Collect {
     }
 }
 
-const DELETES_PER_STEP: u32 = 8;
+const DELETES_PER_STEP: Threshold<u32> = Threshold::new("lsm_deletes_per_step", 8);

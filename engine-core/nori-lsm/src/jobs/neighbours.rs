@@ -8,6 +8,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_sstable::{IterOptions, RangeTombstone, SeqNo, TableIter, TableMeta, ValueKind};
+use norikv_types::Threshold;
 
 use crate::Error;
 use crate::read::source;
@@ -120,7 +121,7 @@ fn advance<'a>(
             ..IterOptions::default()
         })
     });
-    for _ in 0..STEPS_MAX {
+    for _ in 0..STEPS_MAX.get() {
         if !iter.is_valid() {
             break;
         }
@@ -134,4 +135,4 @@ fn advance<'a>(
 }
 
 /// A seek reads its block anew, so stepping to a near key is cheaper.
-const STEPS_MAX: u32 = 8;
+const STEPS_MAX: Threshold<u32> = Threshold::new("lsm_neighbour_steps", 8);

@@ -7,6 +7,8 @@ use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use norikv_types::Threshold;
+
 use crate::LEVEL_MAX;
 use crate::tree::guards::KeyRange;
 use crate::tree::levels::Levels;
@@ -132,7 +134,7 @@ pub(crate) fn small_tables<'a>(units: &[Unit<'a>], table_bytes: u64) -> Vec<Unit
         // A compaction would cut its own outputs at the same keys again.
         let origin = unit.tables[0].origin();
         let is_mixed = origin.is_none() || unit.tables.iter().any(|it| it.origin() != origin);
-        is_mixed && unit.tables.iter().copied().filter(is_small).count() >= SMALL_TABLES_MIN
+        is_mixed && unit.tables.iter().copied().filter(is_small).count() >= SMALL_TABLES_MIN.get()
     };
     merged.filter(is_due).collect()
 }
@@ -144,4 +146,4 @@ fn is_flat(levels: &Levels, level: u8, slot: &KeyRange) -> bool {
 
 /// A table is small below this part of `table_bytes`.
 const SMALL_FRACTION: u64 = 32;
-const SMALL_TABLES_MIN: usize = 8;
+const SMALL_TABLES_MIN: Threshold<usize> = Threshold::new("lsm_small_tables", 8);

@@ -14,7 +14,7 @@ use core::ops::RangeInclusive;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_types::{Mono, WallMs};
+use norikv_types::{Mono, Threshold, WallMs};
 
 use crate::base::expiry::Expiry;
 use crate::base::keys;
@@ -119,7 +119,7 @@ impl Reclaimer {
         let is_retry = self.retry_at.is_some_and(|at| at <= now);
         if self.is_outdated(&view) || self.rest_until <= now && (is_written || is_retry) {
             self.is_surveying = true;
-            let is_quiet = self.is_inherited || !is_written && self.written_at + GRACE <= now;
+            let is_quiet = self.is_inherited || !is_written && self.written_at + GRACE.get() <= now;
             return Some(Survey::new(&view, visible, self.findings(), is_quiet));
         }
         if is_hurried || self.next_due(scheduler).is_some_and(|at| at <= now) {
@@ -135,7 +135,7 @@ impl Reclaimer {
 
     pub(crate) fn surveyed(&mut self, findings: Findings, now: Mono) {
         self.retry_at = if findings.has_large_log {
-            Some(now + GRACE)
+            Some(now + GRACE.get())
         } else {
             findings.is_partial.then(|| now + RETRY)
         };
@@ -203,7 +203,11 @@ impl Reclaimer {
         }
 
         let is_inherited = core::mem::take(&mut self.is_inherited);
-        let grace = if is_inherited { Duration::ZERO } else { GRACE };
+        let grace = if is_inherited {
+            Duration::ZERO
+        } else {
+            GRACE.get()
+        };
         let before = core::mem::take(&mut self.waits);
         let mut has_waited = |unit: &Unit<'_>| {
             let until = before.get(&unit.id()).copied().unwrap_or(now + grace);
@@ -242,7 +246,7 @@ impl Reclaimer {
         self.purges = purges.into_iter().map(|(_, purge)| purge).collect();
         let is_worth_flushing = flushes_at_once
             || unflushed >= memtable_bytes / FLUSH_MIN_FRACTION
-            || self.written_at + GRACE <= now;
+            || self.written_at + GRACE.get() <= now;
         self.awaits_flush |= is_inherited && needs_flush && is_worth_flushing;
         if needs_flush && is_worth_flushing && findings.oldest_memtable == view.active.id {
             scheduler.writer.rotate_unless_empty();
@@ -357,7 +361,7 @@ pub(super) fn is_reclaimable(scheduler: &Scheduler, view: &View) -> bool {
     !matches!(scheduler.context.options.compaction, Style::Fifo { .. })
         && !scheduler.tree.is_failed()
         && (view.levels.runs().next().is_some()
-            || scheduler.writer.logged_bytes() > LARGE_LOG_BYTES)
+            || scheduler.writer.logged_bytes() > LARGE_LOG_BYTES.get())
 }
 
 /// Whether `part` is a quarter of `all` or more.
@@ -370,7 +374,7 @@ const fn is_most(part: u64, all: u64) -> bool {
     part >= all - all / 8
 }
 
-const GRACE: Duration = Duration::from_secs(15);
+const GRACE: Threshold<Duration> = Threshold::new("lsm_reclaim_grace_ms", Duration::from_secs(15));
 /// A memtable is flushed early only if it hides this part of the store, or `memtable_bytes`.
 const FLUSH_FRACTION: u64 = 32;
 /// Beside writes, less dead data than this part of `memtable_bytes` is worth no flush. Otherwise each

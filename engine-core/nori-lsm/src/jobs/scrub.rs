@@ -16,7 +16,7 @@ use core::time::Duration;
 use nori_env::sync::Mutex;
 use nori_env::{ObjectId, ObjectKind};
 use nori_sstable::{ValueFileVerifier, Verifier};
-use norikv_types::{Mono, WallMs};
+use norikv_types::{Mono, Threshold, WallMs};
 
 use crate::Error;
 use crate::base::finding::Finding;
@@ -155,7 +155,7 @@ impl Scheduler {
     /// When the host fails; damage is not an error.
     pub(super) fn scrub_piece(&self) -> Result<(), Error> {
         let mut state = self.scrub.state.lock();
-        let pause = Duration::from_secs(1).saturating_mul(PIECE_BYTES)
+        let pause = Duration::from_secs(1).saturating_mul(PIECE_BYTES.get())
             / u32::try_from(self.context.options.scrub_bytes_per_second.max(1)).unwrap_or(u32::MAX);
         let now = self.context.clock.now();
         let piece_bytes = self.piece_bytes(state.period, pause + now.since(state.next_at));
@@ -214,7 +214,7 @@ impl Scheduler {
         });
         u64::try_from(needed)
             .unwrap_or(u64::MAX)
-            .clamp(PIECE_BYTES.into(), PIECE_BYTES_MAX)
+            .clamp(PIECE_BYTES.get().into(), PIECE_BYTES_MAX)
     }
 
     /// The next live object of this pass, or else the first of a new pass.
@@ -250,13 +250,13 @@ impl Scheduler {
         // The view keeps the object on the disk.
         let view = self.current.view();
         if let Some(mut check) = Check::of(&view.levels, object) {
-            while !check.step(PIECE_BYTES.into())? {}
+            while !check.step(PIECE_BYTES.get().into())? {}
         }
         Ok(())
     }
 }
 
 /// Bytes of a piece.
-const PIECE_BYTES: u32 = 256 << 10;
+const PIECE_BYTES: Threshold<u32> = Threshold::new("lsm_scrub_piece_bytes", 256 << 10);
 /// A flush may have to wait for a piece.
 const PIECE_BYTES_MAX: u64 = 32 << 20;

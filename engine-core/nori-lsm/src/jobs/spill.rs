@@ -53,7 +53,7 @@ impl Spill {
         }
         // A table stores each range tombstone in each fragment, which takes n² space for a large
         // batch of them.
-        held.retain(|memtable| memtable.ranges().len() <= 2 * RANGES_MAX);
+        held.retain(|memtable| memtable.ranges().len() <= 2 * RANGES_MAX.get());
         let is_oldest =
             |memtable: &Arc<Memtable>| views.iter().any(|view| view.ends_with(memtable));
         let memtable = held.into_iter().find(is_oldest)?;

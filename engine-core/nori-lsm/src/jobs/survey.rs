@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_sstable::{InternalKeyRef, SeqNo, ValueKind};
-use norikv_types::WallMs;
+use norikv_types::{Threshold, WallMs};
 
 use crate::Error;
 use crate::base::event::{Event, JobKind};
@@ -165,7 +165,7 @@ impl Scheduler {
     pub(crate) fn has_large_log(&self, levels: &Levels) -> bool {
         let tables = levels.runs().flat_map(|run| &run.tables);
         let table_bytes: u64 = tables.map(|table| table.bytes()).sum();
-        self.writer.log_bytes() > LARGE_LOG_BYTES.max(table_bytes / LARGE_LOG_FRACTION)
+        self.writer.log_bytes() > LARGE_LOG_BYTES.get().max(table_bytes / LARGE_LOG_FRACTION)
     }
 }
 
@@ -235,7 +235,7 @@ fn may_hold_dead(table: &TableFile, view: &View) -> bool {
 
 fn draw(table: &TableFile, rules: &Rules) -> Result<Vec<Sample>, Error> {
     let key_bytes = table.table.properties().key_bytes / table.meta().entries;
-    let count = u32::try_from(SAMPLED_KEY_BYTES / key_bytes.max(1)).unwrap_or(u32::MAX);
+    let count = u32::try_from(SAMPLED_KEY_BYTES.get() / key_bytes.max(1)).unwrap_or(u32::MAX);
     let count = count.clamp(SAMPLES_MIN, SAMPLES_MAX);
     let mut samples = Vec::new();
     table.table.sample(count, &mut |key, stored, bytes| {
@@ -282,7 +282,7 @@ fn hidden_in_memory(view: &View, key: &[u8]) -> Option<Hidden> {
 const SAMPLES_MAX: u32 = 64;
 const SAMPLES_MIN: u32 = 16;
 /// The sampled keys stay in memory, so a table with long keys gets fewer samples.
-const SAMPLED_KEY_BYTES: u64 = 16 << 10;
+const SAMPLED_KEY_BYTES: Threshold<u64> = Threshold::new("lsm_sampled_key_bytes", 16 << 10);
 /// A log is large above these bytes and this part of the tables.
-pub(super) const LARGE_LOG_BYTES: u64 = 2 << 20;
+pub(super) const LARGE_LOG_BYTES: Threshold<u64> = Threshold::new("lsm_large_log_bytes", 2 << 20);
 const LARGE_LOG_FRACTION: u64 = 4;

@@ -4,6 +4,7 @@
 //! sleeps only while other threads step all of them.
 
 use nori_env::sync::Ordering;
+use norikv_types::Threshold;
 
 use crate::Error;
 use crate::base::options::Compaction;
@@ -68,7 +69,7 @@ impl Scheduler {
             }
             match self.reserve(true) {
                 Reserved::Work(task) => {
-                    while task.step(self, STEP_BYTES)? == JobState::More {}
+                    while task.step(self, STEP_BYTES.get())? == JobState::More {}
                     continue;
                 }
                 // The last job may have ended after the check above, so that `done` holds now.
@@ -77,7 +78,7 @@ impl Scheduler {
                 Reserved::Nothing => return Err(Error::Stalled),
                 Reserved::ByOthers => {}
             }
-            let help = || self.step_any(STEP_BYTES);
+            let help = || self.step_any(STEP_BYTES.get());
             match help() {
                 StepOutcome::Stepped(stepped) => stepped?,
                 // On hosts without threads, `wait` calls `step` instead of sleeping.
@@ -107,4 +108,4 @@ impl Drop for Waiting<'_> {
 }
 
 /// Bytes that a stalled writer asks of a job in one step.
-const STEP_BYTES: u64 = 1 << 20;
+const STEP_BYTES: Threshold<u64> = Threshold::new("lsm_stalled_step_bytes", 1 << 20);

@@ -13,6 +13,7 @@ use nori_env::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
 use nori_skiplist::{Position, SkipList};
 use nori_sstable::{Found, InternalKeyRef, RangeTombstone, RangeTombstones, SeqNo, ValueKind};
 use nori_wal::Lsn;
+use norikv_types::Threshold;
 
 use crate::memory::batch::{self, WriteKind};
 use crate::memory::range_set::RangeSet;
@@ -191,7 +192,7 @@ impl Memtable {
 
     /// Whether it has to be rotated: it has `bytes_max`, or too many range tombstones.
     pub(crate) fn is_full(&self, bytes_max: u64) -> bool {
-        self.bytes() >= bytes_max || self.ranges.len() >= RANGES_MAX
+        self.bytes() >= bytes_max || self.ranges.len() >= RANGES_MAX.get()
     }
 
     pub(crate) const fn ranges(&self) -> &RangeSet {
@@ -235,7 +236,7 @@ impl Memtable {
     /// share the memtable's memory.
     pub(crate) fn value_bytes(self: &Arc<Self>, position: Position) -> Bytes {
         let value = self.value(position);
-        if value.len() < SHARED_BYTES_MIN {
+        if value.len() < SHARED_BYTES_MIN.get() {
             return Bytes::copy_from_slice(value);
         }
         Bytes::from_owner(SharedValue {
@@ -278,7 +279,7 @@ fn split(tag: u64) -> (SeqNo, ValueKind) {
 
 /// The number of range tombstones at which a memtable is rotated, so that the data they cover is
 /// freed soon.
-pub(crate) const RANGES_MAX: u64 = 1 << 10;
+pub(crate) const RANGES_MAX: Threshold<u64> = Threshold::new("lsm_memtable_ranges", 1 << 10);
 /// Values of at least this size share the memtable's memory. Smaller values are copied. That is
 /// cheaper, and a caller that keeps a few bytes does not keep a whole memtable alive.
-const SHARED_BYTES_MIN: usize = 4 << 10;
+const SHARED_BYTES_MIN: Threshold<usize> = Threshold::new("lsm_shared_value_bytes", 4 << 10);

@@ -10,7 +10,7 @@
 
 use bytes::Bytes;
 use nori_sstable::SeqNo;
-use norikv_types::WallMs;
+use norikv_types::{Threshold, WallMs};
 
 use crate::read::view::View;
 use crate::tree::gaps::Gap;
@@ -44,8 +44,8 @@ impl Crossing {
     /// Counts [`GAP_ENTRIES_MIN`] more steps, which ended at `key`. Returns a range around `key`
     /// that the cursor can jump over, if one is known and the steps have paid for checking it.
     pub(super) fn advance(&mut self, view: &View, key: &[u8]) -> Option<Gap> {
-        self.steps += GAP_ENTRIES_MIN;
-        self.is_long |= self.steps > GAP_ENTRIES_MIN;
+        self.steps += GAP_ENTRIES_MIN.get();
+        self.is_long |= self.steps > GAP_ENTRIES_MIN.get();
         let Gap { at, now, .. } = self.gap;
         let mut known = view.levels.gaps.around(key, at, now)?;
         let since = known.at;
@@ -80,6 +80,6 @@ impl Crossing {
 }
 
 /// The number of entries that a cursor skips without finding a live key before it looks for a gap.
-pub(crate) const GAP_ENTRIES_MIN: u64 = 16;
+pub(crate) const GAP_ENTRIES_MIN: Threshold<u64> = Threshold::new("lsm_gap_entries", 16);
 /// Looking at this many puts costs as much as stepping over one entry.
 const PUTS_PER_ENTRY: u64 = 4;

@@ -11,6 +11,7 @@ use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectId, ObjectKind, Owner};
 use nori_sstable::BlockCache;
 use nori_wal::{Lsn, Replayed, Wal};
+use norikv_types::Threshold;
 
 use crate::Error;
 use crate::base::Context;
@@ -188,7 +189,7 @@ pub(crate) fn open(
         .as_ref()
         .zip(replay.unflushed)
         .is_some_and(|(wal, first)| {
-            wal.end_lsn().0.saturating_sub(first.0) > 2 * unflushed_bytes + LOG_SLACK_BYTES
+            wal.end_lsn().0.saturating_sub(first.0) > 2 * unflushed_bytes + LOG_SLACK_BYTES.get()
         });
     let view = View {
         active: replay.active,
@@ -228,7 +229,7 @@ pub(crate) fn open(
     }
     // Only a flushed log can shrink. In a short process, no later moment may be without writes.
     let shrinks_log = !is_unproven
-        && unflushed_bytes <= QUICK_FLUSH_BYTES
+        && unflushed_bytes <= QUICK_FLUSH_BYTES.get()
         && scheduler.has_large_log(&current.view().levels);
     if is_log_sparse || shrinks_log {
         // Errors are ignored: the writes stay in the log, and the next open tries again.
@@ -250,9 +251,9 @@ pub(crate) fn open(
 }
 
 /// Opening flushes if the log exceeds twice the unflushed writes by this many bytes.
-const LOG_SLACK_BYTES: u64 = 256 << 10;
+const LOG_SLACK_BYTES: Threshold<u64> = Threshold::new("lsm_log_slack_bytes", 256 << 10);
 /// Opening flushes this much to shrink a large log. More is left to a background job.
-const QUICK_FLUSH_BYTES: u64 = 1 << 20;
+const QUICK_FLUSH_BYTES: Threshold<u64> = Threshold::new("lsm_quick_flush_bytes", 1 << 20);
 
 /// All tables and value files in `store`.
 fn stored(store: &dyn BlockStore) -> Result<Vec<ObjectId>, Error> {

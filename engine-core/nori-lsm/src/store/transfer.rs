@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use nori_env::{BlockStore, ObjectId};
 use nori_sstable::{TableMeta, ValueFileMeta};
+use norikv_types::Threshold;
 
 use crate::Error;
 use crate::store::verify::{verify_table, verify_value_file};
@@ -120,7 +121,7 @@ impl<'a> Transfer<'a> {
         let source = self.from.open(from)?;
         let target = self.to.create(to, None)?;
         self.created.push(to);
-        let chunk = size.min(CHUNK_BYTES);
+        let chunk = size.min(CHUNK_BYTES.get());
         let mut buffer = vec![0; usize::try_from(chunk).expect("a chunk fits in memory")];
         let mut at = 0;
         while at < size {
@@ -149,4 +150,4 @@ impl<'a> Transfer<'a> {
     }
 }
 
-const CHUNK_BYTES: u64 = 1 << 20;
+const CHUNK_BYTES: Threshold<u64> = Threshold::new("lsm_copy_chunk_bytes", 1 << 20);

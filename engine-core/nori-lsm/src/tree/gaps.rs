@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_env::sync::Mutex;
 use nori_sstable::SeqNo;
-use norikv_types::WallMs;
+use norikv_types::{Threshold, WallMs};
 
 use crate::base::keys::successor;
 use crate::tree::guards::KeyRange;
@@ -51,7 +51,7 @@ impl Gaps {
     pub(crate) fn remember(&self, gap: Gap) {
         debug_assert!(gap.start < gap.end, "a gap is not empty");
         let mut known = self.0.lock();
-        if known.bytes > BYTES_MAX {
+        if known.bytes > BYTES_MAX.get() {
             *known = Known::default();
         }
         let first = known.gaps.partition_point(|old| old.end <= gap.start);
@@ -129,7 +129,7 @@ impl Gap {
 }
 
 /// Once the gaps take more memory than this, all are forgotten. About 2,000 gaps fit.
-const BYTES_MAX: usize = 256 << 10;
+const BYTES_MAX: Threshold<usize> = Threshold::new("lsm_gap_bytes", 256 << 10);
 /// The size of a gap without its keys. A constant, so that all targets forget gaps at the same time.
 const GAP_BYTES: usize = 80;
 

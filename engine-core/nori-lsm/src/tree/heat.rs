@@ -9,6 +9,7 @@ use core::ops::Range;
 
 use nori_env::sync::{AtomicU64, Ordering};
 use nori_sstable::TableMeta;
+use norikv_types::Threshold;
 
 use crate::tree::guards::Slots;
 
@@ -87,7 +88,9 @@ impl HeatMap {
                 .runs
                 .fetch_add(runs() as u64, Ordering::Relaxed);
             let counters = &self.heat[self.slots.of(key)];
-            counters.gets.fetch_add(SAMPLED_ONE_IN, Ordering::Relaxed);
+            counters
+                .gets
+                .fetch_add(SAMPLED_ONE_IN.get(), Ordering::Relaxed);
         }
     }
 
@@ -95,7 +98,9 @@ impl HeatMap {
     pub(crate) fn note_scan(&self, key: &[u8]) {
         if self.is_sampled() {
             let counters = &self.heat[self.slots.of(key)];
-            counters.scans.fetch_add(SAMPLED_ONE_IN, Ordering::Relaxed);
+            counters
+                .scans
+                .fetch_add(SAMPLED_ONE_IN.get(), Ordering::Relaxed);
         }
     }
 
@@ -110,7 +115,7 @@ impl HeatMap {
             return false;
         };
         // Without writes, reads age the counts.
-        if number % (SAMPLED_ONE_IN * SAMPLES_PER_EPOCH) < SAMPLED_ONE_IN {
+        if number % (SAMPLED_ONE_IN.get() * SAMPLES_PER_EPOCH.get()) < SAMPLED_ONE_IN.get() {
             self.decay();
         }
         true
@@ -199,10 +204,10 @@ impl Sampler {
         // Multiples of the golden ratio fill the unit interval evenly. A read is sampled if it
         // falls in the first 64th.
         let place = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        (place < u64::MAX / SAMPLED_ONE_IN).then_some(number)
+        (place < u64::MAX / SAMPLED_ONE_IN.get()).then_some(number)
     }
 }
 
-const SAMPLES_PER_EPOCH: u64 = 4096;
-const SAMPLED_ONE_IN: u64 = 64;
+const SAMPLES_PER_EPOCH: Threshold<u64> = Threshold::new("lsm_heat_samples", 4096);
+const SAMPLED_ONE_IN: Threshold<u64> = Threshold::new("lsm_heat_one_in", 64);
 const FLUSHES_PER_EPOCH: u64 = 4;

@@ -15,6 +15,7 @@ use nori_env::{BlockStore, ObjectId};
 use nori_sstable::{
     BlockCache, IterOptions, ValueFile, ValueFileMeta, ValueKind, ValuePointer, ValueReader,
 };
+use norikv_types::Threshold;
 
 use crate::base::expiry::TIME_BYTES;
 use crate::tree::table_file::{Garbage, open_object};
@@ -146,11 +147,11 @@ impl ValueReaders {
             Some(at) => at,
             None => {
                 let reader = values.file.reader(self.options.clone());
-                if self.readers.len() < READERS_MAX {
+                if self.readers.len() < READERS_MAX.get() {
                     self.readers.push(reader);
                     self.readers.len() - 1
                 } else {
-                    self.oldest = (self.oldest + 1) % READERS_MAX;
+                    self.oldest = (self.oldest + 1) % READERS_MAX.get();
                     self.readers[self.oldest] = reader;
                     self.oldest
                 }
@@ -273,7 +274,7 @@ fn uid_of(pointer: &[u8]) -> Option<u64> {
 }
 
 /// The maximum number of files that are read at once. Each reader buffers a range of its file.
-const READERS_MAX: usize = 16;
+const READERS_MAX: Threshold<usize> = Threshold::new("lsm_value_readers", 16);
 
 const fn bad_pointer(object: ObjectId) -> Error {
     Error::Corrupt {

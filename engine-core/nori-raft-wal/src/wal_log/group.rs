@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use nori_raft::{Entry, HardState};
 use nori_wal::Lsn;
-use norikv_types::{GroupId, LogIndex, Term, Version};
+use norikv_types::{GroupId, LogIndex, Term, Threshold, Version};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
@@ -55,7 +55,7 @@ pub(super) struct Place {
 }
 
 /// A span ends after this many bytes of log, which roughly bounds the bytes read to find an entry.
-const SPAN_BYTES: u64 = 64 << 10;
+const SPAN_BYTES: Threshold<u64> = Threshold::new("log_span_bytes", 64 << 10);
 
 impl GroupState {
     /// The state of a group that has no known earlier records.
@@ -371,7 +371,7 @@ impl GroupState {
 impl Span {
     /// Whether a record at `lsn` is near enough to the first entry of the span.
     fn is_near(&self, lsn: Lsn) -> bool {
-        self.at <= lsn && lsn.0 - self.at.0 < SPAN_BYTES
+        self.at <= lsn && lsn.0 - self.at.0 < SPAN_BYTES.get()
     }
 
     /// Shrinks the span to `low..=high`, and scales its byte count in proportion.

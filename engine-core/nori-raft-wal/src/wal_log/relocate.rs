@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use nori_raft::{Entry, IndexRange};
 use nori_wal::SegmentInfo;
-use norikv_types::{GroupId, LogIndex};
+use norikv_types::{GroupId, LogIndex, Threshold};
 
 use super::group::Span;
 use super::record::{Arena, WalRecord, WalRecordRef};
@@ -23,7 +23,7 @@ const RELOCATE_DIVISOR: u64 = 4;
 pub(super) const SEGMENTS_MAX: u64 = 4;
 const FEW_DIVISOR: u64 = 256;
 /// With at most one live entry in this many bytes, looking each up is cheaper than reading them all.
-const SPARSE_BYTES: u64 = 256 << 10;
+const SPARSE_BYTES: Threshold<u64> = Threshold::new("log_sparse_bytes", 256 << 10);
 
 /// Live entries that cannot be read.
 type Unreadable = Vec<(GroupId, IndexRange)>;
@@ -101,7 +101,7 @@ impl WalLog {
             return Ok(Vec::new());
         }
         let mut found = Found::new();
-        if wanted <= (segment.end.0 - segment.base.0) / SPARSE_BYTES {
+        if wanted <= (segment.end.0 - segment.base.0) / SPARSE_BYTES.get() {
             self.read_spans(segment, &mut found)?;
         }
         let mut is_damaged = false;

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use nori_raft::{Entry, IndexRange};
 use nori_wal::Lsn;
-use norikv_types::LogIndex;
+use norikv_types::{LogIndex, Threshold};
 
 /// Entries of one group and the position of each in the log; indexes may be missing.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ impl Runs {
                 *slot = (lsn, entry);
                 return;
             }
-            if at == run.len() && at < RUN_MAX {
+            if at == run.len() && at < RUN_MAX.get() {
                 run.push((lsn, entry));
                 return;
             }
@@ -122,7 +122,7 @@ fn offset(first: LogIndex, index: LogIndex) -> usize {
 }
 
 /// The maximum number of entries in a run.
-const RUN_MAX: usize = 1_024;
+const RUN_MAX: Threshold<usize> = Threshold::new("log_run_entries", 1_024);
 
 #[cfg(test)]
 mod tests;

@@ -9,7 +9,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use norikv_types::LogIndex;
+use norikv_types::{LogIndex, Threshold};
 
 use crate::protocol::{Buffers, Entries, Entry};
 
@@ -66,7 +66,7 @@ impl Recent {
         for entry in entries {
             bytes += entry.size();
             batch.push(entry);
-            if bytes >= PIECE_BYTES {
+            if bytes >= PIECE_BYTES.get() {
                 // `collect` allocates exactly the room that the batch needs.
                 recent.append(batch.drain(..).collect(), false);
                 bytes = 0;
@@ -193,7 +193,7 @@ impl Recent {
         let batches = self.batches.range(self.position(from)..);
         for batch in batches.take_while(|batch| batch.last < to) {
             bytes += batch.bytes;
-            if bytes >= PIECE_BYTES {
+            if bytes >= PIECE_BYTES.get() {
                 return batch.last;
             }
         }
@@ -296,7 +296,7 @@ const LINEAR_SCAN_MAX: usize = 4;
 
 /// The chunk size for long runs of entries. It splits restored entries into batches, and entries
 /// that are committed at once into chunks to apply.
-const PIECE_BYTES: u64 = 512 << 10;
+const PIECE_BYTES: Threshold<u64> = Threshold::new("raft_piece_bytes", 512 << 10);
 
 #[cfg(test)]
 mod tests;

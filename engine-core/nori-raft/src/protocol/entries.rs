@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::ops::Deref;
 
+use norikv_types::Threshold;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::entry::Entry;
@@ -71,7 +72,7 @@ impl Buffers {
         if let Some(buffer) = entries.buffer
             && buffer.capacity() <= ENTRIES_MAX
         {
-            if self.spare.len() == SPARE_MAX {
+            if self.spare.len() == SPARE_MAX.get() {
                 self.spare.pop_front();
             }
             self.spare.push_back(buffer);
@@ -146,7 +147,7 @@ impl<'de> Deserialize<'de> for Entries {
 }
 
 /// Buffers that a replica keeps for reuse. Beyond that the oldest is freed.
-const SPARE_MAX: usize = 16;
+const SPARE_MAX: Threshold<usize> = Threshold::new("raft_spare_buffers", 16);
 
 /// Capacity, in entries, up to which a buffer is kept.
 const ENTRIES_MAX: usize = 4_096;

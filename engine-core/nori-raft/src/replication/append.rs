@@ -175,9 +175,11 @@ impl AppendSender<'_> {
     /// rejected, so they must be small and in memory.
     fn probe_entries(&mut self, next: LogIndex, last: LogIndex) -> Entries {
         if (self.log.recent_from()..=last).contains(&next) {
-            let bytes_max = PROBE_BYTES_MAX.min(self.config.append_bytes_max.into());
+            let bytes_max = PROBE_BYTES_MAX
+                .get()
+                .min(self.config.append_bytes_max.into());
             let (entries, bytes) = self.log.share_prefix(next, last, bytes_max);
-            if bytes <= PROBE_BYTES_MAX {
+            if bytes <= PROBE_BYTES_MAX.get() {
                 return entries;
             }
         }

@@ -9,7 +9,7 @@
 
 use alloc::collections::VecDeque;
 
-use norikv_types::{LogIndex, Mono, NodeId};
+use norikv_types::{LogIndex, Mono, NodeId, Threshold};
 
 use super::loss::{LossAction, LossTimer};
 #[cfg(feature = "mutants")]
@@ -95,7 +95,7 @@ impl Inflight {
         let bytes_max = if self.is_established {
             config.inflight_bytes_max
         } else {
-            config.inflight_bytes_max.min(PROBE_BYTES_MAX)
+            config.inflight_bytes_max.min(PROBE_BYTES_MAX.get())
         };
         self.messages.is_empty()
             || (self.messages.len() < config.inflight_messages_max as usize
@@ -386,7 +386,7 @@ impl Peer {
 }
 
 /// How much is sent on trust: with a probe, and at the start of a stream.
-pub(super) const PROBE_BYTES_MAX: u64 = 16 << 10;
+pub(super) const PROBE_BYTES_MAX: Threshold<u64> = Threshold::new("raft_probe_bytes", 16 << 10);
 
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use nori_env::BlockObject;
-use norikv_types::varint;
+use norikv_types::{Threshold, varint};
 
 use super::footer::{FOOTER_BYTES, Footer};
 use crate::frame::{BlockKind, Framer};
@@ -30,7 +30,7 @@ pub struct ValueFileBuilder {
 }
 
 /// Bytes that are gathered before an append.
-const APPEND_BYTES: usize = 256 << 10;
+const APPEND_BYTES: Threshold<usize> = Threshold::new("table_value_append_bytes", 256 << 10);
 
 impl ValueFileBuilder {
     /// A builder into `object`, which has to be empty. `uid` is drawn at random for each file.
@@ -66,7 +66,7 @@ impl ValueFileBuilder {
         varint::put(&mut self.index, u64::from(handle.length));
         self.index.extend_from_slice(&handle.checksum.to_le_bytes());
         self.values += 1;
-        if self.pending.len() >= APPEND_BYTES {
+        if self.pending.len() >= APPEND_BYTES.get() {
             self.append()?;
         }
         Ok(ValuePointer::new(self.uid, handle))

@@ -8,6 +8,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use norikv_types::Threshold;
 
 use super::{ValueFile, ValuePointer};
 use crate::{Error, IterOptions, error};
@@ -27,13 +28,13 @@ pub struct ValueReader {
 }
 
 impl ValueReader {
-    pub(super) const fn new(file: Arc<ValueFile>, options: IterOptions) -> Self {
+    pub(super) fn new(file: Arc<ValueFile>, options: IterOptions) -> Self {
         Self {
             file,
             options,
             start: 0,
             bytes: Vec::new(),
-            next_bytes: READ_AHEAD_FIRST,
+            next_bytes: READ_AHEAD_FIRST.get(),
             end: None,
         }
     }
@@ -62,7 +63,7 @@ impl ValueReader {
             let rest = self.file.meta().data_bytes - handle.offset;
             let wanted = u64::from(self.next_bytes.max(handle.length)).min(rest);
             if !follows || handle.length >= self.options.read_ahead_bytes {
-                self.next_bytes = READ_AHEAD_FIRST;
+                self.next_bytes = READ_AHEAD_FIRST.get();
                 return self.file.read(pointer, self.options.fill_cache);
             }
             self.next_bytes = (self.next_bytes * 2).min(self.options.read_ahead_bytes);
@@ -91,4 +92,4 @@ impl ValueReader {
     }
 }
 
-const READ_AHEAD_FIRST: u32 = 16 << 10;
+const READ_AHEAD_FIRST: Threshold<u32> = Threshold::new("table_value_read_ahead_bytes", 16 << 10);

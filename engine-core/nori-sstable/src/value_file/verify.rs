@@ -7,6 +7,8 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::IntoIter;
 
+use norikv_types::Threshold;
+
 use super::{ValueFile, ValueInfo};
 use crate::frame::{self, BlockKind};
 use crate::{Error, error};
@@ -43,7 +45,7 @@ impl ValueFileVerifier {
                 *sum += u64::from(value.stored_bytes);
                 Some(*sum)
             });
-            let wanted = (budget - spent).min(READ_BYTES);
+            let wanted = (budget - spent).min(READ_BYTES.get());
             let fits = bytes.take_while(|bytes| *bytes <= wanted);
             let count = fits.count().max(1);
             let batch = values.get(..count).unwrap_or(values);
@@ -72,4 +74,4 @@ impl ValueFileVerifier {
     }
 }
 
-const READ_BYTES: u64 = 256 << 10;
+const READ_BYTES: Threshold<u64> = Threshold::new("table_value_verify_bytes", 256 << 10);

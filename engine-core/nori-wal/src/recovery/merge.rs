@@ -10,6 +10,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_env::{IoError, IoErrorKind, IoOp, ObjectId};
+use norikv_types::Threshold;
 
 use crate::Options;
 use crate::format::FrameBuf;
@@ -54,13 +55,14 @@ impl Merge {
         }
 
         let bytes_max = BYTES_MAX
+            .get()
             .min(options.first_segment_bytes)
             .min(options.segment_bytes);
         candidates.retain(|(segment, _)| found.watermark - segment.base <= bytes_max);
         let unused: u64 = (candidates.iter())
             .map(|(segment, end)| segment.capacity.saturating_sub(end - segment.base))
             .sum();
-        if candidates.len() < SEGMENTS_MIN && unused < UNUSED_BYTES_MIN {
+        if candidates.len() < SEGMENTS_MIN.get() && unused < UNUSED_BYTES_MIN {
             return Ok(merge);
         }
         for (segment, end) in candidates {
@@ -111,7 +113,7 @@ fn copy(segment: &Segment, end: u64, unit: u32) -> Result<Option<Vec<FrameBuf>>,
 }
 
 /// Bytes of frames that one opening merges at most. Preallocating its new segment costs as much.
-const BYTES_MAX: u64 = 1 << 20;
+const BYTES_MAX: Threshold<u64> = Threshold::new("wal_merge_bytes", 1 << 20);
 /// A merge costs a sync, so it waits for this many segments, or for [`UNUSED_BYTES_MIN`].
-const SEGMENTS_MIN: usize = 5;
+const SEGMENTS_MIN: Threshold<usize> = Threshold::new("wal_merge_segments", 5);
 const UNUSED_BYTES_MIN: u64 = 64 << 10;

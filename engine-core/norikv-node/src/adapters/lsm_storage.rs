@@ -47,7 +47,7 @@ use nori_lsm::{
 use nori_raft::{Configuration, Entry};
 use norikv_placement::{Placement, SHARD_COUNT};
 use norikv_protocol::Answer;
-use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, ShardId, Threshold, Version, WallMs};
 
 use crate::command::Decided;
 use crate::ports::{Damage, Query, RepairRequest, RepairResponse, Storage};
@@ -173,7 +173,9 @@ impl LsmStorage {
         let view = LsmView::new(&lsm);
         let groups = placement.groups().count() as u64;
         let sessions_max = sessions_max(groups);
-        let history_bytes = HISTORY_BYTES.max(groups * HISTORY_BYTES_MIN);
+        let history_bytes = HISTORY_BYTES
+            .get()
+            .max(groups * HISTORY_BYTES.get() / HISTORY_SHARES_MAX);
         let all = placement.groups().chain([GroupId::MAP]);
         let replicas = all
             .map(|group| {
@@ -354,7 +356,8 @@ fn record_item(group: GroupId, record: GroupRecord) -> (Bytes, Bytes) {
 fn sessions_max(groups: u64) -> u32 {
     u32::try_from(SESSIONS / groups)
         .unwrap_or(u32::MAX)
-        .clamp(256, SESSIONS_OF_GROUP_MAX)
+        .max(256)
+        .min(SESSIONS_OF_GROUP_MAX.get())
 }
 
 impl Storage for LsmStorage {
@@ -650,22 +653,22 @@ impl Storage for LsmStorage {
 }
 
 /// A batch is written once its changes reach this many bytes.
-const BATCH_BYTES: u64 = 3 << 19;
+const BATCH_BYTES: Threshold<u64> = Threshold::new("node_apply_batch_bytes", 3 << 19);
 /// How many idempotency keys of one tenant all groups remember. Each group's share has a
 /// minimum and a maximum.
 const SESSIONS: u64 = 131_072;
-const SESSIONS_OF_GROUP_MAX: u32 = 16_384;
+const SESSIONS_OF_GROUP_MAX: Threshold<u32> = Threshold::new("node_sessions", 16_384);
 /// Bytes of events that all groups keep for watchers.
-const HISTORY_BYTES: u64 = 16 << 20;
-/// With many groups, the budget is this many bytes for each.
-const HISTORY_BYTES_MIN: u64 = 64 << 10;
+const HISTORY_BYTES: Threshold<u64> = Threshold::new("node_history_bytes", 16 << 20);
+/// With more groups than this, the budget grows in proportion.
+const HISTORY_SHARES_MAX: u64 = 256;
 
 const _: () = {
     // The last entry of a batch adds the data of its command and its remembered answer.
     let entry = VALUE_BYTES_MAX + KEY_BYTES_MAX + ANSWER_BYTES_MAX + (64 << 10);
     // It may also delete the slots of two rings of sessions.
-    let slots = 2 * SESSIONS_OF_GROUP_MAX * 34;
-    assert!(BATCH_BYTES + ((entry + slots) as u64) < BATCH_BYTES_MAX as u64);
+    let slots = 2 * SESSIONS_OF_GROUP_MAX.production() * 34;
+    assert!(BATCH_BYTES.production() + ((entry + slots) as u64) < BATCH_BYTES_MAX as u64);
     assert!(VALUE_BYTES_MAX + 64 < nori_lsm::VALUE_BYTES_MAX);
     assert!(KEY_BYTES_MAX + 64 < nori_lsm::KEY_BYTES_MAX);
     assert!(ANSWER_BYTES_MAX + (64 << 10) < nori_lsm::VALUE_BYTES_MAX);

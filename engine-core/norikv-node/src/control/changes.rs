@@ -18,7 +18,7 @@ use core::time::Duration;
 use nori_raft::{self as raft, Change, MembershipChange, PeerState};
 use norikv_placement::ClusterMap;
 use norikv_protocol::{Answer, Failure};
-use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId, Threshold};
 
 pub(crate) use self::room::waiting_move;
 use crate::base::context::Context;
@@ -299,7 +299,7 @@ pub(crate) fn next_step(
                 .bookkeeping()
                 .promotion_index()
                 .min(status.last.index);
-        if !can_vote || lag > LAG_MAX || state != Some(PeerState::Replicate) {
+        if !can_vote || lag > LAG_MAX.get() || state != Some(PeerState::Replicate) {
             let how = match state {
                 Some(PeerState::Snapshot) => "is receiving a snapshot",
                 _ => "is catching up",
@@ -356,7 +356,7 @@ fn is_planned_leader(map: &ClusterMap, group: GroupId, node: NodeId) -> bool {
 /// How often the progress of a change is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The maximum lag, in entries, at which a learner may be promoted to voter.
-const LAG_MAX: u64 = 256;
+const LAG_MAX: Threshold<u64> = Threshold::new("node_promotion_lag", 256);
 /// The deadline of internal requests: longer than any node leads.
 pub(crate) const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// The shortest time between two leadership transfers of a group. Writes wait during a transfer.

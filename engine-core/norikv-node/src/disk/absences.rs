@@ -13,7 +13,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_types::{GroupId, Mono};
+use norikv_types::{GroupId, Mono, Threshold};
 
 use crate::base::context::Context;
 use crate::membership::liveness::Liveness;
@@ -101,7 +101,7 @@ impl Absences {
 
 fn is_catching_up(replica: &LocalReplica, since_return: Duration) -> bool {
     if !replica.leads() {
-        return since_return < CATCH_UP_TIME;
+        return since_return < CATCH_UP_TIME.get();
     }
     let flushed = replica.retention.flushed();
     replica
@@ -112,4 +112,5 @@ fn is_catching_up(replica: &LocalReplica, since_return: Duration) -> bool {
         .any(|peer| peer.match_index < flushed)
 }
 
-const CATCH_UP_TIME: Duration = Duration::from_secs(60);
+const CATCH_UP_TIME: Threshold<Duration> =
+    Threshold::new("node_absence_catch_up_ms", Duration::from_secs(60));

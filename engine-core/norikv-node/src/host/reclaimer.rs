@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_protocol::Compaction;
-use norikv_types::{GroupId, Mono, WallMs};
+use norikv_types::{GroupId, Mono, Threshold, WallMs};
 
 use crate::io::Input;
 use crate::ports::Storage;
@@ -71,7 +71,7 @@ impl Reclaimer {
             storage,
             log,
             groups,
-            next_round: now + ROUND,
+            next_round: now + ROUND.get(),
             newest_stamp: (WallMs(0), now),
             quiet_rounds: 0,
             reported_bytes: 0,
@@ -85,7 +85,7 @@ impl Reclaimer {
     /// the job worker afterwards.
     pub fn poll(&mut self, now: Mono, wall: WallMs) -> Vec<Input> {
         if now >= self.next_round {
-            self.next_round = now + ROUND;
+            self.next_round = now + ROUND.get();
             self.advance_expiry(now, wall);
             self.shrink_log_if_quiet();
             self.report_sizes();
@@ -93,7 +93,7 @@ impl Reclaimer {
             self.report_sizes();
         }
         let log_bytes = self.log.stored_bytes();
-        if log_bytes.abs_diff(self.reported_log_bytes) >= LOG_REPORT_BYTES {
+        if log_bytes.abs_diff(self.reported_log_bytes) >= LOG_REPORT_BYTES.get() {
             self.reported_log_bytes = log_bytes;
             self.inputs.push(Input::LogBytes(log_bytes));
         }
@@ -254,10 +254,10 @@ impl Reclaimer {
 }
 
 /// The time between two searches for garbage.
-const ROUND: Duration = Duration::from_secs(5);
+const ROUND: Threshold<Duration> = Threshold::new("node_reclaim_round_ms", Duration::from_secs(5));
 /// A log is quiet if it grows by less than this part of its excess in a round. So a trickle of
 /// writes, such as the renewals of a lock, does not keep a large log.
 const QUIET_DIVISOR: u64 = 256;
 const TICK_TIMEOUT: Duration = Duration::from_secs(3);
 /// The node hears of the log's size when it has changed by this much.
-const LOG_REPORT_BYTES: u64 = 4 << 20;
+const LOG_REPORT_BYTES: Threshold<u64> = Threshold::new("node_log_report_bytes", 4 << 20);

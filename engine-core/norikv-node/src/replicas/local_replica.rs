@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use nori_raft::{self as raft, Replica, Role};
 use norikv_protocol::Replicas;
-use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Threshold, Version, WallMs};
 
 use self::bookkeeping::Bookkeeping;
 use super::retention::Retention;
@@ -289,10 +289,10 @@ fn settings(config: &NodeConfig, founders: &[NodeId], seed: u64) -> raft::Config
     settings.uncommitted_bytes_max = options.uncommitted_bytes_max;
     settings.thrifty_reads = true;
     settings.quiesce_after = options.quiesce_after;
-    let share = UNAPPLIED_BYTES / u64::from(config.groups.max(1));
+    let share = UNAPPLIED_BYTES.get() / u64::from(config.groups.clamp(1, UNAPPLIED_SHARES_MAX));
     // The log splits long writes itself, and syncs once.
     settings.persist_bytes_max = u64::MAX;
-    settings.unapplied_bytes_max = share.max(UNAPPLIED_BYTES_MIN);
+    settings.unapplied_bytes_max = share;
     settings
 }
 
@@ -305,6 +305,6 @@ fn term_at(restored: &raft::Restored, index: LogIndex) -> Term {
 }
 
 /// The limit on bytes handed to the storage but not yet applied, across all groups.
-const UNAPPLIED_BYTES: u64 = 64 << 20;
-/// Each group's minimum share of that limit.
-const UNAPPLIED_BYTES_MIN: u64 = 256 << 10;
+const UNAPPLIED_BYTES: Threshold<u64> = Threshold::new("node_unapplied_bytes", 64 << 20);
+/// With more groups than this, each group's share of that limit shrinks no further.
+const UNAPPLIED_SHARES_MAX: u32 = 256;

@@ -13,7 +13,7 @@ use core::time::Duration;
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_protocol::{Answer, Failure};
-use norikv_types::{GroupId, Mono, WallMs};
+use norikv_types::{GroupId, Mono, Threshold, WallMs};
 
 use super::calls::TRACKED_VERSION_MIN;
 use super::requests::{Client, NewRequest};
@@ -118,7 +118,7 @@ impl Sweeps {
         sweep.has_failed |= result.is_err();
         let mut work = Vec::new();
         if let Ok(Answer::Timers { keys, next, resume }) = result {
-            work.extend(keys.chunks(ENTRY_KEYS as usize).map(expire));
+            work.extend(keys.chunks(ENTRY_KEYS.get() as usize).map(expire));
             (sweep.next, sweep.resume, sweep.pending) = (next, resume, work.len());
         } else if sweep.pending == 0
             && !sweep.has_failed
@@ -135,7 +135,8 @@ impl Sweeps {
     /// How many timers a sweep fires in a group without writes.
     fn share(&self) -> u32 {
         let groups = u32::try_from(self.by_group.len()).unwrap_or(u32::MAX);
-        (NODE_KEYS / groups.max(1)).clamp(ENTRY_KEYS / 8, ENTRY_KEYS)
+        let entry_keys = ENTRY_KEYS.get();
+        (NODE_KEYS / groups.max(1)).clamp(entry_keys / 8, entry_keys)
     }
 }
 
@@ -179,7 +180,7 @@ fn expire(keys: &[Bytes]) -> Work {
 /// The time between two rounds. Timers that come due in between share an entry.
 const ROUND: Duration = Duration::from_millis(250);
 const TIMEOUT: Duration = Duration::from_secs(5);
-const ENTRY_KEYS: u32 = 256;
+const ENTRY_KEYS: Threshold<u32> = Threshold::new("node_expiry_entry_keys", 256);
 /// The sweeps of all groups share this many keys, since clients' writes wait behind them.
 const NODE_KEYS: u32 = 1_024;
 const SWEEP_KEYS_MAX: u32 = 1 << 16;

@@ -36,7 +36,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use norikv_protocol::{Answer, Failure, Page, Scan, Source};
-use norikv_types::{GroupId, LogIndex, Mono};
+use norikv_types::{GroupId, LogIndex, Mono, Threshold};
 
 use self::gather::{LocalRead, Progress};
 use self::merge::lower;
@@ -147,7 +147,7 @@ impl Scans {
         let bytes_max = u64::from(cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
         let scan = self.insert(client, query, deadline, bytes_max);
         if is_batched
-            && scan.query.limit <= TIGHT_LIMIT_MAX
+            && scan.query.limit <= TIGHT_LIMIT_MAX.get()
             && scan.query.listing.delimiter.is_none()
         {
             scan.shares = Shares::Tight;
@@ -300,4 +300,4 @@ fn cursor_of_all_groups(
 /// The first cluster version in which every member serves [`Work::ScanGroups`].
 const BATCHED_VERSION_MIN: u16 = 3;
 /// Larger pages waste little with ample shares, and would be costly to repeat.
-const TIGHT_LIMIT_MAX: u32 = 100;
+const TIGHT_LIMIT_MAX: Threshold<u32> = Threshold::new("node_tight_scan_limit", 100);

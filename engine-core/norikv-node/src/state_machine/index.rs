@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::shard_of;
-use norikv_types::{GroupId, ShardId, WallMs, varint};
+use norikv_types::{GroupId, ShardId, Threshold, WallMs, varint};
 
 use super::keys::index_mark_key;
 use super::records::{GroupRecord, corrupt, decode_group, split_value};
@@ -37,7 +37,7 @@ pub(super) struct IndexedGroups {
 
 impl IndexedGroups {
     pub(super) fn add(&mut self, shards: Range<ShardId>, now: WallMs) {
-        self.skips_left += u64::from(shards.end.0 - shards.start.0) * STEPS_PER_SEEK;
+        self.skips_left += u64::from(shards.end.0 - shards.start.0) * STEPS_PER_SEEK.get();
         self.groups.push((shards, now));
     }
 
@@ -101,4 +101,4 @@ pub(super) fn value_length(key: &[u8], in_entry: &Bytes) -> Result<u64, PortErro
 }
 
 /// About how many steps of a cursor cost as much as a seek.
-const STEPS_PER_SEEK: u64 = 8;
+const STEPS_PER_SEEK: Threshold<u64> = Threshold::new("node_index_steps_per_seek", 8);

@@ -21,7 +21,7 @@ use core::ops::RangeInclusive;
 
 use bytes::Bytes;
 use norikv_placement::Tenant;
-use norikv_types::{GroupId, WallMs};
+use norikv_types::{GroupId, Threshold, WallMs};
 use xxhash_rust::xxh3::xxh3_128;
 
 use self::ring::{Indexed, Ring};
@@ -35,7 +35,7 @@ use crate::command::Outcome;
 /// How long a group remembers a named write, in milliseconds of its replicated time.
 pub(crate) const SESSION_AGE_MS: u64 = 600_000;
 /// The size limit of a ring, in bytes. Above it, its oldest writes are forgotten.
-const SESSION_BYTES_MAX: u64 = 16 << 20;
+const SESSION_BYTES_MAX: Threshold<u64> = Threshold::new("node_session_bytes", 16 << 20);
 
 /// The tenant of a ring; `None` for the shared one.
 type Owner = Option<Tenant>;

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_protocol::{Answer, Change, WatchEvent};
-use norikv_types::{GroupId, LogIndex, WallMs};
+use norikv_types::{GroupId, LogIndex, Threshold, WallMs};
 
 use super::apply::StateMachine;
 use super::keys::{queue_key, queued, removal_key, timer_key};
@@ -159,7 +159,7 @@ pub(crate) fn due_timers<V: StateView>(
         if stored < resume {
             resume = Bytes::copy_from_slice(&stored);
         }
-        if keys.len() as u64 >= u64::from(limit) || bytes >= KEYS_BYTES_MAX {
+        if keys.len() as u64 >= u64::from(limit) || bytes >= KEYS_BYTES_MAX.get() {
             break Some(at);
         }
         bytes += key.len();
@@ -169,4 +169,4 @@ pub(crate) fn due_timers<V: StateView>(
 }
 
 /// The size limit of the keys in one answer.
-const KEYS_BYTES_MAX: usize = 4 << 20;
+const KEYS_BYTES_MAX: Threshold<usize> = Threshold::new("node_timer_page_bytes", 4 << 20);

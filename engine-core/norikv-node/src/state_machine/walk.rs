@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_placement::SHARD_COUNT;
 use norikv_protocol::{Answer, Position, Walk, Walked};
-use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
+use norikv_types::{GroupId, LogIndex, ShardId, Threshold, WallMs};
 
 use super::apply::StateMachine;
 use super::changes::Changes;
@@ -91,7 +91,7 @@ fn step<V: StateView>(
             visit(&key, &stored);
             keys += 1;
             bytes += (key.len() + stored.value.len()) as u64;
-            if keys >= walk.limit || bytes >= BYTES_MAX {
+            if keys >= walk.limit || bytes >= BYTES_MAX.get() {
                 return Ok(Some(Position::new(ShardId(shard), Some(key))));
             }
         }
@@ -101,4 +101,4 @@ fn step<V: StateView>(
 
 /// Bounds the seeks of a step, and the share of all tombstones that it passes.
 const SHARDS_MAX: u16 = 16;
-const BYTES_MAX: u64 = 2 << 20;
+const BYTES_MAX: Threshold<u64> = Threshold::new("node_walk_bytes", 2 << 20);

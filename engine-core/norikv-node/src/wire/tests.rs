@@ -96,7 +96,7 @@ fn writer_starts_a_new_frame_at_the_size_limit() {
     assert!(frames.len() > 1);
     let mut total = 0;
     for (_, _, bytes) in &frames {
-        assert!(bytes.len() < FRAME_BYTES + 64);
+        assert!(bytes.len() < FRAME_BYTES.get() + 64);
         total += items(bytes).map_or(0, |items| items.len());
     }
     assert_eq!(total, count);

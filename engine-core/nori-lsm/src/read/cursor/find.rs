@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_sstable::{InternalKeyRef, SeqNo, ValueKind};
+use norikv_types::Threshold;
 
 use super::{Cursor, Direction, Value};
 use crate::Error;
@@ -55,19 +56,19 @@ impl Cursor {
             let (seqno, kind) = (key.seqno, key.kind);
             if *key.user == *self.key {
                 skipped += 1;
-                self.skip_version(skipped > SKIP_STEPS_MAX)?;
+                self.skip_version(skipped > SKIP_STEPS_MAX.get())?;
                 continue;
             }
             if *key.user >= *self.upper {
                 return Ok(None);
             }
             entries += 1;
-            if entries % GAP_ENTRIES_MIN == 0 && self.cross_gap()? {
+            if entries % GAP_ENTRIES_MIN.get() == 0 && self.cross_gap()? {
                 continue;
             }
             if !self.is_visible(seqno) {
                 invisible += 1;
-                self.skip_invisible(invisible % SKIP_STEPS_MAX == 0)?;
+                self.skip_invisible(invisible % SKIP_STEPS_MAX.get() == 0)?;
                 continue;
             }
             if !self.covers.is_empty() && self.skip_covered()? {
@@ -168,7 +169,7 @@ impl Cursor {
                 return Ok(None);
             }
             entries += 1;
-            if entries % GAP_ENTRIES_MIN == 0 && self.cross_gap()? {
+            if entries % GAP_ENTRIES_MIN.get() == 0 && self.cross_gap()? {
                 continue;
             }
             // Check before reading any version, since a jump must not skip only some versions of a
@@ -202,7 +203,7 @@ impl Cursor {
             && *source.key().user == *self.key
         {
             skipped += 1;
-            if skipped > 2 * SKIP_STEPS_MAX {
+            if skipped > 2 * SKIP_STEPS_MAX.get() {
                 return Ok(false);
             }
             let (seqno, kind) = (source.key().seqno, source.key().kind);
@@ -264,7 +265,7 @@ impl Cursor {
         };
         self.covered_steps += 1;
         // Every entry of an older source is older than a tombstone over it.
-        let bounds = if over < index && self.covered_steps > COVERED_STEPS_MAX {
+        let bounds = if over < index && self.covered_steps > COVERED_STEPS_MAX.get() {
             cover.bounds()
         } else {
             None
@@ -351,6 +352,6 @@ fn raw(source: &Source) -> Result<RawVersion, Error> {
 }
 
 /// Versions to skip one by one before a search is worth it.
-const SKIP_STEPS_MAX: u64 = 8;
+const SKIP_STEPS_MAX: Threshold<u64> = Threshold::new("lsm_skip_steps", 8);
 /// Covered entries to skip one by one before a search for the tombstone's end is worth it.
-const COVERED_STEPS_MAX: u64 = 4;
+const COVERED_STEPS_MAX: Threshold<u64> = Threshold::new("lsm_covered_steps", 4);

@@ -34,5 +34,5 @@ fn memory_is_bounded() {
     }
     let known = gaps.0.lock();
     assert_eq!(known.bytes, known.gaps.iter().map(Gap::bytes).sum());
-    assert!(known.bytes < BYTES_MAX + 4 * GAP_BYTES);
+    assert!(known.bytes < BYTES_MAX.get() + 4 * GAP_BYTES);
 }

@@ -191,8 +191,8 @@ fn long_run_is_split_by_size() {
         let end = recent.piece_end(LogIndex(next), last);
         let piece = recent.release(LogIndex(next), end);
         let bytes: u64 = piece.iter().map(Entry::size).sum();
-        assert!(end == last || bytes >= PIECE_BYTES);
-        assert!(bytes < PIECE_BYTES + 24);
+        assert!(end == last || bytes >= PIECE_BYTES.get());
+        assert!(bytes < PIECE_BYTES.get() + 24);
         assert_eq!(indexes(&piece), Vec::from_iter(next..=end.0));
         next = end.0 + 1;
     }

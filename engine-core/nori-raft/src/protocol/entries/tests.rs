@@ -50,14 +50,14 @@ fn spare_buffers_are_bounded() {
     for entries in &held {
         buffers.give_back(entries.clone());
     }
-    assert_eq!(buffers.spare.len(), SPARE_MAX);
+    assert_eq!(buffers.spare.len(), SPARE_MAX.get());
     let count = |held: &[Entries]| {
         let buffers = held.iter().filter_map(|entries| entries.buffer.as_ref());
         buffers
             .filter(|buffer| Arc::strong_count(buffer) > 1)
             .count()
     };
-    assert_eq!(count(&held), SPARE_MAX);
+    assert_eq!(count(&held), SPARE_MAX.get());
     drop(held);
     buffers.sweep();
     assert!(buffers.spare.iter().all(|buffer| buffer.is_empty()));

@@ -56,7 +56,7 @@ impl Inner {
             &replica.locks,
         )
         .reusing(changes, events);
-        while machine.bytes() < BATCH_BYTES
+        while machine.bytes() < BATCH_BYTES.get()
             && let Some(entry) = entries.next()
         {
             decided.push(machine.execute(entry)?);

@@ -7,7 +7,7 @@ use alloc::collections::BTreeMap;
 
 use nori_env::sync::{AtomicU64, Mutex, Ordering};
 use norikv_protocol::{Answer, WatchPage};
-use norikv_types::{GroupId, LogIndex};
+use norikv_types::{GroupId, LogIndex, Threshold};
 
 use super::history::{Filter, History};
 
@@ -51,7 +51,7 @@ impl Histories {
         while self.bytes.load(Ordering::Relaxed) > self.bytes_max
             && let Some(largest) = self.by_group.values().max_by_key(size)
         {
-            self.account(largest, |history| history.evict(EVICTION_BYTES));
+            self.account(largest, |history| history.evict(EVICTION_BYTES.get()));
         }
     }
 
@@ -101,4 +101,4 @@ impl Histories {
 }
 
 /// Evicting this much at once spreads the search for the largest history over many writes.
-const EVICTION_BYTES: u64 = 8 << 10;
+const EVICTION_BYTES: Threshold<u64> = Threshold::new("node_eviction_bytes", 8 << 10);

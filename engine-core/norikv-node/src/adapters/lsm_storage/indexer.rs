@@ -17,7 +17,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_env::sync::{AtomicBool, Mutex, Ordering};
 use nori_lsm::{Lsm, WriteBatch};
-use norikv_types::{GroupId, ShardId};
+use norikv_types::{GroupId, ShardId, Threshold};
 
 pub(super) use self::sweep::Sweep;
 use super::Inner;
@@ -226,7 +226,7 @@ impl Inner {
         let (mut batch, mut writer, mut bytes) = (WriteBatch::new(), IndexWriter::default(), 0);
         let next = loop {
             match records.next()? {
-                Some((key, value)) if bytes < STEP_BYTES && batch.len() < STEP_KEYS => {
+                Some((key, value)) if bytes < STEP_BYTES && batch.len() < STEP_KEYS.get() => {
                     bytes += value.len();
                     writer.follow(&mut batch, (&key, Some(&value)));
                 }
@@ -242,5 +242,5 @@ impl Inner {
 }
 
 /// The group's applies wait for a step, so it takes about a millisecond at most.
-const STEP_KEYS: u32 = 512;
+const STEP_KEYS: Threshold<u32> = Threshold::new("node_index_step_keys", 512);
 const STEP_BYTES: usize = 1 << 20;

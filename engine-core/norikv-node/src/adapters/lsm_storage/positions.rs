@@ -4,7 +4,7 @@ use alloc::collections::VecDeque;
 
 use crate::state_machine::GroupRecord;
 use nori_lsm::SeqNo;
-use norikv_types::WallMs;
+use norikv_types::{Threshold, WallMs};
 
 /// How far a group is applied, and which earlier positions are not flushed yet.
 ///
@@ -49,7 +49,7 @@ impl Positions {
             self.unflushed.pop_back();
         }
         self.unflushed.push_back((seqno, record));
-        if self.unflushed.len() > UNFLUSHED_MAX {
+        if self.unflushed.len() > UNFLUSHED_MAX.get() {
             self.stride *= 2;
             let mut kept = self.unflushed.len().is_multiple_of(2);
             self.unflushed.retain(|_| {
@@ -78,7 +78,7 @@ impl Positions {
         while let Some((_, record)) = self.unflushed.pop_front_if(|(end, _)| *end <= seqno) {
             self.flushed = record;
         }
-        if self.unflushed.len() < UNFLUSHED_MAX / 4 {
+        if self.unflushed.len() < UNFLUSHED_MAX.get() / 4 {
             self.stride = 1.max(self.stride / 2);
         }
         self.flushed
@@ -91,7 +91,7 @@ impl Positions {
 }
 
 /// The maximum number of unflushed positions that are kept.
-const UNFLUSHED_MAX: usize = 4_096;
+const UNFLUSHED_MAX: Threshold<usize> = Threshold::new("node_unflushed_positions", 4_096);
 
 #[cfg(test)]
 mod tests;

@@ -11,6 +11,7 @@ use core::fmt;
 
 use bytes::Bytes;
 use nori_env::{BlockObject, BlockStore, Entropy, ObjectId, ObjectKind};
+use norikv_types::Threshold;
 
 use super::chunk::{self, ChunkItems};
 use super::errors::from_io;
@@ -56,7 +57,7 @@ impl Spool {
 
     pub(super) fn push(&mut self, chunk: &[u8], entropy: &dyn Entropy) -> Result<(), PortError> {
         let has_room = |file: &File| {
-            file.chunks.len() < FILE_CHUNKS_MAX && file.written_bytes < self.file_bytes
+            file.chunks.len() < FILE_CHUNKS_MAX.get() && file.written_bytes < self.file_bytes
         };
         let file = match self.files.back_mut() {
             Some(file) if has_room(file) => file,
@@ -139,6 +140,6 @@ impl File {
 }
 
 /// Chunks of the default size make files of 8 MiB.
-const FILE_CHUNKS_MAX: usize = 32;
+const FILE_CHUNKS_MAX: Threshold<usize> = Threshold::new("node_spool_chunks", 32);
 /// Smaller files would save little space, and each costs a creation and a deletion.
 const FILE_BYTES_MIN: u64 = 256 << 10;

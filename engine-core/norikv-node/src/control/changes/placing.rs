@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use norikv_protocol::MemberState;
-use norikv_types::{GroupId, NodeId};
+use norikv_types::{GroupId, NodeId, Threshold};
 
 use super::{Changes, FOREVER, Step, next_step, waiting_move};
 use crate::base::context::Context;
@@ -41,7 +41,9 @@ impl Changes {
             Step::Done => return None,
             // A transfer is cheap. Only moves of replicas count against the limit.
             Step::TransferLeadership(_) => {}
-            Step::Wait(_) | Step::Propose(_) if in_progress.len() >= MOVES_MAX => return None,
+            Step::Wait(_) | Step::Propose(_) if in_progress.len() >= MOVES_MAX.get() => {
+                return None;
+            }
             Step::Wait(_) | Step::Propose(_) => {}
         }
         self.groups.insert(group);
@@ -174,6 +176,6 @@ fn can_lead(cx: &Context, liveness: &Liveness, replica: &LocalReplica, node: Nod
 }
 
 /// The maximum number of groups led by one node that may move replicas at the same time.
-const MOVES_MAX: usize = 4;
+const MOVES_MAX: Threshold<usize> = Threshold::new("node_moves", 4);
 /// The maximum lag, in entries, at which a node may take over leadership.
 const LAG_MAX: u64 = 64;

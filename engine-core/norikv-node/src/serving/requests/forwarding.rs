@@ -17,7 +17,7 @@ use core::ops::ControlFlow::Break;
 use core::time::Duration;
 
 use norikv_protocol::{Answer, Failure};
-use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Threshold};
 
 use super::pending::{Client, PendingRequest, Stage};
 use super::{Action, NewRequest, Requests};
@@ -68,7 +68,7 @@ impl SeenRequests {
             return false;
         };
         tokens.insert(position, token);
-        if tokens.len() > TOKENS_MAX
+        if tokens.len() > TOKENS_MAX.get()
             && let Some(lowest) = tokens.pop_front()
         {
             window.floor = lowest;
@@ -80,7 +80,7 @@ impl SeenRequests {
 /// How many pairs of peer and boot are remembered.
 const BOOTS_MAX: usize = 256;
 /// How many tokens are remembered for each of them.
-const TOKENS_MAX: usize = 16_384;
+const TOKENS_MAX: Threshold<usize> = Threshold::new("node_forwarded_tokens", 16_384);
 
 impl Requests {
     pub(crate) fn forward(

@@ -11,7 +11,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_protocol::{Answer, Turn};
-use norikv_types::{GroupId, Mono};
+use norikv_types::{GroupId, Mono, Threshold};
 
 use super::pending::Stage;
 use super::{Action, Requests};
@@ -46,7 +46,7 @@ impl TurnQueues {
     }
 
     fn note_departure(&mut self, now: Mono, waiter: u64) {
-        self.departed.truncate(DEPARTED_MAX - 1);
+        self.departed.truncate(DEPARTED_MAX.get() - 1);
         self.departed.push_front((waiter, now));
     }
 
@@ -95,8 +95,8 @@ impl Requests {
         }
         // Waiters hold requests, and must leave most of the node's table to other clients.
         let places_max = cx.config.limits.calls_max as usize / 4;
-        let is_full =
-            places.len() >= QUEUE_LENGTH_MAX || self.turns.place_count + places.len() >= places_max;
+        let is_full = places.len() >= QUEUE_LENGTH_MAX.get()
+            || self.turns.place_count + places.len() >= places_max;
         let action = if turn.is_leaving() {
             self.turns.note_departure(cx.now, turn.waiter);
             respond(false)
@@ -190,6 +190,6 @@ const fn respond(granted: bool) -> Action {
 }
 
 /// Each request takes time in proportion to the length of its queue.
-const QUEUE_LENGTH_MAX: usize = 1_024;
-const DEPARTED_MAX: usize = 256;
+const QUEUE_LENGTH_MAX: Threshold<usize> = Threshold::new("node_lock_queue_length", 1_024);
+const DEPARTED_MAX: Threshold<usize> = Threshold::new("node_departed_waiters", 256);
 const DEPARTED_FOR: Duration = Duration::from_secs(1);

@@ -7,7 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use norikv_protocol::Consistency;
-use norikv_types::{GroupId, NodeId};
+use norikv_types::{GroupId, NodeId, Threshold};
 
 use super::gather::LocalRead;
 use super::merge::{share, tight_share};
@@ -227,7 +227,7 @@ impl ScatterGather {
         let mut limit = self.share_of(groups.len());
         if query.listing.delimiter.is_some() {
             // Every group may have keys under every common prefix.
-            limit = limit.max(query.limit.min(PREFIXES_PER_GROUP));
+            limit = limit.max(query.limit.min(PREFIXES_PER_GROUP.get()));
         }
         GroupsScan {
             groups,
@@ -250,4 +250,4 @@ impl ScatterGather {
 }
 
 /// Bounds the seeks of one page of a scan with a delimiter.
-const PREFIXES_PER_GROUP: u32 = 100;
+const PREFIXES_PER_GROUP: Threshold<u32> = Threshold::new("node_scan_prefixes", 100);

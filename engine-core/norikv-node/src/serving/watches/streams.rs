@@ -21,7 +21,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_types::{GroupId, LogIndex, Mono, NodeId};
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, Threshold};
 
 use self::buffer::Buffer;
 use self::filter::Filter;
@@ -304,7 +304,7 @@ impl Streams {
             .values()
             .map(|remote| remote.buffer.bytes())
             .sum::<usize>()
-            > BUFFERED_BYTES_MAX
+            > BUFFERED_BYTES_MAX.get()
             && let Some(largest) = self
                 .groups
                 .values_mut()
@@ -405,7 +405,7 @@ fn is_reachable(liveness: &Liveness, node: NodeId) -> bool {
     !liveness.is_down(node) && !liveness.is_silent(node)
 }
 
-const BUFFERED_BYTES_MAX: usize = 8 << 20;
+const BUFFERED_BYTES_MAX: Threshold<usize> = Threshold::new("node_stream_buffer_bytes", 8 << 20);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 const TIMEOUT_DOUBLINGS_MAX: u32 = 5;

@@ -17,7 +17,7 @@ use core::time::Duration;
 
 use nori_raft::{Entry, Payload};
 use norikv_protocol::{Answer, Failure, WatchPage};
-use norikv_types::{GroupId, LogIndex, Mono, NodeId};
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, Threshold};
 
 use super::REMOTE_WAIT;
 use super::cursor::{Cursor, Feed, State, rotate};
@@ -176,7 +176,7 @@ impl Subscriptions {
             return;
         }
         self.by_peer
-            .retain(|_, subscription| cx.now < subscription.pulled_at + FORGET_AFTER);
+            .retain(|_, subscription| cx.now < subscription.pulled_at + FORGET_AFTER.get());
         for (peer, subscription) in &mut self.by_peer {
             if let Some(pull) = subscription.open.as_mut().filter(|pull| !pull.is_reading) {
                 pull.begin_read(cx, replicas, &subscription.filter);
@@ -190,7 +190,7 @@ impl Subscriptions {
             .values()
             .map(|subscription| match &subscription.open {
                 Some(pull) if !pull.is_reading => pull.respond_at,
-                _ => subscription.pulled_at + FORGET_AFTER,
+                _ => subscription.pulled_at + FORGET_AFTER.get(),
             });
         self.due = due.min();
     }
@@ -363,4 +363,5 @@ fn may_match(filter: &PrefixSet, entry: &Entry) -> bool {
 /// Positions that have moved without an event are reported this soon, since a backup waits for them.
 const PROGRESS_WAIT: Duration = Duration::from_millis(250);
 const BEHIND_MAX: Duration = Duration::from_secs(1);
-const FORGET_AFTER: Duration = Duration::from_secs(30);
+const FORGET_AFTER: Threshold<Duration> =
+    Threshold::new("node_subscription_lifetime_ms", Duration::from_secs(30));

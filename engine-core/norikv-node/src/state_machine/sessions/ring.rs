@@ -81,7 +81,7 @@ impl Ring {
     /// Forgets the oldest write if the ring exceeds its byte limit, and returns its number. A
     /// single write never exceeds it.
     pub(super) fn pop_excess(&mut self) -> Option<u64> {
-        let is_over = self.bytes > SESSION_BYTES_MAX && self.order.len() > 1;
+        let is_over = self.bytes > SESSION_BYTES_MAX.get() && self.order.len() > 1;
         is_over.then(|| self.pop())?
     }
 

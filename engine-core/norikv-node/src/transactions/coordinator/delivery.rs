@@ -9,6 +9,7 @@
 //! writes.** Recovery relies on this when it finds no record.
 
 use norikv_protocol::Failure;
+use norikv_types::Threshold;
 
 use super::{Env, HeldLock};
 use crate::base::ids::TaskId;
@@ -82,7 +83,7 @@ impl Delivery {
     }
 
     pub(super) fn has_large_record_of(&self, attempt: AttemptId) -> bool {
-        self.attempt == attempt && self.held_bytes >= LARGE_RECORD_BYTES
+        self.attempt == attempt && self.held_bytes >= LARGE_RECORD_BYTES.get()
     }
 
     pub(super) const fn held_bytes(&self) -> u64 {
@@ -90,4 +91,5 @@ impl Delivery {
     }
 }
 
-const LARGE_RECORD_BYTES: u64 = 32 << 10;
+const LARGE_RECORD_BYTES: Threshold<u64> =
+    Threshold::new("node_large_commit_record_bytes", 32 << 10);

@@ -5,7 +5,7 @@
 
 use alloc::vec::Vec;
 
-use norikv_types::LogIndex;
+use norikv_types::{LogIndex, Threshold};
 
 use super::Keys;
 
@@ -37,13 +37,13 @@ impl Evicted {
 
     /// Adds an event. Indexes never descend.
     pub(super) fn add(&mut self, key: &[u8], index: LogIndex) {
-        if index.0.saturating_sub(self.started.0) > GENERATION_ENTRIES {
+        if index.0.saturating_sub(self.started.0) > GENERATION_ENTRIES.get() {
             self.floor = self.floor.max(self.older.last_of(Keys::Prefix(&[])));
             self.older = core::mem::take(&mut self.newer);
             self.started = index;
         }
         self.newer
-            .add(key.get(..PREFIX_BYTES_MAX).unwrap_or(key), index);
+            .add(key.get(..PREFIX_BYTES_MAX.get()).unwrap_or(key), index);
     }
 
     /// No event of `keys` was evicted after this index.
@@ -63,7 +63,7 @@ impl Prefixes {
             return;
         }
         self.cover(key.to_vec(), index);
-        if self.0.len() > PREFIXES_MAX {
+        if self.0.len() > PREFIXES_MAX.get() {
             // Merging the closest neighbours loses the least.
             let shared = self
                 .0
@@ -91,7 +91,8 @@ fn common_prefix<'a>(one: &'a [u8], other: &[u8]) -> &'a [u8] {
     &one[..one.iter().zip(other).take_while(|(a, b)| a == b).count()]
 }
 
-const PREFIXES_MAX: usize = 16;
-const PREFIX_BYTES_MAX: usize = 64;
+const PREFIXES_MAX: Threshold<usize> = Threshold::new("node_evicted_prefixes", 16);
+const PREFIX_BYTES_MAX: Threshold<usize> = Threshold::new("node_evicted_prefix_bytes", 64);
 /// The summary covers at least this many log entries.
-const GENERATION_ENTRIES: u64 = 1 << 18;
+const GENERATION_ENTRIES: Threshold<u64> =
+    Threshold::new("node_evicted_generation_entries", 1 << 18);

@@ -69,7 +69,7 @@ impl Inner {
         let (mut keys, mut bytes) = (0, 0);
         let next = loop {
             match entries.next()? {
-                Some((key, _)) if keys < STEP_KEYS && bytes < STEP_BYTES => {
+                Some((key, _)) if keys < STEP_KEYS.get() && bytes < STEP_BYTES => {
                     (keys, bytes) = (keys + 1, bytes + key.len());
                     let group = (self.placement).group_of(shard_of(&key[INDEX_PREFIX.len()..]));
                     if sweep.groups.binary_search(&group).is_ok() {

@@ -40,7 +40,7 @@ fn unflushed_positions_are_bounded_and_include_the_latest() {
     let mut positions = Positions::opened(at(0));
     for index in 1..=100_000 {
         positions.applied(SeqNo(index), at(index));
-        assert!(positions.unflushed.len() <= UNFLUSHED_MAX);
+        assert!(positions.unflushed.len() <= UNFLUSHED_MAX.get());
         let last = positions.unflushed.back().copied();
         assert_eq!(last, Some((SeqNo(index), at(index))));
     }

@@ -14,7 +14,7 @@ use alloc::collections::BTreeMap;
 
 use norikv_placement::Tenant;
 use norikv_protocol::Source;
-use norikv_types::Mono;
+use norikv_types::{Mono, Threshold};
 
 use super::fair_queue::FairQueue;
 use crate::base::context::Context;
@@ -72,11 +72,11 @@ pub(in crate::serving::requests) struct Slot {
 }
 
 impl Class {
-    pub(super) const fn of(work: &Work) -> Self {
+    pub(super) fn of(work: &Work) -> Self {
         match (work, work.command()) {
             (Work::Get { .. } | Work::GetGroup { .. }, _) => Self::Get,
             (_, None) => Self::Scan,
-            (_, Some(command)) if command.len() <= SMALL_WRITE_BYTES_MAX => Self::SmallWrite,
+            (_, Some(command)) if command.len() <= SMALL_WRITE_BYTES_MAX.get() => Self::SmallWrite,
             (_, Some(_)) => Self::LargeWrite,
         }
     }
@@ -241,6 +241,6 @@ pub(super) fn request_bytes(work: &Work) -> u64 {
 }
 
 const OVERHEAD: u64 = 256;
-const SMALL_WRITE_BYTES_MAX: usize = 4 << 10;
+const SMALL_WRITE_BYTES_MAX: Threshold<usize> = Threshold::new("node_small_write_bytes", 4 << 10);
 /// More would only wait for the send windows.
 const WINDOW_MAX: u64 = 8 << 20;

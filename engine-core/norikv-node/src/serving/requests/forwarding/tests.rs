@@ -13,7 +13,7 @@ fn duplicate_request_is_detected() {
 #[test]
 fn request_older_than_the_window_counts_as_duplicate() {
     let mut seen = SeenRequests::default();
-    let last = TOKENS_MAX as u64 + 10;
+    let last = TOKENS_MAX.get() as u64 + 10;
     for token in 1..=last {
         assert!(seen.record_if_new(NodeId(2), 7, token));
     }

@@ -5,7 +5,7 @@
 
 use alloc::collections::VecDeque;
 
-use norikv_types::LogIndex;
+use norikv_types::{LogIndex, Threshold};
 
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
@@ -40,7 +40,7 @@ impl Buffer {
             Some((last, since)) if *last == filter || *since == batch.after => *last = filter,
             _ => self.versions.push_back((filter, batch.after)),
         }
-        if self.versions.len() > VERSIONS_MAX {
+        if self.versions.len() > VERSIONS_MAX.get() {
             // The watches of this version now start at the next one, which only serves them less.
             self.versions.remove(1);
         }
@@ -104,4 +104,4 @@ pub(in crate::serving::watches) const fn cost(streamed: &StreamedEvent) -> usize
     event_bytes(&streamed.event) + 128
 }
 
-const VERSIONS_MAX: usize = 64;
+const VERSIONS_MAX: Threshold<usize> = Threshold::new("node_stream_filter_versions", 64);

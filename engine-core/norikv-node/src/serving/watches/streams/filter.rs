@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use core::ops::Bound::{Excluded, Unbounded};
 
 use bytes::Bytes;
+use norikv_types::Threshold;
 
 use crate::wire::{FilterUpdate, FilterVersion};
 
@@ -76,7 +77,7 @@ impl Filter {
         for (version, usage) in self.by_version.range((Excluded(base), Unbounded)) {
             update.added.push(usage.prefix.clone());
             bytes += usage.prefix.len();
-            if bytes >= UPDATE_BYTES {
+            if bytes >= UPDATE_BYTES.get() {
                 update.version = *version;
                 break;
             }
@@ -93,4 +94,4 @@ impl Filter {
     }
 }
 
-const UPDATE_BYTES: usize = 256 << 10;
+const UPDATE_BYTES: Threshold<usize> = Threshold::new("node_stream_update_bytes", 256 << 10);
