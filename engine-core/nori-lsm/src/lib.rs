@@ -74,6 +74,9 @@ pub use read::iter::Iter;
 pub use read::resolve::Versioned;
 pub use read::salvage::{Hole, Salvage};
 pub use read::snapshot::Snapshot;
+#[cfg(feature = "mutants")]
+#[doc(hidden)]
+pub use read::visits::entries_visited;
 pub use store::backup::{Backups, Generation, Pruned};
 pub use store::ingest::Ingestion;
 pub use store::keyspace::Keyspace;

@@ -4,4 +4,6 @@
 
 pub(crate) mod batch;
 pub(crate) mod memtable;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod range_set;

@@ -18,6 +18,8 @@ pub(crate) mod salvage;
 pub(crate) mod snapshot;
 pub(crate) mod source;
 pub(crate) mod view;
+#[cfg(feature = "mutants")]
+pub(crate) mod visits;
 
 use alloc::sync::Arc;
 

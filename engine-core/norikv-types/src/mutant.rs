@@ -568,6 +568,23 @@ mutants! {
     /// If the only intact replica is an entry behind, the group never elects a leader.
     SuspendedRejectsOlderSnapshot: "norikv-node", Unit,
         "rejects an older snapshot although the suspended replica's log has the entries since";
+    /// Each piece of a split gap keeps the whole count, so a registry multiplies it until it overflows.
+    GapCountMultiplies: "nori-lsm", Storage,
+        "adds up the entry counts of the gaps that a scan crosses";
+    /// The seqnos of those writes are then used again.
+    UnflushedLogIgnored: "nori-lsm", Storage,
+        "opens with an external log although its own log has unflushed writes";
+    /// They then show outdated and deleted keys, and no hole warns of it.
+    SalvageSpansKeyspaces: "nori-lsm", Storage,
+        "omits the unreadable blocks of other keyspaces from a salvage";
+    /// Such a hole can never be filled.
+    HoleEndRejected: "nori-lsm", Storage,
+        "rejects a range deletion of a hole that reaches the end of its keyspace";
+    /// The store cannot be repaired, although another copy has the data.
+    RepairNeedsEveryFile: "nori-lsm", Storage, "fails to open for repair if a file is missing";
+    /// The transaction is then not serializable.
+    CommitIgnoresExpiry: "nori-lsm", Storage,
+        "commits a transaction although a value that it read has expired";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -157,7 +157,11 @@ impl Batch {
     ) -> &mut Self {
         let (start, mut end) = keys::tree_range(keyspace, &bounds);
         // An end above every possible key means the end of the keyspace. Holes have such ends.
-        if end.len() as u64 > TREE_KEY_BYTES_MAX && keys::round_up(&end) == keys::end_of(keyspace) {
+        let is_above_all =
+            end.len() as u64 > TREE_KEY_BYTES_MAX && keys::round_up(&end) == keys::end_of(keyspace);
+        #[cfg(feature = "mutants")]
+        let is_above_all = is_above_all && !super::mutants::rejects_hole_end();
+        if is_above_all {
             end = keys::end_of(keyspace);
         }
         if end.len() as u64 > TREE_KEY_BYTES_MAX {

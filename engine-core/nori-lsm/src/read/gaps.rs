@@ -35,6 +35,8 @@ impl Crossing {
                 end: edge,
                 at,
                 now,
+                #[cfg(feature = "mutants")]
+                entries: 0,
             },
             steps: 0,
             is_long: false,
@@ -46,6 +48,8 @@ impl Crossing {
     pub(super) fn advance(&mut self, view: &View, key: &[u8]) -> Option<Gap> {
         self.steps += GAP_ENTRIES_MIN.get();
         self.is_long |= self.steps > GAP_ENTRIES_MIN.get();
+        #[cfg(feature = "mutants")]
+        super::mutants::count_steps(&mut self.gap);
         let Gap { at, now, .. } = self.gap;
         let mut known = view.levels.gaps.around(key, at, now)?;
         let since = known.at;
@@ -59,12 +63,18 @@ impl Crossing {
             return None;
         }
         for memtable in view.memtables() {
-            memtable.puts_between(since, at, |put| known.exclude(put, key))?;
+            memtable.puts_between(since, at, |put| {
+                #[cfg(feature = "mutants")]
+                super::visits::count();
+                known.exclude(put, key);
+            })?;
         }
         if !known.contains(key) {
             return None;
         }
         self.gap.join(&known.start, &known.end);
+        #[cfg(feature = "mutants")]
+        super::mutants::count_crossed(&mut self.gap, &known);
         Some(known)
     }
 

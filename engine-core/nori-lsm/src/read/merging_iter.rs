@@ -140,6 +140,8 @@ impl MergingIter {
     }
 
     fn step(&mut self, by: impl FnOnce(&mut Source) -> Result<(), Error>) -> Result<(), Error> {
+        #[cfg(feature = "mutants")]
+        super::visits::count();
         #[cfg(test)]
         {
             self.moves += 1;

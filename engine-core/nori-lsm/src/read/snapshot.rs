@@ -30,6 +30,10 @@ impl Snapshot {
     /// The view in which to read the keyspace of `key`, a key of the tree.
     pub(crate) fn view_of(&self, key: &[u8]) -> Arc<View> {
         let view = self.pin.view();
+        #[cfg(feature = "mutants")]
+        if super::mutants::salvages_all_keyspaces() {
+            return view;
+        }
         match &view.salvaged {
             Some((keyspace, original)) if *keyspace != keys::id_of(key) => Arc::clone(original),
             _ => view,

@@ -14,3 +14,11 @@ pub(super) fn reuse_table_numbers(live: &mut LiveSet) {
         live.next_table = live.tables.len() as u64 + 1;
     }
 }
+
+pub(super) fn ignores_unflushed_log() -> bool {
+    breaks(Mutant::UnflushedLogIgnored)
+}
+
+pub(super) fn needs_every_file() -> bool {
+    breaks(Mutant::RepairNeedsEveryFile)
+}

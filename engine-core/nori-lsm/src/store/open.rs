@@ -71,7 +71,10 @@ pub(crate) fn open(
         None => false,
     };
     let mut recovered = manifest::recover(&*store, has_log)?;
-    if writable && log.is_none() {
+    let is_external = writable && log.is_none();
+    #[cfg(feature = "mutants")]
+    let is_external = is_external && !mutants::ignores_unflushed_log();
+    if is_external {
         replay::check_flushed(&*store, &recovered.live)?;
     }
     let table_bytes_max = match log {

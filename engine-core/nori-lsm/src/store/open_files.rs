@@ -77,6 +77,10 @@ impl Opener<'_> {
                     ..
                 },
             ) => {
+                #[cfg(feature = "mutants")]
+                if super::mutants::needs_every_file() {
+                    return Err(error);
+                }
                 self.tolerate(error)?;
                 Ok(Arc::new(MissingObject(id)))
             }

@@ -39,6 +39,9 @@ pub(crate) struct Gap {
     /// The snapshot that found it empty.
     pub(crate) at: SeqNo,
     pub(crate) now: WallMs,
+    /// Only for [`Mutant::GapCountMultiplies`](norikv_types::Mutant::GapCountMultiplies).
+    #[cfg(feature = "mutants")]
+    pub(crate) entries: u64,
 }
 
 impl Gaps {

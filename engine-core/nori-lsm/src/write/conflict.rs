@@ -38,6 +38,10 @@ impl Watch {
     /// Whether a key that was read has changed or expired. Expiry is not a write, so only the clock
     /// shows it.
     pub(crate) fn is_outdated(&self, current: &Current) -> bool {
+        #[cfg(feature = "mutants")]
+        if super::mutants::ignores_expiry() {
+            return self.is_hit();
+        }
         self.is_hit() || self.reads.expires_at.is_some_and(|at| at <= current.now())
     }
 

@@ -9,3 +9,7 @@ use crate::read::Current;
 pub(super) fn unflushed_log_end(current: &Current) -> Option<Lsn> {
     breaks(Mutant::UnflushedLogReleased).then(|| current.view().active.log_end())
 }
+
+pub(super) fn ignores_expiry() -> bool {
+    breaks(Mutant::CommitIgnoresExpiry)
+}

@@ -6,6 +6,7 @@ fn gap(start: u32, end: u32, at: u64) -> Gap {
         end: Bytes::copy_from_slice(&end.to_be_bytes()),
         at: SeqNo(at),
         now: WallMs(0),
+        entries: 0,
     }
 }
 

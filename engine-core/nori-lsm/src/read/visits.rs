@@ -1,0 +1,20 @@
+//! Counts the work of scans, so that tests can bound it without measuring time.
+
+extern crate std;
+
+use core::cell::Cell;
+
+std::thread_local! {
+    static VISITED: Cell<u64> = const { Cell::new(0) };
+}
+
+/// The number of entries that this thread has visited in all stores: the moves of its merges, in
+/// scans and in compactions, and the puts that it has checked against gaps.
+#[must_use]
+pub fn entries_visited() -> u64 {
+    VISITED.get()
+}
+
+pub(super) fn count() {
+    VISITED.set(VISITED.get() + 1);
+}
