@@ -10,7 +10,7 @@
 
 use bytes::Bytes;
 use nori_sstable::SeqNo;
-use norikv_types::WallMs;
+use norikv_types::{Threshold, WallMs};
 
 use crate::read::view::View;
 use crate::tree::gaps::Gap;
@@ -35,6 +35,8 @@ impl Crossing {
                 end: edge,
                 at,
                 now,
+                #[cfg(feature = "mutants")]
+                entries: 0,
             },
             steps: 0,
             is_long: false,
@@ -44,8 +46,10 @@ impl Crossing {
     /// Counts [`GAP_ENTRIES_MIN`] more steps, which ended at `key`. Returns a range around `key`
     /// that the cursor can jump over, if one is known and the steps have paid for checking it.
     pub(super) fn advance(&mut self, view: &View, key: &[u8]) -> Option<Gap> {
-        self.steps += GAP_ENTRIES_MIN;
-        self.is_long |= self.steps > GAP_ENTRIES_MIN;
+        self.steps += GAP_ENTRIES_MIN.get();
+        self.is_long |= self.steps > GAP_ENTRIES_MIN.get();
+        #[cfg(feature = "mutants")]
+        super::mutants::count_steps(&mut self.gap);
         let Gap { at, now, .. } = self.gap;
         let mut known = view.levels.gaps.around(key, at, now)?;
         let since = known.at;
@@ -59,12 +63,18 @@ impl Crossing {
             return None;
         }
         for memtable in view.memtables() {
-            memtable.puts_between(since, at, |put| known.exclude(put, key))?;
+            memtable.puts_between(since, at, |put| {
+                #[cfg(feature = "mutants")]
+                super::visits::count();
+                known.exclude(put, key);
+            })?;
         }
         if !known.contains(key) {
             return None;
         }
         self.gap.join(&known.start, &known.end);
+        #[cfg(feature = "mutants")]
+        super::mutants::count_crossed(&mut self.gap, &known);
         Some(known)
     }
 
@@ -80,6 +90,6 @@ impl Crossing {
 }
 
 /// The number of entries that a cursor skips without finding a live key before it looks for a gap.
-pub(crate) const GAP_ENTRIES_MIN: u64 = 16;
+pub(crate) const GAP_ENTRIES_MIN: Threshold<u64> = Threshold::new("lsm_gap_entries", 16);
 /// Looking at this many puts costs as much as stepping over one entry.
 const PUTS_PER_ENTRY: u64 = 4;
