@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_env::sync::Mutex;
 use nori_sstable::SeqNo;
-use norikv_types::WallMs;
+use norikv_types::{Threshold, WallMs};
 
 use crate::base::keys::successor;
 use crate::tree::guards::KeyRange;
@@ -39,6 +39,9 @@ pub(crate) struct Gap {
     /// The snapshot that found it empty.
     pub(crate) at: SeqNo,
     pub(crate) now: WallMs,
+    /// Only for [`Mutant::GapCountMultiplies`](norikv_types::Mutant::GapCountMultiplies).
+    #[cfg(feature = "mutants")]
+    pub(crate) entries: u64,
 }
 
 impl Gaps {
@@ -51,7 +54,7 @@ impl Gaps {
     pub(crate) fn remember(&self, gap: Gap) {
         debug_assert!(gap.start < gap.end, "a gap is not empty");
         let mut known = self.0.lock();
-        if known.bytes > BYTES_MAX {
+        if known.bytes > BYTES_MAX.get() {
             *known = Known::default();
         }
         let first = known.gaps.partition_point(|old| old.end <= gap.start);
@@ -129,7 +132,7 @@ impl Gap {
 }
 
 /// Once the gaps take more memory than this, all are forgotten. About 2,000 gaps fit.
-const BYTES_MAX: usize = 256 << 10;
+const BYTES_MAX: Threshold<usize> = Threshold::new("lsm_gap_bytes", 256 << 10);
 /// The size of a gap without its keys. A constant, so that all targets forget gaps at the same time.
 const GAP_BYTES: usize = 80;
 

@@ -6,6 +6,7 @@ fn gap(start: u32, end: u32, at: u64) -> Gap {
         end: Bytes::copy_from_slice(&end.to_be_bytes()),
         at: SeqNo(at),
         now: WallMs(0),
+        entries: 0,
     }
 }
 
@@ -34,5 +35,5 @@ fn memory_is_bounded() {
     }
     let known = gaps.0.lock();
     assert_eq!(known.bytes, known.gaps.iter().map(Gap::bytes).sum());
-    assert!(known.bytes < BYTES_MAX + 4 * GAP_BYTES);
+    assert!(known.bytes < BYTES_MAX.get() + 4 * GAP_BYTES);
 }

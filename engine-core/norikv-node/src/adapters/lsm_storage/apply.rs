@@ -57,7 +57,7 @@ impl Inner {
         )
         .reusing(changes, events);
         let pinned = self.pins.awaited(group);
-        while machine.bytes() < BATCH_BYTES
+        while machine.bytes() < BATCH_BYTES.get()
             && let Some(entry) = entries.next()
         {
             decided.push(machine.execute(entry)?);
