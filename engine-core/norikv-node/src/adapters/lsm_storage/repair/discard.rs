@@ -49,8 +49,10 @@ impl Inner {
         discard: u64,
         holes: &[Hole],
     ) -> Result<(), PortError> {
-        let has_client_keys = |hole: &Hole| describe_lost(&hole.range).is_some();
-        if group == GroupId::MAP || !holes.iter().all(has_client_keys) {
+        // A rebuild has no holes, so it may be of the map too.
+        let has_client_keys =
+            |hole: &Hole| group != GroupId::MAP && describe_lost(&hole.range).is_some();
+        if !holes.iter().all(has_client_keys) {
             return Err(rejected(group, "only clients' keys can be discarded"));
         }
         self.frozen_writer(group, discard)?.invalidate_index()?;

@@ -47,7 +47,7 @@ impl Replica {
 
 #[test]
 fn pieces_depend_on_neither_batches_nor_compactions_nor_snapshots() {
-    for seed in 0..norikv_test_support::budget(26) {
+    for seed in norikv_test_support::budget::sample(0..26) {
         let log = random_log(seed, 400);
         let (in_memory, compacted, copied) = (Replica::new(), Replica::new(), Replica::new());
         in_memory.storage.apply(GROUP, &log).unwrap();
