@@ -132,7 +132,7 @@ impl Node {
         }
         let mut cx = Context::new(config, router, meter, now)?;
         let replicas = LocalReplicas::restore(&mut cx, restored)?;
-        let config = &cx.config;
+        let (config, lifecycle) = (&cx.config, Lifecycle::new(&cx, &replicas));
         let map = MapCopy::new(config, now);
         let mut node = Self {
             replicas,
@@ -149,7 +149,7 @@ impl Node {
             liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
             absences: Absences::default(),
-            lifecycle: Lifecycle::default(),
+            lifecycle,
             bootstrap: Bootstrap::new(config, now),
             map,
             map_tasks: MapTasks::default(),
@@ -159,9 +159,6 @@ impl Node {
             halted: None,
             cx,
         };
-        if node.replicas.iter().next().is_some() {
-            node.lifecycle.schedule_member_queries(&node.cx);
-        }
         node.cx.metrics.members(&node.liveness.members(&node.map));
         node.drain_membership();
         node.bootstrap.decide(&mut node.cx);

@@ -290,10 +290,11 @@ impl MapTasks {
         Some(task)
     }
 
-    /// Whether the node itself has a task with this goal.
-    pub(crate) fn has_internal(&self, goal: &MapGoal) -> bool {
+    /// Whether `goal` is a change that the node itself is making already.
+    pub(crate) fn is_redundant(&self, goal: &MapGoal) -> bool {
         let mut tasks = self.by_id.values();
-        tasks.any(|task| task.goal == *goal && matches!(task.requester, Requester::Internal))
+        matches!(goal, MapGoal::Change(_) | MapGoal::Plan)
+            && tasks.any(|task| task.goal == *goal && matches!(task.requester, Requester::Internal))
     }
 }
 

@@ -15,6 +15,7 @@ use core::time::Duration;
 
 use norikv_types::{GroupId, Mono, Threshold};
 
+use super::snapshots::Snapshots;
 use crate::base::context::Context;
 use crate::membership::liveness::Liveness;
 use crate::replicas::{LocalReplica, LocalReplicas};
@@ -36,6 +37,20 @@ enum Absence {
 }
 
 impl Absences {
+    /// Releases the entries that neither a follower nor a snapshot transfer needs.
+    pub(crate) fn release_log(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        liveness: &Liveness,
+        snapshots: &Snapshots,
+        group: GroupId,
+    ) {
+        if !self.retains(cx, replicas, liveness, group) {
+            replicas.release(cx, group, snapshots.oldest_needed(group, cx.now));
+        }
+    }
+
     /// Updates the state of `group`, and returns whether it must release no entry.
     pub(crate) fn retains(
         &mut self,

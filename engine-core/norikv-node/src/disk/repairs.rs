@@ -46,7 +46,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_protocol::{Admin, Failure, RepairState};
-use norikv_types::{GroupId, Mono, NodeId};
+use norikv_types::{GroupId, Mono, NodeId, Version};
 
 use self::calls::{Caller, Calls, Completion};
 use self::command::Command;
@@ -56,7 +56,7 @@ use super::snapshots::Snapshots;
 use crate::base::context::Context;
 use crate::host::Stored;
 use crate::membership::bootstrap::Bootstrap;
-use crate::membership::lifecycle::Lifecycle;
+use crate::membership::lifecycle::{self, AfterDrain, Lifecycle};
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::ports::{Damage, RepairResponse};
@@ -133,14 +133,29 @@ impl Repairs {
         Ok(())
     }
 
-    /// Whether the recovering replica of `group` may be erased, since `leader` has just read the whole group.
-    /// If not, call this again later. Below cluster version 5 no peer can tell.
-    pub(crate) fn may_erase(&mut self, env: &mut Env<'_>, group: GroupId, leader: NodeId) -> bool {
+    /// What becomes of the recovering replica of `group`, which `leader` has invited at `since`. After `None`,
+    /// call this again for the next invitation.
+    pub(crate) fn plan_rejoin(
+        &mut self,
+        env: &mut Env<'_>,
+        group: GroupId,
+        leader: NodeId,
+        since: Version,
+    ) -> Option<AfterDrain> {
+        if !lifecycle::can_keep_tables(env.cx, since) {
+            return Some(AfterDrain::Erase);
+        }
+        if env.lifecycle.has_space_for(env.cx, env.replicas, group) {
+            return Some(AfterDrain::Rejoin { since });
+        }
+        // The tables may be erased once the leader has read the whole group. Below cluster version 5 no peer
+        // can tell.
         self.poll_soon(env.cx.now);
-        !env.can_call_peers()
+        let may_erase = !env.can_call_peers()
             || self
                 .peer_checks
-                .poll(env.cx, &mut self.calls, group, leader)
+                .poll(env.cx, &mut self.calls, group, leader);
+        may_erase.then_some(AfterDrain::Erase)
     }
 
     pub(crate) fn fail_commands(&mut self, cx: &mut Context, failure: &Failure) {

@@ -112,6 +112,15 @@ enum Transition {
 }
 
 impl Lifecycle {
+    pub(crate) fn new(cx: &Context, replicas: &LocalReplicas) -> Self {
+        let mut lifecycle = Self::default();
+        // A replica may have been removed while the node was down.
+        if replicas.iter().next().is_some() {
+            lifecycle.schedule_member_queries(cx);
+        }
+        lifecycle
+    }
+
     /// When the next member queries are due.
     pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
         self.query_at

@@ -145,12 +145,24 @@ impl Liveness {
         }
     }
 
-    /// Introduces the cluster's `nodes` to SWIM. There is no connection to the `unconnected` ones.
-    pub(crate) fn meet(&mut self, now: Mono, nodes: &[NodeId], unconnected: Vec<NodeId>) {
-        for node in unconnected {
-            self.disconnect(now, node);
+    /// Introduces the members of a new map to SWIM. The node's first map also tells it the cluster version,
+    /// which may exclude peers that are connected already.
+    pub(crate) fn follow_map(
+        &mut self,
+        cx: &mut Context,
+        bootstrap: &mut Bootstrap,
+        map: &MapCopy,
+        is_first: bool,
+    ) {
+        if is_first {
+            for peer in bootstrap.reject_older_peers(cx, map.version()) {
+                self.disconnect(cx.now, peer);
+            }
         }
-        self.membership.meet(now, nodes);
+        for node in map.unconnected(cx, bootstrap) {
+            self.disconnect(cx.now, node);
+        }
+        self.membership.meet(cx.now, map.nodes());
     }
 
     pub(crate) fn handle_packet(&mut self, now: Mono, from: NodeId, bytes: Bytes) {

@@ -26,9 +26,7 @@ impl Node {
             Admin::ChangeReplicas { group, add, remove } => (group, Work::Change { add, remove }),
             Admin::Transfer { group, to } => (group, Work::Transfer { to }),
             Admin::Flush { group } => {
-                let begun = self.replicas.flush_for_client(&mut self.cx, group);
-                self.cx
-                    .reply_to_host(request, CallKind::Admin, self.cx.now, begun);
+                self.replicas.flush_for_client(&mut self.cx, request, group);
                 return Ok(());
             }
             Admin::Recover {

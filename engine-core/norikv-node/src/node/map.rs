@@ -90,8 +90,7 @@ impl Node {
 
     /// Starts a task of the node itself. A change is not started while the same one is under way.
     fn start_own_task(&mut self, goal: MapGoal) {
-        let is_change = matches!(goal, MapGoal::Change(_) | MapGoal::Plan);
-        if !(is_change && self.map_tasks.has_internal(&goal)) {
+        if !self.map_tasks.is_redundant(&goal) {
             self.start_map_task(goal, Requester::Internal, self.cx.now + MAP_TIMEOUT);
         }
     }
@@ -124,16 +123,8 @@ impl Node {
         if !self.map.adopt(&mut self.cx, map) {
             return;
         }
-        if is_first {
-            let version = self.map.version();
-            for peer in self.bootstrap.reject_older_peers(&mut self.cx, version) {
-                self.liveness.disconnect(self.cx.now, peer);
-            }
-        }
         self.planner.map_changed();
-        let unconnected = self.map.unconnected(&self.cx, &self.bootstrap);
-        self.liveness
-            .meet(self.cx.now, self.map.nodes(), unconnected);
+        (self.liveness).follow_map(&mut self.cx, &mut self.bootstrap, &self.map, is_first);
         self.drain_membership();
         self.cx.emit_event(Event::MapLearnt { revision });
         self.resume_all_parked();

@@ -167,13 +167,9 @@ impl Node {
         self.release_log(group);
     }
 
-    /// Releases the entries that neither a follower nor a snapshot transfer needs.
     pub(super) fn release_log(&mut self, group: GroupId) {
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
-        if !self.absences.retains(cx, replicas, &self.liveness, group) {
-            let hold = self.snapshots.oldest_needed(group, cx.now);
-            replicas.release(cx, group, hold);
-        }
+        (self.absences).release_log(cx, replicas, &self.liveness, &self.snapshots, group);
     }
 
     pub(super) fn handle_installed(
@@ -237,10 +233,7 @@ impl Node {
         self.watches.note_reset(self.cx.now, group);
         let waiting = self.requests.table().of_group_here(group);
         self.retry_if_safe(waiting, "the replica handling it was removed");
-        self.cx.emit_event(match next {
-            AfterDrain::Erase => Event::ReplicaRemoved { group },
-            AfterDrain::Rejoin { since } => Event::ReplicaRejoins { group, since },
-        });
+        self.cx.emit_event(next.event(group));
         self.lifecycle.continue_if_drained(&mut self.cx, group);
     }
 
@@ -255,23 +248,15 @@ impl Node {
         boot: u64,
     ) {
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
-        if boot != cx.config.boot || !self.lifecycle.awaits_invitation(cx, replicas, group) {
+        if !(self.lifecycle).handle_invitation(cx, replicas, group, since, boot) {
             return;
         }
-        if !replicas.contains(group) {
-            return self.lifecycle.accept_invitation(cx, replicas, group, since);
+        if let Some(next) =
+            self.repair(|repairs, env| repairs.plan_rejoin(env, group, leader, since))
+        {
+            self.readiness.note_lost_vote(group);
+            self.stop_replica(group, next);
         }
-        let next = if !lifecycle::can_keep_tables(cx, since) {
-            AfterDrain::Erase
-        } else if self.lifecycle.has_space_for(cx, replicas, group) {
-            AfterDrain::Rejoin { since }
-        } else if self.repair(|repairs, env| repairs.may_erase(env, group, leader)) {
-            AfterDrain::Erase
-        } else {
-            return;
-        };
-        self.readiness.note_lost_vote(group);
-        self.stop_replica(group, next);
     }
 
     /// Starts a replica that has rejoined, or that a repair has made readable.

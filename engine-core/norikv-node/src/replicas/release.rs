@@ -7,9 +7,10 @@ use norikv_protocol::{Answer, Failure};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
 use super::LocalReplicas;
-use crate::Event;
 use crate::base::context::Context;
+use crate::base::context::metrics::CallKind;
 use crate::io::Output;
+use crate::{Event, RequestId};
 
 impl LocalReplicas {
     pub(crate) fn handle_flushed(&mut self, id: GroupId, index: LogIndex) {
@@ -117,18 +118,16 @@ impl LocalReplicas {
     }
 
     /// Begins a flush, since a client asks for one.
-    pub(crate) fn flush_for_client(
-        &self,
-        cx: &mut Context,
-        group: GroupId,
-    ) -> Result<Answer, Failure> {
-        let Some(replica) = self.get(group) else {
+    pub(crate) fn flush_for_client(&self, cx: &mut Context, request: RequestId, group: GroupId) {
+        let result = if let Some(replica) = self.get(group) {
+            // `flush_requested` stays as it is: if nothing is in memory, no completion of the flush is
+            // reported.
+            cx.outbox.push_back(Output::Flush);
+            Ok(Answer::Replicas(replica.members()))
+        } else {
             let message = format!("{} has no replica of {group}", cx.config.id);
-            return Err(Failure::refused(ErrorKind::Invalid, message));
+            Err(Failure::refused(ErrorKind::Invalid, message))
         };
-        // `flush_requested` stays as it is: if nothing is in memory, no completion of the flush is
-        // reported.
-        cx.outbox.push_back(Output::Flush);
-        Ok(Answer::Replicas(replica.members()))
+        cx.reply_to_host(request, CallKind::Admin, cx.now, result);
     }
 }

@@ -51,19 +51,27 @@ impl Lifecycle {
         is_lacking && cx.has_group(group) && !self.transitions.contains_key(&group)
     }
 
-    /// Follows an invitation, unless it is late or the replica does not fit. The leader repeats it.
-    pub(crate) fn accept_invitation(
+    /// Creates an empty replica, unless the invitation is late or the replica does not fit. The leader repeats
+    /// it. Returns whether it is for a recovering replica instead, which must then rejoin.
+    pub(crate) fn handle_invitation(
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
         group: GroupId,
         since: Version,
-    ) {
-        if self.has_space_for(cx, replicas, group)
+        boot: u64,
+    ) -> bool {
+        if boot != cx.config.boot || !self.awaits_invitation(cx, replicas, group) {
+            return false;
+        }
+        let is_recovering = replicas.contains(group);
+        if !is_recovering
+            && self.has_space_for(cx, replicas, group)
             && !self.is_late_invitation(cx, group, since.index)
         {
             self.create_empty(cx, group, since);
         }
+        is_recovering
     }
 
     /// Whether the disk has space for a new copy of `group`.

@@ -15,7 +15,7 @@ use crate::io::Output;
 use crate::membership::map::MapCopy;
 use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Item;
-use crate::{Lane, Origin, ReadToken};
+use crate::{Event, Lane, Origin, ReadToken};
 
 /// The outputs of a removed replica that the host has not completed yet.
 #[derive(Debug)]
@@ -37,6 +37,16 @@ pub(crate) enum AfterDrain {
     Rejoin {
         since: Version,
     },
+}
+
+impl AfterDrain {
+    /// The event with which the replica of `group` stops.
+    pub(crate) const fn event(self, group: GroupId) -> Event {
+        match self {
+            Self::Erase => Event::ReplicaRemoved { group },
+            Self::Rejoin { since } => Event::ReplicaRejoins { group, since },
+        }
+    }
 }
 
 impl Draining {
