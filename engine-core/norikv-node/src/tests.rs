@@ -3,6 +3,8 @@
 //! Postcard writes a variant as its position in the enum. Serde lists the variants, so a new one
 //! without a row fails these tests.
 
+pub(crate) mod scripted;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;

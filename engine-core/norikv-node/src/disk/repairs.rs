@@ -143,7 +143,7 @@ impl Repairs {
 
     pub(crate) fn fail_commands(&mut self, cx: &mut Context, failure: &Failure) {
         for command in core::mem::take(&mut self.commands).into_values() {
-            command.respond(cx, Err(failure.clone()));
+            command.finish(cx, &mut self.calls, Err(failure.clone()));
         }
     }
 
@@ -338,3 +338,6 @@ const ATTEMPTS_MAX: usize = 4;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const BUSY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const RETRY_APPLIES_INTERVAL: Duration = Duration::from_millis(500);
+
+#[cfg(test)]
+mod tests;

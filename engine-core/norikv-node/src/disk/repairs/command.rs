@@ -142,13 +142,18 @@ impl Command {
 
     /// Breaks once the operator has the response.
     pub(super) fn poll(&mut self, env: &mut Env<'_>, calls: &mut Calls) -> ControlFlow<()> {
-        self.advance(env, calls).map_break(|result| {
-            calls.cancel(Caller::Command(self.request));
-            self.respond(env.cx, result);
-        })
+        self.advance(env, calls)
+            .map_break(|result| self.finish(env.cx, calls, result))
     }
 
-    pub(super) fn respond(&self, cx: &mut Context, result: Result<Answer, Failure>) {
+    /// Responds to the operator. The command gets no more results, so the caller can drop it.
+    pub(super) fn finish(
+        &self,
+        cx: &mut Context,
+        calls: &mut Calls,
+        result: Result<Answer, Failure>,
+    ) {
+        calls.cancel(Caller::Command(self.request));
         cx.reply_to_host(self.request, CallKind::Admin, self.started, result);
     }
 
