@@ -36,7 +36,7 @@ use super::indexer::IndexState;
 use super::lsm_view::LsmView;
 use super::{Inner, checkpoints};
 use crate::ports::RepairResponse;
-use crate::ports::repair::{Content, Hole, Step, StoredState};
+use crate::ports::repair::{Content, Hole, RangeCopy, Step, StoredState};
 use crate::state_machine::{StateView as _, configuration_key, single_key};
 use crate::{Origin, PortError, PortErrorKind};
 
@@ -51,6 +51,9 @@ struct Writer<'a> {
 
 impl Inner {
     pub(super) fn repair(&self, group: GroupId, step: &Step) -> Result<RepairResponse, PortError> {
+        if !self.is_valid(group, step) {
+            return Err(rejected(group, "a peer has sent an invalid range or copy"));
+        }
         let mut retries = 0;
         let content = loop {
             // A corrupt table has holes only once it is surveyed.
@@ -58,7 +61,7 @@ impl Inner {
             match self.take_step(group, step) {
                 // The step has found another corrupt table, and can avoid its holes next time.
                 Err(error) if error.kind == PortErrorKind::Corrupt && retries < RETRIES_MAX => {
-                    retries += 1
+                    retries += 1;
                 }
                 result => break result?,
             }
@@ -67,6 +70,21 @@ impl Inner {
             state: self.writer(group)?.inspect(),
             content,
         })
+    }
+
+    /// Checks the parts of a step that come from a peer, before anything is written.
+    fn is_valid(&self, group: GroupId, step: &Step) -> bool {
+        match step {
+            Step::Read(holes) | Step::Discard { holes, .. } => {
+                (holes.iter()).all(|hole| self.is_in_group(group, &hole.range))
+            }
+            Step::Patch(RangeCopy { range, records, .. }) => {
+                self.is_in_group(group, range)
+                    && records.is_sorted_by(|(left, _), (right, _)| left < right)
+                    && records.iter().all(|(key, _)| range.contains(key))
+            }
+            _ => true,
+        }
     }
 
     fn take_step(&self, group: GroupId, step: &Step) -> Result<Content, PortError> {
@@ -106,10 +124,10 @@ impl Inner {
         })
     }
 
-    /// Whether all of `range` is in the records of `group`.
+    /// Whether `range` is not empty, and all of it is in the records of `group`.
     fn is_in_group(&self, group: GroupId, range: &Range<Bytes>) -> bool {
         let contains = |part: &Range<Bytes>| part.start <= range.start && range.end <= part.end;
-        self.ranges(group).iter().any(contains)
+        !range.is_empty() && self.ranges(group).iter().any(contains)
     }
 }
 

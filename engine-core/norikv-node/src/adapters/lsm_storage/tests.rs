@@ -454,6 +454,7 @@ mod damage;
 mod endings;
 mod in_memory;
 mod indexes;
+mod repair;
 mod snapshots;
 mod space;
 mod timers;

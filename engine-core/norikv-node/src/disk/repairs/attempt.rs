@@ -247,7 +247,8 @@ impl Attempt {
         env.replicas
             .note_peer_blocked(self.group, source, is_no_further);
         match result.map(|report| report.stored.content) {
-            Ok(Content::Copy(copy)) => {
+            // A copy that is not beyond the last one would keep the attempt at this source forever.
+            Ok(Content::Copy(copy)) if copy.range.end > *self.position() => {
                 let until = env.cx.now + CATCH_UP_TIME;
                 self.patch_if_caught_up(env, calls, local, Box::new(copy), until)
             }

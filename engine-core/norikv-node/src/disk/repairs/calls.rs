@@ -21,7 +21,7 @@ use crate::io::Output;
 use crate::ports::repair::{Hole, Step};
 use crate::ports::{RepairRequest, RepairResponse};
 use crate::wire::{Activity, CallId, Item, RepairMessage, ReplicaReport};
-use crate::{Lane, PortError, PortErrorKind, RequestId};
+use crate::{Event, Lane, PortError, PortErrorKind, RequestId};
 
 #[derive(Debug, Default)]
 pub(super) struct Calls {
@@ -105,6 +105,7 @@ impl Calls {
         if node == cx.config.id {
             self.run(cx, node, id, group, step);
         } else {
+            assert!(is_for_peers(&step), "a peer would ignore the step");
             send(cx, node, RepairMessage::Request { id, group, step });
         }
     }
@@ -120,6 +121,15 @@ impl Calls {
         message: RepairMessage,
     ) -> Option<Completion> {
         match message {
+            RepairMessage::Request { group, step, .. } if !is_for_peers(&step) => {
+                let detail = "a request for a repair step that only this node may take".into();
+                cx.emit_event(Event::Misuse {
+                    group,
+                    from,
+                    detail,
+                });
+                None
+            }
             RepairMessage::Request { id, group, step } => {
                 // While the disk hangs, the peers' retries must not pile up.
                 if cx.has_group(group) && self.running.len() < RUNNING_MAX {
@@ -127,10 +137,14 @@ impl Calls {
                 }
                 None
             }
-            RepairMessage::Response { id, result } if id.boot == cx.config.boot => {
+            RepairMessage::Response { id, result } => {
+                let call = self.awaited.get(&id.number)?;
+                // Otherwise one node's state could be taken for another's.
+                if id.boot != cx.config.boot || call.node != from {
+                    return None;
+                }
                 self.complete(id.number, result)
             }
-            RepairMessage::Response { .. } => None,
         }
     }
 
@@ -202,6 +216,25 @@ impl Calls {
             node,
             result,
         })
+    }
+}
+
+/// Whether a node may have another take `step`. The other steps are safe only in the order in which the
+/// replica's own node takes them.
+const fn is_for_peers(step: &Step) -> bool {
+    match step {
+        Step::Inspect
+        | Step::Report
+        | Step::Read(_)
+        | Step::Verify
+        | Step::Freeze { .. }
+        | Step::Discard { .. }
+        | Step::Salvage { .. } => true,
+        Step::Patch(_)
+        | Step::Narrow
+        | Step::Rejoin { .. }
+        | Step::CopyOrigins(_)
+        | Step::RecallOrigin(_) => false,
     }
 }
 

@@ -273,7 +273,10 @@ impl Command {
         }
         self.check_confirmation(&corruption, confirmation)?;
         // A new number makes the replicas reject the late steps of an earlier coordinator.
-        let number = verdict::last_discard(reports) + 1;
+        let Some(number) = verdict::last_discard(reports).checked_add(1) else {
+            let reason = "a replica's record of discards is invalid; restore a backup";
+            return self.fail(ErrorKind::Corrupt, reason);
+        };
         for (node, discards) in must_freeze(reports) {
             assert!(discards.begun < number, "the discard's number is new");
             self.ask(cx, calls, node, Step::Freeze { discard: number });

@@ -16,7 +16,7 @@
 
 use nori_env::sync::Ordering;
 use nori_lsm::WriteBatch;
-use norikv_types::GroupId;
+use norikv_types::{GroupId, LogIndex};
 
 use super::super::condition::Condition;
 use super::super::errors::from_read;
@@ -60,7 +60,7 @@ impl Inner {
         }
         // Between the pieces, another coordinator may have frozen the replica for a later discard.
         let writer = self.frozen_writer(group, discard)?;
-        let resumed_at = writer.applied.next();
+        let resumed_at = LogIndex(writer.applied.0.saturating_add(1));
         // The deleted keys have no events, so even a cursor at the applied index is too old.
         self.histories
             .update(group, |history| history.reset(resumed_at));

@@ -53,9 +53,6 @@ impl Inner {
         mut range: Range<Bytes>,
         fill: Fill<'_>,
     ) -> Result<(), PortError> {
-        if !self.is_in_group(group, &range) {
-            return Err(rejected(group, "the range is not in the group"));
-        }
         while !range.is_empty() {
             let rest = self.writer(group)?.rewrite_piece(range.clone(), fill)?;
             assert!(rest > range.start, "every piece makes progress");
