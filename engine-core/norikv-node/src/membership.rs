@@ -33,3 +33,6 @@ pub(crate) mod lifecycle;
 pub(crate) mod liveness;
 pub(crate) mod map;
 pub(crate) mod recovery;
+
+#[cfg(test)]
+mod tests;

@@ -54,6 +54,7 @@ use alloc::vec::Vec;
 use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, Mono, Term, Version};
 
+pub(super) use self::creation::is_valid_start;
 use self::invitations::Invitations;
 use self::origins::OriginCopy;
 use self::rejoin::Rejoin;

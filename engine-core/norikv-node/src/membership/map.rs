@@ -16,7 +16,7 @@ use core::time::Duration;
 use nori_raft::Configuration;
 use norikv_placement::{ClusterMap, NodeRole};
 use norikv_protocol::{Answer, Failure, KnownAccess};
-use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId};
 
 use super::bootstrap::Bootstrap;
 use crate::base::context::Context;
@@ -84,13 +84,13 @@ impl MapCopy {
         from: NodeId,
         bytes: &[u8],
     ) -> Option<ClusterMap> {
-        match ClusterMap::try_decode(bytes) {
+        match decode(cx, bytes) {
             Ok(map) => {
                 self.known.insert(from, Some(map.revision));
                 Some(map)
             }
-            Err(error) => {
-                let (group, detail) = (GroupId::MAP, format!("{error}"));
+            Err(detail) => {
+                let group = GroupId::MAP;
                 cx.emit_event(Event::Misuse {
                     group,
                     from,
@@ -374,9 +374,29 @@ pub(crate) fn no_map(cx: &Context, bootstrap: &Bootstrap) -> Failure {
     Failure::refused(ErrorKind::NoLeader, message)
 }
 
+/// Decodes a peer's map, and checks that this cluster can have it. An adopted map is stored, and only a higher
+/// revision replaces it.
+fn decode(cx: &Context, bytes: &[u8]) -> Result<ClusterMap, String> {
+    let map = ClusterMap::try_decode(bytes).map_err(|error| format!("{error}"))?;
+    // The last plan is that of the map's own group.
+    let (groups, expected) = (map.groups.len().saturating_sub(1), cx.config.groups);
+    if u32::try_from(groups) != Ok(expected) {
+        return Err(format!("the map has {groups} groups instead of {expected}"));
+    }
+    if map.index_floor() > INDEX_FLOOR_MAX {
+        return Err(format!(
+            "the map's revision {} is out of range",
+            map.revision
+        ));
+    }
+    Ok(map)
+}
+
 fn nodes_of(map: &ClusterMap) -> Vec<NodeId> {
     map.members.iter().map(|member| member.node).collect()
 }
 
 /// How often a node checks for work on the map.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// Recovered groups continue above the floor, which the revision determines. Raft accepts no higher index.
+const INDEX_FLOOR_MAX: LogIndex = LogIndex(u64::MAX >> 1);

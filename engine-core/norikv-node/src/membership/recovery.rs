@@ -13,7 +13,7 @@ use norikv_placement::MapChange;
 use norikv_protocol::{Failure, MemberState, Recovery};
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, Term, Version};
 
-use super::lifecycle::Lifecycle;
+use super::lifecycle::{Lifecycle, is_valid_start};
 use super::liveness::Liveness;
 use super::map::MapCopy;
 use crate::base::context::Context;
@@ -67,6 +67,13 @@ pub(crate) fn begin(
             term: Term(recovery.term.0.max(1)),
             index: LogIndex(0),
         };
+        if !is_valid_start(since) {
+            let message = format!(
+                "no replica of {group} can have reached term {}",
+                since.term.0
+            );
+            return Err(Failure::refused(ErrorKind::Invalid, message));
+        }
         if lifecycle.awaits_invitation(cx, replicas, group) {
             lifecycle.create_empty(cx, group, since);
         }

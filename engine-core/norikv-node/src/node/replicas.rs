@@ -254,7 +254,7 @@ impl Node {
         boot: u64,
     ) {
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
-        if boot != cx.config.boot || !self.lifecycle.awaits_invitation(cx, replicas, group) {
+        if !(self.lifecycle).may_follow_invitation(cx, replicas, group, since, boot) {
             return;
         }
         if !replicas.contains(group) {

@@ -51,6 +51,20 @@ impl Lifecycle {
         is_lacking && cx.has_group(group) && !self.transitions.contains_key(&group)
     }
 
+    /// Whether an invitation at `since`, in response to a report from this node's `boot`, is valid and awaited.
+    pub(crate) fn may_follow_invitation(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+        since: Version,
+        boot: u64,
+    ) -> bool {
+        boot == cx.config.boot
+            && is_valid_start(since)
+            && self.awaits_invitation(cx, replicas, group)
+    }
+
     /// Follows an invitation, unless it is late or the replica does not fit. The leader repeats it.
     pub(crate) fn accept_invitation(
         &mut self,
@@ -95,6 +109,7 @@ impl Lifecycle {
 
     /// Starts to create an empty replica, which belongs to its group from `since` on.
     pub(crate) fn create_empty(&mut self, cx: &mut Context, group: GroupId, since: Version) {
+        assert!(is_valid_start(since), "the callers check what they receive");
         self.begin_transition(group, Transition::Joining { since });
         let origin = match since.term {
             // No term was sent: an older release may still have to read what is stored here.
@@ -133,3 +148,12 @@ impl Lifecycle {
         self.schedule_member_queries(cx);
     }
 }
+
+/// Whether a log can end at `since`. The origin is stored for good, so a replica with any other could never
+/// follow a leader, and its Raft would overflow.
+pub(crate) const fn is_valid_start(since: Version) -> bool {
+    since.term.0 <= NUMBER_MAX && since.index.0 <= NUMBER_MAX
+}
+
+/// Raft rejects higher terms and indexes in its own messages.
+const NUMBER_MAX: u64 = u64::MAX >> 1;
