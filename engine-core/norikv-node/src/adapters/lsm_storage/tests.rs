@@ -455,6 +455,7 @@ mod digests;
 mod endings;
 mod in_memory;
 mod indexes;
+mod repair;
 mod snapshots;
 mod space;
 mod timers;

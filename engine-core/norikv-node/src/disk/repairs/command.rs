@@ -152,13 +152,18 @@ impl Command {
 
     /// Breaks once the operator has the response.
     pub(super) fn poll(&mut self, env: &mut Env<'_>, calls: &mut Calls) -> ControlFlow<()> {
-        self.advance(env, calls).map_break(|result| {
-            calls.cancel(Caller::Command(self.request));
-            self.respond(env.cx, result);
-        })
+        self.advance(env, calls)
+            .map_break(|result| self.finish(env.cx, calls, result))
     }
 
-    pub(super) fn respond(&self, cx: &mut Context, result: Result<Answer, Failure>) {
+    /// Responds to the operator. The command gets no more results, so the caller can drop it.
+    pub(super) fn finish(
+        &self,
+        cx: &mut Context,
+        calls: &mut Calls,
+        result: Result<Answer, Failure>,
+    ) {
+        calls.cancel(Caller::Command(self.request));
         cx.reply_to_host(self.request, CallKind::Admin, self.started, result);
     }
 
@@ -304,7 +309,10 @@ impl Command {
         }
         self.check_confirmation(&corruption, confirmation)?;
         // A new number makes the replicas reject the late steps of an earlier coordinator.
-        let number = verdict::last_discard(reports) + 1;
+        let Some(number) = verdict::last_discard(reports).checked_add(1) else {
+            let reason = "a replica's record of discards is invalid; restore a backup";
+            return self.fail(ErrorKind::Corrupt, reason);
+        };
         for (node, discards) in must_freeze(reports) {
             assert!(discards.begun < number, "the discard's number is new");
             self.ask(cx, calls, node, Step::Freeze { discard: number });

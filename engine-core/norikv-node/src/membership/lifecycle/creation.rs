@@ -61,7 +61,10 @@ impl Lifecycle {
         since: Version,
         boot: u64,
     ) -> bool {
-        if boot != cx.config.boot || !self.awaits_invitation(cx, replicas, group) {
+        if boot != cx.config.boot
+            || !is_valid_start(since)
+            || !self.awaits_invitation(cx, replicas, group)
+        {
             return false;
         }
         let is_recovering = replicas.contains(group);
@@ -103,6 +106,7 @@ impl Lifecycle {
 
     /// Starts to create an empty replica, which belongs to its group from `since` on.
     pub(crate) fn create_empty(&mut self, cx: &mut Context, group: GroupId, since: Version) {
+        assert!(is_valid_start(since), "the callers check what they receive");
         self.begin_transition(group, Transition::Joining { since });
         let origin = match since.term {
             // No term was sent: an older release may still have to read what is stored here.
@@ -141,3 +145,12 @@ impl Lifecycle {
         self.schedule_member_queries(cx);
     }
 }
+
+/// Whether a log can end at `since`. The origin is stored for good, so a replica with any other could never
+/// follow a leader, and its Raft would overflow.
+pub(crate) const fn is_valid_start(since: Version) -> bool {
+    since.term.0 <= NUMBER_MAX && since.index.0 <= NUMBER_MAX
+}
+
+/// Raft rejects higher terms and indexes in its own messages.
+const NUMBER_MAX: u64 = u64::MAX >> 1;
