@@ -68,8 +68,9 @@ pub(crate) fn log(own: NodeId, event: &Event) {
             tracing::info!(target: "lifecycle", "the corrupt tables are repaired");
         }
         Event::ReplicasDiffer(divergence) => {
-            let (group, copies) = (divergence.group.0, &divergence.copies);
-            tracing::error!(group, ?copies, "{REPLICAS_DIFFER}");
+            let numbers = |nodes: &Vec<NodeId>| Vec::from_iter(nodes.iter().map(|node| node.0));
+            let copies = Vec::from_iter(divergence.copies.iter().map(numbers));
+            tracing::error!(group = divergence.group.0, ?copies, "{REPLICAS_DIFFER}");
         }
         Event::ReplicasAgree { group } => {
             tracing::info!(target: "lifecycle", group = group.0, "the replicas are equal again");

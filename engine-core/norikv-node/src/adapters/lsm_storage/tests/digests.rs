@@ -132,7 +132,10 @@ fn digest_never_changes() {
     let replica = Replica::new();
     let entry = put_until(1, 1_000, &keys(1)[0], b"value", Some(500));
     replica.storage.apply(GROUP, &[entry]).unwrap();
-    assert_eq!(format!("{:032x}", replica.pieces(u64::MAX)[0].digest), "0");
+    assert_eq!(
+        format!("{:032x}", replica.pieces(u64::MAX)[0].digest),
+        "c7a2f77c8159fcab2a26c8ce2f04d62c"
+    );
 }
 
 #[test]
