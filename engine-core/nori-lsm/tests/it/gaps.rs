@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use bytes::Bytes;
 use nori_lsm::{Expiry, Log, Lsm, Options, Snapshot, WriteBatch};
-use norikv_types::{Prng, WallMs};
+use norikv_types::{Prng, Thresholds, WallMs};
 
 use crate::support::{backward, dump, entries, forward, mem, open, small, work};
 
@@ -48,6 +48,7 @@ fn check(lsm: &Lsm, (snapshot, model): &(Snapshot, Model), prng: &mut Prng) {
 fn a_store_of_mostly_deleted_keys_agrees_with_a_btree_map() {
     for seed in 0..30 {
         println!("seed {seed}");
+        let _thresholds = Thresholds::draw(seed).enter();
         let (lsm, mut prng) = (store(seed), Prng::new(seed));
         let (mut model, mut held, mut now) = (Model::new(), Vec::new(), 0);
         for step in 0..250_u64 {
