@@ -15,6 +15,7 @@ pub(crate) mod layout;
 pub(crate) mod merge_operator;
 pub(crate) mod options;
 pub(crate) mod rules;
+pub(crate) mod sort;
 pub(crate) mod stats;
 pub(crate) mod store_id;
 

@@ -20,6 +20,7 @@ use norikv_types::{Mono, WallMs};
 
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction, Options};
+use crate::base::sort::{sort_by, sort_by_key};
 use crate::jobs::Scheduler;
 use crate::jobs::plan::Action;
 use crate::tree::levels::{Levels, Run};
@@ -87,7 +88,7 @@ pub(crate) fn due(
         return None;
     };
     let (level, mut units) = oldest(levels);
-    units.sort_by_key(Unit::newest);
+    sort_by_key(&mut units, Unit::newest);
     let tables: u64 = (0..=LEVEL_MAX).map(|level| levels.bytes(level)).sum();
     let all = tables + levels.values.stats().bytes;
     let mut excess = all.saturating_sub(bytes_max);
@@ -113,7 +114,9 @@ pub(crate) fn due(
     let bytes =
         |tables: &Vec<Arc<TableFile>>| -> u64 { tables.iter().map(|table| table.bytes()).sum() };
     let mut merged = pairs.map(tables).min_by_key(bytes)?;
-    merged.sort_by(|a, b| a.meta().smallest.cmp(&b.meta().smallest));
+    sort_by(&mut merged, |a, b| {
+        a.meta().smallest.cmp(&b.meta().smallest)
+    });
     let is_disjoint = merged
         .windows(2)
         .all(|pair| pair[0].meta().ends_before(&pair[1].meta().smallest));

@@ -17,6 +17,7 @@ use norikv_types::WallMs;
 
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction as Style, Options};
+use crate::base::sort::sort_by_key;
 use crate::jobs::compaction::Compaction;
 use crate::jobs::due::{Candidate, DUE, below, level_due, level0_due};
 use crate::jobs::fifo;
@@ -102,7 +103,9 @@ impl Picker {
             return None;
         }
         // Sort by urgency, then by gain, then by level (the upper first).
-        due.sort_by_key(|due| (core::cmp::Reverse((due.score, due.gain)), due.level));
+        sort_by_key(&mut due, |due| {
+            (core::cmp::Reverse((due.score, due.gain)), due.level)
+        });
         if is_short && !due.is_empty() {
             // The most urgent one may not fit, while another would make room for it.
             self.turn = (self.turn + 1) % due.len();

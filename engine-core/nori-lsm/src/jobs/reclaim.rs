@@ -19,6 +19,7 @@ use norikv_types::{Mono, Threshold, WallMs};
 use crate::base::expiry::Expiry;
 use crate::base::keys;
 use crate::base::options::Compaction as Style;
+use crate::base::sort::sort_by_key;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
 use crate::jobs::neighbours::Hidden;
@@ -185,8 +186,9 @@ impl Reclaimer {
         let units = purge::units(&view.levels);
         let estimate = |unit| (unit, Estimate::of(unit, &findings, wall));
         let mut estimates: Vec<_> = units.iter().map(estimate).collect();
-        estimates
-            .sort_by_key(|(_, [it, _])| Reverse(it.dead().saturating_mul(100) / it.all.max(1)));
+        sort_by_key(&mut estimates, |(_, [it, _])| {
+            Reverse(it.dead().saturating_mul(100) / it.all.max(1))
+        });
         let mut all: u64 = estimates.iter().map(|(_, [it, _])| it.all).sum();
         let mut dead: u64 = estimates.iter().map(|(_, [it, _])| it.dead()).sum();
 
@@ -242,7 +244,7 @@ impl Reclaimer {
             }
         }
         // The purge that writes least goes first, and makes room for the next.
-        purges.sort_by_key(|(written, _)| Reverse(*written));
+        sort_by_key(&mut purges, |(written, _)| Reverse(*written));
         self.purges = purges.into_iter().map(|(_, purge)| purge).collect();
         let is_worth_flushing = flushes_at_once
             || unflushed >= memtable_bytes / FLUSH_MIN_FRACTION
@@ -327,7 +329,7 @@ pub(super) fn expiring_ranges(
     let range_of = |unit: &Unit<'_>| {
         let samples = unit.tables.iter().flat_map(|table| findings.of(table));
         let mut samples: Vec<_> = samples.filter(is_expiring).collect();
-        samples.sort_by_key(|sample| sample.filtered_at);
+        sort_by_key(&mut samples, |sample| sample.filtered_at);
         let last_sampled = samples.iter().map(|sample| &sample.key).max()?;
         let [mut it, _] = Estimate::of(unit, findings, wall);
         if it.is_due() {

@@ -13,6 +13,7 @@ use nori_sstable::{RangeTombstones, Remains, SeqNo};
 
 use crate::Error;
 use crate::base::keys;
+use crate::base::sort::sort_by;
 use crate::read::pins::Pin;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
@@ -90,7 +91,9 @@ impl Salvage {
         if surveys.is_empty() {
             return None;
         }
-        holes.sort_by(|left, right| left.range.start.cmp(&right.range.start));
+        sort_by(&mut holes, |left, right| {
+            left.range.start.cmp(&right.range.start)
+        });
         let levels = Arc::new(view.levels.with_substitutes(&substitutes));
         let pin = Pin::new(Arc::new(View {
             levels,
