@@ -43,7 +43,11 @@ fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> 
 
 /// Fails if a node has panicked. A node survives a panic in a read, so only its output shows that.
 fn check_no_panics(folder: &Path) -> Result<()> {
-    for entry in std::fs::read_dir(folder)? {
+    // `norikv init` puts its nodes in a subdirectory.
+    let initialised = std::fs::read_dir(folder.join("cluster"))
+        .into_iter()
+        .flatten();
+    for entry in std::fs::read_dir(folder)?.chain(initialised) {
         let path = entry?.path().join("log/stderr.log");
         // Not every entry is a node.
         let output = std::fs::read(&path).unwrap_or_default();
@@ -93,14 +97,16 @@ fn show_errors(folder: &Path) {
 
 #[test]
 fn run_fails_if_a_node_has_survived_a_panic() {
-    let folder = fresh_folder(None).expect("a directory");
-    let log = folder.path().join("node-12/log");
-    std::fs::create_dir_all(&log).expect("a directory");
-    let run_with_output = |output: &str| {
-        std::fs::write(log.join("stderr.log"), output).expect("written");
-        run_until_signal(folder.path(), async { Ok(()) })
-    };
-    run_with_output("started\n").expect("no panic");
-    let error = run_with_output("started\nthread 'norikv-read-1' panicked at find.rs:1:1:\n");
-    assert!(format!("{error:?}").contains("find.rs:1:1"), "{error:?}");
+    for log in ["node-12/log", "cluster/node-12/log"] {
+        let folder = fresh_folder(None).expect("a directory");
+        let log = folder.path().join(log);
+        std::fs::create_dir_all(&log).expect("a directory");
+        let run_with_output = |output: &str| {
+            std::fs::write(log.join("stderr.log"), output).expect("written");
+            run_until_signal(folder.path(), async { Ok(()) })
+        };
+        run_with_output("started\n").expect("no panic");
+        let error = run_with_output("started\nthread 'norikv-read-1' panicked at find.rs:1:1:\n");
+        assert!(format!("{error:?}").contains("find.rs:1:1"), "{error:?}");
+    }
 }
