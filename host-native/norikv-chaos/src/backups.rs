@@ -50,6 +50,14 @@ impl Store {
         let printed = run_checked(&mut command).await?;
         serde_json::from_slice(&printed).context("reading the output of `backup create`")
     }
+
+    /// Restores all keys of a backup into an empty cluster.
+    pub(crate) async fn restore_all(&self, backup: &Backup, cluster: &Cluster) -> Result<()> {
+        let mut command = Command::new(&self.binary);
+        command.args(["--endpoint", &cluster.endpoints(1).join(",")]);
+        command.args(["backup", "restore", "--backup", &backup.number.to_string()]);
+        run_checked(command.arg(&self.folder)).await.map(drop)
+    }
 }
 
 impl Spare {

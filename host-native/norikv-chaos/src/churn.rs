@@ -6,7 +6,7 @@
 
 mod report;
 mod rounds;
-mod whole;
+pub(crate) mod whole;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -8,6 +8,7 @@ pub(crate) mod common;
 pub(crate) mod failover;
 pub(crate) mod faults;
 pub(crate) mod partial;
+pub(crate) mod soak;
 pub(crate) mod transactions;
 pub(crate) mod upgrade;
 
@@ -23,6 +24,13 @@ use tokio::signal::unix::{SignalKind, signal};
 /// Runs a plan to completion, or until Ctrl-C or SIGTERM. All processes have been killed when this
 /// returns. If the run fails, the nodes' standard error is shown.
 fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> Result<T> {
+    block_until_signal(plan)
+        .and_then(|report| check_no_panics(folder).map(|()| report))
+        .inspect_err(|_| show_errors(folder))
+}
+
+/// Like [`run_until_signal`], for a plan that checks the nodes' output itself.
+fn block_until_signal<T>(plan: impl Future<Output = Result<T>>) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()?;
@@ -37,8 +45,6 @@ fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> 
     });
     runtime.shutdown_timeout(Duration::from_secs(10));
     outcome
-        .and_then(|report| check_no_panics(folder).map(|()| report))
-        .inspect_err(|_| show_errors(folder))
 }
 
 /// Fails if a node has panicked. A node survives a panic in a read, so only its output shows that.

@@ -228,7 +228,7 @@ fn by_op<S: Serializer>(all: &BTreeMap<OpKind, OpCounters>, out: S) -> Result<S:
     map.end()
 }
 
-fn in_words<S: Serializer>(all: &[Violation], out: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn in_words<S: Serializer>(all: &[Violation], out: S) -> Result<S::Ok, S::Error> {
     let mut list = out.serialize_seq(Some(all.len()))?;
     for violation in all {
         list.serialize_element(&violation.to_string())?;

@@ -27,6 +27,7 @@ mod record;
 mod redis;
 mod report;
 mod run;
+mod soak;
 mod transactions;
 mod upgrade;
 mod violation;
@@ -51,6 +52,7 @@ pub use probe::Outage;
 pub use record::{Begun, Heard, KeyHistory, OpCounters, Record};
 pub use report::Report;
 pub use run::{Options, run};
+pub use soak::{SoakOptions, SoakReport, soak};
 pub use transactions::{BankCounts, ListCounts, TransactionsReport, transactions};
 pub use upgrade::{
     Ending, Restart, Restarted, RollbackReport, RollingUpgradeReport, UpgradeOptions, UpgradePlan,

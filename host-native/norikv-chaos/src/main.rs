@@ -34,6 +34,8 @@ enum What {
     Partial(commands::common::Common),
     /// Checks transactions across groups, snapshots and backups under faults.
     Transactions(commands::transactions::Args),
+    /// Ages a cluster with default settings, and checks its data and its use of resources.
+    Soak(commands::soak::Args),
 }
 
 fn main() -> ExitCode {
@@ -44,6 +46,7 @@ fn main() -> ExitCode {
         Some(What::Cluster(args)) => commands::cluster::run(args),
         Some(What::Partial(common)) => commands::partial::run(common),
         Some(What::Transactions(args)) => commands::transactions::run(args),
+        Some(What::Soak(args)) => commands::soak::run(args),
         None => commands::faults::run(&cli.faults),
     };
     match outcome {

@@ -72,6 +72,16 @@ pub enum Violation {
         /// The checker's explanation of one anomaly of each kind.
         anomalies: String,
     },
+    /// A read, a watch or a restored backup contradicts the ledger of the clients' writes.
+    LedgerMismatch {
+        /// Who read what.
+        seen: String,
+    },
+    /// A resource exceeded its bound, or kept growing at constant data.
+    Unbounded {
+        /// The resource and its measurements.
+        seen: String,
+    },
     /// The run shows nothing: too few calls succeeded, or the checker could not be trusted.
     Inconclusive {
         /// What is missing.
@@ -171,6 +181,8 @@ impl fmt::Display for Violation {
             Self::NotSerializable { anomalies } => {
                 write!(f, "not strictly serializable: {anomalies}")
             }
+            Self::LedgerMismatch { seen } => write!(f, "the ledger does not match: {seen}"),
+            Self::Unbounded { seen } => write!(f, "a resource is not bounded: {seen}"),
             Self::Inconclusive { why } => write!(f, "the run is inconclusive: {why}"),
         }
     }

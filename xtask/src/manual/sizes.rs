@@ -11,6 +11,7 @@ const SIZES: &[(&str, &str)] = &[
     ("norikv-chaos cluster", "--minutes 0.05 --clients 2"),
     ("norikv-chaos failover", "--kills 1"),
     ("norikv-chaos partial", "--minutes 0.05 --clients 2"),
+    ("norikv-chaos soak", "--minutes 0.05 --data-mib 4"),
     ("--delay-ms", "--delay-ms 5 --minutes 0.05 --clients 2"),
     ("norikv-chaos transactions", "--minutes 0.05 --clients 2"),
     ("norikv-chaos upgrade", "--minutes 0.05 --clients 2"),

@@ -15,6 +15,16 @@ use crate::violation::Violation;
 /// When this takes longer than [`CONVERGE_TIMEOUT`]. The error describes the unmet condition and
 /// includes the last lines of the nodes' logs.
 pub(super) async fn wait(cluster: &Cluster, holders: &[u64]) -> Result<(), String> {
+    wait_within(cluster, holders, CONVERGE_TIMEOUT, POLL_INTERVAL).await
+}
+
+/// Like [`wait`], with another timeout and interval.
+pub(crate) async fn wait_within(
+    cluster: &Cluster,
+    holders: &[u64],
+    timeout: Duration,
+    poll_interval: Duration,
+) -> Result<(), String> {
     let since = Instant::now();
     loop {
         let seen = match cluster.map().await {
@@ -28,12 +38,12 @@ pub(super) async fn wait(cluster: &Cluster, holders: &[u64]) -> Result<(), Strin
                 }
             }
         };
-        if since.elapsed() > CONVERGE_TIMEOUT {
+        if since.elapsed() > timeout {
             let tails: Vec<String> = cluster.nodes().iter().map(|node| node.tail()).collect();
-            let (seconds, tails) = (CONVERGE_TIMEOUT.as_secs(), tails.join("\n"));
+            let (seconds, tails) = (timeout.as_secs(), tails.join("\n"));
             return Err(format!("{seconds} s: {seen}\n{tails}"));
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
+        tokio::time::sleep(poll_interval).await;
     }
 }
 

@@ -4,6 +4,7 @@
 //! shut down.** Each machine has its own address. The nodes are controlled only by `norikv`
 //! commands.
 
+use std::ffi::OsString;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -38,21 +39,50 @@ impl Machines {
     /// # Errors
     /// When the cluster cannot be created or a node cannot be started.
     pub(crate) async fn create(settings: &Settings, replace_after: Duration) -> Result<Self> {
-        let folder = settings.folder.join("cluster");
-        let addresses: Vec<String> = (1..=settings.nodes)
-            .map(|node| address(node).to_string())
-            .collect();
-        let mut init = Command::new(&settings.binary);
-        init.args(["init", "--groups", &GROUPS.to_string()])
-            .args(["--nodes", &addresses.join(",")])
-            .arg("--out")
-            .arg(&folder);
-        run_checked(&mut init).await?;
         let tuning = format!(
             "\n[tuning]\nreplace_after_ms = {}\n{}",
             replace_after.as_millis(),
             tuning(settings.sizes)
         );
+        Self::init(
+            settings,
+            &[format!("--groups={GROUPS}").into()],
+            PORT,
+            tuning,
+        )
+        .await
+    }
+
+    /// Like [`create`](Self::create), with the default number of groups and without `[tuning]`.
+    pub(crate) async fn with_defaults(settings: &Settings) -> Result<Self> {
+        Self::init(settings, &[], PORT, String::new()).await
+    }
+
+    /// Like [`with_defaults`](Self::with_defaults), for a cluster into which `backups` can be
+    /// restored. It uses another port, so the original cluster can keep running.
+    pub(crate) async fn after_backup(settings: &Settings, backups: &Path) -> Result<Self> {
+        let flags = ["--after-backup".into(), backups.into()];
+        Self::init(settings, &flags, PORT + 1, String::new()).await
+    }
+
+    async fn init(
+        settings: &Settings,
+        flags: &[OsString],
+        port: u16,
+        tuning: String,
+    ) -> Result<Self> {
+        let address = |node| SocketAddr::new(address(node).ip(), port);
+        let folder = settings.folder.join("cluster");
+        let addresses: Vec<String> = (1..=settings.nodes)
+            .map(|node| address(node).to_string())
+            .collect();
+        let mut init = Command::new(&settings.binary);
+        init.arg("init")
+            .args(flags)
+            .args(["--nodes", &addresses.join(",")])
+            .arg("--out")
+            .arg(&folder);
+        run_checked(&mut init).await?;
         let mut nodes = Vec::new();
         for number in 1..=settings.nodes {
             let own = folder_of(&folder, number);
@@ -135,7 +165,7 @@ impl Machines {
     }
 
     /// A `norikv` command with the endpoints of all current nodes.
-    fn norikv(&self) -> Command {
+    pub(crate) fn norikv(&self) -> Command {
         let mut command = Command::new(&self.binary);
         command.args(["--endpoint", &self.cluster.endpoints(1).join(",")]);
         command

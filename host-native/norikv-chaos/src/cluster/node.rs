@@ -234,6 +234,11 @@ impl Node {
         self.process.lock().await.child.is_some()
     }
 
+    /// The id of its process, if it has one.
+    pub(crate) async fn process_id(&self) -> Option<u32> {
+        self.process.lock().await.child.as_ref()?.id()
+    }
+
     /// The exit status, if the process has exited.
     pub(crate) async fn ended(&self) -> Option<ExitStatus> {
         let mut process = self.process.lock().await;

@@ -251,3 +251,52 @@ fn no_call_fails_while_members_join_get_lost_leave_and_restart() {
     }
     assert_every_call_was_answered(&report);
 }
+
+#[test]
+fn short_soak_injects_every_fault_and_plots_every_resource() {
+    let plot = tempfile::NamedTempFile::new().unwrap();
+    let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
+    plan.args("soak --minutes 0.1 --data-mib 8 --json --plot".split(' '));
+    let report = run_plan(plan.arg(plot.path()), binary());
+    let steps = report["steps"].to_string();
+    for (step, times) in [
+        ("was killed", 5),
+        ("was rebuilt", 2),
+        ("joined and replaced", 1),
+        ("repaired a corrupt table", 1),
+        ("backup was restored", 1),
+        ("every node's replicas matched", 2),
+    ] {
+        assert!(steps.matches(step).count() >= times, "{step}: {report:#}");
+    }
+    for kind in [
+        "puts",
+        "deletes",
+        "range delete steps",
+        "gets",
+        "watch events",
+        "watch checks",
+    ] {
+        assert!(
+            report["counts"][kind].as_u64() > Some(0),
+            "{kind}: {report:#}"
+        );
+    }
+    // The latency, and three resources of four nodes.
+    let resources = report["resources"].as_array().unwrap();
+    assert_eq!(resources.len(), 13, "{report:#}");
+    for resource in resources {
+        assert!(resource["worst"].as_u64() > Some(0), "{resource}");
+        assert!(resource["growth"]["level"].is_null(), "{resource}");
+    }
+    let svg = std::fs::read_to_string(plot.path()).unwrap();
+    for label in [
+        "slowest request",
+        "memory",
+        "open files",
+        "disk space",
+        "node 4",
+    ] {
+        assert!(svg.contains(label), "{label}");
+    }
+}
