@@ -1,5 +1,5 @@
 //! Tests that take too long to run for every change, or need a nightly compiler: Miri, loom,
-//! cargo-fuzz, schemathesis, many seeds, rolling upgrades and clusters whose members come and go.
+//! cargo-fuzz, schemathesis, many seeds, rolling upgrades, membership changes and a soak test.
 //!
 //! **Invariant: a run fails unless every step has passed.** It reports how long each step took.
 
@@ -35,6 +35,9 @@ pub(crate) struct Options {
     /// Minutes per transaction test on real processes.
     #[arg(long, default_value_t = 10)]
     transaction_minutes: u32,
+    /// Minutes of the soak test.
+    #[arg(long, default_value_t = 60)]
+    soak_minutes: u32,
     /// Random schemathesis requests per operation.
     #[arg(long, default_value_t = 300)]
     examples: u32,
@@ -107,6 +110,9 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
             transactions(shell, flag, from, options.transaction_minutes)
         });
     }
+    steps.add(format!("soak: seed {from}"), move || {
+        soak(shell, from, options.soak_minutes)
+    });
     steps.add("membership: figures of 10,000 members", || figures(shell));
     let name = format!("storage models: {} cases", options.cases);
     steps.add(name, || models(shell, options.cases));
@@ -236,6 +242,18 @@ fn transactions(shell: &Shell, flag: &str, seed: u64, minutes: u32) -> Result<()
     Ok(cmd!(
         shell,
         "{chaos} transactions --binary {norikv} --minutes {minutes} --seed {seed} {flag}"
+    )
+    .run()?)
+}
+
+/// Ages real processes with default settings, and plots their resources in the target directory.
+fn soak(shell: &Shell, seed: u64, minutes: u32) -> Result<()> {
+    let [norikv, chaos] = tools::build_chaos(shell)?;
+    let (seed, minutes) = (seed.to_string(), minutes.to_string());
+    let plot = tools::target_dir(shell).join("soak.svg");
+    Ok(cmd!(
+        shell,
+        "{chaos} soak --binary {norikv} --minutes {minutes} --seed {seed} --plot {plot}"
     )
     .run()?)
 }
