@@ -8,6 +8,7 @@ pub(crate) mod common;
 pub(crate) mod failover;
 pub(crate) mod faults;
 pub(crate) mod partial;
+pub(crate) mod soak;
 pub(crate) mod transactions;
 pub(crate) mod upgrade;
 
@@ -23,6 +24,13 @@ use tokio::signal::unix::{SignalKind, signal};
 /// Runs a plan to completion, or until Ctrl-C or SIGTERM. All processes have been killed when this
 /// returns. If the run fails, the nodes' standard error is shown.
 fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> Result<T> {
+    block_until_signal(plan)
+        .and_then(|report| check_no_panics(folder).map(|()| report))
+        .inspect_err(|_| show_errors(folder))
+}
+
+/// Like [`run_until_signal`], for a plan that checks the nodes' output itself.
+fn block_until_signal<T>(plan: impl Future<Output = Result<T>>) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()?;
@@ -37,13 +45,15 @@ fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> 
     });
     runtime.shutdown_timeout(Duration::from_secs(10));
     outcome
-        .and_then(|report| check_no_panics(folder).map(|()| report))
-        .inspect_err(|_| show_errors(folder))
 }
 
 /// Fails if a node has panicked. A node survives a panic in a read, so only its output shows that.
 fn check_no_panics(folder: &Path) -> Result<()> {
-    for entry in std::fs::read_dir(folder)? {
+    // `norikv init` puts its nodes in a subdirectory.
+    let initialised = std::fs::read_dir(folder.join("cluster"))
+        .into_iter()
+        .flatten();
+    for entry in std::fs::read_dir(folder)?.chain(initialised) {
         let path = entry?.path().join("log/stderr.log");
         // Not every entry is a node.
         let output = std::fs::read(&path).unwrap_or_default();
@@ -93,14 +103,16 @@ fn show_errors(folder: &Path) {
 
 #[test]
 fn run_fails_if_a_node_has_survived_a_panic() {
-    let folder = fresh_folder(None).expect("a directory");
-    let log = folder.path().join("node-12/log");
-    std::fs::create_dir_all(&log).expect("a directory");
-    let run_with_output = |output: &str| {
-        std::fs::write(log.join("stderr.log"), output).expect("written");
-        run_until_signal(folder.path(), async { Ok(()) })
-    };
-    run_with_output("started\n").expect("no panic");
-    let error = run_with_output("started\nthread 'norikv-read-1' panicked at find.rs:1:1:\n");
-    assert!(format!("{error:?}").contains("find.rs:1:1"), "{error:?}");
+    for log in ["node-12/log", "cluster/node-12/log"] {
+        let folder = fresh_folder(None).expect("a directory");
+        let log = folder.path().join(log);
+        std::fs::create_dir_all(&log).expect("a directory");
+        let run_with_output = |output: &str| {
+            std::fs::write(log.join("stderr.log"), output).expect("written");
+            run_until_signal(folder.path(), async { Ok(()) })
+        };
+        run_with_output("started\n").expect("no panic");
+        let error = run_with_output("started\nthread 'norikv-read-1' panicked at find.rs:1:1:\n");
+        assert!(format!("{error:?}").contains("find.rs:1:1"), "{error:?}");
+    }
 }
