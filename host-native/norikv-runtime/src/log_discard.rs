@@ -118,17 +118,9 @@ impl<'a> LogDiscard<'a> {
                 .origin(group)
                 .and_then(|_| storage.applied(group))
                 .and_then(|_| storage.configuration(group));
-            read.map(drop).map_err(|error| self.corrupt_tables(&error))
+            read.map(drop)
+                .map_err(|error| storage_error(self.data_dir, error))
         })
-    }
-
-    fn corrupt_tables(&self, error: &PortError) -> Error {
-        Error::Config(format!(
-            "{}: the tables are corrupt too, so nothing was discarded: {error}. Keep this directory. \
-             If the other nodes have a leader for every group, move it aside and start the node. \
-             Otherwise give the node up with `norikv cluster recover`, or restore a backup",
-            self.data_dir.display()
-        ))
     }
 
     fn open_storage(&self) -> Result<LsmStorage, Error> {
@@ -141,12 +133,24 @@ impl<'a> LogDiscard<'a> {
             ..nori_lsm::Options::default()
         };
         let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
-        LsmStorage::open(store, clock, entropy, options, router.placement().clone()).map_err(
-            |source| match source.kind {
-                PortErrorKind::Corrupt => self.corrupt_tables(&source),
-                _ => Error::Stored { path, source },
-            },
-        )
+        LsmStorage::open(store, clock, entropy, options, router.placement().clone())
+            .map_err(|error| storage_error(self.data_dir, error))
+    }
+}
+
+/// Only corruption is a reason to give the node up. After any other error, the next run may succeed.
+fn storage_error(data_dir: &Path, source: PortError) -> Error {
+    match source.kind {
+        PortErrorKind::Corrupt => Error::Config(format!(
+            "{}: the tables are corrupt too, so nothing was discarded: {source}. Keep this directory. \
+             If the other nodes have a leader for every group, move it aside and start the node. \
+             Otherwise give the node up with `norikv cluster recover`, or restore a backup",
+            data_dir.display()
+        )),
+        _ => Error::Stored {
+            path: data_dir.join(DATA),
+            source,
+        },
     }
 }
 
@@ -174,4 +178,11 @@ fn move_segments_aside(log_dir: &Path) -> io::Result<Option<PathBuf>> {
     File::open(&target)?.sync_all()?;
     File::open(log_dir)?.sync_all()?;
     Ok(Some(target))
+}
+
+#[test]
+fn only_corruption_is_a_reason_to_give_the_node_up() {
+    let error = |kind| storage_error(Path::new("store"), PortError::new(kind, "a block"));
+    assert!((error(PortErrorKind::Corrupt).to_string()).contains("give the node up"));
+    assert!(matches!(error(PortErrorKind::Other), Error::Stored { .. }));
 }
