@@ -3,24 +3,28 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use axum::Router;
 use axum::routing::{get, put};
+use axum::{Extension, Router};
+use futures::FutureExt;
 use futures::future::join_all;
 use nori_observe::{Meter, Sample, Value};
 use norikv_api::ErrorBody;
-use norikv_frontend::{ConnectionLimits, Connections, DirectRoutes, Port, Service};
+use norikv_frontend::{ConnectionLimits, Connections, DirectRoutes, Port, Service, Visitor};
 use norikv_protocol::Answer;
 use norikv_transport_grpc::Grpc;
 use norikv_transport_http::Http;
 use norikv_types::{Applied, ErrorKind};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::{Notify, mpsc, oneshot};
+use tokio::task::unconstrained;
 
 use crate::access::{bearer, closed};
 use crate::{VERSION, recorder, router, written};
 
 const GET: &str = "GET / HTTP/1.1\r\nhost: x\r\n\r\n";
+/// It lacks the empty line, so that more headers can follow.
+const GET_KEY: &str = "GET /kv/k HTTP/1.1\r\nhost: x\r\nconnection: close\r\n";
 
 /// A server that is stopped when its handle is dropped.
 pub(crate) struct Server {
@@ -183,25 +187,56 @@ async fn connection_over_the_limit_gets_503_even_with_a_large_body() {
 
 #[tokio::test]
 async fn failed_authentication_throttles_only_unauthenticated_clients() {
-    let server = Server::of(&closed()).await;
-    let head = "GET /kv/k HTTP/1.1\r\nhost: x\r\nconnection: close\r\n";
-    let started = Instant::now();
-    let unauthenticated = (0..300).map(|_| server.ask(format!("{head}\r\n")));
-    let known = async {
-        let token = bearer(0).reveal();
-        let answer = server.ask(format!("{head}authorization: Bearer {token}\r\n\r\n"));
-        (answer.await, started.elapsed())
+    let (server, visitor) = closed_server_and_visitor().await;
+    // A failure keeps its slot until a task releases it. Nothing runs the tasks of this runtime.
+    let penalties = tokio::runtime::Builder::new_current_thread()
+        .build()
+        .unwrap();
+    let occupied = {
+        let _entered = penalties.enter();
+        let fail = |_: &u32| unconstrained(visitor.refused()).now_or_never().is_some();
+        (0..1_000).take_while(fail).count()
     };
-    let (refused, (answer, took)) = futures::join!(join_all(unauthenticated), known);
-    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-    assert!(
-        refused
-            .iter()
-            .all(|answer| answer.starts_with("HTTP/1.1 401"))
-    );
-    let all_took = started.elapsed();
-    assert!(all_took >= Duration::from_secs(1), "{all_took:?}");
-    assert!(took < all_took, "{took:?}, {all_took:?}");
+    assert_eq!(occupied, 256);
+
+    let mut unknown = server.connect().await;
+    let request = format!("{GET_KEY}\r\n");
+    unknown.write_all(request.as_bytes()).await.unwrap();
+    let token = bearer(0).reveal();
+    let known = server.ask(format!("{GET_KEY}authorization: Bearer {token}\r\n\r\n"));
+    // A throttled request would never get a response.
+    let response = tokio::time::timeout(Duration::from_secs(60), known).await;
+    let early = unknown.try_read(&mut [0]).map_err(|error| error.kind());
+    penalties.shutdown_background();
+
+    assert!(response.unwrap().starts_with("HTTP/1.1 200"));
+    assert_eq!(early, Err(std::io::ErrorKind::WouldBlock));
+    assert!(rest(&mut unknown).await.starts_with("HTTP/1.1 401"));
+}
+
+#[tokio::test]
+async fn an_address_fails_to_authenticate_at_most_256_times_per_second() {
+    let server = Server::of(&closed()).await;
+    let started = Instant::now();
+    let responses = join_all((0..257).map(|_| server.ask(format!("{GET_KEY}\r\n")))).await;
+    assert!((responses.iter()).all(|response| response.starts_with("HTTP/1.1 401")));
+    assert!(started.elapsed() >= Duration::from_secs(1));
+}
+
+/// A server that requires tokens, and its state for one client on loopback.
+async fn closed_server_and_visitor() -> (Server, Arc<Visitor>) {
+    let (sender, mut visitors) = mpsc::unbounded_channel();
+    let reveal = move |Extension(visitor): Extension<Arc<Visitor>>| {
+        sender.send(visitor).unwrap();
+        std::future::ready(())
+    };
+    let port = Port::new(closed()).with(&Http);
+    let router = port.router().route("/visitor", get(reveal));
+    let limits = ConnectionLimits::of_open_files(u64::MAX);
+    let server = Server::start_with(limits, router, Some(port.direct(&Http))).await;
+    let request = "GET /visitor HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
+    server.ask(request).await;
+    (server, visitors.try_recv().unwrap())
 }
 
 #[tokio::test]
