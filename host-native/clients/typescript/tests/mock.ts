@@ -55,11 +55,22 @@ export function skipTime(test: TestContext): (ms: number) => void {
   return (ms) => void (skipped += ms);
 }
 
+/** Stops the client's stopwatches. They then move only by the returned function. Timers still run. */
+export function stopTime(test: TestContext): (ms: number) => void {
+  const wall = Date.now();
+  let elapsed = 0;
+  test.mock.method(Date, "now", () => wall + elapsed);
+  test.mock.method(performance, "now", () => elapsed);
+  return (ms) => void (elapsed += ms);
+}
+
+const realNow = performance.now.bind(performance);
+
 /** Waits until `condition` holds. */
 export async function until(condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + 30_000;
+  const deadline = realNow() + 30_000;
   while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`timed out: ${String(condition)}`);
+    if (realNow() > deadline) throw new Error(`timed out: ${String(condition)}`);
     await setTimeout(5);
   }
 }

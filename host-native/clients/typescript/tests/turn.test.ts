@@ -10,7 +10,7 @@ import {
   json,
   node,
   refuse,
-  skipTime,
+  stopTime,
   until,
   written,
 } from "./mock.ts";
@@ -39,6 +39,8 @@ async function lockNode(t: TestContext, script: Record<string, Reply[]> = {}) {
     const replies = routes[route(request)] ?? [freeze];
     (replies.length > 1 ? replies.shift() : replies[0])?.(response, request);
   });
+  // No deadline passes by itself, however slow the machine is.
+  const skip = stopTime(t);
   const db = new Client(endpoint, { attemptTimeoutMs: 20_000 });
   // A slow machine may repeat a request.
   const steps = () =>
@@ -47,7 +49,7 @@ async function lockNode(t: TestContext, script: Record<string, Reply[]> = {}) {
       .filter((step) => step !== "GET /watch")
       .filter((step, index, all) => step !== all[index - 1]);
   const requests = (step: string) => seen.filter((request) => route(request) === step);
-  return { db, steps, requests };
+  return { db, steps, requests, skip };
 }
 
 test("a waiter puts once it has the turn, and leaves after its release", async (t) => {
@@ -80,12 +82,11 @@ test("the first waiter renews its turn before each read", async (t) => {
 });
 
 test("a wait that ends without a turn tries the put once, and leaves", async (t) => {
-  const skip = skipTime(t);
   const late: Reply = (...exchange) => {
     skip(11_000);
     queued(...exchange);
   };
-  const { db, steps } = await lockNode(t, {
+  const { db, steps, skip } = await lockNode(t, {
     [JOIN]: [late],
     [PUT]: [refuse("precondition_failed")],
   });
@@ -131,21 +132,25 @@ test("many waiters hold a bounded number of requests, and starve no other lock",
     Array.from({ length: 300 }, (_, index) => db.lock(`k${index % 3}`, options)),
   );
   t.after(() => controller.abort());
-  const joined = () => new Set(requests(JOIN).map(({ query }) => query.get("waiter"))).size;
+  const waitersOf = (joins: Seen[]) => new Set(joins.map(({ query }) => query.get("waiter"))).size;
+  const joined = () => waitersOf(requests(JOIN));
   await until(() => joined() >= 3 * 32);
   await (await db.lock("free", { ttlMs })).release();
   assert.equal(joined(), 3 * 32 + 1);
-  assert.equal(requests(JOIN).filter(({ query }) => query.get("wait_ms") !== "0").length, 64);
+  assert.equal(waitersOf(requests(JOIN).filter(({ query }) => query.get("wait_ms") !== "0")), 64);
   controller.abort();
   await waiters;
 });
 
 test("a waiter without a held request polls often at first", async (t) => {
-  let polls = 0;
-  const { db, requests } = await lockNode(t, {
+  const gapsMs = [0, 80, 720, 7_200];
+  const { db, requests, skip } = await lockNode(t, {
     [JOIN]: [
       (response, request) => {
-        if (request.query.get("key") === "hot") (++polls > 8 ? granted : queued)(response, request);
+        if (request.query.get("key") !== "hot") return;
+        const gapMs = gapsMs.shift();
+        skip(gapMs ?? 0);
+        (gapMs === undefined ? granted : queued)(response, request);
       },
     ],
   });
@@ -154,9 +159,14 @@ test("a waiter without a held request polls often at first", async (t) => {
   const options = { ttlMs, signal: controller.signal };
   const idle = Promise.allSettled(Array.from({ length: 64 }, (_, n) => db.lock(`k${n}`, options)));
   await until(() => requests(JOIN).length >= 64);
-  const started = performance.now();
+  const timers = t.mock.method(globalThis, "setTimeout");
   await db.lock("hot", { ttlMs });
-  assert.ok(performance.now() - started < 3_900, "eight full intervals take 4 s");
+  const delaysMs = timers.mock.calls.map((call) => call.arguments[1] ?? 0);
+  // Longer timers are the timeouts of requests.
+  assert.deepEqual(
+    delaysMs.filter((ms) => ms <= 1_000),
+    [10, 20, 110, 500],
+  );
   controller.abort();
   await idle;
 });

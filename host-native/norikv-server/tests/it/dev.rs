@@ -4,6 +4,7 @@ use std::fs;
 use std::io::{BufRead, BufReader, Lines};
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
+use std::time::{Duration, Instant};
 
 use crate::cluster::{Cluster, Started, signal};
 use crate::{norikv, output_text};
@@ -86,4 +87,14 @@ fn a_node_that_ended_is_reported_with_its_last_error() {
         "{output_text}"
     );
     assert!(output_text.contains("is corrupt"), "{output_text}");
+}
+
+/// The founding tests of `norikv-node` check the same bound in virtual time, on any machine.
+#[test]
+#[ignore = "measures this machine; `cargo xtask test --all` runs it"]
+fn dev_is_ready_within_two_seconds() {
+    let start = Instant::now();
+    let _cluster = Cluster::start();
+    let took = start.elapsed();
+    assert!(took < Duration::from_secs(2), "ready after {took:?}");
 }

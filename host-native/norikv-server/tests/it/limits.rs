@@ -1,8 +1,12 @@
 //! The documented limits hold at every node, and so at those that forward.
 //!
-//! The requests are plain HTTP, since the retries of a client would hide a lost frame.
+//! The requests are plain HTTP, since the retries of a client would hide a lost frame. A lost frame shows as a
+//! request that times out while the cluster has nothing else to do. A slow machine may also fail a request
+//! behind the rest of its burst, or by an election. So one is repeated only while others still succeed.
 
+use std::sync::Mutex;
 use std::thread;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -10,15 +14,34 @@ use crate::cluster::Cluster;
 use crate::http::{self, Reply};
 
 const MIB: usize = 1 << 20;
+const TIMEOUT: Duration = Duration::from_secs(25);
 
 fn ask(node: &str, method: &str, path: &str, body: &[u8]) -> Reply {
+    static LAST_SUCCESS: Mutex<Option<Instant>> = Mutex::new(None);
     let separator = if path.contains('?') { '&' } else { '?' };
-    let path = format!("{path}{separator}timeout_ms=25000");
-    let reply = http::ask(node, method, &path, &[], body)
-        .unwrap_or_else(|| panic!("{node} did not respond to {method} {path:.40}"));
-    let start = String::from_utf8_lossy(&reply.body[..reply.body.len().min(400)]);
-    assert_eq!(reply.status, 200, "{method} at {node}: {start}");
-    reply
+    let path = format!("{path}{separator}timeout_ms={}", TIMEOUT.as_millis());
+    loop {
+        let failure = match http::ask(node, method, &path, &[], body) {
+            Some(reply) if reply.status == 200 => {
+                *LAST_SUCCESS.lock().unwrap() = Some(Instant::now());
+                return reply;
+            }
+            Some(reply) => {
+                let text = String::from_utf8_lossy(&reply.body).into_owned();
+                // Overload, an election or a timeout.
+                assert!(
+                    [429, 503, 504].contains(&reply.status),
+                    "{method} at {node}: {text:.400}"
+                );
+                text
+            }
+            None => "no response".to_owned(),
+        };
+        let last_success = *LAST_SUCCESS.lock().unwrap();
+        let is_busy = last_success.is_some_and(|at| at.elapsed() < TIMEOUT / 2);
+        assert!(is_busy, "{method} {path:.40} at {node}: {failure:.400}");
+        thread::sleep(Duration::from_millis(100));
+    }
 }
 
 fn post(node: &str, path: &str, body: &Value) -> Value {

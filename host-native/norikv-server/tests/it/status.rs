@@ -1,6 +1,7 @@
 //! What the cluster says about itself.
-
-use std::time::{Duration, Instant};
+//!
+//! On a slow machine a healthy node may miss a survey, or lose an election. So these tests wait for each
+//! report that depends on live peers, and assert at once only what no delay can change.
 
 use norikv_node::config::CLUSTER_VERSION_MAX;
 use serde_json::Value;
@@ -48,10 +49,13 @@ fn a_killed_node_becomes_faulty_and_alive_again_when_it_is_back() {
 #[test]
 fn the_table_shows_every_node() {
     let cluster = Cluster::start();
-    let output = output_text(&cluster.run(&["cluster", "status"]));
-    for node in &cluster.nodes {
-        assert!(output.contains(&node.http), "{output}");
-    }
+    let output = wait_for("every address in the table", || {
+        let output = output_text(&cluster.run(&["cluster", "status"]));
+        let mut nodes = cluster.nodes.iter();
+        nodes
+            .all(|node| output.contains(&node.http))
+            .then_some(output)
+    });
     assert!(output.contains("GROUPS LED"), "{output}");
     let version = format!("cluster version {CLUSTER_VERSION_MAX}");
     wait_for("the cluster version below the table", || {
@@ -129,16 +133,6 @@ fn a_shard_is_located_without_a_cluster() {
     }
 }
 
-/// The founding tests of `norikv-node` check the same bound in virtual time, on any machine.
-#[test]
-#[ignore = "measures this machine; `cargo xtask test --all` runs it"]
-fn dev_is_ready_within_two_seconds() {
-    let start = Instant::now();
-    let _cluster = Cluster::start();
-    let took = start.elapsed();
-    assert!(took < Duration::from_secs(2), "ready after {took:?}");
-}
-
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn nodes_exit_when_dev_is_killed() {
@@ -164,21 +158,30 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
     wait_for("the same answer over HTTP", || {
         (get("/admin/nodes/1/may-stop").status == 200).then_some(())
     });
-    assert!(output_text(&may_stop(&["9", "--wait"])).contains("not a member"));
+    wait_for("the rejection of a stranger", || {
+        let said = output_text(&may_stop(&["9", "--wait"]));
+        said.contains("not a member").then_some(())
+    });
 
     cluster.nodes[2].kill();
-    let refused = wait_for("node 3 to be missing", || {
-        Some(may_stop(&["1"])).filter(|output| !output.status.success())
+    wait_for("node 3 to be missing", || {
+        let output = may_stop(&["1"]);
+        assert!(!output.status.success(), "{}", output_text(&output));
+        output_text(&output)
+            .contains("must not stop now")
+            .then_some(())
     });
-    assert!(output_text(&refused).contains("must not stop now"));
-    assert!(status().contains("(missing: node 3)"), "{}", status());
-    assert!(!status().contains("where it belongs"), "{}", status());
+    let said = wait_for("only node 3 to be missing", || {
+        Some(status()).filter(|said| said.contains("(missing: node 3)"))
+    });
+    assert!(!said.contains("where it belongs"), "{said}");
     assert_eq!(get("/admin/nodes/1/may-stop").status, 503);
-    let has_metric = |line| String::from_utf8_lossy(&get("/metrics/cluster").body).contains(line);
     wait_for("the metrics to show the missing voter", || {
-        has_metric("norikv_cluster_groups{condition=\"degraded\"} 9\n").then_some(())
+        let metrics = String::from_utf8(get("/metrics/cluster").body).unwrap();
+        (metrics.contains("norikv_cluster_groups{condition=\"degraded\"} 9\n")
+            && metrics.contains("norikv_cluster_members_missing 1\n"))
+        .then_some(())
     });
-    assert!(has_metric("norikv_cluster_members_missing 1\n"));
     let back = cluster.nodes[2].restart();
     assert!(may_stop(&["1", "--wait"]).status.success());
 
@@ -230,11 +233,16 @@ fn commands_report_the_given_timeout_and_only_writes_may_have_been_applied() {
         ("put k v", true),
         ("shard add-replica 0 1", true),
     ] {
-        let mut run = crate::norikv();
-        run.args(["--timeout", "1", "--endpoint", &address]);
-        let said = output_text(&run.args(command.split(' ')).output().unwrap());
-        assert!(said.contains("within 1 s"), "{command}: {said}");
-        assert_eq!(said.contains("was applied"), is_write, "{command}: {said}");
+        // A write that ran out of time before it was sent is rightly reported as not applied.
+        wait_for(&format!("the right report of `{command}`"), || {
+            let mut run = crate::norikv();
+            run.args(["--timeout", "1", "--endpoint", &address]);
+            let said = output_text(&run.args(command.split(' ')).output().unwrap());
+            assert!(said.contains("within 1 s"), "{command}: {said}");
+            let may_be_applied = said.contains("was applied");
+            assert!(is_write || !may_be_applied, "{command}: {said}");
+            (may_be_applied == is_write).then_some(())
+        });
     }
 }
 
@@ -243,10 +251,13 @@ fn commands_report_the_given_timeout_and_only_writes_may_have_been_applied() {
 fn a_node_that_hangs_does_not_keep_status_from_answering() {
     let cluster = Cluster::start();
     signal(cluster.nodes[0].pid, "STOP");
-    let output = cluster.run(&["--timeout", "2", "cluster", "status"]);
+    // A live node may miss the timeout too. `wait_for` would leave the node stopped if it failed.
+    let names_hung_node = (0..30).any(|_| {
+        let output = cluster.run(&["--timeout", "2", "cluster", "status"]);
+        output_text(&output).contains("(missing: node 1)")
+    });
     signal(cluster.nodes[0].pid, "CONT");
-    let said = output_text(&output);
-    assert!(said.contains("(missing: node 1)"), "{said}");
+    assert!(names_hung_node);
 }
 
 #[test]
