@@ -191,12 +191,13 @@ impl Phases<'_> {
         ))
     }
 
-    /// Compares every node's own replicas with the ledger.
+    /// Compares every node's own replicas with the ledger, and with each other.
     async fn check_replicas(&self) -> Result<String> {
         for node in self.faults.nodes() {
             self.clients.check_node(&node).await?;
         }
-        Ok("every node's replicas matched the ledger".to_owned())
+        self.faults.verify().await?;
+        Ok("every node's replicas matched the ledger, and each other".to_owned())
     }
 
     /// Runs `work`, and records the description that it returns.

@@ -97,6 +97,24 @@ impl<'a> Faults<'a> {
         self.wait_for_replicas().await
     }
 
+    /// Runs `norikv cluster verify` until it has compared every replica.
+    pub(super) async fn verify(&self) -> Result<()> {
+        let began = Instant::now();
+        loop {
+            let mut verify = self.machines.norikv();
+            let output = verify.args(["cluster", "verify"]).output().await?;
+            let seen =
+                String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+            match output.status.code() {
+                Some(0) => return Ok(()),
+                Some(EXIT_UNCHECKED) if began.elapsed() < RECOVERY_TIMEOUT => {
+                    sleep(POLL_INTERVAL).await
+                }
+                _ => bail!(Violation::NotConverged { seen }),
+            }
+        }
+    }
+
     pub(super) async fn wait_for_replicas(&self) -> Result<()> {
         self.wait_for_holders(&self.members()).await
     }
@@ -243,6 +261,8 @@ const CORRUPT: &str = "a table is corrupt";
 const REPAIRED: &str = "the corrupt tables are repaired";
 /// A status of 64 groups is costly enough to distort the measurements.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The status with which `cluster verify` reports that a replica was left out.
+const EXIT_UNCHECKED: i32 = 3;
 const CORRUPTION_ATTEMPTS: u32 = 8;
 /// Enough for a debug build on a busy machine to copy a few GiB.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(20 * 60);
