@@ -101,6 +101,12 @@ impl GroupHealth {
         });
         let stalled = views.iter().filter(|view| view.disk_stall.is_some());
         let damaged = views.iter().filter(|view| view.damage.is_some());
+        // A replica that waits for a rebuild serves nothing itself, but votes for a leader that does.
+        let follows_source = |node: NodeId| {
+            let is_frozen =
+                |view: &NodeStatus| view.node == node && view.rebuilding.contains(&group);
+            leader.is_some_and(|(_, leader)| leader.ready) && views.iter().any(is_frozen)
+        };
         let health = Self {
             group,
             earlier: in_force.filter(|own| **own != members).cloned().collect(),
@@ -108,7 +114,7 @@ impl GroupHealth {
             leader: leader.map(|(node, _)| node),
             live: held.clone().map(|(node, _)| node).collect(),
             led: held
-                .filter_map(|(node, own)| own.ready.then_some(node))
+                .filter_map(|(node, own)| (own.ready || follows_source(node)).then_some(node))
                 .collect(),
             lagging: lagging.map(|peer| peer.id).collect(),
             stalled: stalled.map(|view| view.node).collect(),

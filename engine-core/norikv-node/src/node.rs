@@ -442,6 +442,7 @@ impl Node {
         let (repairs, _, mut env) = self.split_for_disk();
         let result = step(repairs, &mut env);
         while let Some(group) = self.repairs.pop_discarded() {
+            self.map_tasks.note_discard(group);
             // Watches can begin again at the next entry.
             self.start(NewRequest::internal_tick(&self.cx, group));
         }

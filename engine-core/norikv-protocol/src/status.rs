@@ -40,8 +40,8 @@ pub struct NodeStatus {
     pub repairs: Vec<(GroupId, RepairState)>,
     /// The groups whose replicas here apply and serve nothing until their corruption is repaired or discarded.
     pub blocked: Vec<GroupId>,
-    /// Those of them that wait for the end of a discard or a rebuild.
-    pub frozen: Vec<GroupId>,
+    /// Those of them that wait for the end of a rebuild.
+    pub rebuilding: Vec<GroupId>,
     /// The moves of the groups that it leads which wait for space.
     pub waiting_moves: Vec<WaitingMove>,
     /// The members from which nothing has arrived for some seconds, in order of ids.
@@ -141,7 +141,7 @@ impl NodeStatus {
             damage: None,
             repairs: Vec::new(),
             blocked: Vec::new(),
-            frozen: Vec::new(),
+            rebuilding: Vec::new(),
             waiting_moves: Vec::new(),
             unheard: Vec::new(),
             locks: Vec::new(),

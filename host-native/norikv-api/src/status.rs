@@ -171,9 +171,9 @@ pub struct RepairBody {
     /// Whether the replica applies and serves nothing meanwhile.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub blocked: bool,
-    /// Whether it is blocked until a discard or a rebuild has ended.
+    /// Whether it is blocked until a rebuild has ended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub frozen: bool,
+    pub rebuilding: bool,
 }
 
 /// A replica that the map assigns to a node without room for it.
@@ -196,7 +196,7 @@ impl From<(GroupId, RepairState)> for RepairBody {
             group: group.0,
             state: state.word().to_owned(),
             blocked: false,
-            frozen: false,
+            rebuilding: false,
         }
     }
 }

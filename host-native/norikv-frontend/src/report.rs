@@ -30,7 +30,10 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
     body.repairs = status.repairs.iter().map(|own| (*own).into()).collect();
     for repair in &mut body.repairs {
         repair.blocked = status.blocked.iter().any(|group| group.0 == repair.group);
-        repair.frozen = status.frozen.iter().any(|group| group.0 == repair.group);
+        repair.rebuilding = status
+            .rebuilding
+            .iter()
+            .any(|group| group.0 == repair.group);
     }
     body.divergences = status.divergences.iter().map(Into::into).collect();
     body.waiting_moves = status

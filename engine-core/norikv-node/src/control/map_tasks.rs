@@ -33,6 +33,7 @@ pub(crate) struct MapTasks {
     by_id: BTreeMap<MapTaskId, MapTask>,
     /// The applied index of the map's group when the map was last looked up here.
     seen: LogIndex,
+    must_republish: bool,
 }
 
 /// The next thing to do for a task.
@@ -76,6 +77,8 @@ pub(crate) enum MapGoal {
     Plan,
     /// Store the first map.
     Found(Box<ClusterMap>),
+    /// Store the map under a new revision, so that every node replaces its copy.
+    Republish,
 }
 
 /// The receiver of a task's result.
@@ -185,12 +188,18 @@ impl MapTasks {
         request
     }
 
-    /// Whether the map must be looked up, because the local replica has applied new entries.
-    pub(crate) fn take_lookup(&mut self, replicas: &LocalReplicas) -> bool {
-        let applied = replicas
-            .get(GroupId::MAP)
-            .map(|replica| replica.applied.index);
-        applied.is_some_and(|applied| core::mem::replace(&mut self.seen, applied) != applied)
+    /// After a rebuild of the map's group, nodes may hold copies of the wrong map with the right revision.
+    pub(crate) fn note_discard(&mut self, group: GroupId) {
+        self.must_republish |= group == GroupId::MAP;
+    }
+
+    /// The task that this node should start. It looks the map up when its replica has applied new entries.
+    pub(crate) fn take_due_goal(&mut self, replicas: &LocalReplicas) -> Option<MapGoal> {
+        if core::mem::take(&mut self.must_republish) {
+            return Some(MapGoal::Republish);
+        }
+        let applied = replicas.get(GroupId::MAP)?.applied.index;
+        (core::mem::replace(&mut self.seen, applied) != applied).then_some(MapGoal::Lookup)
     }
 
     /// The map's group answered.
@@ -269,6 +278,11 @@ impl MapTasks {
                 leaders.check(stored).map(|()| stored.clone())
             }
             MapGoal::Plan => Ok(plan(stored)),
+            MapGoal::Republish => {
+                let mut next = stored.clone();
+                next.revision += 1;
+                Ok(next)
+            }
         };
         Some(match next {
             Ok(next) if next == *stored && !must_write => TaskStep::End(Ok(next)),
@@ -287,6 +301,7 @@ impl MapTasks {
             // Make the next poll read the map again.
             self.seen = LogIndex(0);
         }
+        self.must_republish |= has_failed && task.goal == MapGoal::Republish;
         Some(task)
     }
 

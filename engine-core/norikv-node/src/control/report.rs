@@ -33,7 +33,7 @@ pub(crate) fn node_status(
     status.members = liveness.members(map);
     status.unheard = liveness.unheard(cx.now, map);
     status.damage = liveness.damage().map(|error| error.detail.clone());
-    status.frozen = Vec::from_iter(cx.all_groups().filter(|group| replicas.is_frozen(*group)));
+    status.rebuilding = replicas.awaiting_rebuild();
     status.blocked = cx
         .all_groups()
         .filter(|group| replicas.is_blocked(*group))

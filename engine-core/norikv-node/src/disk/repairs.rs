@@ -45,6 +45,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use norikv_placement::NodeRole;
 use norikv_protocol::{Admin, Failure, RepairState};
 use norikv_types::{GroupId, Mono, NodeId, Version};
 
@@ -343,6 +344,13 @@ impl Env<'_> {
         members.sort_unstable();
         members.dedup();
         members
+    }
+
+    /// Whether `node` is down, and the operator has asked to remove it.
+    fn is_given_up(&self, node: NodeId) -> bool {
+        let member = self.map.get().and_then(|map| map.member(node));
+        member.is_some_and(|member| member.role == NodeRole::Leaving)
+            && !self.liveness.is_live(self.cx, node)
     }
 
     /// Whether every member reads a [`RepairMessage`].

@@ -16,8 +16,8 @@ impl Node {
         if !self.map.start_poll(&mut self.cx) {
             return;
         }
-        if self.map_tasks.take_lookup(&self.replicas) {
-            self.start_own_task(MapGoal::Lookup);
+        if let Some(goal) = self.map_tasks.take_due_goal(&self.replicas) {
+            self.start_own_task(goal);
         }
         self.readiness.refresh(&self.cx, &self.replicas, &self.map);
         (self.requests).refresh_relays(&mut self.cx, &self.replicas, &self.liveness, &self.map);

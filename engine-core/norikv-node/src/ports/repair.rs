@@ -114,6 +114,11 @@ impl StoredState {
         self.discards.is_some_and(Discards::is_frozen)
     }
 
+    /// Whether all its records can be read, although it may be frozen.
+    pub(crate) const fn is_readable(&self) -> bool {
+        self.holes.is_empty() && self.can_start
+    }
+
     pub(crate) fn is_intact(&self) -> bool {
         self.holes.is_empty() && !self.needs_snapshot()
     }

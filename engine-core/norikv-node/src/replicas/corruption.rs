@@ -20,12 +20,13 @@ use crate::base::context::Context;
 use crate::config::Suspension;
 use crate::host::Stored;
 use crate::ports::repair::StoredState;
+use crate::state_machine::Discards;
 
 #[derive(Debug, Default)]
 pub(super) struct Corruption {
     /// Ascending.
     corrupt: Vec<GroupId>,
-    frozen: BTreeSet<GroupId>,
+    frozen: BTreeMap<GroupId, Discards>,
     pub(super) suspended: BTreeMap<GroupId, Suspension>,
     /// The peers that are blocked too, and no further than the replica here.
     blocked_peers: BTreeSet<(GroupId, NodeId)>,
@@ -62,7 +63,7 @@ impl LocalReplicas {
             return;
         };
         if discards.is_frozen() {
-            self.corruption.frozen.insert(group);
+            self.corruption.frozen.insert(group, discards);
             // A freeze flushes, and the log must be gone before the discard goes on.
             self.handle_flushed(group, applied);
         } else {
@@ -148,7 +149,7 @@ impl LocalReplicas {
         } = &self.corruption;
         corrupt
             .iter()
-            .chain(frozen)
+            .chain(frozen.keys())
             .chain(suspended.keys())
             .copied()
             .collect()
@@ -167,7 +168,15 @@ impl LocalReplicas {
     }
 
     pub(crate) fn is_frozen(&self, group: GroupId) -> bool {
-        self.corruption.frozen.contains(&group)
+        self.corruption.frozen.contains_key(&group)
+    }
+
+    /// The groups that are frozen for a rebuild, ascending.
+    pub(crate) fn awaiting_rebuild(&self) -> Vec<GroupId> {
+        let frozen = self.corruption.frozen.iter();
+        let groups =
+            frozen.filter_map(|(group, discards)| discards.awaits_rebuild().then_some(*group));
+        groups.collect()
     }
 
     pub(crate) fn is_suspended(&self, group: GroupId) -> bool {

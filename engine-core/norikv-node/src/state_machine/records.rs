@@ -240,6 +240,14 @@ impl Discards {
     pub(crate) const fn is_frozen(self) -> bool {
         self.begun > self.done
     }
+
+    /// Whether it is frozen for a rebuild, which only the operator's choice of a source may complete.
+    pub(crate) const fn awaits_rebuild(self) -> bool {
+        self.is_frozen() && self.begun.is_multiple_of(Self::REBUILD_STEP)
+    }
+
+    /// A rebuild's number is a multiple of this. A discard of corrupt keys adds 1 to the last number.
+    pub(crate) const REBUILD_STEP: u64 = 1 << 32;
 }
 
 pub(crate) fn encode_discards(discards: Discards) -> Bytes {

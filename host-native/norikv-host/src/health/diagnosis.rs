@@ -20,7 +20,7 @@ pub enum Diagnosis {
     Rejoining(BTreeSet<u64>),
     /// The replicas repair each other without help.
     Repairing,
-    /// The replicas were found to differ, and some wait for the end of a rebuild.
+    /// Some replicas wait for the end of a rebuild.
     Rebuilding,
     /// A repair has no space on this node.
     NoSpace(u64),
@@ -45,7 +45,7 @@ impl fmt::Display for Diagnosis {
                 "wait while the replicas repair each other; if this recurs, replace the disk",
             ),
             Self::Rebuilding => f.write_str(
-                "wait while the replicas fetch the chosen copy; if `norikv cluster rebuild` was interrupted, run it again",
+                "wait while the replicas fetch the chosen copy; if `norikv cluster rebuild` was interrupted, run it again; if the chosen replica is corrupt or lost, choose another",
             ),
             Self::NoSpace(node) => write!(
                 f,
@@ -115,8 +115,7 @@ impl Survey {
     /// Whether a rebuild of `group` has begun, and has not ended on every replica that responds.
     pub fn is_rebuilding(&self, group: GroupId) -> bool {
         let mut repairs = self.damage.values().flat_map(|(_, repairs)| repairs);
-        self.divergence_of(group).is_some()
-            && repairs.any(|repair| repair.group == group.0 && repair.frozen)
+        repairs.any(|repair| repair.group == group.0 && repair.rebuilding)
     }
 
     /// The nodes whose replicas of a group may have lost their votes.

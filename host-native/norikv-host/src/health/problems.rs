@@ -253,9 +253,8 @@ fn damaged_table(node: u64, found: &str, repairs: &[RepairBody], worst: &Diagnos
     let blocked =
         groups(true).map(|groups| format!("; this blocks all keys of {groups} on this node"));
     let effect = String::from_iter(serving.into_iter().chain(blocked));
-    // A frozen replica need not have a corrupt table.
-    let is_only_frozen = !repairs.is_empty() && repairs.iter().all(|repair| repair.frozen);
-    let cause = if is_only_frozen {
+    let is_only_rebuilding = !repairs.is_empty() && repairs.iter().all(|repair| repair.rebuilding);
+    let cause = if is_only_rebuilding {
         ""
     } else {
         "a table is corrupt: "

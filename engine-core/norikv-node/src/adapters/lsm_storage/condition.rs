@@ -62,10 +62,16 @@ impl GroupMemory {
 
     /// Fails if the group must not apply, serve or export.
     pub(super) fn check_usable(&self, group: GroupId) -> Result<(), PortError> {
-        if !self.discards()?.is_frozen() {
+        let discards = self.discards()?;
+        if !discards.is_frozen() {
             return Ok(());
         }
-        let detail = format!("{group} awaits the end of a discard or a rebuild");
+        let operation = if discards.awaits_rebuild() {
+            "rebuild"
+        } else {
+            "discard of corrupt keys"
+        };
+        let detail = format!("{group} awaits the end of a {operation}");
         Err(PortError::new(PortErrorKind::Corrupt, detail))
     }
 }

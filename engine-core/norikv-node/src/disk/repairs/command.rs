@@ -18,7 +18,8 @@
 //! everywhere:
 //!
 //! 1. The survey reaches every member that this node or any replica knows. One that does not respond fails
-//!    the command, since it may have an intact copy, or be further ahead.
+//!    the command, since it may have an intact copy, or be further ahead. The exception is a node that is down
+//!    and that the operator is removing: its copy is given up.
 //! 2. Every replica freezes, durably. It then applies nothing, even after a crash.
 //! 3. Every replica reports again. All are frozen for this discard, so none was added meanwhile, and their
 //!    applied indexes are final. The lost keys must still be those that the operator has confirmed.
@@ -204,6 +205,9 @@ impl Command {
         }
         // A late response must not count for the next round.
         calls.cancel(Caller::Command(self.request));
+        // A node cannot leave a frozen group, so the operator's request to remove it must be enough.
+        self.results
+            .retain(|node, result| result.is_some() || !env.is_given_up(*node));
         let reports = self.take_reports(is_late)?;
         self.round = self.next_round(env.cx, calls, reports)?;
         Continue(())
@@ -252,7 +256,7 @@ impl Command {
             (false, true) => return Continue(reports),
         };
         let reason = format!(
-            "{node} does not respond, and may have an intact copy; start it, or remove it from the cluster"
+            "{node} does not respond, and may have an intact copy; start it, or if it is lost, run `norikv cluster remove` and then this command again"
         );
         self.fail(kind, &reason)
     }

@@ -5,13 +5,17 @@
 //!
 //! ```text
 //! Checking ──► FreezingOthers ──► CatchingUp ──► FreezingSource ──► Verifying ──► Resuming
+//!   │  ▲
+//!   ▼  │
+//! Thawing, if an earlier attempt has left the source frozen
 //! ```
 //!
 //! **Invariant: the source resumes only after it has applied every entry that any replica has, and every
 //! other replica continues only with its snapshot.**
 //!
 //! 1. Nothing is frozen until the source has shown that it keeps up with the log. A replica that lags far
-//!    needs a snapshot, and frozen replicas send none.
+//!    needs a snapshot, and frozen replicas send none. A frozen source first resumes with its own copy.
+//!    The others may take its snapshot then, but only step 5 invalidates their cursors for certain.
 //! 2. The others freeze, durably, so their applied indexes are final. The source applies up to there.
 //! 3. The source freezes too. No replica can be added now, since none would get a snapshot.
 //! 4. Every replica reports again, which shows that all are frozen for this rebuild.
@@ -30,6 +34,7 @@ use norikv_types::{ErrorKind, LogIndex, NodeId};
 
 use super::verdict::{self, Reports};
 use crate::ports::repair::{Step, StoredState};
+use crate::state_machine::Discards;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Rebuild {
@@ -37,13 +42,14 @@ pub(super) struct Rebuild {
     phase: Phase,
 }
 
-/// A phase after the first has the number of the discard.
+/// The numbers are that of the rebuild, which it shares with the discards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
     /// The source must reach `target`, the highest applied index in the first reports.
     Checking {
         target: Option<LogIndex>,
     },
+    Thawing,
     FreezingOthers(u64),
     CatchingUp(u64),
     FreezingSource(u64),
@@ -74,6 +80,7 @@ impl Rebuild {
     pub(super) fn next(self, reports: &Reports) -> Result<Next, Obstacle> {
         match self.phase {
             Phase::Checking { target } => self.freeze_others(reports, target),
+            Phase::Thawing => Ok(Next::Survey(Self::new(self.source))),
             Phase::FreezingOthers(number) => Ok(Next::Survey(self.to(Phase::CatchingUp(number)))),
             Phase::CatchingUp(number) => {
                 let source = self.usable_source(reports)?;
@@ -88,15 +95,12 @@ impl Rebuild {
             Phase::Verifying(number) => {
                 let source = self.usable_source(reports)?;
                 self.check_frozen(reports, number, |_| true)?;
-                assert!(
-                    source.applied == highest_applied(reports),
-                    "a frozen source is usable only if no replica is further ahead"
-                );
-                let step = Step::Discard {
-                    discard: number,
-                    holes: Vec::new(),
-                };
-                Ok(self.ask_source(Phase::Resuming, step))
+                // A replica that was added before the source froze may have got further.
+                if source.applied < highest_applied(reports) {
+                    let reason = "a replica has overtaken the source meanwhile".into();
+                    return Err((ErrorKind::NoLeader, reason));
+                }
+                Ok(self.ask_source(Phase::Resuming, resume(number)))
             }
             Phase::Resuming => Ok(Next::Done),
         }
@@ -128,6 +132,9 @@ impl Rebuild {
             let reason = format!("{} has its only replica", self.source);
             return Err((ErrorKind::Invalid, reason));
         }
+        if let Some(frozen) = source.discards.filter(|discards| discards.is_frozen()) {
+            return Ok(self.ask_source(Phase::Thawing, resume(frozen.begun)));
+        }
         // Under load a follower is never level with its leader, so the target stays where it first was.
         let target = target.or_else(|| highest_applied(reports));
         if source.applied < target {
@@ -136,7 +143,11 @@ impl Rebuild {
         // Of two operators who choose different sources at once, one gets the higher number. The replicas then
         // reject the other's last step.
         let rank = reports.range(..=self.source).count() as u64;
-        let number = verdict::last_discard(reports).saturating_add(rank);
+        let steps = verdict::last_discard(reports) / Discards::REBUILD_STEP + rank;
+        let Some(number) = steps.checked_mul(Discards::REBUILD_STEP) else {
+            let reason = "a replica's record of discards is invalid; restore a backup".into();
+            return Err((ErrorKind::Corrupt, reason));
+        };
         // A replica that cannot read its record of discards already waits for a snapshot.
         let others = reports.iter().filter(|(node, report)| {
             **node != self.source && report.stored.state.discards.is_some()
@@ -153,31 +164,20 @@ impl Rebuild {
         })
     }
 
-    /// The state of the source, if it is intact and can become the furthest replica.
+    /// The state of the source, if it has a readable replica.
     fn usable_source(self, reports: &Reports) -> Result<&StoredState, Obstacle> {
         let node = self.source;
         let state = reports.get(&node).map(|report| &report.stored.state);
         let Some(state) = state.filter(|state| state.applied != Some(LogIndex(0))) else {
             return Err((ErrorKind::Invalid, format!("{node} has no replica")));
         };
-        if !state.holes.is_empty() || !state.can_start {
-            let reason = format!("the replica of {node} is corrupt; see `norikv doctor`");
+        if !state.is_readable() {
+            let reason = format!(
+                "the replica of {node} is corrupt; wait for its repair, or if the others are frozen, choose one of them"
+            );
             return Err((ErrorKind::Corrupt, reason));
         }
-        // A frozen replica applies nothing, so it cannot catch up.
-        let progress = |state: &StoredState| {
-            let discards_done = state.discards.map(|discards| discards.done);
-            (state.applied, discards_done)
-        };
-        match verdict::furthest(reports) {
-            Some((furthest, ahead)) if state.is_frozen() && progress(ahead) > progress(state) => {
-                let reason = format!(
-                    "an earlier rebuild has stopped the replica of {node} behind that of {furthest}; rebuild from {furthest}"
-                );
-                Err((ErrorKind::PreconditionFailed, reason))
-            }
-            _ => Ok(state),
-        }
+        Ok(state)
     }
 
     fn check_frozen(
@@ -214,6 +214,13 @@ fn highest_applied(reports: &Reports) -> Option<LogIndex> {
 
 const fn freeze(number: u64) -> Step {
     Step::Freeze { discard: number }
+}
+
+const fn resume(number: u64) -> Step {
+    Step::Discard {
+        discard: number,
+        holes: Vec::new(),
+    }
 }
 
 #[cfg(test)]

@@ -23,7 +23,7 @@ use norikv_types::{GroupId, LogIndex, NodeId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::ports::repair::{Content, StoredState};
-use crate::state_machine::{data_key, describe_lost};
+use crate::state_machine::{Discards, data_key, describe_lost};
 use crate::wire::{Activity, ReplicaReport};
 
 /// The reports of the nodes that have a replica.
@@ -67,6 +67,14 @@ fn classify(group: GroupId, reports: &Reports, furthest: NodeId) -> CorruptionSt
     }
     if is_majority_stranded(reports) {
         return CorruptionState::OwnRecordsLost;
+    }
+    // A discard would keep the furthest replica, and not the chosen one. The operator can repeat the rebuild
+    // as long as any replica is readable.
+    let states = || reports.values().map(|report| &report.stored.state);
+    if states().any(|state| state.discards.is_some_and(Discards::awaits_rebuild))
+        && states().any(StoredState::is_readable)
+    {
+        return CorruptionState::Repairing;
     }
     let report = &reports[&furthest];
     let state = &report.stored.state;

@@ -3,6 +3,9 @@
 //! **Invariant: while all members are up, each key is compared again within two periods.** A pass is due
 //! one period after the last one began. The pause after a piece keeps to the configured rate, unless the
 //! due passes would then take longer than one period.
+//!
+//! Between passes, the keys that were found to differ are compared again and again, so that the alert ends
+//! soon after they are equal.
 
 use core::time::Duration;
 
@@ -27,6 +30,8 @@ pub(super) struct Background {
     running: Option<Running>,
     /// The groups take turns, so that one with a slow replica delays no other.
     last_group: Option<GroupId>,
+    /// Until then, known differences are not compared again.
+    recheck_at: Mono,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -44,6 +49,7 @@ impl Background {
             due: is_on.then(|| cx.now + options.poll_interval),
             running: None,
             last_group: None,
+            recheck_at: cx.now,
         }
     }
 
@@ -61,7 +67,9 @@ impl Background {
         let had_turn = led.partition_point(|group| Some(*group) <= self.last_group);
         led.rotate_left(had_turn);
         let next = led.iter().find_map(|&group| {
-            let from = ledgers.due_from(env.cx, group)?;
+            let may_recheck = self.recheck_at <= env.cx.now;
+            let known_difference = || ledgers.differs_from(group).filter(|_| may_recheck);
+            let from = ledgers.due_from(env.cx, group).or_else(known_difference)?;
             can_compare_all(env, group).then_some((group, from))
         });
         let Some((group, from)) = next else {
@@ -89,6 +97,9 @@ impl Background {
     pub(super) fn note_round_ended(&mut self, cx: &Context, id: ComparisonId, work: Work) {
         if let Some(running) = self.running.take_if(|running| running.id == id) {
             self.due = Some(cx.now + pause(&cx.config.verify, work, running.led_bytes));
+            if !work.are_all_equal {
+                self.recheck_at = cx.now + cx.config.verify.poll_interval;
+            }
         }
     }
 

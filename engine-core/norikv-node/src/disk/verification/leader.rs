@@ -32,13 +32,14 @@ struct Round {
     reports: Reports,
 }
 
-/// What a round has cost, for the pace of the background check.
+/// What a round has done, for the pace of the background check.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Work {
     /// The sum of all replicas' [costs](Piece::cost).
     pub(super) cost: u64,
     /// The space that the piece takes on the leader's disk.
     pub(super) stored_bytes: u64,
+    pub(super) are_all_equal: bool,
 }
 
 impl Rounds {
@@ -135,6 +136,7 @@ impl Rounds {
         let work = Work {
             cost: costs.fold(0, u64::saturating_add),
             stored_bytes: local.map(|piece| piece.stored_bytes).sum(),
+            are_all_equal: !comparison.differs() && comparison.unchecked.is_empty(),
         };
         (round.id, work)
     }

@@ -79,6 +79,11 @@ impl Ledger {
         }
     }
 
+    /// Where the first known difference may be.
+    pub(super) fn differs_from(&self) -> Option<&Bytes> {
+        self.finding.as_ref().map(|finding| &finding.from)
+    }
+
     pub(super) fn divergence(&self) -> Option<&Divergence> {
         self.finding.as_ref().map(|finding| &finding.divergence)
     }

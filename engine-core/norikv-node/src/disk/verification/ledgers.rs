@@ -109,6 +109,11 @@ impl Ledgers {
         }
     }
 
+    /// See [`Ledger::differs_from`].
+    pub(super) fn differs_from(&self, group: GroupId) -> Option<Bytes> {
+        self.by_group.get(&group)?.differs_from().cloned()
+    }
+
     pub(super) fn divergences(&self) -> impl Iterator<Item = &Divergence> {
         self.by_group.values().filter_map(Ledger::divergence)
     }

@@ -80,15 +80,6 @@ impl Report {
                 .await
             {
                 Ok(corruption) if corruption.state == CorruptionState::Intact => {}
-                // A discard would keep the furthest replica, and not the one that the operator has chosen.
-                Ok(corruption)
-                    if corruption.lost.is_empty() && survey.is_rebuilding(GroupId(group)) =>
-                {
-                    let group = name_groups([GroupId(group)]);
-                    report
-                        .errors
-                        .push(format!("{group}: {}", Diagnosis::Rebuilding));
-                }
                 Ok(corruption) => {
                     if corruption.state == CorruptionState::Lost {
                         let own = u64::from_str_radix(&corruption.confirmation, 16)

@@ -4,6 +4,8 @@ use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
+use norikv_types::GroupId;
+
 use super::files::tamper;
 use super::{KEYS, Stored, open_watch, records};
 use crate::cluster::{Node, Started};
@@ -139,4 +141,33 @@ fn replica_that_is_down_is_unchecked_and_stops_a_rebuild() {
     let rebuilt = stored.run("cluster rebuild 0 --from 1 --yes");
     assert!(output_text(&rebuilt).contains("Nothing was changed"));
     assert_eq!(local_status(&stored.nodes[1], "ghost"), 200);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn rebuild_of_the_map_gives_every_node_a_new_copy() {
+    let stored = Stored::new("3", "1");
+    let _running = stored.start();
+    stored.until_ready();
+    let revision = |node: &Node| {
+        let status = http::get(&node.http, "/meta/cluster").unwrap().json();
+        status["map"]["revision"].as_u64().unwrap()
+    };
+    stored.until("cluster verify", "the map: all replicas are equal");
+    let before = stored.nodes.iter().map(revision).max().unwrap();
+    wait_for("the rebuild", || {
+        let path = format!("/admin/groups/{}/rebuild", GroupId::MAP.0);
+        let response = http::ask(
+            &stored.nodes[0].http,
+            "POST",
+            &path,
+            &[],
+            br#"{"source":2}"#,
+        )?;
+        (response.status == 200).then_some(())
+    });
+    wait_for("a new revision", || {
+        let mut revisions = stored.nodes.iter().map(revision);
+        revisions.all(|revision| revision > before).then_some(())
+    });
 }

@@ -1,9 +1,11 @@
 use alloc::vec;
 
+use norikv_protocol::CorruptionState;
+use norikv_types::GroupId;
+
 use super::*;
 use crate::ports::RepairResponse;
 use crate::ports::repair::Content;
-use crate::state_machine::Discards;
 use crate::wire::{Activity, ReplicaReport};
 
 /// The reports of nodes 1, 2, …, each with its applied index and the discard for which it is frozen.
@@ -44,13 +46,13 @@ fn nothing_freezes_until_the_source_has_reached_the_first_reports() {
     let first = Rebuild::new(NodeId(2)).next(&reports(&[(9, 0), (5, 0), (8, 0)]));
     assert_eq!(first, Ok(Next::Survey(waiting)));
 
-    let others = vec![NodeId(1), NodeId(3)];
+    let (others, number) = (vec![NodeId(1), NodeId(3)], 2 * Discards::REBUILD_STEP);
     assert_eq!(
         waiting.next(&reports(&[(20, 0), (9, 0), (19, 0)])),
         Ok(Next::Ask(
-            in_phase(Phase::FreezingOthers(2)),
+            in_phase(Phase::FreezingOthers(number)),
             others,
-            freeze(2)
+            freeze(number)
         ))
     );
 }
@@ -77,12 +79,24 @@ fn source_does_not_resume_beside_a_new_replica_or_another_rebuild() {
 }
 
 #[test]
-fn source_that_is_missing_empty_alone_or_frozen_behind_is_rejected() {
+fn source_that_is_missing_empty_or_alone_is_rejected() {
     let first = Phase::Checking { target: None };
     assert_eq!(obstacle(first, &[(5, 0)]), ErrorKind::Invalid);
     assert_eq!(obstacle(first, &[(5, 0), (0, 0)]), ErrorKind::Invalid);
     let alone = Rebuild::new(NodeId(1)).next(&reports(&[(5, 0)]));
     assert_eq!(alone.unwrap_err().0, ErrorKind::Invalid);
-    let kind = obstacle(first, &[(6, 0), (5, 1), (5, 1)]);
-    assert_eq!(kind, ErrorKind::PreconditionFailed);
+}
+
+#[test]
+fn frozen_source_resumes_first_even_if_it_is_behind() {
+    let next = Rebuild::new(NodeId(2)).next(&reports(&[(6, 0), (5, 7), (5, 7)]));
+    let thawing = in_phase(Phase::Thawing);
+    assert_eq!(next, Ok(Next::Ask(thawing, vec![NodeId(2)], resume(7))));
+}
+
+#[test]
+fn discard_completes_an_interrupted_discard_but_no_rebuild() {
+    let state = |number| verdict::judge(GroupId(0), &reports(&[(5, number); 3])).state;
+    assert_eq!(state(Discards::REBUILD_STEP + 1), CorruptionState::Lost);
+    assert_eq!(state(Discards::REBUILD_STEP), CorruptionState::Repairing);
 }

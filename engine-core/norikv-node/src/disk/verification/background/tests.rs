@@ -7,6 +7,7 @@ fn pass_time(led_bytes: u64, compression: u64) -> Duration {
     let work = Work {
         cost: 3 * PIECE,
         stored_bytes: PIECE / compression,
+        are_all_equal: true,
     };
     let pieces = u32::try_from(led_bytes / work.stored_bytes).unwrap();
     pause(&VerifyOptions::default(), work, led_bytes) * pieces

@@ -124,7 +124,16 @@ impl GroupReport {
             let key = path::decode(&record.key).unwrap_or_default();
             format!("key {}", output::text(&key))
         };
-        format!("  {name}: {}", Vec::from_iter(states).join("; "))
+        let mut versions = record.holders.iter().map(|holder| &holder.version);
+        let first_version = versions.next();
+        let looks_equal = record.holders.len() == self.copies.concat().len()
+            && versions.all(|version| Some(version) == first_version);
+        let hint = if looks_equal {
+            "; the contents differ"
+        } else {
+            ""
+        };
+        format!("  {name}: {}{hint}", Vec::from_iter(states).join("; "))
     }
 }
 
