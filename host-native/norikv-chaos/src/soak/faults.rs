@@ -126,7 +126,7 @@ impl<'a> Faults<'a> {
     async fn replace_machine(&self, number: u64) -> Result<String> {
         let cluster = &self.machines.cluster;
         let joined = self.machines.join().await?;
-        cluster.ready().await?;
+        self.wait_until_active(joined).await?;
         self.machines.change("drain", number).await?;
         let mut others = self.members();
         others.retain(|other| *other != number);
@@ -139,6 +139,25 @@ impl<'a> Faults<'a> {
         check_no_panic(&node)?;
         tokio::fs::remove_dir_all(node.folder().join("store")).await?;
         Ok(format!("node {joined} joined and replaced node {number}"))
+    }
+
+    /// A drain is rejected while the successor is only invited, even if that node is ready.
+    async fn wait_until_active(&self, number: u64) -> Result<()> {
+        let began = Instant::now();
+        loop {
+            let map = self.machines.cluster.map().await;
+            let member = map.as_ref().ok().and_then(|map| map.member(number));
+            if member.is_some_and(|member| member.role != "invited") {
+                return Ok(());
+            }
+            ensure!(
+                began.elapsed() < RECOVERY_TIMEOUT,
+                Violation::NotConverged {
+                    seen: format!("node {number} did not become a member: {map:?}")
+                }
+            );
+            sleep(POLL_INTERVAL).await;
+        }
     }
 
     /// Corrupts a table, reads all keys at that node, and waits for the repair.
