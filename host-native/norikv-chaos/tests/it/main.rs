@@ -254,10 +254,25 @@ fn no_call_fails_while_members_join_get_lost_leave_and_restart() {
 
 #[test]
 fn short_soak_injects_every_fault_and_plots_every_resource() {
-    let plot = tempfile::NamedTempFile::new().unwrap();
-    let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
-    plan.args("soak --minutes 0.1 --data-mib 8 --json --plot".split(' '));
-    let report = run_plan(plan.arg(plot.path()), binary());
+    let _guard = lock_cluster();
+    let scratch = tempfile::tempdir().unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"))
+        .args("soak --minutes 0.1 --data-mib 8 --json --dir .".split(' '))
+        .arg("--binary")
+        .arg(std::path::absolute(binary()).unwrap())
+        .current_dir(scratch.path())
+        .output()
+        .unwrap();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{stderr}"));
+    // Latency depends on the machine's other work, so only the nightly run is held to its bound.
+    let violations = report["violations"].as_array().unwrap();
+    let is_latency = |violation: &Value| violation.to_string().contains("slowest request, ms");
+    if !violations.iter().all(is_latency) {
+        panic!("{}\n{report:#}\n{stderr}", scratch.keep().display());
+    }
+    assert_eq!(output.status.success(), violations.is_empty(), "{stderr}");
     let steps = report["steps"].to_string();
     for (step, times) in [
         ("was killed", 5),
@@ -289,7 +304,7 @@ fn short_soak_injects_every_fault_and_plots_every_resource() {
         assert!(resource["worst"].as_u64() > Some(0), "{resource}");
         assert!(resource["growth"]["level"].is_null(), "{resource}");
     }
-    let svg = std::fs::read_to_string(plot.path()).unwrap();
+    let svg = std::fs::read_to_string(scratch.path().join("soak.svg")).unwrap();
     for label in [
         "slowest request",
         "memory",
