@@ -1,44 +1,17 @@
 /** The console's files and its view of the health, as real nodes serve them. */
 
 import assert from "node:assert/strict";
-import { readdir, readFile } from "node:fs/promises";
-import { join } from "node:path";
-import { test } from "node:test";
-import { gzipSync } from "node:zlib";
 
 import type { Page } from "playwright-core";
-import { build } from "vite";
 
 import type { Finding, Overview } from "../src/live/health/overview";
-import { CHECKED_IN } from "../vite.ui.config";
-import { root } from "./serve.js";
 import { inspect } from "./support/browser";
 import { ZONE } from "./ui-cluster";
 import { assertFields, OVERVIEW } from "./ui-fields";
 import { enter, shows, withNodes } from "./ui-page";
 
-const GZIP_BYTES_MAX = 60_000;
-
 const nextOverview = async (page: Page) =>
   (await (await page.waitForResponse("**/ui/overview")).json()) as Overview;
-
-test("the bundle in the server is current and small", async (t) => {
-  const outDir = join(root, "test-output", "ui");
-  await build({ configFile: join(root, "vite.ui.config.ts"), logLevel: "warn", build: { outDir } });
-  const files = await readdir(outDir);
-  assert.deepEqual(await readdir(CHECKED_IN), files);
-  let bytes = 0;
-  for (const file of files) {
-    const built = await readFile(join(outDir, file));
-    assert.ok(
-      built.equals(await readFile(join(CHECKED_IN, file))),
-      `${file} is stale; run \`npx vite build -c vite.ui.config.ts\` in web-demo`,
-    );
-    bytes += gzipSync(built).length;
-  }
-  t.diagnostic(`${bytes} bytes with gzip`);
-  assert.ok(bytes <= GZIP_BYTES_MAX);
-});
 
 withNodes("a cluster that requires tokens", async (page, cluster, t) => {
   const token = await cluster.init(3, 8);

@@ -29,10 +29,12 @@ pub(crate) enum Build {
     Release,
 }
 
+/// What this process has built into `web-demo`. The lock is held while those files change.
+static BUILT: Mutex<Option<Build>> = Mutex::new(None);
+
 /// Builds the modules, the npm package and the page into `web-demo/dist`, unless this process has
 /// just done so. Concurrent callers wait for one build.
 pub(crate) fn build(shell: &Shell, kind: Build) -> Result<()> {
-    static BUILT: Mutex<Option<Build>> = Mutex::new(None);
     let mut built = BUILT.lock().expect("no build panics");
     if *built == Some(kind) {
         return Ok(());
@@ -45,6 +47,26 @@ pub(crate) fn build(shell: &Shell, kind: Build) -> Result<()> {
     cmd!(shell, "npm run --silent build").run()?;
     *built = Some(kind);
     Ok(())
+}
+
+/// Lints the demo and the console, type-checks their source, and checks that the console's bundle is current.
+pub(crate) fn check(shell: &Shell) -> Result<()> {
+    // The page of a concurrent step must not get these bindings.
+    let built = BUILT.lock().expect("no build panics");
+    if built.is_none() {
+        // Only the types matter, so the quickest build will do.
+        tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
+        let module = compile(shell, "dev", &["--features=mutants"])?;
+        write_bindings(shell, &module, SLIM_BINDINGS)?;
+        for file in shell.read_dir(SLIM_BINDINGS)? {
+            shell.copy_file(file, FULL_BINDINGS)?;
+        }
+    }
+    // The demo imports the npm package.
+    javascript::build(shell)?;
+    tools::ensure_npm(shell, "web-demo")?;
+    let _dir = shell.push_dir("web-demo");
+    Ok(cmd!(shell, "npm run --silent check").run()?)
 }
 
 /// Serves the built page on `127.0.0.1:port` until interrupted.
@@ -69,7 +91,7 @@ fn modules(shell: &Shell, kind: Build) -> Result<()> {
         Build::Quick => full.clone(),
         Build::Release => compile(shell, "wasm-slim", &["--", "--cfg=slim"])?,
     };
-    for (module, directory) in [(slim, "web-demo/pkg/slim"), (full, "web-demo/pkg")] {
+    for (module, directory) in [(slim, SLIM_BINDINGS), (full, FULL_BINDINGS)] {
         write_bindings(shell, &module, directory)?;
         if kind == Build::Release {
             let module = format!("{directory}/norikv_web_bg.wasm");
@@ -89,7 +111,8 @@ fn compile(shell: &Shell, profile: &str, flags: &[&str]) -> Result<PathBuf> {
         "cargo rustc -p norikv-web --lib --crate-type cdylib --target {wasm} --profile {profile} {flags...}"
     )
     .run()?;
-    let built = tools::target_dir(shell).join(wasm).join(profile);
+    let directory = if profile == "dev" { "debug" } else { profile };
+    let built = tools::target_dir(shell).join(wasm).join(directory);
     Ok(built.join("norikv_web.wasm"))
 }
 
@@ -105,3 +128,6 @@ fn write_bindings(shell: &Shell, module: &Path, directory: &str) -> Result<()> {
         .generate(shell.current_dir().join(directory))
         .context("the JavaScript bindings of norikv-web")
 }
+
+const SLIM_BINDINGS: &str = "web-demo/pkg/slim";
+const FULL_BINDINGS: &str = "web-demo/pkg";

@@ -138,6 +138,7 @@ impl Run<'_> {
             );
             Ok(())
         });
+        steps.add_background("web-demo", page::check).needs(&[NODE]);
         steps.add_background("no_std check", lint::check_no_std);
         steps.add_background("layers", layers).needs(&[GIT]);
         steps
