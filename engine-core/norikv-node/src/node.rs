@@ -132,9 +132,11 @@ impl Node {
         }
         let mut cx = Context::new(config, router, meter, now)?;
         let replicas = LocalReplicas::restore(&mut cx, restored)?;
-        let (config, lifecycle) = (&cx.config, Lifecycle::new(&cx, &replicas));
+        let verification = Verification::new(&mut cx);
+        let config = &cx.config;
         let map = MapCopy::new(config, now);
         let mut node = Self {
+            lifecycle: Lifecycle::new(&cx, &replicas),
             replicas,
             requests: Requests::default(),
             term_rounds: TermRounds::default(),
@@ -145,11 +147,10 @@ impl Node {
             watches: Watches::default(),
             snapshots: Snapshots::default(),
             repairs: Repairs::new(&cx),
-            verification: Verification::new(&cx),
+            verification,
             liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
             absences: Absences::default(),
-            lifecycle,
             bootstrap: Bootstrap::new(config, now),
             map,
             map_tasks: MapTasks::default(),

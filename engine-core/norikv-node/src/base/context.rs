@@ -4,6 +4,7 @@ pub(crate) mod metrics;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
+use alloc::vec::Vec;
 
 use nori_observe::Meter;
 use nori_raft as raft;
@@ -32,6 +33,8 @@ pub(crate) struct Context {
     pub(crate) pauses: Pauses,
     pub(crate) transit: Transit,
     pub(crate) volumes: Volumes,
+    /// The groups with a replica here whose replicas are known to differ.
+    pub(crate) divergent_groups: Vec<GroupId>,
     pub(crate) outbox: VecDeque<Output>,
     /// Items for peers. They join `outbox` as frames once the Rafts are drained.
     pub(crate) frames: FrameWriter,
@@ -53,6 +56,7 @@ impl Context {
             pauses: Pauses::default(),
             transit: Transit::default(),
             volumes: Volumes::default(),
+            divergent_groups: Vec::new(),
             outbox: VecDeque::new(),
             frames: FrameWriter::new(config.cluster, config.id),
             metrics: NodeMetrics::register(meter)?,

@@ -78,7 +78,7 @@ pub(crate) struct Verification {
 }
 
 impl Verification {
-    pub(crate) fn new(cx: &Context) -> Self {
+    pub(crate) fn new(cx: &mut Context) -> Self {
         Self {
             mail: Mail::default(),
             ledgers: Ledgers::new(cx),
@@ -196,9 +196,14 @@ impl Verification {
                 self.readers.begin(env.cx, env.replicas, mail, group, task);
             }
             VerifyBody::Report(report) => self.rounds.note_report(group, id, sender, report),
-            VerifyBody::Compared { from, comparison } => {
+            VerifyBody::Compared {
+                from,
+                pass_began,
+                comparison,
+            } => {
                 if env.replicas.contains(group) {
-                    self.ledgers.record(env.cx, group, &from, &comparison);
+                    self.ledgers
+                        .record(env.cx, group, (&from, pass_began), &comparison);
                 }
                 self.commands.finish(env.cx, id, comparison);
             }
@@ -209,7 +214,7 @@ impl Verification {
     }
 
     fn end_round(&mut self, cx: &mut Context, group: GroupId) {
-        let (id, work) = self.rounds.end(cx, &mut self.mail, group);
+        let (id, work) = self.rounds.end(cx, &mut self.mail, &self.ledgers, group);
         self.background.note_round_ended(cx, id, work);
     }
 }

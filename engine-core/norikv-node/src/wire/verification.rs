@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use norikv_protocol::{ReplicaComparison, Unchecked};
-use norikv_types::{GroupId, LogIndex, NodeId};
+use norikv_types::{GroupId, LogIndex, NodeId, WallMs};
 use serde::{Deserialize, Serialize};
 
 use crate::ports::verification::{Piece, PieceQuery};
@@ -33,6 +33,8 @@ pub(crate) enum VerifyBody {
     /// From the leader to each replica, and to the node that wanted the comparison.
     Compared {
         from: Bytes,
+        /// All keys before `from` were compared since then, by the leader's ledger.
+        pass_began: Option<WallMs>,
         comparison: ReplicaComparison,
     },
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use norikv_api::{ClusterBody, MapBody};
 use norikv_node::config::SnapshotOptions;
 use norikv_node::health::GroupHealth;
-use norikv_types::NodeId;
+use norikv_types::{GroupId, NodeId};
 
 use crate::health::Survey;
 
@@ -64,9 +64,18 @@ pub fn progress(survey: &Survey) -> Option<String> {
             "{summary}\nonly {hosts} active nodes respond, and each group needs {}; start the others, or add one with `norikv cluster invite`",
             map.replication
         )
+    } else if stall_reason(map).is_none() && is_waiting_for_rebuild(survey, &moves) {
+        format!(
+            "{summary}\ngroups whose replicas differ do not move; run `norikv cluster verify`, and then `norikv cluster rebuild`"
+        )
     } else {
         summary
     })
+}
+
+fn is_waiting_for_rebuild(survey: &Survey, moves: &BTreeMap<u64, Moves>) -> bool {
+    let mut groups = moves.values().flat_map(|moves| &moves.gives);
+    groups.any(|group| survey.divergence_of(GroupId(*group)).is_some())
 }
 
 fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, seconds_left: Option<u64>) -> String {

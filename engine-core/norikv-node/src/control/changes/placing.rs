@@ -137,6 +137,15 @@ impl Changes {
             let next = voters.find(can_lead);
             return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }
+        // A move could erase the only right copy. A group that lacks a replica must still get one.
+        let voters = configuration.voters();
+        if cx.divergent_groups.contains(&replica.id)
+            && configuration.members().len() == voters.len()
+            && voters.len() >= plan.len()
+            && voters.iter().all(|node| liveness.is_live(cx, *node))
+        {
+            return Step::Done;
+        }
         if waiting_move(cx, liveness, map, replica).is_some() {
             return Step::Done;
         }

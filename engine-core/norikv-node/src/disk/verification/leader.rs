@@ -11,6 +11,7 @@ use nori_raft::{self as raft, PeerState};
 use norikv_protocol::Unchecked;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId};
 
+use super::ledgers::Ledgers;
 use super::mail::Mail;
 use super::reader::CATCH_UP_TIME;
 use super::verdict::{self, Reports};
@@ -113,6 +114,7 @@ impl Rounds {
         &mut self,
         cx: &mut Context,
         mail: &mut Mail,
+        ledgers: &Ledgers,
         group: GroupId,
     ) -> (ComparisonId, Work) {
         let mut round = self.0.remove(&group).expect("only a running round ends");
@@ -126,8 +128,11 @@ impl Rounds {
             receivers.push(round.id.node);
         }
         for node in receivers {
-            let (from, comparison) = (round.query.from.clone(), comparison.clone());
-            let body = VerifyBody::Compared { from, comparison };
+            let body = VerifyBody::Compared {
+                from: round.query.from.clone(),
+                pass_began: ledgers.pass_began(group, &round.query.from),
+                comparison: comparison.clone(),
+            };
             mail.send(cx, node, group, round.id, body);
         }
 

@@ -3,7 +3,8 @@
 //! **Invariant: a ledger claims only what its replica has heard.** The pass advances, and a finding
 //! shrinks, only by a comparison of all members that continues where the last one ended. So a lost
 //! message can make a replica repeat work or keep an alert, but never skip keys or drop an alert. Every
-//! replica keeps a ledger, so the next leader continues the pass.
+//! replica keeps a ledger, so the next leader continues the pass. One that has missed a part of the pass
+//! takes the leader's word for it.
 
 use core::time::Duration;
 
@@ -65,6 +66,22 @@ impl Ledger {
             self.shrink_finding(from, &end);
         }
         has_all_members && self.advance_pass(now, from, end)
+    }
+
+    /// When the running pass began, if it has covered all keys before `key`.
+    pub(super) fn pass_began(&self, key: &Bytes) -> Option<WallMs> {
+        match &self.pass {
+            Pass::Running { began, next } if key <= next => Some(*began),
+            Pass::NotStarted | Pass::Running { .. } | Pass::Complete { .. } => None,
+        }
+    }
+
+    /// Adopts the leader's pass, which has reached `next`, unless this one is as far.
+    pub(super) fn join_pass(&mut self, began: WallMs, next: &Bytes) {
+        if self.pass_began(next).is_none() {
+            let next = next.clone();
+            self.pass = Pass::Running { began, next };
+        }
     }
 
     /// Where the background check should continue; `None` if the last pass began less than `period` ago.

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_protocol::{Divergence, ReplicaComparison};
-use norikv_types::{GroupId, Mono};
+use norikv_types::{GroupId, Mono, WallMs};
 
 use super::ledger::Ledger;
 use super::mail::{Mail, StepId};
@@ -21,8 +21,6 @@ use crate::replicas::LocalReplicas;
 #[derive(Debug)]
 pub(super) struct Ledgers {
     by_group: BTreeMap<GroupId, Ledger>,
-    /// The groups whose ledgers have a finding, so that a timeout need not look at all.
-    divergent: Vec<GroupId>,
     /// The groups whose stored ledgers are outdated.
     unstored: BTreeSet<GroupId>,
     /// When to store them.
@@ -32,14 +30,13 @@ pub(super) struct Ledgers {
 }
 
 impl Ledgers {
-    pub(super) fn new(cx: &Context) -> Self {
+    pub(super) fn new(cx: &mut Context) -> Self {
         let stored = cx.config.stored_ledgers.iter().flatten();
         // An unreadable ledger counts as none.
         let decoded = stored
             .filter_map(|(group, encoded)| Some((*group, postcard::from_bytes(encoded).ok()?)));
-        let mut ledgers = Self {
+        let ledgers = Self {
             by_group: decoded.collect(),
-            divergent: Vec::new(),
             unstored: BTreeSet::new(),
             store_at: None,
             storing: None,
@@ -52,11 +49,14 @@ impl Ledgers {
         &mut self,
         cx: &mut Context,
         group: GroupId,
-        from: &Bytes,
+        (from, pass_began): (&Bytes, Option<WallMs>),
         comparison: &ReplicaComparison,
     ) {
         let ledger = self.by_group.entry(group).or_default();
         let before = ledger.clone();
+        if let Some(began) = pass_began {
+            ledger.join_pass(began, from);
+        }
         if ledger.record(group, cx.wall(), from, comparison) {
             cx.metrics.verified_groups.add(1);
         }
@@ -109,6 +109,11 @@ impl Ledgers {
         }
     }
 
+    /// See [`Ledger::pass_began`].
+    pub(super) fn pass_began(&self, group: GroupId, key: &Bytes) -> Option<WallMs> {
+        self.by_group.get(&group)?.pass_began(key)
+    }
+
     /// See [`Ledger::differs_from`].
     pub(super) fn differs_from(&self, group: GroupId) -> Option<Bytes> {
         self.by_group.get(&group)?.differs_from().cloned()
@@ -119,8 +124,8 @@ impl Ledgers {
     }
 
     /// A node without a replica hears of no more comparisons, so its alert would never end.
-    fn forget_removed(&mut self, cx: &Context, replicas: &LocalReplicas) {
-        let groups = self.divergent.iter().copied();
+    fn forget_removed(&mut self, cx: &mut Context, replicas: &LocalReplicas) {
+        let groups = cx.divergent_groups.iter().copied();
         let is_removed =
             |group: &GroupId| !replicas.contains(*group) && !replicas.is_suspended(*group);
         for group in Vec::from_iter(groups.filter(is_removed)) {
@@ -146,9 +151,9 @@ impl Ledgers {
         (self.storing, self.store_at) = (Some((step, groups)), None);
     }
 
-    fn note_findings(&mut self, cx: &Context) {
-        self.divergent = Vec::from_iter(self.divergences().map(|divergence| divergence.group));
-        let count = i64::try_from(self.divergent.len()).unwrap_or(i64::MAX);
+    fn note_findings(&self, cx: &mut Context) {
+        cx.divergent_groups = Vec::from_iter(self.divergences().map(|divergence| divergence.group));
+        let count = i64::try_from(cx.divergent_groups.len()).unwrap_or(i64::MAX);
         cx.metrics.divergent_groups.set(count);
     }
 }

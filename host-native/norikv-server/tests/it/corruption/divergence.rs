@@ -9,6 +9,7 @@ use norikv_types::GroupId;
 use super::files::tamper;
 use super::{KEYS, Stored, open_watch, records};
 use crate::cluster::{Node, Started};
+use crate::members::{address, join};
 use crate::{http, output_text, wait_for};
 
 /// Nodes 1 and 2 have a key that was never written, and lack one that was. Only node 3 is right.
@@ -170,4 +171,33 @@ fn rebuild_of_the_map_gives_every_node_a_new_copy() {
         let mut revisions = stored.nodes.iter().map(revision);
         revisions.all(|revision| revision > before).then_some(())
     });
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn drain_keeps_the_only_right_copy_until_the_rebuild() {
+    let (stored, _running) = wrong_majority();
+    stored.until("cluster verify", "nodes 1, 2 against node 3");
+    let directory = stored.directory.path();
+    stored.until("cluster invite --out invitation", "invitation");
+    let invitation = directory.join("invitation");
+    let _joined = join(&directory.join("node-4"), &invitation, &address(142));
+    stored.until("cluster drain 3", "is draining");
+
+    let holds = |pointer| {
+        let status = http::get(&stored.nodes[2].http, "/meta/cluster").unwrap();
+        let replica = status.json().pointer(pointer).cloned();
+        replica.is_some_and(|replica| !replica.is_null())
+    };
+    wait_for("the move of the map", || {
+        (!holds("/map/replica")).then_some(())
+    });
+    stored.until("cluster status", "groups whose replicas differ do not move");
+    assert!(holds("/groups/0/replica"));
+
+    stored.until("cluster rebuild 0 --from 3 --yes", "group 0");
+    wait_for("the move of the group", || {
+        (!holds("/groups/0/replica")).then_some(())
+    });
+    assert_eq!(local_status(&stored.nodes[0], "ghost"), 404);
 }

@@ -46,6 +46,17 @@ fn pass_advances_only_without_a_gap_and_with_all_members() {
 }
 
 #[test]
+fn replica_that_missed_the_start_of_a_pass_completes_it_with_the_leader() {
+    let (mut leader, mut follower) = (Ledger::default(), Ledger::default());
+    record(&mut leader, "", "f", Verdict::Equal);
+    assert_eq!(leader.pass_began(&Bytes::from("g")), None);
+
+    let from = Bytes::from("f");
+    follower.join_pass(leader.pass_began(&from).unwrap(), &from);
+    assert!(record(&mut follower, "f", "", Verdict::Equal));
+}
+
+#[test]
 fn next_pass_is_due_after_a_period_in_either_direction() {
     let mut ledger = Ledger::default();
     record(&mut ledger, "", "", Verdict::Equal);
