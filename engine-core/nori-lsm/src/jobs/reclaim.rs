@@ -216,12 +216,14 @@ impl Reclaimer {
             self.waits.insert(unit.id(), until);
             until <= now
         };
+        let is_quiet = self.written_at + GRACE.get() <= now;
         let mut purges = Vec::new();
         let mut needs_flush = false;
         // A host with its own log has its own reserve, and decides when to flush for room.
         let flushes_at_once = haste == Haste::NoSpace && scheduler.writer.log().is_some();
         for (unit, [it, flushed]) in estimates.into_iter().filter(|(_, [_, it])| it.is_due()) {
-            let has_waited = has_waited(unit);
+            // The wait is for the deletes, not for the table, which a compaction may just have written.
+            let has_waited = has_waited(unit) || is_quiet && is_much(it.deleted, it.all);
             let is_urgent = match haste {
                 Haste::None => {
                     is_most(it.expired, it.all) || is_much(it.expired, it.all) && is_much(dead, all)
@@ -246,9 +248,8 @@ impl Reclaimer {
         // The purge that writes least goes first, and makes room for the next.
         sort_by_key(&mut purges, |(written, _)| Reverse(*written));
         self.purges = purges.into_iter().map(|(_, purge)| purge).collect();
-        let is_worth_flushing = flushes_at_once
-            || unflushed >= memtable_bytes / FLUSH_MIN_FRACTION
-            || self.written_at + GRACE.get() <= now;
+        let is_worth_flushing =
+            flushes_at_once || unflushed >= memtable_bytes / FLUSH_MIN_FRACTION || is_quiet;
         self.awaits_flush |= is_inherited && needs_flush && is_worth_flushing;
         if needs_flush && is_worth_flushing && findings.oldest_memtable == view.active.id {
             scheduler.writer.rotate_unless_empty();

@@ -186,6 +186,27 @@ fn deletes_in_the_memtable_free_tables_and_value_files() {
     }
 }
 
+/// Each purge leaves garbage in value files, so compactions rewrite the other tables that point there.
+#[test]
+fn compactions_between_purges_do_not_restart_their_wait() {
+    let host = Host::new(Options {
+        value_separation: Some(100),
+        table_bytes: 4 << 10,
+        memtable_bytes: 16 << 10,
+        ..options()
+    });
+    for number in 0..KEYS {
+        host.lsm
+            .put(&key(number * 7 % KEYS), &value(number))
+            .unwrap();
+    }
+    host.wait(MINUTE);
+    host.lsm.clear(..).unwrap();
+    host.lsm.flush().unwrap();
+    host.wait(Duration::from_secs(25));
+    assert_eq!(host.bytes(), 0);
+}
+
 #[test]
 fn range_deletion_in_the_log_frees_space_after_a_reopen() {
     let options = Options {
