@@ -26,7 +26,9 @@ impl Collect {
         if self.objects.is_empty() {
             scheduler.writer.prove_manifest()?;
         }
-        for _ in 0..DELETES_PER_STEP.get() {
+        // Only one collection runs at a time, while stalled writers run any number of compactions. So
+        // the steps grow with the garbage that waits behind this job, or it could pile up without bound.
+        for _ in 0..DELETES_PER_STEP.get() + scheduler.tree.garbage.len() {
             let Some(&id) = self.objects.last() else {
                 return Ok(true);
             };
@@ -48,4 +50,4 @@ impl Collect {
     }
 }
 
-const DELETES_PER_STEP: Threshold<u32> = Threshold::new("lsm_deletes_per_step", 8);
+const DELETES_PER_STEP: Threshold<usize> = Threshold::new("lsm_deletes_per_step", 8);

@@ -201,8 +201,12 @@ impl Garbage {
         self.work.wake();
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.objects.lock().len()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
-        self.objects.lock().is_empty()
+        self.len() == 0
     }
 
     /// Takes all, in order.

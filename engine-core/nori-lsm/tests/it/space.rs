@@ -208,6 +208,30 @@ fn compactions_between_purges_do_not_restart_their_wait() {
 }
 
 #[test]
+fn collection_speeds_up_when_obsolete_files_pile_up_behind_it() {
+    let host = Host::new(Options {
+        table_bytes: 2 << 10,
+        ..options()
+    });
+    let [first, second, _current] = [1, 2, 3].map(|round| {
+        for number in 0..100 {
+            host.lsm
+                .put(&key(number), &value(100 * round + number))
+                .unwrap();
+        }
+        host.lsm.compact_range(b"", None).unwrap();
+        work(&host.lsm).unwrap();
+        host.lsm.snapshot()
+    });
+    drop(first);
+    let (mut job, files) = (host.lsm.next_job().unwrap(), host.disk.objects());
+    assert_eq!(job.step(1).unwrap(), JobState::More);
+    assert_eq!(host.disk.objects(), files - 8);
+    drop(second);
+    assert_eq!(job.step(1).unwrap(), JobState::Done);
+}
+
+#[test]
 fn range_deletion_in_the_log_frees_space_after_a_reopen() {
     let options = Options {
         log: Log::Inside,
