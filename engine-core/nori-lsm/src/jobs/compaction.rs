@@ -277,9 +277,11 @@ impl Compaction {
         );
         match &self.work {
             Work::Rewrite(rewrite) if !frees_space => {
+                let is_split = matches!(self.plan.action, Action::Purge(Reason::Split(_)));
                 match scheduler.room_for_compaction() {
-                    // It may drop all that it reads.
-                    Err(_) if rewrite.out.is_empty() => Ok(0),
+                    // A merge may drop all that it reads. A split only adds tables, and a small one
+                    // would finish in this step, in the room that deletes need for their log.
+                    Err(_) if rewrite.out.is_empty() && !is_split => Ok(0),
                     room => room,
                 }
             }
