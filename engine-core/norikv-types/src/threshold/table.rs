@@ -6,7 +6,7 @@
 /// The engine must be correct, and make progress, with the lowest value. `node_sessions` and
 /// `node_session_bytes` decide the outcome of a retried write; clients can also notice
 /// `node_history_bytes` and `node_stream_buffer_bytes`, which decide when a watch is compacted.
-pub(super) const RANGES: [(&str, u32, u32); 73] = [
+pub(super) const RANGES: [(&str, u32, u32); 74] = [
     // nori-lsm
     ("lsm_neighbour_steps", 1, 4),
     ("lsm_reclaim_grace_ms", 100, 4_000),
@@ -62,6 +62,7 @@ pub(super) const RANGES: [(&str, u32, u32); 73] = [
     ("node_evicted_generation_entries", 8, 256),
     ("node_unflushed_positions", 8, 32),
     ("node_index_step_keys", 2, 16),
+    ("node_repair_piece_bytes", 1_024, 8_192),
     ("node_spool_chunks", 1, 4),
     ("node_session_bytes", 2_048, 16_384),
     ("node_index_steps_per_seek", 1, 2),

@@ -9,11 +9,14 @@ const ENTRIES: Threshold<u64> = Threshold::new("lsm_gap_entries", 16);
 
 fn with_entries(value: u32) -> Thresholds {
     let mut thresholds = Thresholds::PRODUCTION;
-    thresholds.set("lsm_gap_entries", value).unwrap();
+    thresholds
+        .set("lsm_gap_entries", value)
+        .expect("it is in range");
     thresholds
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the test is about threads")]
 fn values_apply_to_one_thread_while_the_guard_lives() {
     let outer = with_entries(4).enter();
     let inner = with_entries(2).enter();

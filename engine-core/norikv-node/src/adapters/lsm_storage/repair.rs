@@ -27,7 +27,7 @@ use core::ops::Range;
 use bytes::Bytes;
 use nori_env::sync::MutexGuard;
 use nori_lsm::WriteBatch;
-use norikv_types::{GroupId, LogIndex};
+use norikv_types::{GroupId, LogIndex, Threshold};
 
 use self::rewrite::Fill;
 use super::condition::Condition;
@@ -219,7 +219,7 @@ fn rejected(group: GroupId, reason: &str) -> PortError {
 }
 
 /// The group's applies wait while one piece is rewritten.
-const PIECE_BYTES: usize = 256 << 10;
+const PIECE_BYTES: Threshold<usize> = Threshold::new("node_repair_piece_bytes", 256 << 10);
 /// Counts for the lookup of each record.
 const RECORD_COST: usize = 256;
 /// A report has to fit into a frame. Further holes are reported once these are filled.

@@ -71,7 +71,7 @@ impl Inner {
             range,
             records,
             holes,
-        } = self.read_piece(&snapshot, range, PIECE_BYTES)?;
+        } = self.read_piece(&snapshot, range, PIECE_BYTES.get())?;
         Ok(Content::Copy(RangeCopy {
             at,
             range,
@@ -113,7 +113,11 @@ impl Inner {
             Some(hole) => hole.range.end.clone(),
             None => rest.end,
         };
-        let piece = self.read_piece(&self.lsm.snapshot(), rest.start..limit, 4 * PIECE_BYTES)?;
+        let piece = self.read_piece(
+            &self.lsm.snapshot(),
+            rest.start..limit,
+            4 * PIECE_BYTES.get(),
+        )?;
         let mut page = SalvagePage::default();
         for (stored_key, record) in piece.records {
             let ((_, key), (version, expires_at, value)) = split_data_key(&stored_key)

@@ -127,7 +127,7 @@ impl Writer<'_> {
             .min()
             .cloned()
         {
-            if bytes >= PIECE_BYTES && key > range.start {
+            if bytes >= PIECE_BYTES.get() && key > range.start {
                 range.end = key;
                 break;
             }
