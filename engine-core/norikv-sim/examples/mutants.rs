@@ -21,7 +21,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use norikv_sim::gossip::{self, GossipConfig};
-use norikv_sim::storage::{self, StorageConfig};
+use norikv_sim::storage;
 use norikv_sim::{SimConfig, overload, run};
 use norikv_types::{Mutant, World};
 
@@ -149,7 +149,7 @@ fn broken_by(world: World, seed: u64) -> Option<Broken> {
             .as_ref()
             .map(Broken::new),
         World::Storage => {
-            let report = storage::run(&StorageConfig::standard(seed));
+            let report = storage::run_seed(seed).report;
             report.violation.as_ref().map(Broken::new)
         }
         World::Gossip => {

@@ -8,7 +8,8 @@
 //!
 //! A run executes a [`StorageConfig`]. Each operation is generated from the seed and its own
 //! number, so omitting some operations does not change the others. Each fault names the operation
-//! before which it is armed.
+//! before which it is armed. [`run_seed`] also ages the store first, and shrinks the engine's
+//! thresholds.
 //!
 //! ```
 //! use norikv_sim::storage::{self, StorageConfig};
@@ -23,6 +24,7 @@ mod invariant;
 mod life;
 mod model;
 mod operation;
+mod past;
 mod report;
 mod violation;
 mod world;
@@ -30,5 +32,5 @@ mod write;
 
 pub use config::{DiskShape, EngineSizes, OperationWeights, StorageConfig, SyncKind, WriteKinds};
 pub use fault::{FaultKind, ObjectPick, PickedKind, StorageFault, StorageFaultKind};
-pub use report::{StorageCounters, StorageReport, run};
+pub use report::{SeedReport, StorageCounters, StorageReport, run, run_seed};
 pub use violation::StorageViolation;

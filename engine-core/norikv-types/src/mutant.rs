@@ -557,7 +557,7 @@ mutants! {
     CorruptWriteProposed: "norikv-node", Cluster,
         "proposes a write that needs a record known to be corrupt";
     /// A repair then copies deleted keys back from a replica that has missed the deletes.
-    HoleDatedByNewestEntry: "nori-lsm", Unit,
+    HoleDatedByNewestEntry: "nori-lsm", Storage,
         "takes a corrupt table's newest entry for the last change in its range";
     /// The tables may hold the only intact copy of a key.
     RejoinErasesTables: "norikv-node", Unit,

@@ -106,6 +106,18 @@ impl Entry {
 }
 
 impl Model {
+    /// A store that holds the result of `writes` in its tables, up to `seqno`. No fault can undo them.
+    pub(super) fn flushed(writes: Vec<Write>, seqno: u64) -> Self {
+        let mut model = Self {
+            seqno,
+            ..Self::default()
+        };
+        for write in writes {
+            change(&mut model.content, seqno, write, &mut Vec::new());
+        }
+        model
+    }
+
     /// Applies a batch that has become visible.
     pub(super) fn apply(&mut self, batch: Batch) {
         let seqno_before = self.seqno;

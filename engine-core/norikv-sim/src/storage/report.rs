@@ -3,7 +3,7 @@
 use core::fmt;
 
 use norikv_testkit::DiskCounters;
-use norikv_types::Mono;
+use norikv_types::{Mono, Prng, Thresholds};
 
 use super::fault::FaultKind;
 use super::world::World;
@@ -64,7 +64,39 @@ pub struct StorageCounters {
     pub settled: u64,
 }
 
-/// Runs `config`.
+/// The result of a standard seed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SeedReport {
+    /// The result. Its counters cover only the operations after the past.
+    pub report: StorageReport,
+    /// What has happened in the store's past, by name. The names may change in any release.
+    pub past: Tally<&'static str>,
+}
+
+/// Runs [`StorageConfig::standard`] as the swarm does: in half of the seeds the store first lives
+/// through a past, and a build with the feature `mutants` shrinks the engine's thresholds.
+#[must_use]
+pub fn run_seed(seed: u64) -> SeedReport {
+    let _thresholds = Thresholds::draw(seed).enter();
+    let config = StorageConfig::standard(seed);
+    let mut world = World::new(&config);
+    let mut prng = Prng::new(seed ^ 0x5041_5354);
+    let aged = match prng.below(2) {
+        0 => Ok(Tally::default()),
+        _ => world.age(prng),
+    };
+    let (past, violation) = match aged {
+        Ok(past) => (past, world.run().err()),
+        Err(violation) => (Tally::default(), Some(violation)),
+    };
+    SeedReport {
+        report: world.report(violation),
+        past,
+    }
+}
+
+/// Runs `config` on a new store.
 #[must_use]
 pub fn run(config: &StorageConfig) -> StorageReport {
     let mut world = World::new(config);

@@ -1,6 +1,7 @@
 //! The invariant violations that a storage run can detect.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 /// A violated invariant. A run stops at the first violation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -122,5 +123,21 @@ pub enum StorageViolation {
         first: u32,
         /// The keys that fitted afterwards.
         second: u32,
+    },
+    /// A cost keeps growing, although the live data is constant.
+    #[error("the {what} keep growing with constant live data: {values:?}")]
+    #[non_exhaustive]
+    CostGrows {
+        /// The cost.
+        what: &'static str,
+        /// Its value in each of several periods, each twice as long as the one before.
+        values: Vec<u64>,
+    },
+    /// The store describes its corrupt data wrongly, or a repair does not remove the corruption.
+    #[error("repair: {problem}")]
+    #[non_exhaustive]
+    Repair {
+        /// What is wrong.
+        problem: String,
     },
 }

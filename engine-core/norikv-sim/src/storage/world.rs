@@ -29,8 +29,10 @@ use super::invariant::{files, memory, reads, space};
 use super::life::Life;
 use super::model::{Model, UNCERTAIN_MAX};
 use super::operation::Operation;
+use super::past::{Content, Host, Past};
 use super::report::{StorageCounters, StorageReport};
 use super::{StorageConfig, StorageViolation};
+use crate::Tally;
 
 /// A run in progress.
 pub(super) struct World<'a> {
@@ -42,6 +44,8 @@ pub(super) struct World<'a> {
     /// `None` only while the store is being opened.
     life: Option<Life>,
     model: Model,
+    /// The named keyspaces, which only the past writes to.
+    keyspaces: Content,
     damage: InjectedDamage,
     /// The fault that a later disk operation will trigger.
     armed: Option<Armed>,
@@ -105,6 +109,7 @@ impl<'a> World<'a> {
             entropy: Arc::new(SimEntropy::new(config.seed ^ 0x0145_4e54)),
             life: None,
             model: Model::default(),
+            keyspaces: Content::default(),
             damage: InjectedDamage::default(),
             armed: None,
             must_reopen: false,
@@ -123,6 +128,19 @@ impl<'a> World<'a> {
             counters: StorageCounters::default(),
             trace,
         }
+    }
+
+    /// Gives the store a [past](super::past) before the run. Returns what has happened in it.
+    pub(super) fn age(&mut self, prng: Prng) -> Result<Tally<&'static str>, StorageViolation> {
+        let host = Host {
+            disk: self.disk.clone(),
+            clock: Arc::clone(&self.clock),
+            entropy: Arc::clone(&self.entropy),
+        };
+        let mut legacy = Past::live(host, prng)?;
+        self.model = Model::flushed(legacy.content.take_default(), legacy.seqno);
+        self.keyspaces = legacy.content;
+        Ok(legacy.events)
     }
 
     /// Runs every operation, then checks the idle store.
@@ -191,8 +209,11 @@ impl<'a> World<'a> {
         self.read_all("after an idle period")?;
         let live = self.model.visible(self.clock.wall());
         let live = live.iter().map(|(key, value)| key.len() + value.len());
+        let live = live.chain(self.keyspaces.live_bytes(self.clock.wall()));
         space::check(&lsm.stats(), live)?;
-        if let Err(error) = lsm.clear(..) {
+        let mut names = self.keyspaces.names().into_iter();
+        let dropped = names.try_for_each(|name| lsm.drop_keyspace(name).map(drop));
+        if let Err(error) = dropped.and_then(|()| lsm.clear(..)) {
             return self.check_error("clear", FaultFired { any: false }, &error);
         }
         self.rest(&lsm)?;
@@ -359,14 +380,7 @@ impl<'a> World<'a> {
             Ok(content) => {
                 self.counters.reads += content.len() as u64;
                 let visible = self.model.visible(self.clock.wall());
-                let mut expected = visible.iter();
-                for pair in content.iter().map(Some).chain([None]) {
-                    let want = expected
-                        .next()
-                        .map(|(key, value)| (key.clone(), value.clone()));
-                    reads::check_pair(what, pair, want.as_ref())?;
-                }
-                Ok(())
+                reads::check_pairs(what, content, visible)
             }
             Err(error) => {
                 self.counters.read_errors += 1;

@@ -1,45 +1,84 @@
 //! The storage world over many seeds.
 
-use norikv_sim::storage::{self, FaultKind, StorageConfig, StorageCounters, StorageViolation};
+use std::ops::Range;
+
+use norikv_sim::Tally;
+use norikv_sim::storage::{
+    self, FaultKind, SeedReport, StorageConfig, StorageCounters, StorageViolation,
+};
 use norikv_test_support::budget;
+use norikv_types::Thresholds;
+
+const SEEDS: Range<u64> = 1..601;
+
+const PAST_EVENTS: [&str; 16] = [
+    "bad sector",
+    "conflict by expiry",
+    "corrupt table",
+    "corrupt value file",
+    "corruption met in a request or job",
+    "dropped keyspace",
+    "filled hole",
+    "full compaction",
+    "full disk",
+    "idle period",
+    "ingestion",
+    "interrupted repair",
+    "missing file",
+    "opening over an unflushed log",
+    "power cut in a request or job",
+    "reopening",
+];
 
 /// The seeds; `NORIKV_SIM_STORAGE_SEEDS=1..100000` selects others.
-fn seeds() -> std::ops::Range<u64> {
-    let text = std::env::var("NORIKV_SIM_STORAGE_SEEDS").unwrap_or_else(|_| String::from("1..601"));
+fn seeds() -> Range<u64> {
+    let Ok(text) = std::env::var("NORIKV_SIM_STORAGE_SEEDS") else {
+        return SEEDS;
+    };
     let (from, to) = text.split_once("..").expect("FROM..TO");
     from.parse().expect("a number")..to.parse().expect("a number")
 }
 
+/// Runs `seeds`, and checks that none violates an invariant.
+fn run_all(seeds: impl Iterator<Item = u64>) -> Vec<SeedReport> {
+    let runs: Vec<_> = seeds.map(storage::run_seed).collect();
+    let reports = runs.iter().map(|run| &run.report);
+    let broken = reports.filter(|report| report.violation.is_some());
+    let broken: Vec<_> = broken.map(ToString::to_string).collect();
+    assert!(broken.is_empty(), "{}", broken.join("\n"));
+    runs
+}
+
 #[test]
 fn storage_invariants_hold_for_a_few_seeds() {
-    for seed in 1..=30 {
-        let report = storage::run(&StorageConfig::standard(seed));
-        assert!(report.violation.is_none(), "{report}");
-    }
+    let runs = run_all(1..=16);
+    assert!(runs.iter().any(|run| run.past.total() > 0));
 }
 
 #[test]
 #[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
-fn storage_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
-    let mut sum = StorageCounters::default();
+fn storage_invariants_hold_for_the_standard_swarm() {
+    run_all(budget::sample(seeds()));
+}
+
+/// Rare events need all seeds, whatever the budget.
+#[test]
+#[ignore = "all seeds; `cargo xtask test --all` runs it"]
+fn every_fault_of_the_storage_swarm_fires() {
+    let (mut sum, mut past) = (StorageCounters::default(), Tally::default());
     let mut units = [0; 4];
-    let mut broken = Vec::new();
-    for seed in budget::sample(seeds()) {
-        let report = storage::run(&StorageConfig::standard(seed));
-        if report.violation.is_some() {
-            broken.push(report.to_string());
-        }
-        sum = sum.plus(&report.counters);
-        units[0] += report.disk.units_kept;
-        units[1] += report.disk.units_lost;
-        units[2] += report.disk.units_torn;
-        units[3] += report.disk.names_lost;
+    for run in run_all(SEEDS) {
+        sum = sum.plus(&run.report.counters);
+        past.add(&run.past);
+        let disk = &run.report.disk;
+        units[0] += disk.units_kept;
+        units[1] += disk.units_lost;
+        units[2] += disk.units_torn;
+        units[3] += disk.names_lost;
     }
-    assert!(broken.is_empty(), "{}", broken.join("\n"));
-    println!("{sum:?} units {units:?}");
-    // Rare events need all seeds.
-    if !budget::is_full() {
-        return;
+    println!("{sum:?} {past:?} units {units:?}");
+    for event in PAST_EVENTS {
+        assert!(past.of(event) > 0, "no past had the event {event:?}");
     }
     for kind in FaultKind::ALL {
         assert!(sum.faults.of(kind) > 0, "{kind:?} never struck");
@@ -66,10 +105,9 @@ fn storage_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
 fn same_storage_seed_gives_the_same_report() {
     let mut hashes = Vec::new();
     for seed in budget::sample(1..=20) {
-        let config = StorageConfig::standard(seed);
-        let (first, again) = (storage::run(&config), storage::run(&config));
+        let (first, again) = (storage::run_seed(seed), storage::run_seed(seed));
         assert_eq!(first, again, "seed {seed}");
-        hashes.push(first.hash);
+        hashes.push(first.report.hash);
     }
     hashes.sort_unstable();
     hashes.dedup();
@@ -108,6 +146,18 @@ fn regression_seeds_pass() {
         let report = storage::run(&StorageConfig::standard(seed));
         assert_eq!(report.violation, None, "{report}");
     }
+}
+
+/// Splits of small tables, which no merge could follow, once took the room for logging deletes.
+#[test]
+fn full_disk_accepts_deletes_while_small_tables_wait_to_be_split() {
+    let _thresholds = Thresholds::draw(3_040).enter();
+    let report = storage::run(&StorageConfig {
+        operations: 30,
+        faults: Vec::new(),
+        ..StorageConfig::standard(3_040)
+    });
+    assert_eq!(report.violation, None, "{report}");
 }
 
 #[test]

@@ -50,6 +50,17 @@ pub(in crate::storage) fn check_pair(
     })
 }
 
+/// Compares a sequence of pairs with the model's.
+pub(in crate::storage) fn check_pairs(
+    what: &'static str,
+    got: impl IntoIterator<Item = (Bytes, Bytes)>,
+    expected: impl IntoIterator<Item = (Bytes, Bytes)>,
+) -> Result<(), StorageViolation> {
+    let mut expected = expected.into_iter();
+    let mut got = got.into_iter().map(Some).chain([None]);
+    got.try_for_each(|pair| check_pair(what, pair.as_ref(), expected.next().as_ref()))
+}
+
 /// Whether `error` identifies the damaged object or bytes.
 pub(in crate::storage) const fn identifies_damage(error: &Error) -> bool {
     match error {

@@ -9,7 +9,7 @@ use nori_env::{BlockStore, Clock, Entropy, MemStore, Owner};
 use nori_lsm::{Error, Log, Lsm, Options};
 
 use super::{Checked, World, content_of};
-use crate::storage::invariant::reads::check_pair;
+use crate::storage::invariant::reads::check_pairs;
 
 impl World<'_> {
     pub(super) fn copy(&mut self, backup: bool) -> Checked {
@@ -49,14 +49,12 @@ impl World<'_> {
             Arc::clone(&self.entropy) as Arc<dyn Entropy>,
             options,
         );
-        let content = opened.and_then(|lsm| content_of(&lsm));
-        let content = content.unwrap_or_else(|error| panic!("a copy that was verified: {error}"));
+        let content = opened.and_then(|lsm| Ok((content_of(&lsm)?, self.keyspaces.read(&lsm)?)));
+        let (content, keyspaces) =
+            content.unwrap_or_else(|error| panic!("a copy that was verified: {error}"));
         self.counters.copies += 1;
         let visible = self.model.visible(self.clock.wall());
-        let mut expected = visible.into_iter();
-        for pair in content.iter().map(Some).chain([None]) {
-            check_pair("a copy", pair, expected.next().as_ref())?;
-        }
-        Ok(())
+        check_pairs("a copy", content, visible)?;
+        self.keyspaces.check(keyspaces, self.clock.wall())
     }
 }

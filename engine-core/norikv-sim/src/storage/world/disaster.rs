@@ -13,6 +13,7 @@ use crate::storage::StorageViolation;
 use crate::storage::fault::{FaultKind, ObjectPick, StorageFaultKind};
 use crate::storage::invariant::{reads, recovery};
 use crate::storage::life::Life;
+use crate::storage::past::Content;
 
 impl World<'_> {
     /// Arms every fault that is due before operation `number`.
@@ -247,6 +248,7 @@ impl World<'_> {
         self.record_silent_faults();
         self.disk.wipe();
         self.model.clear();
+        self.keyspaces = Content::default();
         self.damage = InjectedDamage::default();
         self.durable = None;
         self.open(&[], self.config.seed ^ self.steps, false)
@@ -321,10 +323,10 @@ impl World<'_> {
 
     /// Checks the recovered content against the model.
     fn check_recovery(&mut self, lsm: Lsm) -> Checked {
-        let content = content_of(&lsm);
+        let content = content_of(&lsm).and_then(|pairs| Ok((pairs, self.keyspaces.read(&lsm)?)));
         let seqno = lsm.visible_seqno().0;
         self.life = Some(Life::new(lsm));
-        let content = match content {
+        let (content, keyspaces) = match content {
             Ok(content) => content,
             Err(error) => {
                 self.check_open_error(&error)?;
@@ -332,6 +334,7 @@ impl World<'_> {
                 return self.replace_disk();
             }
         };
+        self.keyspaces.check(keyspaces, self.clock.wall())?;
         let allowed = self.loss_allowed();
         let found = recovery::check(&mut self.model, &content, seqno, self.clock.wall(), allowed)?;
         self.counters.lost += u64::from(found.lost);

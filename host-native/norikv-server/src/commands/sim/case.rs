@@ -6,7 +6,7 @@ use std::fs;
 
 use anyhow::{Context, Result, bail};
 use norikv_sim::gossip::{self, GossipConfig};
-use norikv_sim::storage::{self, StorageConfig};
+use norikv_sim::storage::{self, StorageConfig, StorageReport};
 use norikv_sim::{Report, Scenario, SimConfig, Simulation, Violation, World};
 
 use crate::cli::{Sim, SimWorld};
@@ -155,14 +155,14 @@ impl Case {
                     seed,
                     ..config.clone()
                 }),
-                World::Storage(config) => storage_outcome(&StorageConfig {
+                World::Storage(config) => storage_outcome(&storage::run(&StorageConfig {
                     seed,
                     ..config.clone()
-                }),
+                })),
                 _ => unreachable!("clusters have a configuration"),
             },
             Base::Other(SimWorld::Gossip) => gossip_outcome(&GossipConfig::standard(seed)),
-            _ => storage_outcome(&StorageConfig::standard(seed)),
+            _ => storage_outcome(&storage::run_seed(seed).report),
         }
     }
 
@@ -192,8 +192,7 @@ impl Case {
     }
 }
 
-fn storage_outcome(config: &StorageConfig) -> Outcome {
-    let report = storage::run(config);
+fn storage_outcome(report: &StorageReport) -> Outcome {
     Outcome {
         hash: report.hash,
         steps: report.steps,
