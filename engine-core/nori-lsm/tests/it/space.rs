@@ -186,6 +186,51 @@ fn deletes_in_the_memtable_free_tables_and_value_files() {
     }
 }
 
+/// Each purge leaves garbage in value files, so compactions rewrite the other tables that point there.
+#[test]
+fn compactions_between_purges_do_not_restart_their_wait() {
+    let host = Host::new(Options {
+        value_separation: Some(100),
+        table_bytes: 4 << 10,
+        memtable_bytes: 16 << 10,
+        ..options()
+    });
+    for number in 0..KEYS {
+        host.lsm
+            .put(&key(number * 7 % KEYS), &value(number))
+            .unwrap();
+    }
+    host.wait(MINUTE);
+    host.lsm.clear(..).unwrap();
+    host.lsm.flush().unwrap();
+    host.wait(Duration::from_secs(25));
+    assert_eq!(host.bytes(), 0);
+}
+
+#[test]
+fn collection_speeds_up_when_obsolete_files_pile_up_behind_it() {
+    let host = Host::new(Options {
+        table_bytes: 2 << 10,
+        ..options()
+    });
+    let [first, second, _current] = [1, 2, 3].map(|round| {
+        for number in 0..100 {
+            host.lsm
+                .put(&key(number), &value(100 * round + number))
+                .unwrap();
+        }
+        host.lsm.compact_range(b"", None).unwrap();
+        work(&host.lsm).unwrap();
+        host.lsm.snapshot()
+    });
+    drop(first);
+    let (mut job, files) = (host.lsm.next_job().unwrap(), host.disk.objects());
+    assert_eq!(job.step(1).unwrap(), JobState::More);
+    assert_eq!(host.disk.objects(), files - 8);
+    drop(second);
+    assert_eq!(job.step(1).unwrap(), JobState::Done);
+}
+
 #[test]
 fn range_deletion_in_the_log_frees_space_after_a_reopen() {
     let options = Options {
