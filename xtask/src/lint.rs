@@ -1,5 +1,7 @@
 //! The checks that only compile: lints, and builds for other targets.
 
+use std::path::Path;
+
 use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
@@ -29,6 +31,16 @@ pub(crate) fn workspace(shell: &Shell) -> Result<()> {
         .run()?;
     }
     Ok(())
+}
+
+/// Lints a package that is a workspace of its own, and is built in `target`.
+pub(crate) fn standalone(shell: &Shell, directory: &str, target: &Path) -> Result<()> {
+    let _dir = shell.push_dir(directory);
+    let clippy = cmd!(
+        shell,
+        "cargo clippy --quiet --no-deps --all-targets --target-dir {target} -- -D warnings"
+    );
+    Ok(clippy.run()?)
 }
 
 /// Type-checks every engine crate for the most limited target, which has neither an operating

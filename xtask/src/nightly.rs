@@ -12,7 +12,7 @@ use xshell::{Shell, cmd};
 
 use crate::setup::Missing;
 use crate::steps::Steps;
-use crate::{cluster_clients, component, tools, upgrade};
+use crate::{cluster_clients, component, lint, tools, upgrade};
 
 /// Durations and sizes of the nightly checks.
 #[derive(Debug, Clone, clap::Args)]
@@ -73,6 +73,8 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     steps.add("random inputs on stable Rust", || random_inputs(shell));
     // Listing the bodies compiles them.
     if (options.only.as_ref()).is_none_or(|part| part.starts_with("fuzz")) {
+        let target = tools::target_dir(shell).join("fuzz");
+        steps.add("fuzz: lint", move || lint::standalone(shell, FUZZ, &target));
         for body in bodies(shell)? {
             let name = format!("fuzz: {body}");
             steps.add(name, move || fuzz(shell, &body, options.seconds));

@@ -57,6 +57,7 @@ fn requests(bytes: &[u8]) {
 }
 
 /// Arbitrary gossip packets.
+#[expect(clippy::assign_op_pattern, reason = "older than the lint step")]
 fn packets(bytes: &[u8]) {
     let mut tape = Tape::new(bytes);
     let (mut now, config) = (Mono::ZERO, nori_swim::Config::new(NodeId(1), CLUSTER, 1));
@@ -74,6 +75,7 @@ fn packets(bytes: &[u8]) {
 }
 
 /// Frames of another node: unchanged, damaged and arbitrary.
+#[expect(clippy::assign_op_pattern, reason = "older than the lint step")]
 fn frames(bytes: &[u8]) {
     let mut tape = Tape::new(bytes);
     let mut nodes = [node(1), node(2)];

@@ -13,7 +13,7 @@ use xshell::{Shell, cmd};
 
 use super::workspace::{self, Outcome, Workspace};
 use super::{DEPENDENCIES, FOLDER};
-use crate::tools;
+use crate::{lint, tools};
 
 /// Writes `xtask/compat/COMMIT.tar.gz`.
 pub(super) fn run(shell: &Shell, commit: &str) -> Result<()> {
@@ -47,6 +47,7 @@ pub(super) fn run(shell: &Shell, commit: &str) -> Result<()> {
     let program = programs.join(&release);
     shell.remove_path(&program)?;
     shell.create_dir(&program)?;
+    lint::standalone(shell, &format!("{FOLDER}/generator"), &built)?;
     let manifest = format!("{FOLDER}/generator/Cargo.toml");
     let named = cmd!(shell, "cargo run --quiet --locked")
         .args(["--manifest-path", &manifest, "--target-dir"])
