@@ -263,7 +263,9 @@ impl Verifier {
                 InternalKeyRef::split_trailer(trailer).ok_or_else(|| damage(Damage::Entry))?;
             self.check_order(user, trailer).map_err(damage)?;
             let shared = cursor.shared();
-            let is_restart = block.restart(restart).ok() == Some(cursor.offset());
+            // The hash index follows the last restart point, and may look like another.
+            let is_restart = restart < block.restart_count()
+                && block.restart(restart).ok() == Some(cursor.offset());
             restart += u32::from(is_restart);
             let most = before
                 .as_deref()

@@ -46,6 +46,28 @@ fn open(store: &MemStore, meta: &TableMeta) -> Arc<Table> {
     Table::open(object, meta, BlockCache::new(1 << 20)).unwrap()
 }
 
+/// The second entry begins at byte 255, and some of these hash indexes begin with the bytes of that
+/// number: an empty bucket, and three that name restart point 0.
+#[test]
+fn hash_index_is_not_taken_for_a_restart_point() {
+    for number in 0..100 {
+        let store = MemStore::new();
+        let options = TableOptions {
+            hash_index: true,
+            ..TableOptions::default()
+        };
+        let object = store.create(ObjectId::table(1), None).unwrap();
+        let mut builder = TableBuilder::new(object, 7, options);
+        for last in ['a', 'b', 'c'] {
+            let user = format!("k{number:03}{last}");
+            let key = InternalKeyRef::new(user.as_bytes(), SeqNo(1), ValueKind::Put);
+            builder.add(&key, &[0; 238]).unwrap();
+        }
+        let meta = builder.finish().unwrap();
+        assert_eq!(open(&store, &meta).verify().err(), None, "{number}");
+    }
+}
+
 #[test]
 fn intact_table_verifies_and_every_byte_is_read() {
     for (partitioned, ranges) in [(false, false), (true, false), (false, true), (true, true)] {
