@@ -32,6 +32,8 @@ pub(super) fn corrupt_files(store: &mut CheckedStore, prng: &mut Prng) {
 }
 
 pub(super) fn repair(store: &mut CheckedStore, prng: &mut Prng) -> Checked {
+    // An unfinished job may be reading a corrupt table, or hold a corrupt output that is not live yet.
+    store.drop_job();
     while draw(prng, 3) == 0 {
         let mut holes = find_holes(store)?;
         holes.retain(|_| draw(prng, 2) == 0);

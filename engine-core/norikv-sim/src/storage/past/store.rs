@@ -263,6 +263,10 @@ impl CheckedStore {
         Ok(())
     }
 
+    pub(super) fn drop_job(&mut self) {
+        self.job = None;
+    }
+
     /// Lets `duration` pass without requests.
     pub(super) fn idle(&mut self, duration: Duration) -> Checked {
         for _ in 0..IDLE_STEPS {
