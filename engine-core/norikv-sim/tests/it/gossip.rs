@@ -2,6 +2,7 @@
 
 use norikv_sim::gossip::{self, GossipConfig, GossipCounters, GossipKind, GossipViolation};
 use norikv_test_support::budget;
+use norikv_testkit::NetworkCounters;
 
 /// The seeds; `NORIKV_SIM_GOSSIP_SEEDS=1..10000` selects others.
 fn seeds() -> std::ops::Range<u64> {
@@ -20,11 +21,16 @@ fn gossip_invariants_hold_for_a_few_seeds() {
 
 #[test]
 #[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
-fn gossip_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
-    let mut sum = GossipCounters::default();
-    let mut network = norikv_testkit::NetworkCounters::default();
+fn gossip_invariants_hold_for_the_standard_swarm() {
+    run_all(budget::sample(seeds()));
+}
+
+/// Runs the seeds, which must pass, and returns their counters.
+#[expect(clippy::print_stdout, reason = "a failing test shows the counts")]
+fn run_all(seeds: impl Iterator<Item = u64>) -> (GossipCounters, NetworkCounters) {
+    let (mut sum, mut network) = (GossipCounters::default(), NetworkCounters::default());
     let mut broken = Vec::new();
-    for seed in budget::sample(seeds()) {
+    for seed in seeds {
         let report = gossip::run(&GossipConfig::standard(seed));
         if report.violation.is_some() {
             broken.push(report.to_string());
@@ -34,10 +40,14 @@ fn gossip_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
     }
     assert!(broken.is_empty(), "{}", broken.join("\n"));
     println!("{sum:?} {network:?}");
-    // Rare events need all seeds.
-    if !budget::is_full() {
-        return;
-    }
+    (sum, network)
+}
+
+/// Rare events need all seeds, whatever the budget.
+#[test]
+#[ignore = "all seeds; `cargo xtask test --all` runs it"]
+fn every_fault_of_the_gossip_swarm_fires() {
+    let (sum, network) = run_all(1..121);
     for kind in GossipKind::ALL {
         assert!(sum.faults.of(kind) > 0, "{kind:?} never struck");
     }
