@@ -1,4 +1,6 @@
 //! Runs seeds of the standard swarm: `run 7`, or `run 1..200`. Exits with 1 when a promise is broken.
+//!
+//! With `--small-thresholds` after the seeds, each seed also shrinks thresholds of the engine.
 
 #![expect(clippy::print_stdout, reason = "a program for a terminal")]
 #![expect(
@@ -9,21 +11,28 @@
 use std::process::ExitCode;
 use std::time::Instant;
 
-use norikv_sim::{SimConfig, Simulation, Summary, Tally, Task, TransactionState};
+use norikv_sim::{Mark, SimConfig, Simulation, Summary, Tally, Task, TransactionState};
 
 fn main() -> ExitCode {
     let mut seeds = std::env::args()
         .nth(1)
         .and_then(|argument| parse(&argument))
         .unwrap_or(1..=20);
+    let shrinks = std::env::args().any(|argument| argument == "--small-thresholds");
+    let mut marks = Tally::default();
     let started = Instant::now();
     let mut summary = Summary::default();
     let (mut successes, mut states) = (Tally::default(), Tally::default());
     for seed in &mut seeds {
-        let mut world = Simulation::new(SimConfig::standard(seed));
+        let mut config = SimConfig::standard(seed);
+        if shrinks {
+            config = config.with_small_thresholds();
+        }
+        let mut world = Simulation::new(config);
         world.run_to_the_end();
         successes.add(world.task_successes());
         states.add(world.faults_in_transactions());
+        marks.add(world.marks());
         let report = world.report();
         println!("{report}");
         summary.add(&report);
@@ -42,6 +51,10 @@ fn main() -> ExitCode {
     println!("\n| state of a transaction | faults |\n|---|--:|");
     for state in TransactionState::ALL {
         println!("| {state:?} | {} |", states.of(*state));
+    }
+    println!("\n| mark | count |\n|---|--:|");
+    for mark in Mark::ALL {
+        println!("| {mark:?} | {} |", marks.of(*mark));
     }
     println!("\n{seconds:.1} s: {speed:.0} times real time, {rate:.0} steps/s");
     if summary.broken == 0 {

@@ -29,8 +29,8 @@ mod view;
 mod violation;
 mod workload;
 
-pub use config::{Clients, SimConfig, Sizes};
-pub use coverage::{Coverage, Phase, TransactionState};
+pub use config::{Clients, SimConfig, Sizes, Tuning};
+pub use coverage::{Coverage, Mark, Phase, TransactionState};
 pub use host::Worker;
 pub use messages::MessageCounts;
 pub use minimise::{Goal, Minimised, minimise};

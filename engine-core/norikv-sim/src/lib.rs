@@ -21,10 +21,10 @@ mod trace;
 
 pub use cluster::{
     Action, ClientCounters, Clients, Coverage, Deal, Disk, DiskView, Entry, EventView, FaultKind,
-    Goal, Happened, Incident, LogCell, LogColumn, MessageCounts, MessageView, Minimised, NodeView,
-    OperatorCounters, Phase, Report, Salvaged, SimConfig, Simulation, Sizes, Step, StepKind,
-    Summary, Task, TransactionState, View, Violation, Wanted, Worker, minimise, overload, playback,
-    run, run_seed,
+    Goal, Happened, Incident, LogCell, LogColumn, Mark, MessageCounts, MessageView, Minimised,
+    NodeView, OperatorCounters, Phase, Report, Salvaged, SimConfig, Simulation, Sizes, Step,
+    StepKind, Summary, Task, TransactionState, Tuning, View, Violation, Wanted, Worker, minimise,
+    overload, playback, run, run_seed,
 };
 pub use recording::{Record, RecordKind, Recording, RecordingError, Records};
 pub use scenario::{Scenario, ScenarioError, World};

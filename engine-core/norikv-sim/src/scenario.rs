@@ -266,7 +266,10 @@ fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
     if replication == 0 || replication > nodes {
         return impossible(format!("{replication} replicas on {nodes} nodes"));
     }
-    for (what, value, [min, max]) in bounds(config) {
+    for (what, value, [min, max]) in bounds(config)
+        .into_iter()
+        .chain(config.plan.iter().flat_map(entry_bounds))
+    {
         if value < min || value > max {
             return impossible(format!("{what} is {value}; it must be from {min} to {max}"));
         }
@@ -288,6 +291,12 @@ fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
             return impossible(format!("delays of at least {min:?} and at most {max:?}"));
         }
     }
+    config.thresholds().map_err(ScenarioError::Impossible)?;
+    let joins = config
+        .plan
+        .iter()
+        .filter(|entry| entry.action == Action::Join);
+    let nodes = joins.fold(nodes, |count, _| count + 1);
     let count = config.clients.count;
     for entry in &config.plan {
         if let Some(client) = entry.action.client().filter(|client| *client >= count) {
@@ -356,6 +365,27 @@ fn bounds(config: &SimConfig) -> [(&'static str, u64, [u64; 2]); 11] {
             [1 << 10, 1 << 40],
         ),
     ]
+}
+
+/// The same for the fields of an entry.
+fn entry_bounds(entry: &Entry) -> Vec<(&'static str, u64, [u64; 2])> {
+    match entry.action {
+        Action::OldRelease { version } => alloc::vec![("version", version.into(), [1, 5])],
+        Action::Tune { tuning } => alloc::vec![
+            (
+                "tuning.block_bytes",
+                tuning.block_bytes.into(),
+                [256, 64 << 10]
+            ),
+            (
+                "tuning.filter_bits_per_key",
+                tuning.filter_bits_per_key.into(),
+                [1, 20]
+            ),
+            ("tuning.cache_bytes", tuning.cache_bytes, [0, 1 << 30]),
+        ],
+        _ => Vec::new(),
+    }
 }
 
 /// Rejects fields that the action does not have. Serde cannot do this because of `flatten`.

@@ -2,7 +2,7 @@
 
 use crate::cluster::invariant::{Convergence, Invariants};
 use crate::cluster::playback::Witness;
-use crate::cluster::{SimConfig, Violation};
+use crate::cluster::{Action, SimConfig, Task, Violation};
 
 #[derive(Debug)]
 pub(crate) struct Checkers {
@@ -10,6 +10,8 @@ pub(crate) struct Checkers {
     pub(crate) convergence: Convergence,
     /// Whether leases are safe in this run.
     pub(crate) has_leases: bool,
+    /// Whether the plan has workloads that make groups large.
+    pub(crate) accumulates: bool,
     /// A recovery has split the groups' histories, so the checks of Raft's rules no longer apply.
     pub(crate) is_split: bool,
     violation: Option<Violation>,
@@ -21,7 +23,7 @@ impl Checkers {
         Self {
             invariants: Invariants::new(config.replication as usize, config.groups),
             convergence: Convergence::default(),
-            has_leases: config.has_leases(),
+            has_leases: config.has_leases(), accumulates: config.plan.iter().any(|entry| matches!(entry.action, Action::Task { task, .. } if Task::ACCUMULATING.contains(&task))),
             is_split: false,
             violation: None,
             witness: None,

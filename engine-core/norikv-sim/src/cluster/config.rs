@@ -1,10 +1,12 @@
 //! The configuration of a cluster run: nodes, clients, network, storage sizes and the plan.
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_testkit::{Delay, LinkFaults};
-use norikv_types::NodeId;
+use norikv_types::{NodeId, Thresholds};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::plan::{Action, Disk, Entry, Incident};
@@ -104,6 +106,23 @@ pub struct Sizes {
     pub unflushed_bytes_max: u64,
 }
 
+/// The settings with which a small store behaves like a large one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Tuning {
+    /// The size of a block in a table.
+    pub block_bytes: u32,
+    /// With few bits, lookups often read a table that lacks their key.
+    pub filter_bits_per_key: u32,
+    /// The size of the block cache.
+    pub cache_bytes: u64,
+    /// Whether a host reads an entry's cold keys before it applies the entry, as a server does.
+    pub prefetch: bool,
+    /// How much log a node keeps for absent members.
+    pub absence_log_bytes_max: u64,
+}
+
 impl SimConfig {
     /// A cluster of `nodes` nodes without faults or clients. It keeps events for views.
     #[must_use]
@@ -156,6 +175,52 @@ impl SimConfig {
         })
     }
 
+    /// The highest id of a node that the plan names, or of an initial member.
+    pub(crate) fn last_node(&self) -> u32 {
+        self.plan
+            .iter()
+            .flat_map(|entry| entry.action.nodes())
+            .fold(self.nodes, u32::max)
+    }
+
+    /// The newest cluster version of the release on which the nodes of an `upgraded` run begin.
+    pub(crate) fn old_version(&self) -> u16 {
+        let version = self.plan.iter().find_map(|entry| match entry.action {
+            Action::OldRelease { version } => Some(version),
+            _ => None,
+        });
+        version.unwrap_or(1)
+    }
+
+    /// The capacity of a node's block cache.
+    pub(crate) fn cache_bytes(&self) -> u64 {
+        if self.corrupts_single_values() {
+            return 0;
+        }
+        self.tuning().map_or(1 << 20, |tuning| tuning.cache_bytes)
+    }
+
+    pub(crate) fn tuning(&self) -> Option<Tuning> {
+        self.plan.iter().find_map(|entry| match entry.action {
+            Action::Tune { tuning } => Some(tuning),
+            _ => None,
+        })
+    }
+
+    /// # Errors
+    /// When the plan has a threshold that this build cannot set.
+    pub(crate) fn thresholds(&self) -> Result<Thresholds, String> {
+        let mut thresholds = Thresholds::PRODUCTION;
+        for entry in &self.plan {
+            if let Action::Threshold { name, value } = &entry.action {
+                thresholds
+                    .set(name, *value)
+                    .map_err(|error| format!("threshold `{name}`: {error}"))?;
+            }
+        }
+        Ok(thresholds)
+    }
+
     /// Whether an incident aims at the blocks of chosen values.
     pub(crate) fn corrupts_single_values(&self) -> bool {
         self.plan.iter().any(|entry| {
@@ -174,7 +239,10 @@ impl SimConfig {
         self.plan.iter().any(|entry| match entry.action {
             Action::BitRot { disk, .. } | Action::LatentSector { disk, .. } => disk == Disk::Data,
             Action::Incident { incident, .. } => {
-                matches!(incident, Incident::RottenTables | Incident::MixedFaults)
+                matches!(
+                    incident,
+                    Incident::RottenTables | Incident::MixedFaults | Incident::Outages
+                )
             }
             Action::Misdirect { .. } => true,
             _ => false,

@@ -71,6 +71,36 @@ pub enum TransactionState {
     Cutting,
 }
 
+/// Something that happens only in a cluster with a history. A mark without a count was not tested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Mark {
+    /// A client waited behind another in the queue of a lock.
+    LockQueued,
+    /// A node returned to a follower that had kept far more log for it than it usually keeps.
+    LogRetained,
+    /// A watch was behind the events that a node had evicted from its history.
+    HistoryEvicted,
+    /// A host read a cold key before it applied the entry that needs it.
+    Prefetched,
+    /// A node began a full compaction.
+    FullCompaction,
+    /// The check of a steady state ran to its end.
+    CostChecked,
+}
+
+impl Mark {
+    /// Every mark.
+    pub const ALL: &[Self] = &[
+        Self::LockQueued,
+        Self::LogRetained,
+        Self::HistoryEvicted,
+        Self::Prefetched,
+        Self::FullCompaction,
+        Self::CostChecked,
+    ];
+}
+
 impl TransactionState {
     /// Every state.
     pub const ALL: &[Self] = &[

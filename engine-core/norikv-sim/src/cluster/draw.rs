@@ -3,20 +3,24 @@
 //! **Invariant: each seed enables only a subset of the fault kinds**, because faults mask each
 //! other when all are enabled. The seed also selects their intensity.
 
+mod age;
+
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_protocol::Consistency;
 use norikv_testkit::{Delay, LinkFaults};
-use norikv_types::Prng;
+use norikv_types::{Prng, Thresholds};
 
+use crate::cluster::host::forgets_idempotency_keys_early;
 use crate::cluster::plan::{Action, Deal, Disk, Entry, FaultKind, Incident, Task, Wanted};
 use crate::cluster::workload::{SPREAD, TAGS};
 use crate::cluster::{Clients, SimConfig, Sizes};
 
 impl SimConfig {
     /// Generates the standard run for a seed. It has three to five nodes, or rarely nine, usually eight
-    /// groups, 100 to 200 client operations per second, and a random set of faults.
+    /// groups, 100 to 200 client operations per second, and a random set of faults. In a quarter of the
+    /// seeds the cluster is old: it has a past, small tables, and workloads that accumulate.
     #[must_use]
     pub fn standard(seed: u64) -> Self {
         let mut size = Prng::new(seed ^ SIZE);
@@ -26,13 +30,47 @@ impl SimConfig {
             2 => 5,
             _ => 3,
         };
-        Self::drawn(seed, nodes, UNTIL_MS)
+        let age = &mut Prng::new(seed ^ AGE);
+        if age.below(4) == 0 {
+            age::draw_old_cluster(age, seed, nodes)
+        } else {
+            Self::drawn(seed, nodes, UNTIL_MS)
+        }
     }
 
-    /// Like [`standard`](Self::standard), but with `nodes` nodes and with faults for `until_ms`
-    /// virtual milliseconds.
+    /// Adds the small thresholds that the seed draws, in a build with the feature `mutants`.
+    ///
+    /// They are not a part of [`standard`](Self::standard), since that is the same run in every build.
+    #[must_use]
+    pub fn with_small_thresholds(mut self) -> Self {
+        let mut thresholds = Thresholds::draw(self.seed);
+        // The model of a walk has no limit of bytes.
+        thresholds.reset("node_walk_bytes");
+        if !forgets_idempotency_keys_early(&self) {
+            // In these runs a retry may lack its age, and would be applied again once its key is forgotten.
+            thresholds.reset("node_sessions");
+            thresholds.reset("node_session_bytes");
+        }
+        let entries = thresholds.iter().map(|(name, value)| Entry {
+            at_ms: 0,
+            action: Action::Threshold {
+                name: name.into(),
+                value,
+            },
+        });
+        self.plan.splice(..0, entries);
+        self
+    }
+
+    /// Like [`standard`](Self::standard) for a new cluster, but with `nodes` nodes and with faults for
+    /// `until_ms` virtual milliseconds.
     #[must_use]
     pub fn drawn(seed: u64, nodes: u32, until_ms: u64) -> Self {
+        Self::draw_run(seed, nodes, nodes, until_ms)
+    }
+
+    /// The faults and the incident aim at the first `targets` nodes, which may include some that join.
+    fn draw_run(seed: u64, nodes: u32, targets: u32, until_ms: u64) -> Self {
         let prng = &mut Prng::new(seed ^ SWARM);
         let mut config = Self {
             watched: false,
@@ -51,20 +89,20 @@ impl SimConfig {
         config.drift_ppm_max = rare(prng, 4_500);
         config.heal_majority_first = draw(prng, 2) == 0;
         config.upgraded = Prng::new(seed ^ UPGRADE).below(4) == 0;
-        config.plan = Deck::draw(prng, nodes, config.clients).deal(prng, until_ms);
+        config.plan = Deck::draw(prng, targets, config.clients).deal(prng, until_ms);
         let operator = &mut Prng::new(seed ^ OPERATOR);
         if operator.below(2) == 0 {
-            let deck = Deck::operators(operator, &config);
+            let deck = Deck::operators(operator, &config, targets);
             config.plan.extend(deck.deal(operator, until_ms));
         }
         draw_operations(prng, &mut config, idle);
         let members = &mut Prng::new(seed ^ MEMBERS);
         if members.below(4) == 0 {
             config.zones = [0, 2, 3][draw(members, 3) as usize];
-            let deck = Deck::members(members, &config);
+            let deck = Deck::members(members, &config, targets);
             config.plan.extend(deck.deal(members, until_ms));
         }
-        draw_incident(&mut Prng::new(seed ^ INCIDENT), &mut config);
+        draw_incident(&mut Prng::new(seed ^ INCIDENT), &mut config, targets);
         draw_tasks(&mut Prng::new(seed ^ TASKS), &mut config, idle);
         draw_transactions(&mut Prng::new(seed ^ TRANSACTIONS), &mut config, idle);
         config.plan.sort_by_key(|entry| entry.at_ms);
@@ -73,8 +111,8 @@ impl SimConfig {
 }
 
 /// Adds an incident to nearly every run.
-fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
-    let node = 1 + draw(prng, config.nodes);
+fn draw_incident(prng: &mut Prng, config: &mut SimConfig, targets: u32) {
+    let node = 1 + draw(prng, targets);
     let incident = match prng.below(40) {
         0..=6 => Incident::Commands,
         7..=12 => Incident::Recovery,
@@ -101,7 +139,6 @@ fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
         0 => Incident::LastLogSector,
         1 => Incident::MissingLog,
         2 | 3 => Incident::MixedFaults,
-        4 => Incident::LastCopy,
         _ => incident,
     };
     let (at_ms, action) = (config.until_ms, Action::Incident { incident, node });
@@ -187,7 +224,7 @@ fn draw_operations(prng: &mut Prng, config: &mut SimConfig, idle: bool) {
 /// Generates the tasks. With `idle` they come in the bursts of the other operations.
 fn draw_tasks(prng: &mut Prng, config: &mut SimConfig, idle: bool) {
     let mut tasks = Task::ALL.to_vec();
-    tasks.retain(|task| !task.is_across_groups());
+    tasks.retain(|task| task.is_simple());
     // Watches check the events of all other tasks.
     tasks.push(Task::WatchExpiries);
     for _ in 0..config.until_ms * TASKS_PER_SECOND / 1_000 {
@@ -343,25 +380,30 @@ impl Deck {
     }
 
     /// The faults that an operator causes or has to repair.
-    fn operators(prng: &mut Prng, config: &SimConfig) -> Self {
-        Self::of(prng, config, |kind| {
+    fn operators(prng: &mut Prng, config: &SimConfig, nodes: u32) -> Self {
+        Self::of(prng, config, nodes, |kind| {
             kind.is_operators() && !kind.is_of_members()
         })
     }
 
     /// The faults that change cluster membership. They are rare because each one causes replicas to
     /// move for a while.
-    fn members(prng: &mut Prng, config: &SimConfig) -> Self {
+    fn members(prng: &mut Prng, config: &SimConfig, nodes: u32) -> Self {
         Self {
             pause_max_ms: 3_000 + draw(prng, 8_000),
-            ..Self::of(prng, config, FaultKind::is_of_members)
+            ..Self::of(prng, config, nodes, FaultKind::is_of_members)
         }
     }
 
-    fn of(prng: &mut Prng, config: &SimConfig, own: impl Fn(FaultKind) -> bool) -> Self {
+    fn of(
+        prng: &mut Prng,
+        config: &SimConfig,
+        nodes: u32,
+        own: impl Fn(FaultKind) -> bool,
+    ) -> Self {
         let kinds = FaultKind::ALL.into_iter().filter(|kind| own(*kind));
         Self {
-            nodes: config.nodes,
+            nodes,
             groups: config.groups,
             clients: config.clients,
             weights: kinds
@@ -648,3 +690,4 @@ const MEMBERS: u64 = 0x5157_4152_4d00_0006;
 const INCIDENT: u64 = 0x5157_4152_4d00_0007;
 const TASKS: u64 = 0x5157_4152_4d00_0008;
 const TRANSACTIONS: u64 = 0x5157_4152_4d00_0009;
+const AGE: u64 = 0x5157_4152_0692_960a;

@@ -103,6 +103,10 @@ pub(crate) struct Host {
 pub(crate) struct Process {
     pub(crate) node: Node,
     pub(crate) storage: Arc<dyn Storage>,
+    /// The same storage, for its statistics.
+    pub(crate) lsm: Arc<LsmStorage>,
+    /// Whether it reads the cold keys of entries before it applies them.
+    pub(crate) prefetches: bool,
     log: LogWorker,
     pub(crate) wal: Arc<WalLog>,
     /// The log up to here was synced, as a later synced write in the log proves.
@@ -260,7 +264,7 @@ impl Host {
             node_config.initial_cluster = InitialCluster::New;
         }
         if config.upgraded && self.generation == 0 && !joins {
-            node_config.version_max = 1;
+            node_config.version_max = config.old_version();
         }
         node_config.entry = self.entry(config);
         let address = match self.renamed {
@@ -271,6 +275,8 @@ impl Host {
         node_config.keep_log_bytes = config.storage.keep_log_bytes;
         node_config.keep_log_entries = config.storage.keep_log_entries;
         node_config.unflushed_bytes_max = config.storage.unflushed_bytes_max;
+        let tuning = config.tuning();
+        node_config.absence_log_bytes_max = tuning.map_or(0, |tuning| tuning.absence_log_bytes_max);
         if config.scrubs_log_often() {
             node_config.scrub.interval = Some(SCRUB_INTERVAL);
         }
@@ -311,6 +317,11 @@ impl Host {
         let wal = Arc::new(wal);
         let log = Arc::clone(&wal) as Arc<dyn ReplicatedLog>;
         let mut table = nori_lsm::TableOptions::default();
+
+        if let Some(tuning) = tuning {
+            table.block_bytes = tuning.block_bytes;
+            table.bits_per_key = tuning.filter_bits_per_key;
+        }
         if config.corrupts_single_values() {
             // As in a large store, one block then has a small part of one group.
             table.block_bytes = 256;
@@ -323,11 +334,7 @@ impl Host {
                 memtable_bytes: config.storage.memtable_bytes,
                 table_bytes: config.storage.table_bytes,
                 level_base_bytes: config.storage.table_bytes * 4,
-                cache_bytes: if config.corrupts_single_values() {
-                    0
-                } else {
-                    1 << 20
-                },
+                cache_bytes: config.cache_bytes(),
                 table,
                 manifest_bytes: 16 << 10,
                 scrub_bytes_per_second: SCRUB_BYTES_PER_SECOND * u64::from(config.damages_tables()),
@@ -335,11 +342,12 @@ impl Host {
             },
             placement,
         )?;
-        let storage: Arc<dyn Storage> = Arc::new(if forgets_idempotency_keys_early(config) {
+        let lsm = Arc::new(if forgets_idempotency_keys_early(config) {
             storage.remembering(REMEMBERED_KEYS_MAX)
         } else {
             storage
         });
+        let storage = Arc::clone(&lsm) as Arc<dyn Storage>;
         let mut found = Vec::new();
         for group in &groups {
             found.push((*group, log.restore(*group)?));
@@ -385,6 +393,8 @@ impl Host {
             ),
             jobs: JobWorker::new(Arc::clone(&storage), log, groups),
             storage,
+            lsm,
+            prefetches: tuning.is_some_and(|tuning| tuning.prefetch),
             queues: Queues::default(),
             wall_updated_at: None,
             hung_since: None,

@@ -5,6 +5,7 @@
 //! its links still lose messages, and its clients go on.
 
 mod commands;
+mod cost;
 mod delays;
 mod disks;
 mod last_copy;
@@ -13,6 +14,7 @@ mod logs;
 mod losses;
 mod machines;
 mod mixed;
+mod outages;
 mod recovery;
 mod service;
 mod space;
@@ -26,7 +28,7 @@ use core::time::Duration;
 use norikv_protocol::{Answer, Call, Failure};
 use norikv_types::{ErrorKind, NodeId, Prng};
 
-use crate::cluster::plan::{Action, Incident};
+use crate::cluster::plan::{Action, Incident, Task};
 use crate::cluster::system::{CallResult, Caller, Cluster};
 use crate::cluster::{Simulation, Violation};
 
@@ -61,7 +63,11 @@ impl<'a> Script<'a> {
                 Incident::NarrowLanes => Self::narrow_lanes,
                 Incident::LastLogSector => Self::break_last_log_sector,
                 Incident::MissingLog => Self::delete_log_files,
-                Incident::Recovery | Incident::MixedFaults | Incident::LastCopy => continue,
+                Incident::Recovery
+                | Incident::MixedFaults
+                | Incident::LastCopy
+                | Incident::Outages
+                | Incident::SteadyState => continue,
             };
             if self.prepare_incident(host) {
                 self.start_random_operations();
@@ -85,6 +91,10 @@ impl<'a> Script<'a> {
                 Incident::LastCopy if self.prepare_incident(host) => {
                     return self.leave_last_copy(host);
                 }
+                Incident::Outages if self.prepare_incident(host) => {
+                    return self.suffer_outages();
+                }
+                Incident::SteadyState if self.prepare_incident(host) => self.check_steady_state(),
                 _ => {}
             }
         }
@@ -127,6 +137,22 @@ impl<'a> Script<'a> {
             self.world.nemesis.hold_back();
         }
         is_ready
+    }
+
+    fn shuffled_members(&mut self) -> Vec<usize> {
+        let mut hosts = self.members();
+        self.prng().shuffle(&mut hosts);
+        hosts
+    }
+
+    /// Runs a task until it has ended.
+    fn complete_task(&mut self, task: Task) {
+        let seed = u32::try_from(self.below(1_000_000)).expect("it is small");
+        let world = &mut *self.world;
+        let id = world
+            .workload
+            .begin_unplanned_task(&mut world.cluster, task, seed);
+        while world.workload.is_task_running(id) && world.step().is_some() {}
     }
 
     /// A random member that is not among `hosts`.

@@ -4,11 +4,14 @@
 //! determines how the network and the disks react. Entries are independent, so any entry can be
 //! removed on its own.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use norikv_protocol::Consistency;
 use norikv_testkit::LinkFaults;
 use serde::{Deserialize, Serialize};
+
+use crate::cluster::Tuning;
 
 /// An action and its scheduled time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -189,6 +192,16 @@ pub enum Action {
     Incident { incident: Incident, node: u32 },
     /// A new client runs a task and leaves. `seed` decides its keys, values and options.
     Task { task: Task, seed: u32 },
+    /// A node compacts all its tables, which drops their tombstones.
+    Compact { node: u32 },
+    /// With `upgraded`, the older release supports this cluster version, and not only version 1. The
+    /// entry's time has no meaning.
+    OldRelease { version: u16 },
+    /// Tunes every node for the whole run. The entry's time has no meaning.
+    Tune { tuning: Tuning },
+    /// Shrinks one of the engine's internal thresholds for the whole run, in a build with the feature
+    /// `mutants`. The entry's time has no meaning.
+    Threshold { name: String, value: u32 },
 }
 
 /// A few calls of one client that try an edit, a walk, a listing, a watch or a transaction.
@@ -236,6 +249,18 @@ pub enum Task {
     Audit,
     /// Takes a cut of the cluster.
     Cut,
+    /// Waits in the queue of a lock, and leaves it.
+    Lock,
+    /// Registers instances of a few services, lists them, and removes older ones.
+    Registry,
+    /// Appends to a queue, and removes its head.
+    Queue,
+    /// Stores sessions with short TTLs, and renews some.
+    Sessions,
+    /// Loads cold keys once, and then overwrites a few hot keys among them.
+    HotKeys,
+    /// Loads a data set, and deletes ranges of the previous one.
+    BulkLoad,
 }
 
 /// An accident or a procedure that takes an operator several steps. The seed decides the details.
@@ -287,6 +312,11 @@ pub enum Incident {
     /// Nodes are rebuilt and compacted. Then other nodes' tables get corrupt, while the node is behind, has
     /// missed deletes, or has a corrupt log. Every key must survive without an operator.
     LastCopy,
+    /// All nodes stop in random order while workloads run and tables are compacted. Disks get corrupt,
+    /// and the nodes start in random order. Every key must survive without an operator.
+    Outages,
+    /// A workload with constant live data runs for many flushes. A node's costs must stop growing.
+    SteadyState,
 }
 
 /// Which disk of a node.
@@ -517,6 +547,7 @@ impl Action {
             | Self::Gone { node, .. }
             | Self::Rename { node, .. }
             | Self::NeverStarts { node }
+            | Self::Compact { node }
             | Self::Incident { node, .. }
             | Self::Transfer { to: node, .. } => Some(*node),
             Self::Cut { from, .. } | Self::Clog { from, .. } | Self::Flap { from, .. } => {
@@ -608,11 +639,26 @@ impl Task {
         Self::Transfer,
         Self::Audit,
         Self::Cut,
+        Self::Lock,
+        Self::Registry,
+        Self::Queue,
+        Self::Sessions,
+        Self::HotKeys,
+        Self::BulkLoad,
     ];
 
-    /// Whether it is about transactions across groups.
-    pub(crate) const fn is_across_groups(self) -> bool {
-        self as u8 >= Self::Transact as u8
+    /// The tasks that run many rounds, and leave data behind.
+    pub(crate) const ACCUMULATING: [Self; 5] = [
+        Self::Registry,
+        Self::Queue,
+        Self::Sessions,
+        Self::HotKeys,
+        Self::BulkLoad,
+    ];
+
+    /// Whether it makes a few independent requests, and so needs no burst or history.
+    pub(crate) const fn is_simple(self) -> bool {
+        (self as u8) < Self::Transact as u8
     }
 }
 

@@ -116,6 +116,7 @@ impl Playback {
     /// The final checks are a script that cannot be interrupted. For a goal among them they all
     /// run, and the scene of `focus` at the goal is kept.
     pub fn run(&mut self, goal: Moment, focus: Focus, steps_max: u64) -> bool {
+        let _thresholds = self.world.thresholds.enter();
         let slice_end = self.world.steps().saturating_add(steps_max);
         let ending = self.ending();
         let until = goal.at.min(ending.map_or(TIME_MAX, |(end, _)| end));

@@ -13,7 +13,7 @@
 use bytes::Bytes;
 use norikv_node::RequestId;
 use norikv_protocol::{Call, Put};
-use norikv_types::{Mono, NodeId};
+use norikv_types::{Mono, NodeId, Thresholds};
 
 use crate::Tally;
 use crate::cluster::health::HealthChecker;
@@ -24,7 +24,7 @@ use crate::cluster::planned::{PLANNED, Planned};
 use crate::cluster::playback::Camera;
 use crate::cluster::system::{Caller, Cluster, Upcall};
 use crate::cluster::workload::{ClientEvent, Workload};
-use crate::cluster::{Action, SimConfig, Task, TransactionState, Violation};
+use crate::cluster::{Action, Mark, SimConfig, Task, TransactionState, Violation};
 use crate::recording::Recorder;
 
 /// A deterministic simulation of a cluster.
@@ -50,6 +50,8 @@ pub struct Simulation {
     pub(super) operator: Operator,
     pub(super) camera: Option<Camera>,
     health: HealthChecker,
+    /// Every method that runs engine code enters them.
+    pub(super) thresholds: Thresholds,
     planned: Option<&'static Planned>,
 }
 
@@ -88,11 +90,17 @@ impl Simulation {
     /// Creates a simulation in which every machine has just been switched on.
     ///
     /// # Panics
-    /// When the configuration is impossible: no nodes, or more replicas than nodes.
+    /// When the configuration is impossible: no nodes, more replicas than nodes, or a threshold that
+    /// this build cannot set.
     #[must_use]
     pub fn new(config: SimConfig) -> Self {
         let recorder = config.recorded.then(|| Recorder::new(&config));
+        let thresholds = config
+            .thresholds()
+            .unwrap_or_else(|error| panic!("{error}"));
+        let _thresholds = thresholds.enter();
         Self {
+            thresholds,
             planned: Some(&PLANNED),
             ..Self::with_recorder(config, recorder)
         }
@@ -126,6 +134,7 @@ impl Simulation {
             operator,
             camera: None,
             health: HealthChecker::default(),
+            thresholds: Thresholds::PRODUCTION,
             planned: None,
         }
     }
@@ -135,6 +144,7 @@ impl Simulation {
         if self.violation().is_some() {
             return None;
         }
+        let _thresholds = self.thresholds.enter();
         let next = self.cluster.next_event()?;
         self.capture_before(next.at);
         let (step, upcall) = self.cluster.run_event(next);
@@ -196,6 +206,12 @@ impl Simulation {
         self.workload.successes()
     }
 
+    /// How often the run has reached the code that only old clusters need.
+    #[must_use]
+    pub const fn marks(&self) -> &Tally<Mark> {
+        &self.cluster.counters().marks
+    }
+
     /// How many faults were injected while a transaction across groups was in each state.
     #[must_use]
     pub const fn faults_in_transactions(&self) -> &Tally<TransactionState> {
@@ -215,16 +231,19 @@ impl Simulation {
 
     /// Kills a node's process. Its unsynced writes survive, as they do in a page cache.
     pub fn kill(&mut self, node: NodeId) {
+        let _thresholds = self.thresholds.enter();
         self.cluster.kill(node);
     }
 
     /// Cuts a node's power. Unsynced writes are lost or torn.
     pub fn cut_power(&mut self, node: NodeId) {
+        let _thresholds = self.thresholds.enter();
         self.cluster.cut_power(node);
     }
 
     /// Starts a node's process, stopping it first if it is running.
     pub fn restart(&mut self, node: NodeId) {
+        let _thresholds = self.thresholds.enter();
         self.cluster.restart(node);
     }
 
@@ -257,6 +276,10 @@ impl Simulation {
         let action = cluster.config().plan[nth].action.clone();
         if let Action::Task { task, seed } = action {
             self.workload.begin_task(cluster, nth, task, seed);
+        } else if let Action::Compact { node } = action {
+            if let Some(host) = cluster.host_of(NodeId(node.into())) {
+                cluster.compact(host);
+            }
         } else if let Some(client) = action.client() {
             self.workload.enqueue_action(cluster, client, action);
         } else {

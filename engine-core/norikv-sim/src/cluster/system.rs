@@ -34,6 +34,7 @@ use self::calls::{CallEvent, Calls};
 use self::damage::Damage;
 use self::links::Links;
 use self::packet::Packet;
+use crate::Tally;
 use crate::cluster::checkers::Checkers;
 use crate::cluster::host::{Host, Worker};
 use crate::cluster::invariant::{Invariants, content};
@@ -41,7 +42,7 @@ use crate::cluster::nemesis::NemesisEvent;
 use crate::cluster::operator::{OperatorCounters, OperatorEvent};
 use crate::cluster::view::{EventLog, Happened};
 use crate::cluster::workload::ClientEvent;
-use crate::cluster::{SimConfig, Step, StepKind, Violation};
+use crate::cluster::{Mark, SimConfig, Step, StepKind, Violation};
 use crate::recording::Recorder;
 use crate::trace::{Encode, Trace};
 
@@ -84,6 +85,7 @@ pub(crate) struct Counters {
     pub(crate) detected: u64,
     pub(crate) salvaged: Salvaged,
     pub(crate) operator: OperatorCounters,
+    pub(crate) marks: Tally<Mark>,
 }
 
 /// An event for one of the parts that drive the cluster.
@@ -259,6 +261,10 @@ impl Cluster {
 
     pub(crate) const fn observe_keys(&mut self, keys: &'static [&'static str]) {
         self.observed_keys = keys;
+    }
+
+    pub(crate) fn mark(&mut self, mark: Mark) {
+        self.counters.marks.count(mark);
     }
 
     pub(crate) fn push_event(&mut self, what: impl FnOnce() -> Happened) {
@@ -532,7 +538,8 @@ impl Cluster {
                     .decided(id, *group, &task.entries, results);
                 self.check(checked);
                 let last = task.entries.last();
-                if last.is_some_and(|entry| content::is_due(entry.index)) {
+                if last.is_some_and(|entry| content::is_due(entry.index, self.checkers.accumulates))
+                {
                     self.check_content(host, *group);
                 }
             }

@@ -25,6 +25,7 @@ use crate::cluster::{Simulation, Violation, nemesis};
 impl Simulation {
     /// Runs the plan, waits until the cluster converges, and performs the final checks.
     pub fn run_to_the_end(&mut self) {
+        let _thresholds = self.thresholds.enter();
         self.cluster.trace_mut().to_the_end = true;
         let end = Duration::from_millis(self.cluster.config().plan_end_ms());
         self.run_until(Mono::ZERO + end);

@@ -180,6 +180,7 @@ impl Encode for Call {
             Self::Count(it) => put!(out; 15_u8, it.walk, it.consistency),
             Self::Execute(it) => put!(out; 20_u8, it.txn, it.across_groups, key),
             Self::Cut(cut) => put!(out; 21_u8, cut),
+            Self::Turn(it) => put!(out; 22_u8, it.key, it.waiter, it.ttl_ms, it.wait_ms),
             other => unknown(other),
         }
         if let Some(age_ms) = age_ms {
@@ -230,6 +231,7 @@ impl Encode for Answer {
             Self::Internal(bytes) => put!(out; 19_u8, bytes),
             Self::Corruption(corruption) => put!(out; 20_u8, corruption),
             Self::Salvaged(page) => put!(out; 21_u8, **page),
+            Self::Turn { granted } => put!(out; 22_u8, granted),
             other => unknown(other),
         }
     }

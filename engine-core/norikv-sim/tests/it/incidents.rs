@@ -1,6 +1,6 @@
 //! Each incident in a cluster without other faults. Such runs are short, so they try many details.
 
-use norikv_sim::{Action, Entry, Incident, Scenario, SimConfig, World, run};
+use norikv_sim::{Action, Entry, Incident, Mark, Scenario, SimConfig, Simulation, World, run};
 use norikv_test_support::budget;
 
 fn passes(incident: Incident, seeds: u32) {
@@ -114,4 +114,38 @@ fn corruption_among_other_faults_is_repaired_or_reported() {
 #[test]
 fn old_cluster_recovers_every_key_from_its_last_intact_copy() {
     passes(Incident::LastCopy, 60);
+}
+
+#[test]
+fn every_group_repairs_itself_after_outages_in_random_order() {
+    passes(Incident::Outages, 10);
+}
+
+#[test]
+fn steady_workload_has_constant_costs_and_evicts_old_events() {
+    let mut config = SimConfig {
+        groups: 1,
+        ..SimConfig::default()
+    };
+    (config.storage.memtable_bytes, config.storage.table_bytes) = (16 << 10, 8 << 10);
+    let actions = [
+        Action::Threshold {
+            name: "node_history_bytes".into(),
+            value: 2_048,
+        },
+        Action::Incident {
+            incident: Incident::SteadyState,
+            node: 1,
+        },
+    ];
+    config.plan.extend(actions.map(|action| Entry {
+        at_ms: 1_500,
+        action,
+    }));
+    let mut world = Simulation::new(config);
+    world.run_to_the_end();
+    assert_eq!(world.violation(), None);
+    for mark in [Mark::CostChecked, Mark::HistoryEvicted] {
+        assert_eq!(world.marks().of(mark), 1, "{mark:?}");
+    }
 }

@@ -129,6 +129,14 @@ impl Script<'_> {
         while is_busy(self) && self.world.step().is_some() {}
     }
 
+    /// Has every running node compact all its tables, which drops their tombstones.
+    pub(super) fn compact_all(&mut self) {
+        for host in self.members() {
+            self.compact(host);
+            self.settle_tables(host);
+        }
+    }
+
     fn flip_bits(&mut self, host: usize) {
         self.settle_tables(host);
         for _ in 0..=self.below(4) {

@@ -7,8 +7,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use nori_env::{BlockStore as _, ObjectId};
-use nori_wal::{Inspected, Wal};
+use nori_env::BlockStore as _;
 use norikv_protocol::{Call, Delete, Put};
 use norikv_types::LogIndex;
 
@@ -42,9 +41,7 @@ impl Script<'_> {
             1 => self.lose_votes_beside_corrupt_values(keeper, victims, &cold_keys),
             _ => self.corrupt_footers(keeper, victims),
         }
-        let mut hosts = self.members();
-        self.prng().shuffle(&mut hosts);
-        for host in hosts {
+        for host in self.shuffled_members() {
             if self.host(host).process.is_none() {
                 self.start(host);
                 let delay_ms = self.below(500);
@@ -93,7 +90,8 @@ impl Script<'_> {
         for victim in victims {
             self.corrupt_value(victim, &cold_keys[COLD_KEYS / 2]);
         }
-        self.corrupt_end_of_log(keeper);
+        let end = self.end_of_log(keeper);
+        self.corrupt_log(keeper, end);
         if self.below(2) == 0 {
             // It has no space for a second copy.
             self.host_mut(keeper).volume_bytes = Some(RESERVE_BYTES);
@@ -157,47 +155,12 @@ impl Script<'_> {
         })
     }
 
-    /// Flips a bit in the last record that is known to be synced. Usually no table of all groups follows it.
-    fn corrupt_end_of_log(&mut self, host: usize) {
-        let machine = self.host(host);
-        let Some((number, proven)) = machine
-            .process
-            .as_ref()
-            .and_then(|process| process.proven())
-        else {
-            return;
-        };
-        let (segment, mut offset) = (ObjectId::log(number), None);
-        let inspected = Wal::inspect(&machine.log_disk, segment, &mut |inspected| {
-            if let Inspected::Frame(frame) = inspected
-                && frame.lsn < proven
-            {
-                offset = Some(frame.offset + u64::from(frame.len) - 1);
-            }
-        });
-        inspected.expect("the disk is healthy");
-        if offset.is_some_and(|offset| machine.log_disk.flip_bit(segment, offset * 8)) {
-            let node = machine.id;
-            self.damage_mut().damaged_logs.insert(node);
-        }
-    }
-
     fn send_all(&mut self, host: usize, calls: impl Iterator<Item = Call>) {
         for call in calls {
             self.send_call(Caller::Script, host, call, None);
             self.run_for_ms(1);
         }
         self.run_for_ms(500);
-    }
-
-    /// Has every running node compact all its tables, which drops their tombstones.
-    fn compact_all(&mut self) {
-        for host in self.members() {
-            if let Some(process) = &self.host(host).process {
-                process.storage.compact().expect("the disk is healthy");
-                self.settle_tables(host);
-            }
-        }
     }
 }
 

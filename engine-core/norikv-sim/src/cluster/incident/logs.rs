@@ -56,6 +56,31 @@ impl Script<'_> {
         self.replace(host, 0);
     }
 
+    /// The last byte of a running node's log that is known to be synced. Usually no table of all groups
+    /// follows it.
+    pub(super) fn end_of_log(&self, host: usize) -> Option<(ObjectId, u64)> {
+        let machine = self.host(host);
+        let (number, proven) = machine.process.as_ref()?.proven()?;
+        let (segment, mut offset) = (ObjectId::log(number), None);
+        let inspected = Wal::inspect(&machine.log_disk, segment, &mut |inspected| {
+            if let Inspected::Frame(frame) = inspected
+                && frame.lsn < proven
+            {
+                offset = Some(frame.offset + u64::from(frame.len) - 1);
+            }
+        });
+        // An earlier corruption may still be in the segment.
+        Some((segment, inspected.ok().and(offset)?))
+    }
+
+    pub(super) fn corrupt_log(&mut self, host: usize, byte: Option<(ObjectId, u64)>) {
+        let machine = self.host(host);
+        if byte.is_some_and(|(segment, offset)| machine.log_disk.flip_bit(segment, offset * 8)) {
+            let node = machine.id;
+            self.damage_mut().damaged_logs.insert(node);
+        }
+    }
+
     /// Stops a node other than `host`, commits writes without it, and lets the cluster go idle.
     /// Returns the stopped node.
     fn leave_one_behind(&mut self, host: usize) -> usize {

@@ -8,8 +8,8 @@ use crate::cluster::system::Cluster;
 impl Script<'_> {
     /// Restarts or empties each node as soon as the health model lets it stop.
     pub(super) fn stop_all_in_turn(&mut self, first: usize) {
-        let mut hosts = self.members();
-        hosts.sort_by_key(|host| *host < first);
+        let mut hosts = self.shuffled_members();
+        hosts.sort_by_key(|host| *host != first);
         for host in hosts {
             let node = self.host(host).id;
             self.wait_while(|cluster| {
@@ -73,11 +73,13 @@ impl Script<'_> {
     }
 
     pub(super) fn change_all_addresses(&mut self, _: usize) {
-        for host in self.members() {
+        for host in self.shuffled_members() {
+            let delay_ms = self.below(2) * self.below(500);
+            self.run_for_ms(delay_ms);
             self.stop(host, true);
             self.host_mut(host).renamed += 1;
         }
-        for host in self.members() {
+        for host in self.shuffled_members() {
             let delay_ms = self.below(500);
             self.run_for_ms(delay_ms);
             self.start(host);

@@ -7,7 +7,7 @@ use alloc::format;
 use core::fmt::Debug;
 
 use norikv_node::command::Outcome;
-use norikv_placement::shard_of;
+use norikv_placement::{shard_of, shard_of_prefix};
 use norikv_protocol::{
     Answer, Call, Consistency, Count, DeleteRange, EditResult, Failure, StepResult, Walked,
 };
@@ -48,9 +48,12 @@ impl Invariants {
             (Call::Scan(scan), Answer::Page(page)) => {
                 self.scanned(scan, page)?;
                 let read: Floor = page.cursor.iter().copied().collect();
+                // All keys under a whole hash tag are in one group. A write to another cannot change the page.
+                let only = shard_of_prefix(&scan.prefix).map(|shard| self.group_of_shard(shard));
                 scan.consistency == Consistency::StaleOk
                     || floor
                         .iter()
+                        .filter(|(group, _)| only.is_none_or(|only| only == **group))
                         .all(|(group, index)| read.get(group) >= Some(index))
             }
             (Call::Count(count), Answer::RangeCounted { walked, expires_at }) => {
@@ -63,6 +66,8 @@ impl Invariants {
                     || self.is_value((group, first), get, answer)
             }
             (Call::Cut(cut), Answer::Cut(positions)) => self.is_cut(cut, floor, positions),
+            // The queue is advisory, so only a waiter that leaves has a certain response.
+            (Call::Turn(turn), Answer::Turn { granted }) => !(turn.is_leaving() && *granted),
             // The model takes these from the log.
             (Call::Put(_) | Call::Delete(_), Answer::Written { .. }) => true,
             _ => self
@@ -157,8 +162,11 @@ impl Invariants {
 
 /// Checks a refusal that asks for an upgrade, from a node that knows this cluster `version`.
 pub(crate) fn check_upgrade(failure: &Failure, version: u16) -> Result<(), Violation> {
-    let is_of_transactions = failure.message.contains("version 4");
-    if version < TASKS_VERSION_MIN + u16::from(is_of_transactions) {
+    // Transactions across groups came with version 4, and the queues of locks with version 5.
+    let needed = [(4, "version 4"), (5, "version 5")]
+        .into_iter()
+        .find(|(_, name)| failure.message.contains(name));
+    if version < needed.map_or(TASKS_VERSION_MIN, |(needed, _)| needed) {
         return Ok(());
     }
     Err(Violation::UnexpectedFailure {

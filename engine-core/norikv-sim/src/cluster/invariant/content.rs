@@ -11,9 +11,14 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use crate::cluster::Violation;
 
 /// Whether a replica's content is checked after this index. Checking after every index would cost
-/// more and find nothing new, because replicas that diverge stay different.
-pub(crate) const fn is_due(index: LogIndex) -> bool {
-    index.0.is_multiple_of(CHECK_INTERVAL)
+/// more and find nothing new, because replicas that diverge stay different. A check reads the
+/// whole group, so it is rarer if the run `accumulates` data.
+pub(crate) const fn is_due(index: LogIndex, accumulates: bool) -> bool {
+    index.0.is_multiple_of(if accumulates {
+        LARGE_CHECK_INTERVAL
+    } else {
+        CHECK_INTERVAL
+    })
 }
 
 /// Returns the (term, index) that a replica has applied up to, and a digest of its content.
@@ -54,4 +59,5 @@ impl Contents {
 }
 
 const CHECK_INTERVAL: u64 = 16;
+const LARGE_CHECK_INTERVAL: u64 = 64;
 const CHUNK_BYTES: u32 = 1 << 20;

@@ -11,7 +11,7 @@ use crate::cluster::system::{Cluster, Upcall};
 
 /// Applies a link fault. Returns `false` if the fault affects no link.
 pub(super) fn inject_link_fault(cluster: &mut Cluster, action: &Action) -> bool {
-    let all: Vec<u32> = (1..=cluster.config().nodes).collect();
+    let all: Vec<u32> = (1..=cluster.config().last_node()).collect();
     let (cuts, for_ms) = match action {
         Action::Partition { nodes, for_ms } => {
             let others = all.iter().filter(|node| !nodes.contains(node));

@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_node::host::{Task, route};
+use norikv_node::host::{ApplyTask, Task, route};
 use norikv_node::io::{Input, Output};
 use norikv_node::{Directory, Event, FoundingRole, Lane, Origin, Router as _};
 use norikv_types::{GroupId, NodeId, Prng};
@@ -15,7 +15,7 @@ use super::{Cluster, SimEvent};
 use crate::cluster::host::{Queues, RecoveredGroup, Worker};
 use crate::cluster::invariant::{Lease, bounded, lease};
 use crate::cluster::view::Happened;
-use crate::cluster::{Violation, frame, overload};
+use crate::cluster::{Mark, Violation, frame, overload};
 
 impl Cluster {
     /// Carries out the outputs of a node until there are none left.
@@ -239,7 +239,10 @@ impl Cluster {
             Task::Settle(directory) => self.settle_later(host, directory),
             Task::Map(map) => self.hosts[host].map = Some(*map),
             Task::Log(task) => self.queue(host, |queues| queues.log.push(task)),
-            Task::Apply(task) => self.queue(host, |queues| queues.apply.push_back(task)),
+            Task::Apply(task) => {
+                self.prefetch(host, &task);
+                self.queue(host, |queues| queues.apply.push_back(task));
+            }
             Task::Read(task) => self.queue(host, |queues| queues.read.push_back(task)),
             Task::Snapshot(task) => self.queue(host, |queues| queues.snapshot.push_back(task)),
             Task::Job(task) => self.queue(host, |queues| queues.job.push_back(task)),
@@ -266,6 +269,18 @@ impl Cluster {
         if machine.generation == generation && machine.process.is_some() {
             machine.directory = directory;
             self.feed(host, Input::Settled);
+        }
+    }
+
+    /// As on a server, these reads come before the applies of earlier entries that still wait.
+    fn prefetch(&mut self, host: usize, task: &ApplyTask) {
+        if let Some(process) = &self.hosts[host].process
+            && process.prefetches
+        {
+            for key in process.storage.cold_keys(task.group, &task.entries) {
+                process.storage.prefetch(&key);
+                self.counters.marks.count(Mark::Prefetched);
+            }
         }
     }
 

@@ -14,11 +14,11 @@ use norikv_protocol::Answer;
 use norikv_types::{GroupId, NodeId};
 
 use super::{Cluster, SimEvent};
-use crate::cluster::Violation;
 use crate::cluster::host::{Host, RecoveredGroup};
 use crate::cluster::playback::StoredValue;
 use crate::cluster::view::Happened;
 use crate::cluster::workload::decimal;
+use crate::cluster::{Mark, Violation};
 
 impl Cluster {
     /// Starts a process. If a disk loses power during startup, the start is retried later.
@@ -90,6 +90,7 @@ impl Cluster {
                             term: found.restored.hard_state.term,
                         });
                 }
+                self.mark_retained_logs(id);
                 self.read_observed_keys(host);
                 self.drain(host);
                 self.connect(host);
@@ -214,6 +215,50 @@ impl Cluster {
             self.checkers.invariants.jumps.unchecked(by_ms);
         } else {
             self.checkers.invariants.jumps.wall(host, by_ms);
+        }
+    }
+
+    /// Has a running node compact all its tables. A failing disk may prevent that.
+    pub(crate) fn compact(&mut self, host: usize) {
+        if let Some(process) = &mut self.hosts[host].process
+            && process.storage.compact().is_ok()
+        {
+            process.queues.maintain = true;
+            self.mark(Mark::FullCompaction);
+            self.schedule_work(host);
+        }
+    }
+
+    /// Only followers count, since a leader also keeps entries for a member that is merely slow.
+    fn mark_retained_logs(&mut self, returning: NodeId) {
+        let usual_entries = self.config.storage.keep_log_entries;
+        let has_retained = |host: &Host, group| {
+            let process = host.process.as_ref().filter(|_| host.id != returning)?;
+            let replica = process
+                .node
+                .replica(group)
+                .filter(|replica| replica.leader() != Some(host.id))?;
+            Some(
+                process.storage.flushed(group).0
+                    > replica
+                        .status()
+                        .log_start
+                        .index
+                        .0
+                        .saturating_add(usual_entries.saturating_mul(2)),
+            )
+        };
+        if self
+            .config
+            .tuning()
+            .is_some_and(|tuning| tuning.absence_log_bytes_max > 0)
+            && self.all_groups().any(|group| {
+                self.hosts
+                    .iter()
+                    .any(|host| has_retained(host, group) == Some(true))
+            })
+        {
+            self.mark(Mark::LogRetained);
         }
     }
 

@@ -6,6 +6,7 @@
 
 mod across;
 mod draw;
+mod rounds;
 mod script;
 
 use alloc::collections::BTreeMap;
@@ -24,7 +25,7 @@ use crate::cluster::host::WALL_AT_START;
 use crate::cluster::invariant::Floor;
 use crate::cluster::invariant::serial::MARKER;
 use crate::cluster::system::{CallResult, Caller, Cluster, Upcall};
-use crate::cluster::{Task, Violation};
+use crate::cluster::{Mark, Task, Violation};
 
 /// The tasks of a run.
 #[derive(Debug, Default)]
@@ -34,6 +35,9 @@ pub(crate) struct Tasks {
     /// Where the next watch starts.
     cursor: Vec<(GroupId, LogIndex)>,
     successes: Tally<Task>,
+    begun: Tally<Task>,
+    /// How many tasks incidents have begun.
+    unplanned: usize,
     pub(crate) have_begun: bool,
 }
 
@@ -42,6 +46,7 @@ struct Running {
     script: Script,
     prng: Prng,
     call: Call,
+    began_at: Mono,
     /// When the call was made, before its first attempt.
     made_at: Mono,
     /// Whether an earlier attempt of the call may have taken effect.
@@ -50,14 +55,15 @@ struct Running {
     floor: Floor,
     /// The step of the check `serial` before the current attempt.
     step: u64,
-    /// The retries of all its calls so far.
+    /// The retries of all its calls so far, or only of the current one if the task has rounds.
     retries: u32,
 }
 
 impl Tasks {
     /// Whether only watches are left.
     pub(crate) fn are_idle(&self) -> bool {
-        (self.running.values()).all(|running| matches!(running.call, Call::Watch(_)))
+        (self.running.values())
+            .all(|running| matches!(running.call, Call::Watch(_)) && !running.script.has_rounds())
     }
 }
 
@@ -71,11 +77,18 @@ impl Workload {
             self.leases,
         );
         let tasks = &mut self.tasks;
-        let (script, call) = Script::begin(task, draw, &tasks.cursor);
+        let (script, call) = Script::begin(
+            task,
+            u32::try_from(tasks.begun.of(task)).expect("a plan is short"),
+            draw,
+            &tasks.cursor,
+        );
+        tasks.begun.count(task);
         let running = Running {
             script,
             prng,
             call,
+            began_at: cluster.now(),
             made_at: cluster.now(),
             maybe_applied: false,
             floor: Floor::new(),
@@ -85,6 +98,23 @@ impl Workload {
         tasks.running.insert(id, running);
         tasks.have_begun = true;
         self.send_task_call(cluster, id);
+    }
+
+    /// Begins a task that is not in the plan, and returns its id.
+    pub(crate) fn begin_unplanned_task(
+        &mut self,
+        cluster: &mut Cluster,
+        task: Task,
+        seed: u32,
+    ) -> usize {
+        let id = cluster.config().plan.len() + self.tasks.unplanned;
+        self.tasks.unplanned += 1;
+        self.begin_task(cluster, id, task, seed);
+        id
+    }
+
+    pub(crate) fn is_task_running(&self, id: usize) -> bool {
+        self.tasks.running.contains_key(&id)
     }
 
     pub(crate) fn send_task_call(&mut self, cluster: &mut Cluster, id: usize) {
@@ -138,7 +168,11 @@ impl Workload {
         };
         if goes_on {
             // A long pause lets a short TTL end, and its expiry be decided.
-            let pause_ms_max = if running.prng.below(4) == 0 { 500 } else { 30 };
+            let pause_ms_max = match running.prng.below(4) {
+                _ if running.script.has_rounds() && running.retries == 0 => 2,
+                0 => 500,
+                _ => 30,
+            };
             let at = cluster.now() + Duration::from_millis(1 + running.prng.below(pause_ms_max));
             self.tasks.running.insert(id, running);
             cluster.set_timer(at, Upcall::Client(ClientEvent::Task { id }));
@@ -166,8 +200,17 @@ impl Workload {
             let (call, answer) = ("an audit".into(), format!("{answer:?}"));
             cluster.record_violation(Violation::AnsweredWrong { call, answer });
         }
+        if let (Call::Turn(turn), Answer::Turn { granted: false }) = (&running.call, answer)
+            && !turn.is_leaving()
+        {
+            cluster.mark(Mark::LockQueued);
+        }
         // Some clients act as if the answer was lost.
-        if running.call.is_write() && !running.is_once() && running.prng.below(10) == 0 {
+        if running.call.is_write()
+            && !running.script.has_rounds()
+            && !running.is_once()
+            && running.prng.below(10) == 0
+        {
             if let Call::DeleteRange(step) = &mut running.call {
                 step.up_to.0 += 1_000;
             }
@@ -184,11 +227,7 @@ impl Workload {
         if let Some(task) = running.script.success(answer, next.is_none()) {
             tasks.successes.count(task);
         }
-        let Some(call) = next else {
-            return false;
-        };
-        (running.call, running.made_at, running.maybe_applied) = (call, cluster.now(), false);
-        true
+        running.advance(next, cluster.now())
     }
 
     /// Returns whether the task goes on.
@@ -218,6 +257,11 @@ impl Workload {
             | ErrorKind::IdempotencyExpired
             | ErrorKind::NotANumber
             | ErrorKind::Overflow => {}
+            // Only the watch of this round is lost. If the task ended here, it would leave its keys behind.
+            ErrorKind::Compacted if running.script.has_rounds() => {
+                let next = running.script.next(&running.call, &Answer::Absent);
+                return running.advance(next, cluster.now());
+            }
             ErrorKind::Compacted => self.tasks.cursor.clear(),
             ErrorKind::Corrupt if cluster.any_damage() => {}
             kind if kind.remedy() == Remedy::Fix || kind == ErrorKind::Corrupt => {
@@ -240,6 +284,19 @@ impl Workload {
 }
 
 impl Running {
+    /// Moves on to the `next` call. Returns whether there is one.
+    fn advance(&mut self, next: Option<Call>, now: Mono) -> bool {
+        let Some(call) = next else {
+            return false;
+        };
+        (self.call, self.made_at, self.maybe_applied) = (call, now, false);
+        if !self.script.has_rounds() {
+            return true;
+        }
+        self.retries = 0;
+        now.since(self.began_at) < ROUNDS_TIME_MAX
+    }
+
     /// Returns whether the call is sent again.
     fn retry(&mut self, maybe_applied: bool) -> bool {
         self.maybe_applied |= maybe_applied;
@@ -254,3 +311,5 @@ impl Running {
 }
 
 const RETRIES_MAX: u32 = 4;
+/// Each request to an unreachable node costs a timeout. A task with many would keep the run from settling.
+const ROUNDS_TIME_MAX: Duration = Duration::from_secs(15);

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_placement::shard_of;
 use norikv_protocol::{
-    Action, Bounds, Call, Condition, Consistency, Edit, EditStep, Expiry, Scan, Walk, Watch,
+    Action, Bounds, Call, Condition, Consistency, Edit, EditStep, Expiry, Scan, Turn, Walk, Watch,
 };
 use norikv_types::{GroupId, LogIndex, Prng, Version, WallMs};
 
@@ -63,6 +63,23 @@ impl Draw {
     /// A number, so that increments find one.
     pub(super) fn value(&mut self) -> Bytes {
         format!("{}", self.below(1_000_000)).into()
+    }
+
+    /// A value that takes as much space in a table as in memory.
+    pub(super) fn incompressible(&mut self) -> Bytes {
+        (0..8)
+            .flat_map(|_| self.prng.next_u64().to_le_bytes())
+            .collect()
+    }
+
+    /// Joins the queue of the only lock.
+    pub(super) fn turn(&mut self) -> Call {
+        let (waiter, ttl_ms, wait_ms) = (
+            self.prng.next_u64(),
+            1 + self.prng.below(500),
+            self.prng.below(200),
+        );
+        Call::Turn(Turn::wait("lock".into(), waiter, ttl_ms, wait_ms))
     }
 
     /// An expiry within three seconds. A time of day may have passed when it arrives.

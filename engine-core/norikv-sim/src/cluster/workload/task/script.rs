@@ -5,11 +5,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use norikv_protocol::{
-    Action, Answer, Call, Condition, Count, DeleteRange, Edit, EditStatus, EditStep, Expiry,
+    Action, Answer, Call, Condition, Count, DeleteRange, Edit, EditStatus, EditStep, Expiry, Turn,
 };
 use norikv_types::{GroupId, LogIndex, Version};
 
 use super::draw::Draw;
+use super::rounds::Rounds;
 use crate::cluster::Task;
 
 /// The progress of one task.
@@ -19,18 +20,20 @@ pub(super) struct Script {
     draw: Draw,
     answers: u32,
     queued: VecDeque<Call>,
+    rounds: Option<Rounds>,
 }
 
 impl Script {
-    /// The script and its first call. A watch starts at `cursor`.
+    /// The script of the `nth` task of its kind, and its first call. A watch starts at `cursor`.
     pub(super) fn begin(
         task: Task,
+        nth: u32,
         mut draw: Draw,
         cursor: &[(GroupId, LogIndex)],
     ) -> (Self, Call) {
         let key = draw.own_key.clone();
         let edit = |action| Call::Edit(Edit::new(vec![EditStep::new(key, action)]));
-        let mut queued = VecDeque::new();
+        let (mut queued, mut rounds) = (VecDeque::new(), None);
         let call = match task {
             Task::Fill | Task::Conditional | Task::DeleteRange | Task::RepeatDeleteRange => {
                 draw.fill()
@@ -46,6 +49,12 @@ impl Script {
                 draw.listing(task)
             }
             Task::WatchExpiries => draw.watch(cursor),
+            Task::Lock => draw.turn(),
+            Task::Registry | Task::Queue | Task::Sessions | Task::HotKeys | Task::BulkLoad => {
+                let (begun, call) = Rounds::begin(task, nth, &mut draw);
+                rounds = Some(begun);
+                call
+            }
             Task::Transact | Task::Lease | Task::Transfer | Task::Audit | Task::Cut => {
                 let mut calls = draw.across(task);
                 queued.extend(calls.split_off(1));
@@ -57,6 +66,7 @@ impl Script {
             draw,
             answers: 0,
             queued,
+            rounds,
         };
         (script, call)
     }
@@ -64,6 +74,19 @@ impl Script {
     /// The call that follows `call` and its `answer`.
     pub(super) fn next(&mut self, call: &Call, answer: &Answer) -> Option<Call> {
         self.answers += 1;
+        if let Some(rounds) = &mut self.rounds {
+            return rounds.next(answer, &mut self.draw);
+        }
+        if let (Call::Turn(turn), Answer::Turn { granted }) = (call, answer)
+            && !turn.is_leaving()
+        {
+            if !granted && self.answers < TURNS_MAX {
+                return Some(call.clone());
+            }
+            // Some waiters die, and leave their place to expire.
+            return (!self.draw.one_in(4))
+                .then(|| Call::Turn(Turn::leave(turn.key.clone(), turn.waiter)));
+        }
         if let (1, Answer::Edited { version, .. }) = (self.answers, answer) {
             self.queued = self.after_first_edit(*version).into();
         }
@@ -76,6 +99,8 @@ impl Script {
     /// The task, if `answer` shows its effect. Only the last edit counts: the others prepare it.
     pub(super) fn success(&self, answer: &Answer, is_last: bool) -> Option<Task> {
         let has_effect = match answer {
+            _ if self.has_rounds() => is_last,
+            Answer::Turn { granted } => *granted,
             Answer::Edited { results, .. } => {
                 is_last && results.iter().any(|step| step.status == EditStatus::Done)
             }
@@ -92,6 +117,10 @@ impl Script {
             _ => false,
         };
         has_effect.then_some(self.task)
+    }
+
+    pub(super) const fn has_rounds(&self) -> bool {
+        self.rounds.is_some()
     }
 
     /// The calls that follow the task's first edit, which made `version`.
@@ -151,3 +180,4 @@ fn next_page(call: &Call, answer: &Answer) -> Option<Call> {
 
 /// A whole walk takes 64 steps or more, and nearly all of them would find no key.
 const PAGES_MAX: u32 = 3;
+const TURNS_MAX: u32 = 5;
