@@ -371,6 +371,9 @@ fn bounds(config: &SimConfig) -> [(&'static str, u64, [u64; 2]); 11] {
 fn entry_bounds(entry: &Entry) -> Vec<(&'static str, u64, [u64; 2])> {
     match entry.action {
         Action::OldRelease { version } => alloc::vec![("version", version.into(), [1, 5])],
+        Action::Verify { piece_bytes } => {
+            alloc::vec![("piece_bytes", piece_bytes.into(), [1, 4 << 20])]
+        }
         Action::Tune { tuning } => alloc::vec![
             (
                 "tuning.block_bytes",

@@ -1,5 +1,7 @@
 //! The checkers that observe every step of a run, and the first violation that any check finds.
 
+use norikv_types::GroupId;
+
 use crate::cluster::invariant::{Convergence, Invariants};
 use crate::cluster::playback::Witness;
 use crate::cluster::{Action, SimConfig, Task, Violation};
@@ -14,6 +16,8 @@ pub(crate) struct Checkers {
     pub(crate) accumulates: bool,
     /// A recovery has split the groups' histories, so the checks of Raft's rules no longer apply.
     pub(crate) is_split: bool,
+    /// The group whose replicas an incident has made differ.
+    pub(crate) divergent_group: Option<GroupId>,
     violation: Option<Violation>,
     witness: Option<Witness>,
 }
@@ -25,6 +29,7 @@ impl Checkers {
             convergence: Convergence::default(),
             has_leases: config.has_leases(), accumulates: config.plan.iter().any(|entry| matches!(entry.action, Action::Task { task, .. } if Task::ACCUMULATING.contains(&task))),
             is_split: false,
+            divergent_group: None,
             violation: None,
             witness: None,
         }

@@ -200,6 +200,13 @@ impl SimConfig {
         self.tuning().map_or(1 << 20, |tuning| tuning.cache_bytes)
     }
 
+    pub(crate) fn verified_piece_bytes(&self) -> Option<u32> {
+        self.plan.iter().find_map(|entry| match entry.action {
+            Action::Verify { piece_bytes } => Some(piece_bytes),
+            _ => None,
+        })
+    }
+
     pub(crate) fn tuning(&self) -> Option<Tuning> {
         self.plan.iter().find_map(|entry| match entry.action {
             Action::Tune { tuning } => Some(tuning),

@@ -87,6 +87,10 @@ pub enum Mark {
     FullCompaction,
     /// The check of a steady state ran to its end.
     CostChecked,
+    /// A replica took part in a comparison.
+    Compared,
+    /// Replicas that differed were rebuilt.
+    Rebuilt,
 }
 
 impl Mark {
@@ -98,6 +102,8 @@ impl Mark {
         Self::Prefetched,
         Self::FullCompaction,
         Self::CostChecked,
+        Self::Compared,
+        Self::Rebuilt,
     ];
 }
 

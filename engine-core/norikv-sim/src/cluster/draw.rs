@@ -31,11 +31,13 @@ impl SimConfig {
             _ => 3,
         };
         let age = &mut Prng::new(seed ^ AGE);
-        if age.below(4) == 0 {
+        let mut config = if age.below(4) == 0 {
             age::draw_old_cluster(age, seed, nodes)
         } else {
             Self::drawn(seed, nodes, UNTIL_MS)
-        }
+        };
+        draw_verification(&mut Prng::new(seed ^ VERIFICATION), &mut config);
+        config
     }
 
     /// Adds the small thresholds that the seed draws, in a build with the feature `mutants`.
@@ -107,6 +109,22 @@ impl SimConfig {
         draw_transactions(&mut Prng::new(seed ^ TRANSACTIONS), &mut config, idle);
         config.plan.sort_by_key(|entry| entry.at_ms);
         config
+    }
+}
+
+/// Lets half of the runs compare their replicas throughout. In a few, the incident makes them differ.
+fn draw_verification(prng: &mut Prng, config: &mut SimConfig) {
+    if prng.below(2) == 0 {
+        let piece_bytes = 4_096 << draw(prng, 4);
+        let (at_ms, action) = (0, Action::Verify { piece_bytes });
+        config.plan.insert(0, Entry { at_ms, action });
+    }
+    if prng.below(20) == 0 {
+        for entry in &mut config.plan {
+            if let Action::Incident { incident, .. } = &mut entry.action {
+                *incident = Incident::Divergence;
+            }
+        }
     }
 }
 
@@ -690,4 +708,5 @@ const MEMBERS: u64 = 0x5157_4152_4d00_0006;
 const INCIDENT: u64 = 0x5157_4152_4d00_0007;
 const TASKS: u64 = 0x5157_4152_4d00_0008;
 const TRANSACTIONS: u64 = 0x5157_4152_4d00_0009;
+const VERIFICATION: u64 = 0x5157_4152_4d00_000b;
 const AGE: u64 = 0x5157_4152_0692_960a;

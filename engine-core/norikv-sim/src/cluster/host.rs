@@ -277,6 +277,12 @@ impl Host {
         node_config.unflushed_bytes_max = config.storage.unflushed_bytes_max;
         let tuning = config.tuning();
         node_config.absence_log_bytes_max = tuning.map_or(0, |tuning| tuning.absence_log_bytes_max);
+        node_config.verify.period = None;
+        if let Some(piece_bytes) = config.verified_piece_bytes() {
+            node_config.verify.period = Some(Duration::from_secs(1));
+            node_config.verify.poll_interval = Duration::from_millis(200);
+            node_config.verify.piece_bytes = piece_bytes.into();
+        }
         if config.scrubs_log_often() {
             node_config.scrub.interval = Some(SCRUB_INTERVAL);
         }

@@ -8,6 +8,7 @@ mod commands;
 mod cost;
 mod delays;
 mod disks;
+mod divergence;
 mod last_copy;
 mod links;
 mod logs;
@@ -63,6 +64,7 @@ impl<'a> Script<'a> {
                 Incident::NarrowLanes => Self::narrow_lanes,
                 Incident::LastLogSector => Self::break_last_log_sector,
                 Incident::MissingLog => Self::delete_log_files,
+                Incident::Divergence => Self::diverge_and_rebuild,
                 Incident::Recovery
                 | Incident::MixedFaults
                 | Incident::LastCopy

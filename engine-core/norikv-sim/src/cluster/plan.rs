@@ -202,6 +202,9 @@ pub enum Action {
     /// Shrinks one of the engine's internal thresholds for the whole run, in a build with the feature
     /// `mutants`. The entry's time has no meaning.
     Threshold { name: String, value: u32 },
+    /// The leaders compare their groups' replicas all the time, in pieces of this size. The entry's time has
+    /// no meaning.
+    Verify { piece_bytes: u32 },
 }
 
 /// A few calls of one client that try an edit, a walk, a listing, a watch or a transaction.
@@ -317,6 +320,9 @@ pub enum Incident {
     Outages,
     /// A workload with constant live data runs for many flushes. A node's costs must stop growing.
     SteadyState,
+    /// Some replicas of a group get a record that no entry wrote. A comparison must name exactly those, and
+    /// a rebuild among crashes must make all equal again.
+    Divergence,
 }
 
 /// Which disk of a node.

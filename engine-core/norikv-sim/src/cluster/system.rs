@@ -343,6 +343,9 @@ impl Cluster {
         let (id, Some(process)) = (machine.id, &machine.process) else {
             return;
         };
+        if self.checkers.divergent_group == Some(group) {
+            return;
+        }
         let checked = match content::digest(&*process.storage, group) {
             Ok((at, digest)) => self.checkers.invariants.content(id, group, at, digest),
             // The disk may have lost power, or be about to.

@@ -149,3 +149,24 @@ fn steady_workload_has_constant_costs_and_evicts_old_events() {
         assert_eq!(world.marks().of(mark), 1, "{mark:?}");
     }
 }
+
+#[test]
+fn replicas_that_differ_are_found_in_the_background_and_rebuilt_among_crashes() {
+    for seed in 1..=budget::cases(30) {
+        let mut config = SimConfig::calm(seed.into(), 3 + seed % 5 / 3);
+        config.watched = false;
+        config.clients.judged = true;
+        let (incident, node) = (Incident::Divergence, 1);
+        for (at_ms, action) in [
+            (0, Action::Verify { piece_bytes: 512 }),
+            (1_500, Action::Incident { incident, node }),
+        ] {
+            config.plan.push(Entry { at_ms, action });
+        }
+        let mut world = Simulation::new(config);
+        world.run_to_the_end();
+        let report = world.report();
+        assert!(report.violation.is_none(), "{report}");
+        assert_eq!(world.marks().of(Mark::Rebuilt), 1, "{report}");
+    }
+}

@@ -46,6 +46,7 @@ fn cluster_invariants_hold_for_a_few_seeds() {
         Mark::LogRetained,
         Mark::Prefetched,
         Mark::FullCompaction,
+        Mark::Compared,
     ] {
         assert!(totals.marks.of(mark) > 0, "{mark:?} never happened");
     }

@@ -54,6 +54,20 @@ impl Cluster {
                 from: *from,
                 detail: detail.clone(),
             }),
+            // Either the replicas differ or this is a false alarm. Neither may happen, even after a recovery.
+            Output::Event(Event::ReplicasDiffer(divergence))
+                if self.checkers.divergent_group != Some(divergence.group) =>
+            {
+                Err(Violation::ReplicasDiffer {
+                    group: divergence.group,
+                    first: divergence.copies[0][0],
+                    second: divergence.copies[1][0],
+                })
+            }
+            Output::Verify { .. } => {
+                self.mark(Mark::Compared);
+                Ok(())
+            }
             _ if self.checkers.is_split => Ok(()),
             Output::Persist { group, .. } if self.is_misconfigured(node) => {
                 let group = *group;
