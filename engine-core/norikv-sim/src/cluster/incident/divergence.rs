@@ -166,6 +166,7 @@ impl Script<'_> {
         store
             .and_then(|store| store.put(&key, MARK).and_then(|_| store.flush()))
             .expect("the disk is healthy");
+        self.host(host).data_disk.restart();
     }
 
     /// `None` if the host has no readable replica.
