@@ -108,7 +108,7 @@ impl<'a> Faults<'a> {
             match output.status.code() {
                 Some(0) => return Ok(()),
                 Some(EXIT_UNCHECKED) if began.elapsed() < RECOVERY_TIMEOUT => {
-                    sleep(POLL_INTERVAL).await
+                    sleep(POLL_INTERVAL).await;
                 }
                 _ => bail!(Violation::NotConverged { seen }),
             }
