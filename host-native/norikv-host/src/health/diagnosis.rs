@@ -96,11 +96,12 @@ impl Survey {
         Some(
             if health.leader.is_none() && lost_votes.count() * 2 >= voters.len().max(1) {
                 Diagnosis::VotesLost
-            } else if is_stuck && !down.is_empty() {
+            } else if is_stuck && !down.is_empty() && !self.is_rebuilding(group) {
                 Diagnosis::NodesDown(down)
             } else if let Some(node) = in_state(RepairState::NoRoom) {
                 Diagnosis::NoSpace(node)
             } else if self.is_rebuilding(group) {
+                // Even if a node is down: its removal ends only after the rebuild.
                 Diagnosis::Rebuilding
             } else if has_no_source && in_state(RepairState::Pending).is_none() {
                 Diagnosis::NoCopy

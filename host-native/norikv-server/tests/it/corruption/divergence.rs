@@ -24,6 +24,13 @@ fn wrong_majority() -> (Stored, Vec<Started>) {
     (stored, running)
 }
 
+fn add_node(stored: &Stored, host: u8) -> Started {
+    let directory = stored.directory.path();
+    stored.until("cluster invite --out invitation", "invitation");
+    let invitation = directory.join("invitation");
+    join(&directory.join("node-4"), &invitation, &address(host))
+}
+
 fn local_status(node: &Node, key: &str) -> u16 {
     let path = format!("/kv/{key}?consistency=stale_ok");
     wait_for("a local read", || {
@@ -178,10 +185,7 @@ fn rebuild_of_the_map_gives_every_node_a_new_copy() {
 fn drain_keeps_the_only_right_copy_until_the_rebuild() {
     let (stored, _running) = wrong_majority();
     stored.until("cluster verify", "nodes 1, 2 against node 3");
-    let directory = stored.directory.path();
-    stored.until("cluster invite --out invitation", "invitation");
-    let invitation = directory.join("invitation");
-    let _joined = join(&directory.join("node-4"), &invitation, &address(142));
+    let _joined = add_node(&stored, 142);
     stored.until("cluster drain 3", "is draining");
 
     let holds = |pointer| {
@@ -200,4 +204,32 @@ fn drain_keeps_the_only_right_copy_until_the_rebuild() {
         (!holds("/groups/0/replica")).then_some(())
     });
     assert_eq!(local_status(&stored.nodes[0], "ghost"), 404);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn rebuild_waits_for_a_node_that_is_down_until_it_is_being_removed() {
+    let (stored, mut running) = wrong_majority();
+    stored.until("cluster verify", "nodes 1, 2 against node 3");
+    // With this, the node stays a member while it is being removed, as it does in a frozen group.
+    stored.until("cluster pause", "paused");
+    let _joined = add_node(&stored, 143);
+    running.remove(0);
+    let rebuild = || {
+        let (node, body) = (&stored.nodes[2], br#"{"source":3}"#);
+        http::ask(&node.http, "POST", "/admin/groups/0/rebuild", &[], body)
+    };
+    wait_for("a rejection", || {
+        let response = rebuild()?;
+        assert_ne!(response.status, 200);
+        let text = String::from_utf8_lossy(&response.body).into_owned();
+        text.contains("node 1 does not respond").then_some(())
+    });
+
+    stored.until("cluster remove 1", "is leaving");
+    wait_for("the rebuild", || (rebuild()?.status == 200).then_some(()));
+    assert!(output_text(&stored.run("cluster status")).contains("leaving"));
+    wait_for("the snapshot", || {
+        (local_status(&stored.nodes[1], "ghost") == 404).then_some(())
+    });
 }
