@@ -33,7 +33,10 @@ pub(crate) fn node_status(
     status.members = liveness.members(map);
     status.unheard = liveness.unheard(cx.now, map);
     status.damage = liveness.damage().map(|error| error.detail.clone());
-    status.rebuilding = replicas.awaiting_rebuild();
+    status.rebuilding = cx
+        .all_groups()
+        .filter(|group| replicas.awaits_rebuild(*group))
+        .collect();
     status.blocked = cx
         .all_groups()
         .filter(|group| replicas.is_blocked(*group))

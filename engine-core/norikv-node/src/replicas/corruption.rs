@@ -171,12 +171,9 @@ impl LocalReplicas {
         self.corruption.frozen.contains_key(&group)
     }
 
-    /// The groups that are frozen for a rebuild, ascending.
-    pub(crate) fn awaiting_rebuild(&self) -> Vec<GroupId> {
-        let frozen = self.corruption.frozen.iter();
-        let groups =
-            frozen.filter_map(|(group, discards)| discards.awaits_rebuild().then_some(*group));
-        groups.collect()
+    pub(crate) fn awaits_rebuild(&self, group: GroupId) -> bool {
+        let frozen = self.corruption.frozen.get(&group);
+        frozen.is_some_and(|discards| discards.awaits_rebuild())
     }
 
     pub(crate) fn is_suspended(&self, group: GroupId) -> bool {

@@ -75,6 +75,9 @@ impl Script<'_> {
             self.run_for_ms(delay_ms);
             self.stop(victim, true);
             self.start(victim);
+            // Clients may meet a group in which every replica is frozen.
+            let pause_ms = self.below(2) * 4_000;
+            self.run_for_ms(pause_ms);
         }
 
         let deadline = self.now() + TIME_MAX;
