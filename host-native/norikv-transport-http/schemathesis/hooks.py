@@ -31,7 +31,7 @@ REFUSALS = [
     (400, r" is not a valid watch or scan cursor$"),
     (400, r"^the continuation does not belong to this request"),
     (400, r"^`discard` must be the `confirmation` in the response"),
-    (400, r"^`from` must be the `next` of a page"),
+    (400, r"^`from` must be the `next` of a (page|comparison)"),
     # Rules about the state of the cluster.
     (400, r"^the keys are in several groups"),
     (400, r"^there is no group \d+"),
@@ -42,7 +42,11 @@ REFUSALS = [
     (400, r"^no active node is in zone "),
     (400, r"^group \d+ would have no replica left"),
     (400, r"^the node does not vote in this group"),
+    (400, r"^group \d+: node \d+ has no replica$"),
     (503, r"^node \d+ cannot take over group \d+"),
+    # A rebuild may meet the steps or the snapshots of the one before it.
+    (503, r"^group \d+: node \d+ reports: .* cannot be repaired now"),
+    (503, r"^group \d+: the replica of node \d+ has changed meanwhile"),
 ]
 
 

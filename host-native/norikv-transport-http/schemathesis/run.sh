@@ -38,8 +38,9 @@ run() {
 }
 
 run '^/(?!admin/(groups|map))' "$examples"
-# These move replicas and remove nodes, so each has a cluster of its own.
-run '^/admin/groups/' $(((examples * 2 + 2) / 3))
+# These move replicas, freeze groups and remove nodes, so each has a cluster of its own.
+run '^/admin/groups/(?!.*rebuild)' $(((examples * 2 + 2) / 3))
+run '^/admin/groups/.*rebuild' $(((examples + 2) / 3))
 run '^/admin/map' "$examples"
 echo "$cases cases, no finding"
 [ "$cases" -ge $((examples * 5000 / 300)) ]
