@@ -85,7 +85,7 @@ impl GroupHealth {
             .clone()
             .max_by_key(|(_, own)| (own.last_term, own.last_index));
         let members = newest.and_then(|(_, own)| own.configuration.clone());
-        let members = members.unwrap_or_else(|| possible_holders(plan, views));
+        let members = members.unwrap_or_else(|| possible_holders(group, plan, views));
         let leaders = held.clone().filter(|(_, own)| own.role == Role::Leader);
         let leader = leaders.max_by_key(|(_, own)| own.term);
         // Without a leader, the newest configuration may never be committed.
@@ -233,13 +233,17 @@ fn silent_members(views: &[NodeStatus], counts: impl Fn(MemberState) -> bool) ->
 
 /// The nodes that may hold a group of which no replica answers. The plan is ahead of the facts if it
 /// has moved the group off a node that is away.
-fn possible_holders(plan: &[NodeId], views: &[NodeStatus]) -> Configuration {
+fn possible_holders(group: GroupId, plan: &[NodeId], views: &[NodeStatus]) -> Configuration {
     let silent = silent_members(views, |_| true);
     let mut members = Configuration::default();
     if silent.is_empty() || plan.iter().all(|node| silent.contains(node)) {
         members.voters.extend(plan);
     } else {
-        members.voters.extend(silent);
+        // A suspended replica has no Raft to report, but it has its log and its vote.
+        let suspended = views.iter().filter(|view| view.blocked.contains(&group));
+        members
+            .voters
+            .extend(&silent | &suspended.map(|view| view.node).collect());
     }
     members
 }

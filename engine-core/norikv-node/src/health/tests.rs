@@ -108,3 +108,18 @@ fn a_follower_that_streams_but_lacks_many_entries_has_not_caught_up() {
     };
     assert!(may_stop(LAG_MAX) && !may_stop(LAG_MAX + 1));
 }
+
+#[test]
+fn node_with_a_suspended_replica_may_not_stop_while_no_other_replica_responds() {
+    let plan = [1, 2, 3].map(NodeId);
+    let mut view = NodeStatus::new(NodeId(1), 0);
+    view.groups = [GroupStatus::new(GroupId(0), plan.into(), None)].into();
+    view.blocked.push(GroupId(0));
+    view.members.extend(plan.map(|node| Member {
+        node,
+        state: MemberState::Faulty,
+        incarnation: 0,
+        metadata: Bytes::new(),
+    }));
+    assert!(!GroupHealth::of_all(&[view])[0].can_spare(NodeId(1)));
+}

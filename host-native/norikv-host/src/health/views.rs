@@ -31,6 +31,8 @@ pub(super) fn status_of_report(report: &ReportBody) -> NodeStatus {
     let mut status = status_of(&report.view);
     status.disk_stall = report.disk_stall_ms.map(Duration::from_millis);
     status.damage.clone_from(&report.damage);
+    let blocked = report.repairs.iter().filter(|repair| repair.blocked);
+    status.blocked = blocked.map(|repair| GroupId(repair.group)).collect();
     let rebuilding = report.repairs.iter().filter(|repair| repair.rebuilding);
     status.rebuilding = rebuilding.map(|repair| GroupId(repair.group)).collect();
     status.unheard = nodes(&report.unheard);
