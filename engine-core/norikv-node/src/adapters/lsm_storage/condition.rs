@@ -6,6 +6,7 @@ use norikv_types::{GroupId, LogIndex};
 
 use super::GroupMemory;
 use super::lsm_view::LsmView;
+use crate::ports::repair::AWAITS_REBUILD;
 use crate::state_machine::{
     Discards, GroupRecord, StateView as _, decode_discards, discards_key, stored_record,
 };
@@ -66,12 +67,11 @@ impl GroupMemory {
         if !discards.is_frozen() {
             return Ok(());
         }
-        let operation = if discards.awaits_rebuild() {
-            "rebuild"
+        let detail = if discards.awaits_rebuild() {
+            format!("{group} {AWAITS_REBUILD}")
         } else {
-            "discard of corrupt keys"
+            format!("{group} awaits the end of a discard of corrupt keys")
         };
-        let detail = format!("{group} awaits the end of a {operation}");
         Err(PortError::new(PortErrorKind::Corrupt, detail))
     }
 }

@@ -4,7 +4,6 @@
 //! - A write is first tried out, and rejected if that fails. In the log it would block its whole group.
 
 use alloc::boxed::Box;
-use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -67,13 +66,6 @@ impl Requests {
         failure: Failure,
     ) -> Action {
         let pending = &mut self.table[id];
-        let failure = if replicas.awaits_rebuild(pending.group) {
-            // Nothing is corrupt, and the client should try again.
-            let message = format!("the replicas of {} are being rebuilt", pending.group);
-            Failure::refused(ErrorKind::NoLeader, message)
-        } else {
-            failure
-        };
         let configuration = replicas
             .get(pending.group)
             .and_then(|replica| replica.raft.configuration());

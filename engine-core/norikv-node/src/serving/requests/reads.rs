@@ -28,6 +28,7 @@ use crate::disk::space::Growth;
 use crate::io::Output;
 use crate::membership::liveness::Liveness;
 use crate::ports::Query;
+use crate::ports::repair::AWAITS_REBUILD;
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
 use crate::serving::limits::share_bytes;
@@ -217,7 +218,7 @@ impl Requests {
     ) -> Option<Action> {
         if matches!(self.table.get(id)?.detour, Detour::DryRun) {
             return Some(match result {
-                Err(failure) if failure.kind == ErrorKind::Corrupt => {
+                Err(failure) if is_unreadable(&failure) => {
                     self.avoid_corruption(cx, replicas, liveness, id, failure)
                 }
                 _ => {
@@ -238,7 +239,7 @@ impl Requests {
         Some(match result {
             Ok(answer) if self.needs_tick(cx, replicas, id, &answer) => Action::Tick,
             Ok(answer) => Action::Finish(Response::decode(answer)),
-            Err(failure) if failure.kind == ErrorKind::Corrupt => {
+            Err(failure) if is_unreadable(&failure) => {
                 self.avoid_corruption(cx, replicas, liveness, id, failure)
             }
             Err(failure) => Action::Finish(Err(failure)),
@@ -266,5 +267,14 @@ impl Requests {
 
 /// The failure of a lookup.
 pub(crate) fn read_failure(error: &PortError) -> Failure {
+    if error.detail.ends_with(AWAITS_REBUILD) {
+        // Nothing is corrupt, so the client should try again.
+        return Failure::refused(ErrorKind::NoLeader, error.detail.clone());
+    }
     Failure::refused(error.error_kind(), format!("reading failed: {error}"))
+}
+
+/// Whether a [`read_failure`] concerns only this replica, so that another may serve the request.
+const fn is_unreadable(failure: &Failure) -> bool {
+    matches!(failure.kind, ErrorKind::Corrupt | ErrorKind::NoLeader)
 }

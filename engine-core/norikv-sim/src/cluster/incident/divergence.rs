@@ -94,6 +94,8 @@ impl Script<'_> {
                 Err(_) => self.run_for_ms(300),
             }
         };
+        // A cluster converges only in a moment without writes.
+        self.world.workload.stop_random_operations();
         self.world.wait_for_convergence();
 
         let is_planted = self.has_record(source, group);
