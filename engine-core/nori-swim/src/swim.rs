@@ -353,6 +353,9 @@ impl Swim {
             }
         }
         let from = header.from;
+        if !by_table {
+            self.confirm_late_suspicions(from, &records);
+        }
         let sender_is_stale = |known: &Member| {
             (known.incarnation, known.state) > (header.incarnation, MemberState::Alive)
         };

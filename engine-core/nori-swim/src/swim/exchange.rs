@@ -6,6 +6,7 @@
 //! applies each piece and answers with its newer records in that range. Each packet is useful on
 //! its own, and the next exchange makes up for lost ones.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::num::NonZeroU32;
 
@@ -209,6 +210,24 @@ impl Swim {
                 record.accuser = from;
             }
         }
+    }
+
+    /// Sends `from` this node's verdicts on the members that `from` itself has only begun to suspect.
+    ///
+    /// It has missed the verdicts, for example during a restart. No member probes a faulty one, so
+    /// nothing else would confirm its suspicion, which would last for the longest timeout. The
+    /// verdicts go as a table, so they count as confirmations, and a live member can still refute them.
+    pub(super) fn confirm_late_suspicions(&mut self, from: NodeId, received: &[Record]) {
+        let suspects: BTreeSet<NodeId> = received
+            .iter()
+            .filter(|record| record.member.state == MemberState::Suspect && record.accuser == from)
+            .map(|record| record.member.node)
+            .collect();
+        let verdicts = (suspects.into_iter())
+            .filter_map(|node| self.table.get(node))
+            .filter(|known| known.state == MemberState::Faulty);
+        let pieces = self.pieces(from, verdicts, true);
+        self.send_all(from, pieces);
     }
 
     /// Replies with this node's records for the ids `first..=last` that are newer than those in

@@ -1,6 +1,7 @@
 //! One machine against scripted peers: one test a rule.
 
 mod conflict;
+mod late_suspicion;
 mod probing;
 
 use alloc::vec;
