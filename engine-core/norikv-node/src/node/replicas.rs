@@ -113,10 +113,10 @@ impl Node {
                 }
             }
             raft::Event::PeerStateChanged {
-                peer,
                 state: raft::PeerState::Replicate,
+                ..
             } => {
-                self.snapshots.caught_up(&self.replicas, group, peer);
+                self.snapshots.forget_caught_up(&self.replicas, group);
                 self.start(NewRequest::tick_if_ahead(&self.cx, &self.replicas, group));
             }
             raft::Event::PeerLostEntries { peer, acknowledged }
@@ -169,6 +169,7 @@ impl Node {
 
     pub(super) fn release_log(&mut self, group: GroupId) {
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        self.snapshots.forget_caught_up(replicas, group);
         (self.absences).release_log(cx, replicas, &self.liveness, &self.snapshots, group);
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use norikv_node::host::SnapshotTask;
-use norikv_node::{Event, SessionId};
+use norikv_node::{Event, Lane, SessionId};
 use norikv_types::{GroupId, NodeId, Prng};
 
 use crate::cluster::Cluster;
@@ -201,6 +201,27 @@ fn transfer_restarts_if_the_log_was_released_meanwhile() {
         until_installed(&mut cluster);
         assert_eq!(exports(&cluster).len(), 2, "seed {seed}");
         assert_eq!(staged(&cluster).len(), 2, "seed {seed}");
+    }
+}
+
+#[test]
+fn log_is_released_if_the_follower_resumes_before_its_offer_ends() {
+    for seed in 0..8 {
+        let mut cluster = with_lagging_node(seed, 1, 4);
+        source_after(&mut cluster, undisturbed(seed));
+        // The leader does not hear that the transfer is complete, so the offer stalls.
+        let reports = [1, 2].map(|to| (RECEIVER, NodeId(to), Lane::Snapshot));
+        cluster.lossy_lanes.extend(reports);
+        until_installed(&mut cluster);
+        cluster.run_for(Duration::from_secs(2));
+
+        write(&mut cluster, 60, "another value");
+        let leader = cluster.leader(GroupId(0)).unwrap();
+        cluster.flush(leader);
+        cluster.run_for(Duration::from_millis(100));
+        let replica = cluster.status(leader).groups.remove(0).replica.unwrap();
+        let kept = replica.applied_index.0 - replica.released_index.0;
+        assert!(kept <= 4, "seed {seed}: {kept} entries are kept");
     }
 }
 

@@ -317,20 +317,24 @@ impl Snapshots {
         }
     }
 
-    /// Stops keeping the log for a follower that replicates again, if its match index is within the
-    /// log. Raft also starts to replicate to followers that turn out to need a snapshot.
-    pub(crate) fn caught_up(&mut self, replicas: &LocalReplicas, group: GroupId, peer: NodeId) {
-        if !self.ended_offers.contains_key(&(group, peer)) {
+    /// Stops keeping the log for the followers that replicate again, if their match index is within
+    /// the log. Raft also starts to replicate to followers that turn out to need a snapshot.
+    ///
+    /// A follower may resume before its offer ends, so this is checked before each release too.
+    pub(crate) fn forget_caught_up(&mut self, replicas: &LocalReplicas, group: GroupId) {
+        let all = (group, NodeId(0))..=(group, NodeId(u64::MAX));
+        if self.ended_offers.range(all).next().is_none() {
             return;
         }
-        let status = replicas.get(group).map(|replica| replica.raft.status());
-        let can_replicate = status.is_some_and(|status| {
-            let start = status.log_start.index;
-            let mut peers = status.peers.iter();
-            peers.any(|of| of.id == peer && of.match_index >= start)
-        });
-        if can_replicate {
-            self.ended_offers.remove(&(group, peer));
+        let Some(status) = replicas.get(group).map(|replica| replica.raft.status()) else {
+            return;
+        };
+        for peer in &status.peers {
+            if peer.state == raft::PeerState::Replicate
+                && peer.match_index >= status.log_start.index
+            {
+                self.ended_offers.remove(&(group, peer.id));
+            }
         }
     }
 
