@@ -9,7 +9,6 @@ use norikv_types::{Applied, ErrorKind, Remedy};
 
 use super::failures::{Failures, Reason};
 use super::key_url;
-use super::ranges::TIMEOUT_MS_MAX;
 use super::uploads::UPLOAD_BYTES_MIN;
 use super::{Call, Client, error_body, foreign};
 use crate::Error;
@@ -352,3 +351,5 @@ const fn is_final(code: ErrorKind) -> bool {
 const DOUBLINGS_MAX: usize = 4;
 /// A node ends a request after this time, unless the request says otherwise.
 const NODE_TIMEOUT_MS: u32 = 5_000;
+/// The longest timeout that a node accepts.
+const TIMEOUT_MS_MAX: u128 = 60_000;

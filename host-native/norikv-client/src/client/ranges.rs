@@ -11,7 +11,7 @@ use norikv_types::Applied;
 use super::attempts::Rpc;
 use super::idempotency::IdempotencyKey;
 use super::query::{flag, parameter, range_query};
-use super::{Call, Client, DeleteRangeOptions, foreign};
+use super::{Call, Client, DeleteRangeOptions, foreign, timeout_ms_within};
 use crate::Error;
 use crate::exchange::Answer;
 use crate::routes::Target;
@@ -100,7 +100,7 @@ impl Client {
         format!(
             "{}&timeout_ms={}{}",
             range_query(&range.prefix, &range.bounds),
-            timeout.as_millis().clamp(1, TIMEOUT_MS_MAX),
+            timeout_ms_within(timeout),
             parameter("continuation", continuation.map(str::as_bytes))
         )
     }
@@ -205,9 +205,6 @@ impl Rpc for Request {
         serde_json::from_slice(&answer.body).map_err(|why| why.to_string())
     }
 }
-
-/// The longest timeout that a node accepts.
-pub(super) const TIMEOUT_MS_MAX: u128 = 60_000;
 
 #[cfg(test)]
 mod tests;

@@ -34,7 +34,7 @@ async fn deletion_gets_a_continuation_before_it_removes_anything() {
     let ends = ["prepare=true", "continuation=A", "continuation=B"];
     assert_eq!(
         node.requests(),
-        ends.map(|end| format!("/kv?prefix=a&timeout_ms=3000&{end}"))
+        ends.map(|end| format!("/kv?prefix=a&timeout_ms=2700&{end}"))
     );
 }
 
