@@ -33,6 +33,15 @@ pub(crate) fn workspace(shell: &Shell) -> Result<()> {
     Ok(())
 }
 
+/// Lints a package with features that the workspace does not enable.
+pub(crate) fn with_features(shell: &Shell, package: &str, features: &str) -> Result<()> {
+    let clippy = cmd!(
+        shell,
+        "cargo clippy --quiet --no-deps --all-targets -p {package} --features {features} -- -D warnings"
+    );
+    Ok(clippy.run()?)
+}
+
 /// Lints a package that is a workspace of its own, and is built in `target`.
 pub(crate) fn standalone(shell: &Shell, directory: &str, target: &Path) -> Result<()> {
     let _dir = shell.push_dir(directory);

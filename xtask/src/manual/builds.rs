@@ -16,7 +16,7 @@ use xshell::{Shell, cmd};
 use super::cargo::{value, words};
 use super::markdown;
 use crate::steps::Skipped;
-use crate::{outside, setup, tools};
+use crate::{lint, outside, setup, tools};
 
 /// Runs each distinct line once. Then builds the harness with the features that the pages name.
 pub(crate) fn run(shell: &Shell) -> Result<()> {
@@ -70,7 +70,8 @@ pub(super) fn unoptimised(line: &[String], url: &str, root: &Path) -> Result<Vec
     Ok(arguments)
 }
 
-/// Builds one harness for all `cargo run --features` lines, since the tests' build has no peers.
+/// Builds and lints one harness for all `cargo run --features` lines, since no other build has the
+/// peers' adapters.
 pub(crate) fn harness(shell: &Shell) -> Result<()> {
     let lines = cargo_lines(shell)?;
     let lines = lines
@@ -84,7 +85,8 @@ pub(crate) fn harness(shell: &Shell) -> Result<()> {
     }
     let features = Vec::from_iter(features).join(",");
     let _library = shell.push_env("ROCKSDB_LIB_DIR", ROCKSDB_LIB_DIR);
-    cargo(shell, &["build", "-p", HARNESS, "--features", &features])
+    cargo(shell, &["build", "-p", HARNESS, "--features", &features])?;
+    lint::with_features(shell, HARNESS, &features)
 }
 
 /// Runs cargo at the lowest priority, since tests may run meanwhile. Its output becomes the error.
