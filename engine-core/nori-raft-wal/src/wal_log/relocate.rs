@@ -22,6 +22,9 @@ const RELOCATE_DIVISOR: u64 = 4;
 /// 1/`FEW_DIVISOR` of the oldest.
 pub(super) const SEGMENTS_MAX: u64 = 4;
 const FEW_DIVISOR: u64 = 256;
+/// The limits of one release, which delays appends. Each segment may be read in full, and costs a sync.
+const EMPTIED_BYTES_MAX: u64 = 64 << 20;
+const EMPTIED_SEGMENTS_MAX: u64 = 16;
 /// With at most one live entry in this many bytes, looking each up is cheaper than reading them all.
 const SPARSE_BYTES: Threshold<u64> = Threshold::new("log_sparse_bytes", 256 << 10);
 
@@ -32,40 +35,56 @@ type Unreadable = Vec<(GroupId, IndexRange)>;
 type Found = BTreeMap<(GroupId, LogIndex), Entry>;
 
 impl WalLog {
-    /// Frees the oldest segment, if the rewriting is worth it.
+    /// Frees the oldest segments, as far as the rewriting is worth it.
     pub(super) fn empty_oldest(&self) -> Result<Unreadable, PortError> {
+        // Several small segments may be written between two releases, so one is not enough.
+        let count = (EMPTIED_BYTES_MAX / self.segment_bytes).clamp(1, EMPTIED_SEGMENTS_MAX);
+        for _ in 0..count {
+            let Some(oldest) = self.next_to_empty() else {
+                break;
+            };
+            let unreadable = self.relocate(&oldest)?;
+            self.free()?;
+            if self.live_in(oldest.number).0 > 0 {
+                return Ok(unreadable);
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// The oldest segment with live entries, if they should be rewritten.
+    fn next_to_empty(&self) -> Option<SegmentInfo> {
         let held_bytes = self.held_bytes();
         if held_bytes <= 2 * self.segment_bytes {
-            return Ok(Vec::new());
+            return None;
         }
         let mut closed = self.wal.segments();
         closed.pop();
         // Segments of earlier starts are freed only together, so the first may be empty already.
-        let Some(oldest) = closed
-            .iter()
-            .find(|segment| self.live_in(segment.number).0 > 0)
-        else {
-            return Ok(Vec::new());
-        };
+        let oldest = *(closed.iter()).find(|segment| self.live_in(segment.number).0 > 0)?;
         let (_, bytes) = self.live_in(oldest.number);
-        let bytes_max = if held_bytes > SEGMENTS_MAX * self.segment_bytes {
-            self.segment_bytes / RELOCATE_DIVISOR
+        let is_worthwhile = if held_bytes > SEGMENTS_MAX * self.segment_bytes {
+            // Groups that fall idle together can fill a segment. It keeps all later ones too, so
+            // rewriting it pays off once enough of those are dead.
+            bytes <= self.segment_bytes / RELOCATE_DIVISOR
+                || self.has_live_bytes_within(held_bytes / RELOCATE_DIVISOR)
         } else {
-            self.segment_bytes / FEW_DIVISOR
+            bytes <= self.segment_bytes / FEW_DIVISOR
         };
-        if bytes > bytes_max {
-            return Ok(Vec::new());
-        }
-        let unreadable = self.relocate(oldest)?;
-        self.free()?;
-        Ok(unreadable)
+        is_worthwhile.then_some(oldest)
+    }
+
+    fn has_live_bytes_within(&self, bytes_max: u64) -> bool {
+        let mut segments = self.wal.segments().into_iter();
+        let left = segments.try_fold(bytes_max, |left, segment| {
+            left.checked_sub(self.live_in(segment.number).1)
+        });
+        left.is_some()
     }
 
     /// Continues in a small segment and frees all others, if the rewriting is worth it.
     pub(super) fn empty_all(&self) -> Result<Unreadable, PortError> {
-        let segments = self.wal.segments().into_iter();
-        let live_bytes: u64 = segments.map(|segment| self.live_in(segment.number).1).sum();
-        if live_bytes > self.wal.stored_bytes() / RELOCATE_DIVISOR {
+        if !self.has_live_bytes_within(self.wal.stored_bytes() / RELOCATE_DIVISOR) {
             return Ok(Vec::new());
         }
         let mut state = self.state.lock();

@@ -60,6 +60,36 @@ fn one_entry_of_an_idle_group_does_not_keep_a_third_segment() {
 }
 
 #[test]
+fn a_segment_full_of_idle_entries_does_not_keep_the_whole_log() {
+    let (disk, segment_bytes) = (
+        SimDisk::new(DiskOptions::default()),
+        options().segment_bytes,
+    );
+    let log = open(&disk, 1);
+    let idle = Vec::from_iter((1..=segment_bytes / 2_000).map(|index| entry(1, index, 2_000)));
+    append(&log, IDLE, &idle);
+    for index in 1..=1_000 {
+        append(&log, BUSY, &[entry(1, index, 2_000)]);
+        log.release(BUSY, LogIndex(index)).unwrap();
+        assert!(log.held_bytes() <= 6 * segment_bytes, "at {index}");
+    }
+    let restored = reopen(&disk, log).restore(IDLE).unwrap().unwrap();
+    assert_eq!(restored.entries, idle);
+}
+
+#[test]
+fn rare_releases_free_several_segments_with_idle_entries() {
+    let log = open(&SimDisk::new(DiskOptions::default()), 1);
+    for index in 1..=400 {
+        append(&log, IDLE, &[entry(1, index, 10)]);
+        append(&log, BUSY, &[entry(1, index, 2_000)]);
+    }
+    assert!(log.held_bytes() > 10 * options().segment_bytes);
+    log.release(BUSY, LogIndex(400)).unwrap();
+    assert!(log.held_bytes() <= 5 * options().segment_bytes);
+}
+
+#[test]
 fn an_idle_entry_of_an_earlier_start_does_not_keep_the_whole_log() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
