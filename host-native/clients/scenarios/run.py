@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 
 import fairness
+import foreign
 import interruptions
 import network
 import projects
@@ -113,6 +114,7 @@ def main() -> None:
                 run.scenario("slow uploads", each(network.slow_uploads), clients)
             run.scenario("a node that responds 401", each(network.rejecting_node))
             run.scenario("a proxy that normalises paths", each(proxy.awkward_keys))
+            run.scenario("responses of a proxy", each(foreign.all_responses))
             count = partial(steps.count_through_faults, options.increments, options.faults)
             run.scenario("increments", count)
 

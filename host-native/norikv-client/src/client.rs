@@ -14,6 +14,7 @@ mod key_url;
 mod keyed;
 mod lock;
 mod options;
+mod proxy;
 mod query;
 mod ranges;
 mod routing;
@@ -30,7 +31,8 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::{Method, Request, StatusCode};
+use hyper::header::ACCEPT_ENCODING;
+use hyper::{Method, Request};
 use hyper_rustls::HttpsConnectorBuilder;
 use hyper_util::client::legacy::Client as Pool;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
@@ -386,6 +388,7 @@ impl Client {
         let uri = uri.map_err(|why| Failed::NotSent(why.to_string()))?;
         let mut request = Request::builder().method(call.method.clone()).uri(uri);
         request = self.inner.security.authorized(request);
+        request = request.header(ACCEPT_ENCODING, "identity");
         for (header, value) in &call.headers {
             request = request.header(*header, value);
         }
@@ -398,7 +401,11 @@ impl Client {
         let request = request
             .body(Full::new(call.body.clone()))
             .map_err(|why| Failed::NotSent(why.to_string()))?;
-        exchange(&self.inner.connections, request, timeouts).await
+        let answer = exchange(&self.inner.connections, request, timeouts).await?;
+        match proxy::transient_failure(answer.status, &answer.body) {
+            Some(cause) => Err(Failed::Lost(cause)),
+            None => Ok(answer),
+        }
     }
 
     /// The endpoint to ask first, and its index.
@@ -459,9 +466,6 @@ impl Client {
 }
 
 fn error_body(endpoint: &str, answer: &Answer) -> Result<ErrorBody, Error> {
-    if answer.status == StatusCode::NOT_FOUND && answer.body.is_empty() {
-        return Ok(ErrorBody::refused(ErrorKind::NotFound, "no such key"));
-    }
     if upgrade::is_unknown_method(answer) {
         return Ok(upgrade::too_old(endpoint, "it does not support the method"));
     }

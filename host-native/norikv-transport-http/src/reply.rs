@@ -3,7 +3,7 @@
 use std::io::{Cursor, Write as _};
 
 use axum::body::Body;
-use axum::http::header::{CONTENT_TYPE, ETAG, VARY};
+use axum::http::header::{CONTENT_TYPE, ETAG, VARY, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{HeaderValue, Response, StatusCode};
 use norikv_api::{
     CURSOR, CountedBody, ErrorBody, ReplicasBody, WATCH_CURSOR, WrittenBody, cursor, scan_cursor,
@@ -33,6 +33,8 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
                 CONTENT_TYPE,
                 HeaderValue::from_static("application/octet-stream"),
             );
+            // A browser must not run a value as a script or a style sheet.
+            headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
             headers.extend(entity_tag(version).map(|tag| (ETAG, tag)));
             response
         }

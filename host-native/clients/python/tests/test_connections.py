@@ -132,12 +132,15 @@ def test_only_a_complete_response_is_a_value(
     assert connect(node(raw(response), value(b"retried"))).get("k") == expected
 
 
-def test_connection_is_not_reused_after_an_interim_response(
-    connect: Connect, node: MakeNode
-) -> None:
-    store = node(Answer(status=103), value(b"v"))
-    assert connect(store).get("k") == b"v"
-    assert store.seen[0].port != store.seen[1].port
+def test_interim_responses_and_their_headers_are_skipped(connect: Connect, node: MakeNode) -> None:
+    def script(seen: Seen) -> Answer:
+        seen.connection.sendall(b"HTTP/1.1 100 \r\n\r\nHTTP/1.1 103 \r\nConnection: close\r\n\r\n")
+        return value(b"first")
+
+    store = node(script, value(b"second"))
+    db = connect(store)
+    assert [db.get("k"), db.get("k")] == [b"first", b"second"]
+    assert store.seen[0].port == store.seen[1].port
 
 
 def test_large_value_crosses_tls_unchanged(connect: Connect, node: MakeNode) -> None:

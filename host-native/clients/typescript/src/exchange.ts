@@ -11,6 +11,9 @@ export type { Fetch } from "./fetch.ts";
 /** A stream pauses once this much of it is unread. */
 const UNREAD_BYTES_MAX = 64 << 10;
 
+/** A proxy responds so while its node is down, slow or busy. */
+const TRANSIENT_STATUSES = [408, 429, 502, 503, 504];
+
 export class Exchange implements Receiver {
   /** Whether the node has exceeded a time limit. */
   wasSilent = false;
@@ -39,6 +42,7 @@ export class Exchange implements Receiver {
     this.#start(send, request);
     while (this.#state !== "complete" || !this.#head) await this.#progress();
     if (this.#head.status !== 200) throw this.#rejection(this.#head.status);
+    this.#checkEncoding(this.#head.headers);
     return [this.#take(), this.#head.headers];
   }
 
@@ -47,7 +51,7 @@ export class Exchange implements Receiver {
     this.#isStream = true;
     this.#start(send, request);
     while (!this.#head) await this.#progress();
-    if (this.#head.status === 200) return;
+    if (this.#head.status === 200) return this.#checkEncoding(this.#head.headers);
     while (this.#state !== "complete") await this.#progress();
     throw this.#rejection(this.#head.status);
   }
@@ -145,13 +149,18 @@ export class Exchange implements Receiver {
     return data;
   }
 
+  #checkEncoding(headers: ResponseHeaders): void {
+    if ((headers.get("content-encoding") ?? "identity") === "identity") return;
+    this.close();
+    throw this.#foreign("the body is compressed; turn off compression in the proxy");
+  }
+
   #rejection(status: number): NoriKVError {
     try {
       return errorOf(parseJson(this.#take()) as ErrorBody);
     } catch {
-      // A proxy responds in its own way while the node behind it is down.
-      const isProxy = status >= 502 && status <= 504;
-      return isProxy ? this.lost(`status ${status}`) : this.#foreign(`status ${status}`);
+      const why = `status ${status}`;
+      return TRANSIENT_STATUSES.includes(status) ? this.lost(why) : this.#foreign(why);
     }
   }
 

@@ -15,7 +15,9 @@ export function overFetch(fetch: Fetch): Send {
       // A redirect could take the token and the value to any host.
       const init = { ...request, signal, redirect: "manual", cache: "no-store" } as const;
       const { status, headers, body } = await fetch(origin + path, init);
-      receiver.onHead(status, headers);
+      // `fetch` has decoded the body, but keeps the header.
+      const get = (name: string) => (name === "content-encoding" ? null : headers.get(name));
+      receiver.onHead(status, { get });
       const reader = body?.getReader();
       for (let chunk; (chunk = (await reader?.read())?.value);) {
         if (!receiver.onData(chunk)) await new Promise<void>((resolve) => (resume = resolve));

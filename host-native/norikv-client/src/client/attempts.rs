@@ -8,9 +8,8 @@ use norikv_api::{ErrorBody, next_step};
 use norikv_types::{Applied, ErrorKind, Remedy};
 
 use super::failures::{Failures, Reason};
-use super::key_url;
 use super::uploads::UPLOAD_BYTES_MIN;
-use super::{Call, Client, error_body, foreign};
+use super::{Call, Client, error_body, foreign, key_url, proxy};
 use crate::Error;
 use crate::exchange::{Answer, Failed, Timeouts};
 use crate::link::{Link, wire};
@@ -270,7 +269,8 @@ impl Client {
             answer = repeated.map_err(AttemptError::Failed)?;
         }
         if answer.status.is_success() {
-            let output = A::of_http(endpoint, answer);
+            let checked = proxy::check_encoding(&answer.headers).map_err(str::to_owned);
+            let output = checked.and_then(|()| A::of_http(endpoint, answer));
             return output.map_err(|why| AttemptError::Foreign(foreign(endpoint, why)));
         }
         let body = error_body(endpoint, &answer).map_err(AttemptError::Foreign)?;

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
+use hyper::header::ACCEPT_ENCODING;
 use hyper::{Request, Response};
 use norikv_api::{ErrorBody, MarkedLine, WatchLine, cursor, path};
 use norikv_protocol::{Change, WatchEvent};
@@ -21,7 +22,7 @@ use tokio::time::timeout;
 use super::failures::{Failures, Reason};
 use super::query::flag;
 use super::scan::ScannedRanges;
-use super::{Client, foreign, upgrade};
+use super::{Client, foreign, proxy, upgrade};
 use crate::Error;
 use crate::error::REJECTED;
 use crate::exchange::cause;
@@ -302,6 +303,7 @@ impl Watch {
         let uri = self.client.uri(endpoint, &query);
         let uri = uri.map_err(|why| lost(why.to_string()))?;
         let request = (inner.security.authorized(Request::get(uri)))
+            .header(ACCEPT_ENCODING, "identity")
             .body(Full::<Bytes>::default())
             .map_err(|why| lost(why.to_string()))?;
         let answer = inner.connections.request(request);
@@ -314,11 +316,17 @@ impl Watch {
             .await
             .map_err(|_elapsed| lost("no response in time".to_owned()))?
             .map_err(|error| lost(cause(&error)))?;
-        if answer.status().is_success() {
+        let status = answer.status();
+        if status.is_success() {
+            proxy::check_encoding(answer.headers())
+                .map_err(|why| ReadError::Fatal(foreign(endpoint, why)))?;
             return Ok(answer.into_body());
         }
         let collected = answer.into_body().collect().await;
         let body = collected.map_err(|why| lost(why.to_string()))?.to_bytes();
+        if let Some(cause) = proxy::transient_failure(status, &body) {
+            return Err(lost(cause));
+        }
         match serde_json::from_slice::<ErrorBody>(&body) {
             Ok(body) => Err(ReadError::of(upgrade::explain(endpoint, body))),
             Err(why) => Err(ReadError::Fatal(foreign(endpoint, why.to_string()))),

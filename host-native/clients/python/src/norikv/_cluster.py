@@ -83,8 +83,9 @@ class Cluster:
     ) -> None:
         self.runtime = runtime
         token = {} if settings.token is None else {"Authorization": f"Bearer {settings.token}"}
+        common = {"Accept-Encoding": "identity", **token}
         self.nodes = [
-            Node(url, url.host, {"Host": url.authority, **token}) for url in settings.urls
+            Node(url, url.host, {"Host": url.authority, **common}) for url in settings.urls
         ]
         self.timeout = timeout
         # A node that hangs must leave time for another one.
@@ -185,6 +186,9 @@ class Cluster:
             self._abort(node, connection, cause, "unknown")
             raise
         if status == 200:
+            if connection.headers.get(b"content-encoding", b"identity") != b"identity":
+                connection.close()
+                raise _bad_response(node, "a compressed body; turn off compression in the proxy")
             node.failed_at = -math.inf
             return connection
         reply = await self._read_reply(node, connection, timeout, time.monotonic() + timeout)
@@ -399,10 +403,10 @@ def _error_in(node: Node, status: int, reply: Reply) -> Error:
     try:
         return from_body(reply.json())
     except (ValueError, KeyError, TypeError):
-        # A proxy responds so while the node behind it is down.
-        is_down = status in (502, 503, 504)
+        # A proxy responds so while its node is down, slow or busy.
+        is_transient = status in (408, 429, 502, 503, 504)
         what = f"status {status}"
-        return _no_answer(what, "unknown") if is_down else _bad_response(node, what)
+        return _no_answer(what, "unknown") if is_transient else _bad_response(node, what)
 
 
 def _no_answer(cause: str, applied: Applied) -> NoAnswer:

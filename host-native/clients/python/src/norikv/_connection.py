@@ -32,9 +32,11 @@ _WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 
 
 class _Response:
-    """Collects the parser's callbacks."""
+    """Collects the parser's callbacks, and skips interim responses (RFC 9110 §15.2)."""
 
     def __init__(self) -> None:
+        # Cleared after the head, since the parser refers to this object.
+        self.parser: httptools.HttpResponseParser | None = None
         self.headers: dict[bytes, bytes] = {}
         self.chunks: list[bytes] = []
         self.has_head = False
@@ -48,13 +50,16 @@ class _Response:
         self.headers[name.lower()] = value
 
     def on_headers_complete(self) -> None:
-        self.has_head = True
+        if self.parser is not None and self.parser.get_status_code() < 200:
+            self.headers.clear()
+        else:
+            self.has_head, self.parser = True, None
 
     def on_body(self, body: bytes) -> None:
         self.chunks.append(body)
 
     def on_message_complete(self) -> None:
-        self.is_complete = True
+        self.is_complete = self.has_head
 
 
 class Connection:
@@ -127,7 +132,7 @@ class Connection:
         `timeout` limits silence. Progress extends an upload, but not beyond `deadline`.
         """
         self._response = _Response()
-        self._parser = httptools.HttpResponseParser(self._response)
+        self._parser = self._response.parser = httptools.HttpResponseParser(self._response)
         progress = Progress(self._socket, body_size, timeout, deadline)
         unsent = memoryview(message)
         while unsent:
@@ -145,11 +150,7 @@ class Connection:
                 raise ConnectionError("the response's headers are too large")
             await self._wait_during(progress, "read")
             head_size += self._receive()
-        status = self._parser.get_status_code()
-        if status < 200:
-            # No node sends one. The final response would be mistaken for that of the next request.
-            raise ConnectionError(f"an unexpected interim response with status {status}")
-        return status
+        return self._parser.get_status_code()
 
     async def read(self, timeout: float) -> bytes:
         """The next part of the body, or no bytes at its end.

@@ -24,7 +24,12 @@ export function sharedPool(ca: string | undefined): Send {
 }
 
 function createPool(tls: ConnectionOptions): Send {
-  return canRunWebAssembly() ? overUndici(tls) : overAgents(tls);
+  const send = canRunWebAssembly() ? overUndici(tls) : overAgents(tls);
+  return (origin, request, receiver) => {
+    // Without this header a proxy may compress the body, and neither transport decodes one.
+    request.headers["accept-encoding"] = "identity";
+    return send(origin, request, receiver);
+  };
 }
 
 /** `--jitless` removes WebAssembly. Under `ulimit -v`, its memory cannot reserve its address space. */

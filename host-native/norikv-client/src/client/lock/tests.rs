@@ -75,7 +75,7 @@ async fn waiter_uses_its_timer_on_an_old_node_or_cluster() {
             Reply::failure(&refusal),
             Reply::text(&[CURSOR]).and_keep_open(),
             holder("1"),
-            Reply::text(&[]).with_status(404),
+            Reply::failure(&Failure::refused(ErrorKind::NotFound, "no such key")),
             Reply::text(&[TAKEN]),
         ];
         let (is_acquired, requests) = acquire(replies, HOUR).await;
@@ -116,7 +116,7 @@ async fn waiter_tries_again_after_an_outage_longer_than_the_ttl() {
 async fn waiter_reads_the_key_when_its_watch_fails_or_never_begins() {
     let compacted = Reply::failure(&Failure::refused(ErrorKind::Compacted, ""));
     for watch in [compacted, Reply::text(&[]).and_keep_open()] {
-        let absent = Reply::text(&[]).with_status(404);
+        let absent = Reply::failure(&Failure::refused(ErrorKind::NotFound, "no such key"));
         let replies = vec![held(), watch, absent, Reply::text(&[TAKEN])];
         assert!(acquire(replies, HOUR).await.0);
     }

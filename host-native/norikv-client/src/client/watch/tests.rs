@@ -142,7 +142,7 @@ async fn compacted_cursor_is_tried_once_at_every_other_node() {
 async fn malformed_response_fails_without_retry() {
     for reply in [
         Reply::text(&["what?\n"]),
-        Reply::text(&["<html>"]).with_status(502),
+        Reply::text(&["<html>"]).with_status(403),
         Reply::text(&[&put("a", 4).replace("\"key\":\"a\",", "")]),
     ] {
         let node = FakeNode::start(vec![reply]).await;

@@ -1,0 +1,50 @@
+"""Scenarios with responses that did not come from a node. See docs/develop/proxies.md."""
+
+import gzip
+
+from cluster import Cluster
+from driver import Driver
+from mock_node import MockNode
+from relay import serving
+
+# No attempt may time out, since that would change the number of requests.
+SETTINGS = {"routing": False, "timeout_ms": 60_000, "attempt_timeout_ms": 20_000}
+VERSION = {"ETag": '"1-1"'}
+
+
+def all_responses(cluster: Cluster, driver: Driver) -> None:
+    for status in (408, 429, 502, 503, 504):
+        _fails_over(cluster, driver, MockNode(cluster, status, b"<html>"))
+    for status in (301, 403, 404):
+        _is_rejected(driver, MockNode(cluster, status, b""))
+    compressed = {"Content-Encoding": "gzip", **VERSION}
+    _is_rejected(driver, MockNode(cluster, 200, gzip.compress(b"v"), compressed))
+
+    node = MockNode(cluster, 200, b"v", VERSION, interim_status=103)
+    with serving(node) as endpoint:
+        driver.ok("connect", endpoints=endpoint, **SETTINGS)
+        assert driver.value("k") == "v"
+    assert len(node.requests) == 1, f"{driver.name} retried after an interim response"
+
+
+def _fails_over(cluster: Cluster, driver: Driver, proxy: MockNode) -> None:
+    """Each kind of request gets a new client, which begins at the proxy."""
+    key = f"foreign/{driver.name}/{proxy.status}"
+    with serving(proxy) as first:
+        endpoints = ",".join([first, *cluster.endpoints.values()])
+        driver.ok("connect", endpoints=endpoints, **SETTINGS)
+        assert driver.ok("incr", key=key, by="1") == "1"
+        driver.ok("connect", endpoints=endpoints, **SETTINGS)
+        driver.ok("watch", prefix=key)
+        driver.ok("put", key=key, value="v")
+        assert driver.ok("events", count=1) == [[key, "v"]]
+    assert proxy.requests, f"{driver.name} never tried its first endpoint"
+
+
+def _is_rejected(driver: Driver, proxy: MockNode) -> None:
+    with serving(proxy) as endpoint:
+        driver.ok("connect", endpoints=endpoint, **SETTINGS)
+        read = driver.call({"op": "get", "key": "k"})
+        assert "error" in read, f"{driver.name}, status {proxy.status}: {read}"
+        write = driver.call({"op": "put", "key": "k", "value": "v"})
+        assert write["error"]["applied"] == "unknown", f"{driver.name}: {write}"

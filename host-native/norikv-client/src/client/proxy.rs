@@ -1,0 +1,32 @@
+//! Responses that did not come from a node.
+//!
+//! All clients treat them alike; `docs/develop/proxies.md` has the table.
+//!
+//! **Invariant: such a response never proves that a write was not applied.** The proxy may have
+//! forwarded the request before it gave up.
+
+use hyper::header::CONTENT_ENCODING;
+use hyper::{HeaderMap, StatusCode};
+use norikv_api::ErrorBody;
+
+/// Why the attempt has failed, if a proxy has responded that its node is down, slow or busy. Another
+/// attempt may then succeed.
+pub(super) fn transient_failure(status: StatusCode, body: &[u8]) -> Option<String> {
+    let is_transient = matches!(status.as_u16(), 408 | 429 | 502..=504);
+    // A node uses some of these statuses too, always with an error body.
+    (is_transient && serde_json::from_slice::<ErrorBody>(body).is_err())
+        .then(|| format!("a proxy responded with {status}"))
+}
+
+/// Rejects a body that a proxy has compressed, although the request forbids that.
+pub(super) fn check_encoding(headers: &HeaderMap) -> Result<(), &'static str> {
+    match headers.get(CONTENT_ENCODING) {
+        Some(encoding) if encoding != "identity" => {
+            Err("the body is compressed; turn off compression in the proxy")
+        }
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests;
