@@ -137,7 +137,7 @@ impl Mesh {
     }
 
     /// Delays every packet by the same time, until [`heal`](Self::heal). Unlike [`Trouble::Delay`]
-    /// this keeps their order, as a long cable does. QUIC would take reordering for loss.
+    /// this keeps their order, as a long cable does.
     pub(crate) fn delay_all(&self, delay: Duration) {
         let (sender, mut line) = mpsc::unbounded_channel::<(Instant, Packet)>();
         tokio::spawn(async move {

@@ -382,6 +382,8 @@ fn transport_config(limits: &Limits) -> TransportConfig {
         .max_idle_timeout(IdleTimeout::try_from(limits.idle_timeout).ok())
         .keep_alive_interval(Some(limits.keep_alive))
         .initial_rtt(INITIAL_RTT)
+        .packet_threshold(LOSS_PACKETS)
+        .time_threshold(LOSS_RTTS)
         .max_concurrent_bidi_streams(VarInt::from_u32(0))
         .max_concurrent_uni_streams(VarInt::from_u32(8))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW))
@@ -393,6 +395,14 @@ fn transport_config(limits: &Limits) -> TransportConfig {
 /// Assumed round-trip time before the first measurement. A lost first packet is resent after three
 /// times this. QUIC's default of a third of a second is meant for the internet.
 const INITIAL_RTT: core::time::Duration = core::time::Duration::from_millis(50);
+
+/// A packet is lost once one that is this much newer is acknowledged. QUIC's default of three takes
+/// any reordering within a burst for loss, which keeps the congestion window at its minimum. quinn
+/// discards a packet that has been overtaken by more than 128 others, so that one is really lost.
+const LOSS_PACKETS: u32 = 129;
+/// Below that, a packet is lost this many round-trip times after it was sent, if a newer one is
+/// acknowledged. TCP allows the same quarter for reordering (RFC 8985 §6.2).
+const LOSS_RTTS: f32 = 1.25;
 
 /// Number of packets that a peer may receive without acknowledging them. QUIC's default of one
 /// makes every third packet a bare acknowledgement, which wakes its receiver needlessly. Eight

@@ -1,6 +1,7 @@
 mod lost;
 mod peers;
 mod refused;
+mod reordering;
 
 use core::time::Duration;
 use std::sync::LazyLock;

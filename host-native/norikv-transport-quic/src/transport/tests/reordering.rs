@@ -1,0 +1,109 @@
+//! Loss detection on a path that reorders or loses packets. Time is virtual.
+
+use norikv_types::Prng;
+use tokio::net::UdpSocket;
+use tokio::time::{Instant, sleep};
+
+use super::*;
+
+#[derive(Debug, Clone, Copy)]
+struct Path {
+    jitter_ms: u64,
+    loss_ppm: u32,
+}
+
+#[tokio::test(start_paused = true)]
+async fn jitter_costs_little_throughput() {
+    let path = |jitter_ms| Path {
+        jitter_ms,
+        loss_ppm: 0,
+    };
+    let orderly = time_to_send(path(0), |_| {}).await;
+    let reordered = time_to_send(path(1), |_| {}).await;
+    assert!(
+        reordered.mul_f64(0.7) <= orderly,
+        "{reordered:?} against {orderly:?}"
+    );
+    let by_default = time_to_send(path(1), use_default_thresholds).await;
+    assert!(by_default > 2 * orderly, "the path must reorder packets");
+}
+
+#[tokio::test(start_paused = true)]
+async fn real_loss_costs_about_as_much_as_with_the_default_thresholds() {
+    let path = Path {
+        jitter_ms: 0,
+        loss_ppm: 10_000,
+    };
+    let ours = time_to_send(path, |_| {}).await;
+    let by_default = time_to_send(path, use_default_thresholds).await;
+    assert!(
+        ours <= by_default.mul_f64(1.1),
+        "{ours:?} against {by_default:?}"
+    );
+}
+
+/// RFC 9002 §6.1.
+fn use_default_thresholds(config: &mut TransportConfig) {
+    config.packet_threshold(3).time_threshold(9.0 / 8.0);
+}
+
+/// How long a new connection takes for [`MESSAGES`] messages, each sent after the previous one has
+/// been acknowledged.
+async fn time_to_send(path: Path, adjust: impl FnOnce(&mut TransportConfig)) -> Duration {
+    let (authority, limits) = (Authority::create(CLUSTER).unwrap(), Limits::default());
+    let configs = |id| crypto(&authority.issue(NodeId(id), &[]).unwrap(), &limits).unwrap();
+    let ((_, mut client), (server, _)) = (configs(1), configs(2));
+    let mut transport = transport_config(&limits);
+    adjust(&mut transport);
+    client.transport_config(Arc::new(transport));
+
+    let receiver = Endpoint::server(server, any_port()).unwrap();
+    let sender = Endpoint::client(any_port()).unwrap();
+    let socket = UdpSocket::bind(any_port()).await.unwrap();
+    let via = socket.local_addr().unwrap();
+    let ends = [&sender, &receiver].map(|endpoint| endpoint.local_addr().unwrap());
+    let relay = tokio::spawn(relay(Arc::new(socket), ends, path));
+    let dialling = sender.connect_with(client, via, &name_of(NodeId(2)));
+    let (outgoing, incoming) = tokio::join!(dialling.unwrap(), async {
+        receiver.accept().await.unwrap().await
+    });
+    let (outgoing, incoming) = (outgoing.unwrap(), incoming.unwrap());
+
+    let (began, message) = (Instant::now(), vec![7; MESSAGE_BYTES]);
+    for _ in 0..MESSAGES {
+        let send = async {
+            let mut stream = outgoing.open_uni().await.unwrap();
+            stream.write_all(&message).await.unwrap();
+            stream.finish().unwrap();
+            stream.stopped().await.unwrap();
+        };
+        let receive = async {
+            let mut stream = incoming.accept_uni().await.unwrap();
+            stream.read_to_end(MESSAGE_BYTES).await.unwrap()
+        };
+        assert!(tokio::join!(send, receive).1 == message);
+    }
+    relay.abort();
+    began.elapsed()
+}
+
+async fn relay(socket: Arc<UdpSocket>, [one, other]: [SocketAddr; 2], path: Path) {
+    let (mut prng, mut buffer) = (Prng::new(1), vec![0; 64 << 10]);
+    while let Ok((len, from)) = socket.recv_from(&mut buffer).await {
+        if prng.chance_ppm(path.loss_ppm) {
+            continue;
+        }
+        let delay = Duration::from_millis(DELAY_MS + prng.below(path.jitter_ms + 1));
+        let (socket, packet) = (Arc::clone(&socket), buffer[..len].to_vec());
+        let to = if from == one { other } else { one };
+        tokio::spawn(async move {
+            sleep(delay).await;
+            // The endpoint may be gone.
+            let _lost = socket.send_to(&packet, to).await;
+        });
+    }
+}
+
+const DELAY_MS: u64 = 10;
+const MESSAGES: u32 = 10;
+const MESSAGE_BYTES: usize = 1_000_000;
