@@ -3,6 +3,7 @@
 //! **Invariant: the number of a manifest is unique.** Two concurrent backups get different numbers.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -124,18 +125,25 @@ impl Store {
             names::manifest(manifest.number - 1),
             self.name
         );
-        let (path, payload) = (self.path(&name), bytes.clone().into());
-        match self
-            .objects
-            .put_opts(&path, payload, PutMode::Create.into())
-            .await
-        {
+        let created = self.create_new(&name, bytes.clone()).await;
+        let is_new = created.map_err(|why| explain(why, &self.name, "storing the manifest"))?;
+        // The retry of a request whose response was lost meets its own manifest.
+        Ok(is_new || self.get(&name).await? == Some(bytes))
+    }
+
+    /// Returns `false`, and changes nothing, if the object exists.
+    async fn create_new(&self, name: &str, bytes: Bytes) -> Result<bool> {
+        if let Some(root) = &self.directory {
+            return match directory::create_new(root, name, &bytes) {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
+                created => Ok(created.map(|()| true)?),
+            };
+        }
+        let (path, options) = (self.path(name), PutMode::Create.into());
+        match self.objects.put_opts(&path, bytes.into(), options).await {
             Ok(_) => Ok(true),
-            // The retry of a request whose answer was lost meets its own manifest.
-            Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {
-                Ok(self.get(&name).await? == Some(bytes))
-            }
-            Err(why) => Err(explain(why, &self.name, "storing the manifest")),
+            Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => Ok(false),
+            Err(error) => Err(error.into()),
         }
     }
 
