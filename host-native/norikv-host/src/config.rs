@@ -9,6 +9,7 @@ mod begin;
 pub mod environment;
 mod member;
 mod telemetry;
+mod units;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,7 +17,6 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use bytesize::ByteSize;
 use norikv_api::HostPort;
 use norikv_placement::Placement;
 use norikv_types::NodeId;
@@ -116,18 +116,27 @@ pub struct Tuning {
     /// block cache and the defaults of the other budgets derive from it.
     #[serde(
         skip_serializing_if = "Option::is_none",
-        deserialize_with = "some_size"
+        deserialize_with = "units::some_size"
     )]
     pub memory: Option<u64>,
     /// Bytes of writes kept in memory before they are flushed.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_size"
+    )]
     pub memtable_bytes: Option<u64>,
     /// Size of a log segment, in bytes.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_size"
+    )]
     pub wal_segment_bytes: Option<u64>,
     /// Bytes of flushed log that a group keeps for lagging followers. Unless this is set, a group
     /// keeps more while a member is down.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_size"
+    )]
     pub keep_log_bytes: Option<u64>,
     /// Maximum number of snapshots that a node sends concurrently, and also that it receives.
     /// Further snapshots wait.
@@ -135,25 +144,40 @@ pub struct Tuning {
     pub snapshot_streams: Option<u32>,
     /// Limit on the total rate at which a node sends snapshots, in bytes per second. 0 means no
     /// limit.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_size"
+    )]
     pub snapshot_bytes_per_second: Option<u64>,
     /// Interval between leader heartbeats, in milliseconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_millis"
+    )]
     pub heartbeat_ms: Option<u64>,
     /// Idle time after which a group quiesces (stops sending heartbeats), in milliseconds. 0
     /// disables quiescence. Must be the same on every node.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_millis"
+    )]
     pub quiesce_after_ms: Option<u64>,
     /// Whether a leader serves `lease` reads using its lease alone. Otherwise a majority confirms
     /// them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lease_reads: Option<bool>,
     /// Minimum and maximum election timeout, in milliseconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_millis_range"
+    )]
     pub election_timeout_ms: Option<[u64; 2]>,
     /// How long a node must be down before its replicas are replaced on other nodes, in
     /// milliseconds.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_millis"
+    )]
     pub replace_after_ms: Option<u64>,
     /// Limit on the requests per second from one client to this node. The default, 0, means no
     /// limit.
@@ -167,7 +191,10 @@ pub struct Tuning {
     pub client_threads: Option<u8>,
     /// Memory for the requests and responses of all clients, in bytes. If clients hold half of it,
     /// the connection that holds the most is closed. The other half limits the reads in progress.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "units::some_size"
+    )]
     pub client_memory_bytes: Option<u64>,
 }
 
@@ -279,16 +306,6 @@ fn address<'de, D: Deserializer<'de>>(from: D) -> Result<SocketAddr, D::Error> {
 
 fn some_address<'de, D: Deserializer<'de>>(from: D) -> Result<Option<SocketAddr>, D::Error> {
     address(from).map(Some)
-}
-
-/// A number of bytes, with or without a unit.
-fn some_size<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u64>, D::Error> {
-    let invalid = |_| {
-        D::Error::custom("expected a number of bytes, or a size such as \"512MiB\" or \"4GiB\"")
-    };
-    let bytes = ByteSize::deserialize(from).map_err(invalid)?.as_u64();
-    // TOML has no larger integer.
-    Ok(Some(bytes.min(i64::MAX.unsigned_abs())))
 }
 
 /// Checks that a cluster can have this many groups.

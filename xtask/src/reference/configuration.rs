@@ -209,6 +209,8 @@ invalid value is an error that names the key. [operations.md](../operate/operati
 
 A variable such as `NORIKV_TUNING_HEARTBEAT_MS` [overrides its key](../operate/deploy.md#settings), and `norikv config` prints the result.
 
+A size also accepts a string such as `\"512MiB\"`, and a duration one such as `\"1h30m\"`.
+
 Every table is optional. A required key of a table is required only if the table is present.
 
 ## Top level

@@ -10,6 +10,12 @@ fn every_unit_converts_to_milliseconds() {
 }
 
 #[test]
+fn parts_add_up() {
+    assert_eq!(parse("1h30m"), Ok(5_400_000));
+    assert_eq!(parse("1d0h1s500ms"), Ok(86_401_500));
+}
+
+#[test]
 fn invalid_ttl_is_refused() {
     for bad in [
         "",
@@ -20,6 +26,10 @@ fn invalid_ttl_is_refused() {
         "1.5s",
         "5 m",
         "1w",
+        "1h30",
+        "1h 30m",
+        "0h0m",
+        "18446744073709551615ms1ms",
         "99999999999999999999",
         "9999999999999999999d",
     ] {

@@ -16,7 +16,7 @@ pub struct Telemetry {
     #[serde(default = "sample")]
     pub sample: f64,
     /// The interval between pushes, in milliseconds.
-    #[serde(default = "interval_ms")]
+    #[serde(default = "interval_ms", deserialize_with = "super::units::millis")]
     pub(crate) interval_ms: u64,
 }
 

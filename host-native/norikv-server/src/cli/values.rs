@@ -38,6 +38,7 @@ pub(super) fn seconds(text: &str) -> Result<f64, String> {
         .ok()
         .map(|number| number * unit_seconds);
     let seconds = seconds.filter(|seconds| Duration::try_from_secs_f64(*seconds).is_ok());
+    let seconds = seconds.or_else(|| Some(duration(text).ok()?.as_secs_f64()));
     seconds.ok_or_else(|| {
         "expected a number of seconds, or a duration such as 500ms, 5s or 2m".to_owned()
     })
