@@ -148,6 +148,40 @@ pub fn variable(key: &str) -> String {
     format!("NORIKV_{}", key.replace('.', "_").to_uppercase())
 }
 
+/// A warning for each variable that is ignored, although it resembles a setting.
+pub fn ignored_variables() -> Vec<String> {
+    let set = env::vars_os().filter(|(_, text)| !text.is_empty());
+    let warnings = set.filter_map(|(name, _)| {
+        let name = name.into_string().ok()?;
+        let meant = variable(resembled_key(&name)?);
+        Some(format!(
+            "{name} is not a setting, and is ignored; did you mean {meant}?"
+        ))
+    });
+    warnings.collect()
+}
+
+/// The key whose variable differs from `name` only by its table, its unit, its case or a final S.
+fn resembled_key(name: &str) -> Option<&'static str> {
+    if KEYS.iter().any(|key| variable(key) == name) {
+        return None;
+    }
+    let name = name.to_lowercase();
+    let name = name.strip_prefix("norikv_")?;
+    let stem = |name: &'_ str| {
+        let name = name.trim_end_matches("_ms").trim_end_matches("_bytes");
+        name.trim_end_matches('s').to_owned()
+    };
+    // The keys of the other tables are words such as `token`, which commands and scripts use.
+    let mut keys = KEYS.iter().copied();
+    keys.find(|key| {
+        let short = key
+            .trim_start_matches("tuning.")
+            .trim_start_matches("telemetry.");
+        stem(short) == stem(name)
+    })
+}
+
 /// The variables that the nodes of `dev` must not inherit, since `dev` chooses these settings.
 pub fn layout_variables() -> impl Iterator<Item = String> {
     let is_layout = |key: &&str| !key.starts_with("tuning.") && !key.starts_with("telemetry.");
@@ -159,4 +193,22 @@ fn is_mistyped(name: &str) -> bool {
     let is_service_link = name.contains("_PORT") || name.ends_with("_SERVICE_HOST");
     let mut tables = ["advertise.", "begin.", "telemetry.", "tuning."].into_iter();
     !is_service_link && tables.any(|table| name.starts_with(&variable(table)))
+}
+
+#[test]
+fn only_a_variable_that_resembles_a_setting_gets_a_warning() {
+    for (name, key) in [
+        ("NORIKV_MEMORY", Some("tuning.memory")),
+        ("NORIKV_MEMORY_BYTES", Some("tuning.memory")),
+        ("NORIKV_HEARTBEAT", Some("tuning.heartbeat_ms")),
+        ("NORIKV_OTLP", Some("telemetry.otlp")),
+        ("norikv_zone", Some("zone")),
+        ("NORIKV_PEER", Some("peers")),
+        ("NORIKV_ZONE", None),
+        ("NORIKV_TOKEN", None),
+        ("NORIKV_PORT", None),
+        ("MEMORY", None),
+    ] {
+        assert_eq!(resembled_key(name), key, "{name}");
+    }
 }

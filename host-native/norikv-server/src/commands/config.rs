@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
-use norikv_host::config::environment::{KEYS, Overrides, variable};
+use norikv_host::config::environment::{KEYS, Overrides, ignored_variables, variable};
 use norikv_placement::NodeEntry;
 use norikv_types::NodeId;
 use serde::Serialize;
@@ -26,6 +26,7 @@ struct Setting {
 pub(super) fn run(path: &Path, format: Output) -> Result<ExitCode> {
     let mut settings = settings(path)?;
     settings.push(log_levels());
+    ignored_variables().iter().for_each(output::warn);
     match format {
         Output::Json => settings.iter().try_for_each(output::json)?,
         Output::Table => {

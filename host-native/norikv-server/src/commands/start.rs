@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use norikv_host::config::NodeFile;
-use norikv_host::config::environment::Overrides;
+use norikv_host::config::environment::{Overrides, ignored_variables};
 use norikv_node::InitialCluster;
 use sd_notify::NotifyState;
 use tokio::io::AsyncReadExt;
@@ -41,6 +41,9 @@ pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
     let node = file.node;
     if let Some(names) = overrides.names() {
         tracing::info!(target: log::LIFECYCLE, node, "the environment overrides the file: {names}");
+    }
+    for warning in ignored_variables() {
+        tracing::warn!(node, "{warning}");
     }
     let mut start = norikv_host::Start::new(file, config);
     start.initial_cluster = match (args.replace, args.found) {
