@@ -62,7 +62,7 @@ pub use map::{GroupPlanBody, InviteBody, MapBody, MapChangeBody, MapMemberBody, 
 pub use range::{KeyCountBody, KeyRange, RangeDeletedBody};
 pub use status::{
     ClusterBody, DiskBody, GroupBody, LoadBody, LockBody, MemberBody, PeerBody, ProcessBody,
-    RepairBody, ReplicaBody, ReportBody, WaitingMoveBody,
+    RepairBody, ReplicaBody, ReportBody, ResourcesBody, WaitingMoveBody,
 };
 pub use text::Text;
 pub use transaction::{CountedBody, ResultBody, StepBody, StepOp};

@@ -50,6 +50,21 @@ pub struct ProcessBody {
     pub now_ms: u64,
 }
 
+/// What a node may use, and what its operating system allows. All sizes are in bytes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ResourcesBody {
+    /// The memory that its settings allow it to use.
+    pub memory_budget_bytes: u64,
+    /// Its share of its cgroup's memory limit; absent without a limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_limit_bytes: Option<u64>,
+    /// The size of its UDP receive buffer; absent unless the kernel has capped that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub capped_udp_buffer_bytes: Option<u64>,
+}
+
 /// The file system of a node's data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -129,6 +144,9 @@ pub struct ReportBody {
     /// The groups with a replica here whose replicas were found to differ.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub divergences: Vec<DivergenceBody>,
+    /// Its budgets and limits; absent in older releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resources: Option<ResourcesBody>,
 }
 
 /// A node's load in its last interval of 5 s.
@@ -231,6 +249,7 @@ impl From<ClusterBody> for ReportBody {
             directories: Vec::new(),
             disk_stall_ms: None,
             certificate_ends_at: None,
+            resources: None,
             damage: None,
             repairs: Vec::new(),
             waiting_moves: Vec::new(),

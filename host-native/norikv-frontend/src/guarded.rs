@@ -335,6 +335,10 @@ impl<S: Service> Service for Guarded<S> {
         self.service.rate_limit()
     }
 
+    fn resources(&self) -> Option<norikv_api::ResourcesBody> {
+        self.service.resources()
+    }
+
     fn recent_load(&self) -> Option<norikv_api::LoadBody> {
         self.service.recent_load()
     }

@@ -42,6 +42,7 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
         .map(|own| (*own).into())
         .collect();
     body.locks = status.locks.iter().map(|own| (*own).into()).collect();
+    body.resources = service.resources();
     body.load = service.recent_load();
     body.unheard = status.unheard.iter().map(|node| node.0).collect();
     let leaders = service.unanswering_leaders().into_iter();

@@ -128,6 +128,11 @@ pub trait Service: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The node's budgets and limits; unknown by default.
+    fn resources(&self) -> Option<norikv_api::ResourcesBody> {
+        None
+    }
+
     /// How busy the node has lately been; unknown by default.
     fn recent_load(&self) -> Option<LoadBody> {
         None

@@ -23,6 +23,7 @@ use norikv_types::GroupId;
 pub use self::diagnosis::Diagnosis;
 pub use self::divergence::name_copies;
 pub use self::findings::Finding;
+pub(crate) use self::findings::resources::check_memory;
 pub use self::findings::space::check_space;
 pub(crate) use self::members::{Peers, TOPIC};
 pub use self::outages::Outage;

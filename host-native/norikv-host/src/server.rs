@@ -8,6 +8,7 @@ mod last_scrape;
 mod memory;
 mod missing_store;
 mod open;
+mod resources;
 mod service;
 mod start;
 mod timeouts;

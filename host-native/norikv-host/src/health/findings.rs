@@ -4,6 +4,7 @@ mod clocks;
 mod groups;
 mod load;
 mod nodes;
+pub(super) mod resources;
 pub(super) mod space;
 mod versions;
 
@@ -70,6 +71,7 @@ impl Survey {
         findings.extend(clocks::check_groups(&self.seconds_ahead));
         findings.push(versions::check(self));
         findings.extend(load::check(&self.reports));
+        findings.extend(resources::check(&self.reports));
         findings.extend(groups::check(self));
         findings
     }

@@ -1,4 +1,4 @@
-//! The metrics that have to be measured: readiness, disk, keys and certificates.
+//! The metrics that have to be measured: readiness, disk, memory, keys and certificates.
 //!
 //! **Invariant: a scrape never waits for the disk.** Each measurement has a task of its own. A gauge
 //! appears with its first value, since a 0 would raise an alert.
@@ -51,6 +51,7 @@ impl Measurements {
         let mut tasks = JoinSet::new();
         tasks.spawn(readiness(shared(), Arc::clone(node)));
         tasks.spawn(space(shared(), folder.join("store")));
+        tasks.spawn(memory(shared()));
         tasks.spawn(keys(shared(), Arc::clone(node), runtime.key_counter()));
         tasks.spawn(certificates(shared(), Arc::clone(node), certificate));
         Self { gauges, tasks }
@@ -121,6 +122,14 @@ async fn space(gauges: Arc<Gauges>, store: PathBuf) {
             let help = "Size of the store's file system.";
             gauges.set("norikv_disk_size_bytes", help, disk.total_bytes);
         }
+        sleep(INTERVAL).await;
+    }
+}
+
+async fn memory(gauges: Arc<Gauges>) {
+    while let Some(bytes) = super::memory::resident_bytes() {
+        let help = "Resident memory of the node's process, in bytes. Only on Linux.";
+        gauges.set("norikv_resident_memory_bytes", help, bytes);
         sleep(INTERVAL).await;
     }
 }

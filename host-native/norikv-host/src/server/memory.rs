@@ -80,6 +80,11 @@ impl Memory {
     }
 }
 
+/// The lowest memory limit of this process's cgroup and its ancestors.
+pub(super) fn cgroup_limit_bytes() -> Option<u64> {
+    Machine::read(Path::new("/")).cgroup_bytes
+}
+
 /// The resident memory of this process; `None` except on Linux.
 pub(super) fn resident_bytes() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;

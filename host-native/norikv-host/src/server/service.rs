@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
-use norikv_api::{HealthBody, LoadBody, MapBody, ReportBody};
+use norikv_api::{HealthBody, LoadBody, MapBody, ReportBody, ResourcesBody};
 use norikv_client::{Client, Config, Security};
 use norikv_frontend::{Caller, RateLimit, Service, Statistics};
 use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source};
@@ -27,6 +27,7 @@ use crate::traffic::{self, Summary};
 pub(super) struct Node {
     handle: RuntimeHandle,
     reserve_bytes: u64,
+    resources: ResourcesBody,
     /// Whether it was told to stop.
     is_stopping: AtomicBool,
     founders: Vec<NodeId>,
@@ -49,12 +50,14 @@ impl Node {
         file: &NodeFile,
         folder: &Path,
         runtime: &Runtime,
+        resources: ResourcesBody,
         telemetry: Option<Arc<Telemetry>>,
     ) -> anyhow::Result<Self> {
         let rate = file.tuning.client_requests_per_second;
         Ok(Self {
             handle: runtime.handle().clone(),
             reserve_bytes: runtime.reserve_bytes(),
+            resources,
             is_stopping: AtomicBool::new(false),
             founders: file.founders(),
             names: file.names(),
@@ -297,6 +300,10 @@ impl Service for Node {
 
     fn unanswering_leaders(&self) -> Vec<NodeId> {
         self.timeouts.leaders(Instant::now())
+    }
+
+    fn resources(&self) -> Option<ResourcesBody> {
+        Some(self.resources)
     }
 
     fn recent_load(&self) -> Option<LoadBody> {

@@ -30,7 +30,7 @@ use super::memory::Memory;
 use super::service::Node;
 use super::token_recovery::TokenRecovery;
 use super::ui::Ui;
-use super::{LIFECYCLE, Server, certificates, missing_store, open, tuning, wildcard};
+use super::{LIFECYCLE, Server, certificates, missing_store, open, resources, tuning, wildcard};
 use crate::config::NodeFile;
 use crate::listen::Listen;
 use crate::telemetry::Telemetry;
@@ -109,6 +109,8 @@ impl Start {
         let operators = bind("operators", file.operators).await?;
         let redis = bind("redis", file.redis).await?;
         let mut settings = settings(&file, memory, address, folder)?;
+        let resources = resources::read(memory, &settings, &limits, nodes_on_machine);
+        resources::warn(node, resources);
         let tls = Credentials::load_from(&folder.join("tls"))
             .with_context(|| format!("node {node}: its certificate"))?;
         let ports = Ports::new(Quic::new(file.quic, tls));
@@ -153,7 +155,7 @@ impl Start {
             let mut stopping = stop.subscribe();
             async move { drop(stopping.wait_for(|stop| *stop).await) }
         };
-        let service = Node::new(&file, folder, &runtime, telemetry.clone())?;
+        let service = Node::new(&file, folder, &runtime, resources, telemetry.clone())?;
         let service = Arc::new(service);
         let connections = connections.with_reserve(Arc::clone(&service));
         let measurements = Measurements::start(&runtime, &service, folder, certificate);
