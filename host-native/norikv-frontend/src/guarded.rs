@@ -92,18 +92,37 @@ impl<S: Service> Guarded<S> {
     /// # Errors
     /// Returns `overloaded` if the client is over the limit, or an error of [`Caller::identify`].
     pub fn count_request(&self) -> Result<(), Failure> {
-        let Some(limit) = self.service.rate_limit() else {
-            return Ok(());
-        };
+        let limit = self.service.rate_limit();
+        limit.map_or(Ok(()), |limit| limit.count(self.account()?, Instant::now()))
+    }
+
+    /// Like [`count_request`](Self::count_request), for a request that waits for its turn.
+    pub(crate) fn count_wait(&self) -> Result<(), Failure> {
+        let limit = self.service.rate_limit();
+        limit.map_or(Ok(()), |limit| {
+            limit.count_wait(self.account()?, Instant::now())
+        })
+    }
+
+    /// Lets the client continue a wait for free, if the node has held its request for long enough.
+    fn end_wait(&self, began: Instant) {
+        if let Some(limit) = self.service.rate_limit()
+            && began.elapsed() >= FULL_WAIT
+            && let Ok(account) = self.account()
+        {
+            limit.end_wait(account, Instant::now());
+        }
+    }
+
+    fn account(&self) -> Result<Account, Failure> {
         // Account by token only after verifying it. Otherwise a client could evade the limit by
         // inventing a new token for each request.
         let access = self.service.access();
         let address = self.visitor.as_deref().map(Visitor::address);
-        let account = match self.caller.identify(&access, self.cluster_time())? {
+        Ok(match self.caller.identify(&access, self.cluster_time())? {
             Some(token) => Account::Token(token.id),
             None => address.map_or(Account::Others, Account::Address),
-        };
-        limit.count(account, Instant::now())
+        })
     }
 
     /// The cluster's health, for an administrator or a monitor.
@@ -239,6 +258,7 @@ impl<S: Service> Service for Guarded<S> {
             Call::Watch(call) => Some(Call::Watch(Watch::new(call.prefix.clone(), Vec::new(), 0))),
             _ => None,
         };
+        let wait_began = matches!(call, Call::Turn(_)).then(Instant::now);
         let retry = self
             .retries_overload
             .then(|| (call.clone(), tokio::time::Instant::now()));
@@ -273,6 +293,9 @@ impl<S: Service> Service for Guarded<S> {
         };
         if let Some(change) = change {
             change.end(&result);
+        }
+        if let (Some(began), Ok(Answer::Turn { granted: false })) = (wait_began, &result) {
+            self.end_wait(began);
         }
         if let Some(watch) = watch {
             self.authorize(&watch)?;
@@ -384,3 +407,5 @@ impl<S: Service> FromRequestParts<Arc<S>> for Guarded<S> {
 
 const OVERLOAD_RETRY_TIME: Duration = Duration::from_secs(30);
 const OVERLOAD_RETRY_DELAY: Duration = Duration::from_millis(250);
+/// Clients with short timeouts wait for less than the second that a node allows.
+const FULL_WAIT: Duration = Duration::from_millis(400);

@@ -42,6 +42,13 @@ pub trait Api: Send + Sync + fmt::Debug + 'static {
         false
     }
 
+    /// Whether the request waits for its turn in a queue. The rate limit does not count it if it
+    /// continues a wait.
+    fn is_wait(&self, method: &Method, path: &str) -> bool {
+        let _ = (method, path);
+        false
+    }
+
     /// Whether an invited node needs `path`. The token of an invitation reaches no other.
     fn is_for_joining(&self, path: &str) -> bool {
         let _ = path;
@@ -224,10 +231,13 @@ impl<S: Service> Checks<S> {
         let guarded = Guarded::new(Arc::clone(service), caller).visited_by(visitor.as_ref());
         let is_counted = service.rate_limit().is_some() && !is_open && refused.is_none();
         let known = known.and_then(|()| {
-            if is_counted {
-                guarded.count_request()
-            } else {
+            let (method, path) = (request.method(), request.uri().path());
+            if !is_counted {
                 Ok(())
+            } else if apis.iter().any(|api| api.is_wait(method, path)) {
+                guarded.count_wait()
+            } else {
+                guarded.count_request()
             }
         });
         let mut response = match (refused, known) {

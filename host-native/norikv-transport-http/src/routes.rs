@@ -92,6 +92,10 @@ impl Api for Http {
         matches!(path, "/livez" | "/readyz")
     }
 
+    fn is_wait(&self, method: &Method, path: &str) -> bool {
+        method == Method::POST && path.starts_with("/turn/")
+    }
+
     fn is_for_joining(&self, path: &str) -> bool {
         path == "/admin/map"
     }

@@ -6,8 +6,13 @@
 //! This is the generic cell rate algorithm (GCRA). The only state per client is the time at which
 //! its allowance is fully replenished. Once that time has passed, the client's entry can be
 //! dropped.
+//!
+//! Waiting for a lock takes one request per second. Such a request is free if it continues a wait:
+//! the node has just held another one of the client's for its full time. Otherwise idle waiters
+//! would use up the allowance that the holder needs for its renewals. The invariant counts only
+//! the other requests. The queues have a limited number of places, which bounds the free ones.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::fmt;
 use std::net::IpAddr;
 use std::num::NonZeroU32;
@@ -45,6 +50,8 @@ struct State {
     replenished_at: HashMap<Account, Instant>,
     /// When fully replenished accounts were last removed from the table.
     swept_at: Instant,
+    /// The waits that have timed out within the last second and are not continued yet, oldest first.
+    ended_waits: VecDeque<(Instant, Account)>,
     log: LogThrottle,
 }
 
@@ -55,6 +62,7 @@ impl RateLimit {
         let state = State {
             replenished_at: HashMap::new(),
             swept_at: Instant::now(),
+            ended_waits: VecDeque::new(),
             log: LogThrottle::default(),
         };
         Self {
@@ -85,9 +93,37 @@ impl RateLimit {
         state.log.emit(|times| tracing::warn!(times, "{why}"));
         Err(Failure::refused(ErrorKind::Overloaded, why))
     }
+
+    /// Records that a request has waited for its full time, and its turn has not come.
+    pub(crate) fn end_wait(&self, account: Account, now: Instant) {
+        let mut state = self.state.lock();
+        state.forget_old_waits(now);
+        state.ended_waits.push_back((now, account));
+    }
+
+    /// Counts a request that waits for its turn, unless it continues a wait.
+    ///
+    /// # Errors
+    /// As for [`count`](Self::count).
+    pub(crate) fn count_wait(&self, account: Account, now: Instant) -> Result<(), Failure> {
+        let mut state = self.state.lock();
+        state.forget_old_waits(now);
+        // A waiter continues at once, so its wait is among the newest.
+        if let Some(index) = (state.ended_waits.iter()).rposition(|(_, owner)| *owner == account) {
+            state.ended_waits.remove(index);
+            return Ok(());
+        }
+        drop(state);
+        self.count(account, now)
+    }
 }
 
 impl State {
+    fn forget_old_waits(&mut self, now: Instant) {
+        let old = (self.ended_waits).partition_point(|(ended, _)| *ended + SECOND < now);
+        self.ended_waits.drain(..old);
+    }
+
     /// Returns `account`, or [`Account::Others`] for a new address while the table is full.
     fn account_or_shared(&mut self, account: Account, now: Instant) -> Account {
         let is_address = matches!(account, Account::Address(_));

@@ -66,3 +66,30 @@ fn a_flood_of_addresses_takes_bounded_memory_and_shares_one_allowance() {
     }
     assert_eq!(limit.state.lock().replenished_at.len(), 2);
 }
+
+#[test]
+fn idle_waiters_leave_the_allowance_to_other_requests() {
+    let (limit, start) = (limit(2), Instant::now());
+    for second in 0..5 {
+        let now = start + Duration::from_secs(second);
+        (0..40).for_each(|_| limit.end_wait(address(1), now));
+        assert!((0..40).all(|_| limit.count_wait(address(1), now).is_ok()));
+        assert_eq!(passed(&limit, address(1), now), 2);
+    }
+}
+
+#[test]
+fn ended_wait_frees_only_one_prompt_wait_of_the_same_client() {
+    let (limit, now) = (limit(2), Instant::now());
+    let waits = |account, now| {
+        let counted = (0..100).map(|_| limit.count_wait(account, now));
+        counted.filter(Result::is_ok).count()
+    };
+    (0..10).for_each(|_| limit.end_wait(address(1), now));
+    assert_eq!(passed(&limit, address(1), now), 2);
+    assert_eq!(waits(address(2), now), 2);
+    assert_eq!(waits(address(1), now), 10);
+
+    limit.end_wait(address(1), now);
+    assert_eq!(waits(address(1), now + Duration::from_secs(2)), 2);
+}
