@@ -7,13 +7,13 @@ use bytes::Bytes;
 use futures::future::{try_join, try_join_all};
 use norikv_frontend::{Charge, Guarded, Service};
 use norikv_protocol::{Answer, Call, Comparison, Execute, Failure, Item, Txn, TxnStep};
-use norikv_types::ErrorKind;
+use norikv_types::{ErrorKind, Version};
 use tokio::time::Instant;
 
 use super::cache::Account;
 use super::run::{self, Input, KEYS_MAX, Stop};
 use super::threads::Threads;
-use super::turn::Place;
+use super::turn::{Place, WAIT_MAX};
 use crate::calls::{self, COMMAND_TIMEOUT, CONCURRENCY_MAX, KEY_BYTES_MAX, left};
 use crate::reply::Reply;
 use crate::transaction::{Queued, Watched};
@@ -38,9 +38,10 @@ pub(super) async fn execute<S: Service>(
 ) -> Result<Option<Vec<Reply>>, Reply> {
     let random = || getrandom::u64().map_err(Reply::error);
     let (waiter, seed) = (random()?, random()?);
-    let place = first_written_key(&commands).and_then(|key| Place::new(node, key, waiter));
-    let mut reads = read_in_turn(node, place.as_ref(), &declared_keys(&commands)).await?;
-    let deadline = Instant::now() + COMMAND_TIMEOUT;
+    let started = Instant::now();
+    let mut place = first_written_key(&commands).and_then(|key| Place::new(node, key, waiter));
+    let mut reads = read_in_turn(node, place.as_ref(), &declared_keys(&commands), started).await?;
+    let mut deadline = Instant::now() + COMMAND_TIMEOUT;
     let mut now = node.cluster_time();
     while Instant::now() < deadline {
         let (client, clock) = (node.clone(), node.clone());
@@ -68,7 +69,7 @@ pub(super) async fn execute<S: Service>(
             }
         };
         let reply_bytes = result.iter().flatten().flatten().map(Reply::size).sum();
-        let _charge = node
+        let charge = node
             .budget()
             .map(|budget| budget.charge_request(reply_bytes));
         if commit(node, &view, reads.is_snapshot, watched).await? {
@@ -77,11 +78,28 @@ pub(super) async fn execute<S: Service>(
         if !watched.is_empty() && !commit(node, &View::new(now), false, watched).await? {
             return Ok(None);
         }
+        drop((result, charge));
         let only_reads = view.change_count() == 0;
-        let keys = Vec::from_iter(view.read.into_keys());
+        let (keys, versions): (Vec<_>, Vec<_>) = (view.read.iter())
+            .map(|(key, item)| (key.clone(), version_of(item.as_ref())))
+            .unzip();
+        drop(view);
         reads = Reads::new(node);
         if !(only_reads && reads.take_snapshot(&keys).await?) {
             reads.add(&keys).await?;
+        }
+        let queued_for = place.as_ref().map(Place::key);
+        if !only_reads
+            && started.elapsed() < WAIT_MAX
+            && let Some(key) = contended_key(keys.iter().zip(versions), &reads.items, queued_for)
+            && let Some(next) = Place::new(node, key, random()?)
+        {
+            // This leaves the other queue, so two scripts never wait for each other.
+            let next = place.insert(next);
+            let queued_at = Instant::now();
+            drop(reads);
+            reads = read_in_turn(node, Some(next), &keys, started).await?;
+            deadline += queued_at.elapsed();
         }
         now = node.cluster_time();
     }
@@ -118,14 +136,34 @@ async fn read_in_turn<'a, S: Service>(
     node: &'a Guarded<S>,
     place: Option<&Place<S>>,
     keys: &[Bytes],
+    started: Instant,
 ) -> Result<Reads<'a, S>, Failure> {
     if let Some(place) = place {
         if let (true, reads) = try_join(place.request(0), Reads::of(node, keys)).await? {
             return Ok(reads);
         }
-        place.wait().await?;
+        place.wait(started).await?;
     }
     Reads::of(node, keys).await
+}
+
+/// The key whose queue a script should move to after a conflict: the first one that has changed.
+/// It stays if the key that it is `queued_for` has changed too.
+fn contended_key<'a>(
+    before: impl Iterator<Item = (&'a Bytes, Option<Version>)>,
+    now: &Items,
+    queued_for: Option<&Bytes>,
+) -> Option<&'a Bytes> {
+    let changed = before.filter_map(|(key, version)| {
+        (version != version_of(now.get(key)?.as_ref())).then_some(key)
+    });
+    let changed = Vec::from_iter(changed);
+    let stays = queued_for.is_some_and(|key| changed.contains(&key));
+    changed.first().copied().filter(|_| !stays)
+}
+
+fn version_of(item: Option<&Item>) -> Option<Version> {
+    item.map(|item| item.version)
 }
 
 fn first_written_key(commands: &[Queued]) -> Option<&Bytes> {
@@ -237,3 +275,17 @@ fn too_large() -> Failure {
 }
 
 const READ_BYTES_MAX: usize = 4 << 20;
+
+#[test]
+fn script_moves_to_the_queue_of_the_key_that_has_changed() {
+    let [all, user] = ["all", "user"].map(Bytes::from);
+    let now = Items::from([(all.clone(), None), (user.clone(), None)]);
+    let (same, changed) = (None, Some(Version::default()));
+    let next = |of_all, of_user| {
+        let before = [(&all, of_all), (&user, of_user)];
+        contended_key(before.into_iter(), &now, Some(&user))
+    };
+    assert_eq!(next(changed, same), Some(&all));
+    assert_eq!(next(changed, changed), None);
+    assert_eq!(next(same, same), None);
+}

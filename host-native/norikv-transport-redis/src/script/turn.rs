@@ -38,12 +38,16 @@ impl<S: Service> Place<S> {
             == Answer::Turn { granted: true })
     }
 
-    pub(super) async fn wait(&self) -> Result<(), Failure> {
-        let started = Instant::now();
+    pub(super) const fn key(&self) -> &Bytes {
+        &self.key
+    }
+
+    /// Waits for the turn. The limit counts from when the script `started`.
+    pub(super) async fn wait(&self, started: Instant) -> Result<(), Failure> {
         while !self.request(Turn::WAIT_MS_MAX).await? {
             if started.elapsed() >= WAIT_MAX {
                 let message = format!(
-                    "other clients were ahead in the queue of the script's first key for {WAIT_MAX:?}"
+                    "other clients were ahead in the queue of a key of the script for {WAIT_MAX:?}"
                 );
                 return Err(Failure::refused(ErrorKind::Overloaded, message));
             }
@@ -65,4 +69,4 @@ impl<S: Service> Drop for Place<S> {
 
 const TTL_MS: u64 = 1_000;
 /// Redis clients do not retry, so this is as long as an overloaded node delays other commands.
-const WAIT_MAX: Duration = Duration::from_secs(30);
+pub(super) const WAIT_MAX: Duration = Duration::from_secs(30);
