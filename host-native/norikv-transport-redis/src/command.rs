@@ -4,6 +4,7 @@ mod arguments;
 mod keys;
 mod scripts;
 mod table;
+pub(crate) mod unsupported;
 
 use bytes::Bytes;
 
@@ -69,6 +70,7 @@ impl Command {
     pub(crate) fn parse(words: &[Bytes]) -> Result<Self, Reply> {
         let (name, rest) = words.split_first().ok_or_else(syntax)?;
         let Some(spec) = COMMANDS.iter().find(|spec| spec.is_named(name)) else {
+            unsupported::log(name);
             return Err(unknown(name, rest));
         };
         if !spec.takes(words.len()) {

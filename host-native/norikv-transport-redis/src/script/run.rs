@@ -101,6 +101,7 @@ impl Run<'_> {
             ));
         };
         let unsupported = || {
+            crate::command::unsupported::log(name);
             let name = name[..name.len().min(64)].escape_ascii();
             Stop::abort(format_args!(
                 "the command '{name}' is not supported in scripts"
