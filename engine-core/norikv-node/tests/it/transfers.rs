@@ -226,6 +226,25 @@ fn log_is_released_if_the_follower_resumes_before_its_offer_ends() {
 }
 
 #[test]
+fn small_snapshots_use_only_their_size_of_the_rate_limit() {
+    let mut cluster = Cluster::with(3, 1, |config| {
+        config.groups = 16;
+        (config.keep_log_bytes, config.keep_log_entries) = (0, 0);
+        // One full chunk for each group would take 16 minutes.
+        config.snapshot.bytes_per_second = u64::from(config.snapshot.chunk_bytes) / 60;
+    });
+    cluster.until_ready();
+    cluster.kill(RECEIVER);
+    write(&mut cluster, 100, "v");
+    cluster.flush(NodeId(1));
+    cluster.flush(NodeId(2));
+    cluster.run_for(Duration::from_millis(400));
+    cluster.start(RECEIVER);
+    until_installed(&mut cluster);
+    assert!(installs(&cluster) > 8);
+}
+
+#[test]
 fn transfer_starts_over_when_the_receiver_restarts() {
     for seed in 0..8 {
         let mut cluster = with_lagging_node(seed, 1, 4);

@@ -300,6 +300,9 @@ impl Snapshots {
         let (Ok(chunk), Some(at)) = (result, outbound.at()) else {
             return self.fail_export(cx, session);
         };
+        let options = &cx.config.snapshot;
+        let bytes = u32::try_from(chunk.bytes.len()).unwrap_or(u32::MAX);
+        (self.rate_limiter).correct(options.chunk_bytes, bytes, options.bytes_per_second);
         outbound.state = State::Open(at);
         outbound.ended = chunk.last;
         outbound.chunks.push_back(chunk);

@@ -36,15 +36,25 @@ impl RateLimiter {
 
     /// Accounts for a chunk of `bytes` bytes. A rate of 0 is no limit.
     pub(crate) fn count(&mut self, now: Mono, bytes: u32, bytes_per_second: u64) {
-        let nanos = (u64::from(bytes) * 1_000_000_000).checked_div(bytes_per_second);
-        let nanos = nanos.unwrap_or(0);
-        self.next = self.next.max(now - BURST) + Duration::from_nanos(nanos);
+        self.next = self.next.max(now - BURST) + time_for(bytes, bytes_per_second);
+    }
+
+    /// Corrects the account of a chunk that was `counted` before its `real` size was known. A small
+    /// group's only chunk is far smaller, and a chunk with a large value is larger.
+    pub(crate) fn correct(&mut self, counted: u32, real: u32, bytes_per_second: u64) {
+        let next = self.next + time_for(real, bytes_per_second);
+        self.next = next - time_for(counted, bytes_per_second);
     }
 
     /// When the next transfer has its turn.
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
         (!self.waiting.is_empty()).then_some(self.next)
     }
+}
+
+fn time_for(bytes: u32, bytes_per_second: u64) -> Duration {
+    let nanos = (u64::from(bytes) * 1_000_000_000).checked_div(bytes_per_second);
+    Duration::from_nanos(nanos.unwrap_or(0))
 }
 
 /// The burst size: up to this much time of unused budget may be spent at once.
