@@ -237,8 +237,22 @@ impl LocalReplicas {
         if self.skips.blocks(group, &input) {
             return Ok(());
         }
-        let raft = self.raft_mut(group);
-        raft.map_or(Ok(()), |raft| raft.handle_input(now, input))
+        let leader_commit = match &input {
+            raft::Input::Receive { message, .. } => match &message.body {
+                raft::Body::Append(append) => Some(append.commit_index),
+                _ => None,
+            },
+            _ => None,
+        };
+        let Some(replica) = self.by_group.get_mut(&group) else {
+            return Ok(());
+        };
+        insert_sorted(&mut self.dirty, group);
+        replica.raft.handle_input(now, input)?;
+        if let Some(commit_index) = leader_commit {
+            replica.note_leader_commit(now, commit_index);
+        }
+        Ok(())
     }
 
     /// Tells a group's Raft that its snapshot did not fit. The leader offers another.

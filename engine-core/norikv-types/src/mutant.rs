@@ -585,6 +585,9 @@ mutants! {
     /// The transaction is then not serializable.
     CommitIgnoresExpiry: "nori-lsm", Storage,
         "commits a transaction although a value that it read has expired";
+    /// On a hung disk, it then reports for ever that nothing has changed.
+    WatchIgnoresLag: "norikv-node", Unit,
+        "continues a watch at a replica that hears its leader but applies nothing";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -89,6 +89,11 @@ pub(crate) fn watch_ignores_silence() -> bool {
     breaks(Mutant::WatchIgnoresSilence)
 }
 
+/// Continues a watch although its replica applies nothing.
+pub(crate) fn watch_ignores_lag() -> bool {
+    breaks(Mutant::WatchIgnoresLag)
+}
+
 /// Ignores the index above which recovered groups continue.
 pub(crate) fn recovery_reuses_indexes() -> bool {
     breaks(Mutant::RecoveryReusesIndexes)

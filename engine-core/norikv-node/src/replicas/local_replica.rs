@@ -89,6 +89,7 @@ impl LocalReplica {
             configurations: Vec::new(),
             led_since: LogIndex(0),
             invited_at: LogIndex(0),
+            awaited_commit: (LogIndex(0), now),
             member_since: member_since.unwrap_or_default(),
         };
         let retention =

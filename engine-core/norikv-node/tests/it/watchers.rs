@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use norikv_node::RequestId;
 use norikv_protocol::{Answer, Call, Watch, WatchPage};
-use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mutant, NodeId};
 
 use crate::cluster::{Cluster, HELLO};
 
@@ -101,6 +101,35 @@ fn watch_at_a_node_that_is_cut_off_fails() {
         }
         assert_eq!(watched(&mut cluster), Err(ErrorKind::NoLeader), "{at}");
         assert!(!holds || !cluster.node(at).ready());
+    }
+}
+
+/// A follower hears its leader, but `stall` keeps it from applying a write.
+fn watch_at_a_stalled_follower(stall: fn(&mut Cluster, NodeId)) -> Result<(), ErrorKind> {
+    let mut cluster = Cluster::with(3, 1, |config| config.groups = 1);
+    cluster.until_ready();
+    let leader = cluster.leader(GroupId(0)).unwrap();
+    let follower = NodeId(leader.0 % 3 + 1);
+    cluster.run_for(Duration::from_secs(1));
+    stall(&mut cluster, follower);
+    cluster.put(leader, "watched", "1");
+    cluster.run_for(Duration::from_secs(6));
+    let call = Watch::new("other".into(), vec![(GroupId(0), LogIndex(1))], 100);
+    let result = cluster.call(follower, Call::Watch(call));
+    result.map(drop).map_err(|failure| failure.kind)
+}
+
+#[test]
+fn watch_fails_at_a_replica_that_applies_nothing() {
+    let stalls: [fn(&mut Cluster, NodeId); 2] = [
+        |cluster, node| cluster.stalled = Some(node),
+        |cluster, node| drop(cluster.hung.insert(node, Vec::new())),
+    ];
+    assert_eq!(watch_at_a_stalled_follower(|_, _| {}), Ok(()));
+    for stall in stalls {
+        assert_eq!(watch_at_a_stalled_follower(stall), Err(ErrorKind::NoLeader));
+        let _planted = Mutant::WatchIgnoresLag.plant();
+        assert_eq!(watch_at_a_stalled_follower(stall), Ok(()));
     }
 }
 

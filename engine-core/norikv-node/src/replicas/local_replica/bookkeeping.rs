@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_types::{LogIndex, NodeId};
+use norikv_types::{LogIndex, Mono, NodeId};
 
 use super::LocalReplica;
 #[cfg(feature = "mutants")]
@@ -35,6 +35,8 @@ pub(crate) struct Bookkeeping {
     pub(crate) led_since: LogIndex,
     /// Where the log ended when this replica last invited a learner.
     pub(crate) invited_at: LogIndex,
+    /// A commit index that a leader has sent, and when. It is replaced only once it is applied.
+    pub(crate) awaited_commit: (LogIndex, Mono),
 }
 
 impl Bookkeeping {
@@ -78,6 +80,20 @@ impl LocalReplica {
             self.bookkeeping = Some(self.bookkeeping().into());
         }
         self.bookkeeping.get_or_insert_default()
+    }
+
+    /// Notes a leader's commit index. The replica's own is never beyond its log, so it does not show
+    /// that the log has stopped growing, as it does on a hung disk or before a snapshot.
+    pub(crate) fn note_leader_commit(&mut self, now: Mono, commit_index: LogIndex) {
+        if commit_index > self.applied.index && self.lagging_since().is_none() {
+            self.bookkeeping_mut().awaited_commit = (commit_index, now);
+        }
+    }
+
+    /// Since when the replica has known of a committed entry that it has not applied.
+    pub(crate) fn lagging_since(&self) -> Option<Mono> {
+        let (index, since) = self.bookkeeping.as_ref()?.awaited_commit;
+        (index > self.applied.index).then_some(since)
     }
 
     /// Notes the configurations among entries that are about to be applied.

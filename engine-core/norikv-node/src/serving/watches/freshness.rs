@@ -2,6 +2,7 @@
 //!
 //! A follower loses a leader that it does not hear, and a leader steps down without a majority.
 //! Both hold for quiesced groups too (`liveness`). So a replica with a leader learns of every write.
+//! It must also apply them: a hung disk or a missing snapshot does not stop the leader's heartbeats.
 //! For a group without a replica here, the batches of its stream or the responses to polls prove the same.
 
 use alloc::collections::BTreeMap;
@@ -16,7 +17,7 @@ use super::streams::Streams;
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
-use crate::replicas::LocalReplicas;
+use crate::replicas::{LocalReplica, LocalReplicas};
 
 #[derive(Debug, Default)]
 pub(crate) struct Freshness {
@@ -64,6 +65,7 @@ impl Freshness {
         let grace = GRACE_MIN.max(cx.config.raft.election_timeout_max * 3);
         let is_stale = |group: &GroupId| match replicas.get(*group) {
             Some(_) if replicas.stuck_at(*group).is_some() => true,
+            Some(replica) if is_lagging(cx.now, replica) => true,
             Some(replica) if replica.leader().is_some() => false,
             // A replica that has just started has reported no change yet.
             Some(_) => {
@@ -83,15 +85,25 @@ impl Freshness {
             return Ok(());
         };
         let own = cx.config.id;
-        let why = match replicas.stuck_at(group) {
-            Some(_) => "has a corrupt copy",
-            None => "cannot reach the leader",
+        let why = match (replicas.stuck_at(group), replicas.get(group)) {
+            (Some(_), _) => "has a corrupt copy",
+            (None, Some(replica)) if is_lagging(cx.now, replica) => "is behind the leader",
+            (None, _) => "cannot reach the leader",
         };
         let message = format!(
             "{own} {why} of {group} and may miss its writes; continue the watch at another node"
         );
         Err(Failure::refused(ErrorKind::NoLeader, message))
     }
+}
+
+/// Whether a committed entry has stayed unapplied for too long.
+pub(super) fn is_lagging(now: Mono, replica: &LocalReplica) -> bool {
+    #[cfg(feature = "mutants")]
+    if mutants::watch_ignores_lag() {
+        return false;
+    }
+    (replica.lagging_since()).is_some_and(|since| now.since(since) >= LAG_MAX)
 }
 
 /// Whether a run of unanswered requests still lasts. It ends when no watch asks any more.
@@ -101,3 +113,5 @@ fn is_recent(now: Mono, last: Mono) -> bool {
 
 /// A watch outlasts an election of this length.
 const GRACE_MIN: Duration = Duration::from_secs(2);
+/// A watch outlasts a slow sync, or a backlog of this length.
+const LAG_MAX: Duration = Duration::from_secs(5);

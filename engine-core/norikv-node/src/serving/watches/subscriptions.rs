@@ -21,6 +21,7 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, Threshold};
 
 use super::REMOTE_WAIT;
 use super::cursor::{Cursor, Feed, State, rotate};
+use super::freshness::is_lagging;
 use super::streams::buffer::cost;
 use crate::base::context::{Context, reply_lane};
 use crate::base::ids::WatchId;
@@ -348,7 +349,7 @@ fn current_leader(cx: &Context, replicas: &LocalReplicas, group: GroupId) -> Opt
     let replica = replicas.get(group)?;
     let applies =
         replica.ready() && replicas.stuck_at(group).is_none() && !replicas.awaits_skip(cx, group);
-    replica.leader().filter(|_| applies)
+    (replica.leader()).filter(|_| applies && !is_lagging(cx.now, replica))
 }
 
 fn may_match(filter: &PrefixSet, entry: &Entry) -> bool {
