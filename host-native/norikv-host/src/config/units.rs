@@ -56,7 +56,7 @@ const TOML_MAX: u64 = i64::MAX.unsigned_abs();
 
 #[test]
 fn every_size_and_duration_of_the_tuning_accepts_units() {
-    let read = toml::from_str::<super::Tuning>;
+    let read = |text: &str| toml::from_str::<super::Tuning>(text);
     for key in super::environment::KEYS {
         let (with_unit, number) = match key.strip_prefix("tuning.") {
             Some("election_timeout_ms") => ("['1s', 2000]", "[1000, 2000]"),
