@@ -375,7 +375,9 @@ fn transport_config(limits: &Limits) -> TransportConfig {
     let mut acknowledgements = AckFrequencyConfig::default();
     acknowledgements
         .ack_eliciting_threshold(VarInt::from_u32(UNACKNOWLEDGED_PACKETS))
-        .max_ack_delay(Some(ACK_DELAY));
+        .max_ack_delay(Some(ACK_DELAY))
+        // Acknowledge a late packet at once. After the usual delay it would already count as lost.
+        .reordering_threshold(VarInt::from_u32(1));
     let mut config = TransportConfig::default();
     config
         .ack_frequency_config(Some(acknowledgements))
