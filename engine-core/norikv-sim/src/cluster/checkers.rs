@@ -24,10 +24,14 @@ pub(crate) struct Checkers {
 
 impl Checkers {
     pub(crate) fn new(config: &SimConfig) -> Self {
+        let accumulates = config.plan.iter().any(|entry| {
+            matches!(entry.action, Action::Task { task, .. } if Task::ACCUMULATING.contains(&task))
+        });
         Self {
             invariants: Invariants::new(config.replication as usize, config.groups),
             convergence: Convergence::default(),
-            has_leases: config.has_leases(), accumulates: config.plan.iter().any(|entry| matches!(entry.action, Action::Task { task, .. } if Task::ACCUMULATING.contains(&task))),
+            has_leases: config.has_leases(),
+            accumulates,
             is_split: false,
             divergent_group: None,
             violation: None,

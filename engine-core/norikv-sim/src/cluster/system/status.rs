@@ -128,7 +128,13 @@ impl Cluster {
                 host.id
             ));
         }
-        map.group_ids().find_map(|group| {
+        // A group stays where it is from when its replicas are found to differ until they are found equal.
+        let is_pinned = |group: &GroupId| {
+            self.checkers.divergent_group == Some(*group)
+                && (self.views().iter()).any(|view| !view.divergences.is_empty())
+        };
+        let mut groups = map.group_ids().filter(|group| !is_pinned(group));
+        groups.find_map(|group| {
             let own = self.checkers.invariants.configuration(group)?;
             placed::misplaced(map, group, own, is_there)
                 .or_else(|| zones::shared(map, group, is_there))
