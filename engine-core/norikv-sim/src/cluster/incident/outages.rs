@@ -144,6 +144,8 @@ impl Script<'_> {
     ///
     /// A group with one affected replica always recovers. With more, only tables count as copies. So a
     /// voter must have intact tables, and each victim an intact log that continues from those tables.
+    /// If that voter's log is corrupt, its tables must be current: it cannot catch up by itself, and a
+    /// victim may release its log before it finds the corruption.
     fn is_covered(&self, disks: &Disks, victims: &[usize], log_victim: Option<usize>) -> bool {
         let has_origins_in_log = self.members().iter().all(|host| {
             let map = self.host(*host).map.as_ref();
@@ -167,9 +169,11 @@ impl Script<'_> {
                 .iter()
                 .copied()
                 .partition(|(host, _)| victims.contains(host));
-            let continues_from = |source: &Stored| {
+            let continues_from = |(source_host, source): &(usize, Stored)| {
                 corrupt.iter().all(|(host, stored)| {
-                    log_victim != Some(*host) && stored.log_start <= source.flushed
+                    log_victim != Some(*host)
+                        && stored.log_start <= source.flushed
+                        && (log_victim != Some(*source_host) || stored.flushed <= source.flushed)
                 })
             };
             holders
@@ -177,9 +181,7 @@ impl Script<'_> {
                 .filter(|(host, _)| is_affected(*host))
                 .count()
                 <= 1
-                || (has_origins_in_log
-                    && is_settled
-                    && intact.iter().any(|(_, source)| continues_from(source)))
+                || (has_origins_in_log && is_settled && intact.iter().any(continues_from))
         })
     }
 
