@@ -20,10 +20,10 @@ def all_responses(cluster: Cluster, driver: Driver) -> None:
     compressed = {"Content-Encoding": "gzip", **VERSION}
     _is_rejected(driver, MockNode(cluster, 200, gzip.compress(b"v"), compressed))
 
-    node = MockNode(cluster, 200, b"v", VERSION, interim_status=103)
+    node = MockNode(cluster, 200, {"version": {"term": 1, "index": 1}}, interim_status=103)
     with serving(node) as endpoint:
         driver.ok("connect", endpoints=endpoint, **SETTINGS)
-        assert driver.value("k") == "v"
+        assert driver.ok("put", key="k", value="v") == "1-1"
     assert len(node.requests) == 1, f"{driver.name} retried after an interim response"
 
 

@@ -134,7 +134,8 @@ def test_only_a_complete_response_is_a_value(
 
 def test_interim_responses_and_their_headers_are_skipped(connect: Connect, node: MakeNode) -> None:
     def script(seen: Seen) -> Answer:
-        seen.connection.sendall(b"HTTP/1.1 100 \r\n\r\nHTTP/1.1 103 \r\nConnection: close\r\n\r\n")
+        seen.connection.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
+        seen.connection.sendall(b"HTTP/1.1 103 Early Hints\r\nContent-Encoding: gzip\r\n\r\n")
         return value(b"first")
 
     store = node(script, value(b"second"))

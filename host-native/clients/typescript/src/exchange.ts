@@ -51,7 +51,10 @@ export class Exchange implements Receiver {
     this.#isStream = true;
     this.#start(send, request);
     while (!this.#head) await this.#progress();
-    if (this.#head.status === 200) return this.#checkEncoding(this.#head.headers);
+    if (this.#head.status === 200) {
+      this.#checkEncoding(this.#head.headers);
+      return;
+    }
     while (this.#state !== "complete") await this.#progress();
     throw this.#rejection(this.#head.status);
   }

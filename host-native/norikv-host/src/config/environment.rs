@@ -166,8 +166,7 @@ fn resembled_key(name: &str) -> Option<&'static str> {
     if KEYS.iter().any(|key| variable(key) == name) {
         return None;
     }
-    let name = name.to_lowercase();
-    let name = name.strip_prefix("norikv_")?;
+    let name = name.to_uppercase().strip_prefix("NORIKV_")?.to_lowercase();
     let stem = |name: &'_ str| {
         let name = name.trim_end_matches("_ms").trim_end_matches("_bytes");
         name.trim_end_matches('s').to_owned()
@@ -178,7 +177,7 @@ fn resembled_key(name: &str) -> Option<&'static str> {
         let short = key
             .trim_start_matches("tuning.")
             .trim_start_matches("telemetry.");
-        stem(short) == stem(name)
+        stem(short) == stem(&name)
     })
 }
 
@@ -202,7 +201,7 @@ fn only_a_variable_that_resembles_a_setting_gets_a_warning() {
         ("NORIKV_MEMORY_BYTES", Some("tuning.memory")),
         ("NORIKV_HEARTBEAT", Some("tuning.heartbeat_ms")),
         ("NORIKV_OTLP", Some("telemetry.otlp")),
-        ("norikv_zone", Some("zone")),
+        ("Norikv_Zone", Some("zone")),
         ("NORIKV_PEER", Some("peers")),
         ("NORIKV_ZONE", None),
         ("NORIKV_TOKEN", None),

@@ -47,7 +47,7 @@ fn each_name_is_logged_once_per_interval_and_their_number_is_bounded() {
     let (mut throttle, now) = (Throttle(BTreeMap::new()), Instant::now());
     assert_eq!(throttle.admit(b"hset", now).as_deref(), Some("HSET"));
     assert_eq!(throttle.admit(b"HSET", now), None);
-    assert_eq!(throttle.admit(b"norikv_0123abcd_secret", now), None);
+    assert_eq!(throttle.admit(b"token_0123abcd_secret", now), None);
     let others = (b'a'..=b'z').filter_map(|letter| throttle.admit(&[letter], now));
     assert_eq!(others.count(), NAMES_MAX - 1);
     assert!(throttle.admit(b"hset", now + INTERVAL).is_some());
