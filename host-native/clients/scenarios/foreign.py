@@ -33,7 +33,8 @@ def _fails_over(cluster: Cluster, driver: Driver, proxy: MockNode) -> None:
     with serving(proxy) as first:
         endpoints = ",".join([first, *cluster.endpoints.values()])
         driver.ok("connect", endpoints=endpoints, **SETTINGS)
-        assert driver.ok("incr", key=key, by="1") == "1"
+        # Outside the watched prefix, since the watch may begin at a follower that lacks this write.
+        assert driver.ok("incr", key=f"count/{key}", by="1") == "1"
         driver.ok("connect", endpoints=endpoints, **SETTINGS)
         driver.ok("watch", prefix=key)
         driver.ok("put", key=key, value="v")
