@@ -3,6 +3,7 @@
 //! **Invariant: a replica that has taken an input is dirty until its Raft is drained.** Its
 //! deadline is registered again after that.
 
+mod announcements;
 mod catching_up;
 mod corruption;
 mod holds;
@@ -24,6 +25,7 @@ use nori_raft::{self as raft, Entries};
 use norikv_protocol::Failure;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
+use self::announcements::Announcements;
 use self::corruption::Corruption;
 use self::holds::Holds;
 pub(crate) use self::local_replica::LocalReplica;
@@ -65,6 +67,7 @@ pub(crate) struct LocalReplicas {
     holds: Holds,
     corruption: Corruption,
     send_windows: SendWindows,
+    announcements: Announcements,
     /// These replicas serve no reads until they have applied these indexes.
     catching_up: BTreeMap<GroupId, LogIndex>,
     /// A replica has started whose origin may not be in the log yet.
@@ -103,6 +106,7 @@ impl LocalReplicas {
             holds: Holds::default(),
             corruption: Corruption::default(),
             send_windows: SendWindows::new(config.raft.peer_inflight_bytes_max),
+            announcements: Announcements::default(),
             catching_up: BTreeMap::new(),
             has_uncopied_origin: false,
         };
@@ -314,7 +318,7 @@ impl LocalReplicas {
 
     /// Sends a Raft's message. Heartbeats, votes and acknowledgements must not wait behind entries.
     pub(crate) fn send(
-        &self,
+        &mut self,
         cx: &mut Context,
         group: GroupId,
         to: NodeId,
@@ -333,7 +337,11 @@ impl LocalReplicas {
             raft::Body::Entries(_) => Lane::Append,
             _ => Lane::Control,
         };
+        let request = self.note_sent(cx.now, (group, to), &message);
         cx.frames.push(to, lane, &Item::Raft { group, message });
+        if let Some(request) = request {
+            cx.frames.push(to, lane, &Item::AwaitsCommit(request));
+        }
     }
 
     /// See [`raft::Raft::excuse_delay`]. Deadlines only move later, and an early timeout is harmless.

@@ -144,8 +144,12 @@ pub(crate) enum Item {
     Changes(Changes),
     /// A step of a repair, or its result.
     Repair(Box<RepairMessage>),
-    /// A step of a comparison of replicas. From cluster version 6 on.
+    /// A step of a comparison of replicas. Like all items below, from cluster version 6 on.
     Verify(Box<VerifyMessage>),
+    /// A follower's watches wait for entries that it has acknowledged.
+    AwaitsCommit(AwaitsCommit),
+    /// The response to `AwaitsCommit`. There may be several, or none.
+    Committed(Committed),
 }
 
 impl Item {
@@ -158,7 +162,7 @@ impl Item {
     /// The number of [`Item::Terms`].
     pub(crate) const TERMS: u16 = 25;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 31;
+    pub(crate) const COUNT: u16 = 33;
 }
 
 /// Names a round in which a node asks for its peers' terms.
@@ -176,6 +180,22 @@ pub(crate) struct ReplicaTerm {
     pub(crate) term: Term,
     /// From a leader that has committed an entry of its term: its commit index, and the voters.
     pub(crate) lead: Option<(LogIndex, Vec<NodeId>)>,
+}
+
+/// Asks a leader for each commit index above `known`, until one reaches `up_to`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct AwaitsCommit {
+    pub(crate) group: GroupId,
+    pub(crate) known: LogIndex,
+    pub(crate) up_to: LogIndex,
+}
+
+/// The commit index of the leader of `term`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Committed {
+    pub(crate) group: GroupId,
+    pub(crate) term: Term,
+    pub(crate) index: LogIndex,
 }
 
 /// The space that a replica takes.

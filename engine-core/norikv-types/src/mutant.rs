@@ -586,8 +586,14 @@ mutants! {
     CommitIgnoresExpiry: "nori-lsm", Storage,
         "commits a transaction although a value that it read has expired";
     /// On a hung disk, it then reports for ever that nothing has changed.
-    WatchIgnoresLag: "norikv-node", Unit,
+    WatchIgnoresLag: "norikv-node", Cluster,
         "continues a watch at a replica that hears its leader but applies nothing";
+    /// The follower then applies entries that another leader may replace.
+    AnnouncesUncommitted: "norikv-node", Cluster,
+        "announces the entries that a follower's watches wait for before they are committed";
+    /// A watch then misses the events between the two positions.
+    StaleHistoryRestored: "norikv-node", Cluster,
+        "restores a watch history that was saved at another position";
 }
 
 #[cfg(all(test, feature = "mutants"))]

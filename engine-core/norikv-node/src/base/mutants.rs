@@ -6,7 +6,7 @@ use norikv_types::{LogIndex, Mutant, Term, WallMs, breaks};
 
 use crate::command::Decided;
 use crate::response::Position;
-use crate::wire::Work;
+use crate::wire::{Committed, Work};
 
 /// Moves a watch's cursor past events that the watch has not read.
 pub(crate) fn watch_skips_unread() -> bool {
@@ -92,6 +92,15 @@ pub(crate) fn watch_ignores_silence() -> bool {
 /// Continues a watch although its replica applies nothing.
 pub(crate) fn watch_ignores_lag() -> bool {
     breaks(Mutant::WatchIgnoresLag)
+}
+
+/// Announces the entries that a follower awaits as committed, although they may not be.
+pub(crate) fn announce_uncommitted(committed: Committed, awaited: LogIndex) -> Committed {
+    let mut announced = committed;
+    if breaks(Mutant::AnnouncesUncommitted) {
+        announced.index = awaited;
+    }
+    announced
 }
 
 /// Ignores the index above which recovered groups continue.

@@ -61,6 +61,7 @@ impl Node {
                 self.start_map_task(goal, requester, deadline);
             }
             Call::Watch(watch) => {
+                self.replicas.note_watch(self.map.version(), deadline);
                 let watch = Watch::of_host(&self.cx, self.map.version(), request, deadline, watch);
                 self.watches.start(&mut self.cx, &self.replicas, watch);
             }

@@ -140,8 +140,7 @@ impl Node {
             Item::Terms(id, terms) => self.term_rounds.handle_report(from, id, terms),
             Item::Pull(pull) => self.watches.handle_pull(cx, replicas, from, pull),
             Item::Changes(changes) => {
-                self.watches
-                    .handle_changes(cx.now, replicas, &self.liveness, from, changes);
+                (self.watches).handle_changes(cx.now, replicas, &self.liveness, from, changes);
             }
             Item::Repair(message) => {
                 self.repair(|repairs, env| repairs.handle_message(env, from, *message));
@@ -149,6 +148,8 @@ impl Node {
             Item::Verify(message) => {
                 self.verify(|verification, env| verification.handle_message(env, from, *message));
             }
+            Item::AwaitsCommit(request) => replicas.handle_awaits_commit(from, request),
+            Item::Committed(committed) => replicas.handle_committed(cx, committed),
             Item::Host { bytes } => cx.outbox.push_back(Output::FromHost { from, bytes }),
         }
     }
