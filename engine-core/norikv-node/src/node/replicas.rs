@@ -228,11 +228,10 @@ impl Node {
         };
         self.liveness.unwatch_leader(&replica);
         self.requests.stop_leading(&self.cx, group);
-        self.watches.abandon_applies(group);
         let reads = self.requests.table().reading(group);
         self.lifecycle
             .start_draining(&self.cx, &replica, is_installing, reads, next);
-        self.watches.note_reset(self.cx.now, group);
+        self.watches.note_removed(self.cx.now, &replica);
         let waiting = self.requests.table().of_group_here(group);
         self.retry_if_safe(waiting, "the replica handling it was removed");
         self.cx.emit_event(next.event(group));

@@ -11,12 +11,14 @@
 //! | is remote | the buffer of a [change stream](streams), which all watches share |
 //! | is remote, and the cursor is older than that buffer | its own pages from a replica, until it has caught up |
 //! | is remote, below cluster version 5 | its own pages, by long polls |
+//! | has lost the events there | its own pages from [another replica](gap) |
 //!
 //! A watch fails while one of its groups has no leader. So a page without events says that nothing has
 //! changed, not only that this node has heard nothing.
 
 mod cursor;
 mod freshness;
+mod gap;
 mod interest;
 mod streams;
 mod subscriptions;
@@ -24,7 +26,6 @@ mod table;
 mod watch;
 
 use alloc::collections::VecDeque;
-use alloc::format;
 use core::time::Duration;
 
 use nori_raft::Entries;
@@ -32,6 +33,7 @@ use norikv_protocol::{Answer, Failure, WatchPage};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use self::freshness::Freshness;
+use self::gap::Peers;
 use self::streams::Streams;
 use self::subscriptions::Subscriptions;
 use self::table::Table;
@@ -43,7 +45,7 @@ use crate::base::context::metrics::CallKind;
 use crate::base::ids::{PendingId, WatchId};
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
-use crate::replicas::LocalReplicas;
+use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::{Changes, Pull};
 
 /// The watches in progress, and the change streams in both directions.
@@ -91,15 +93,21 @@ impl Watches {
             self.subscriptions.advance(cx, replicas);
             return !self.finished.is_empty();
         }
+        let peers = Peers {
+            replicas,
+            liveness,
+            map,
+        };
         while let Some(id) = self.table.runnable.pop_first() {
             match self
                 .table
                 .watch(id)
-                .advance(id, cx, replicas, &mut self.streams, requests)
+                .advance(id, cx, peers, &mut self.streams, requests)
             {
                 Progress::Waiting => {}
                 Progress::AwaitsStream => self.table.awaiting_stream.extend([id]),
                 Progress::Done(page) => self.respond(cx, replicas, id, page),
+                Progress::Failed(failure) => self.end(cx, id, Err(failure)),
             }
         }
         true
@@ -149,10 +157,19 @@ impl Watches {
         self.subscriptions.note_applied(cx.now, group, entries);
     }
 
-    /// As [`note_applied`](Self::note_applied), for a replica that was removed or has skipped entries.
+    /// As [`note_applied`](Self::note_applied), for a replica that has skipped entries.
     pub(crate) fn note_reset(&mut self, now: Mono, group: GroupId) {
-        self.table.note_reset(group);
+        self.table.note_reset(group, None);
         self.subscriptions.note_reset(now, group);
+    }
+
+    /// As [`note_reset`](Self::note_reset), for a replica that was removed. The watches that followed it
+    /// have seen all that it applied, so they need no older history from the other replicas.
+    pub(crate) fn note_removed(&mut self, now: Mono, replica: &LocalReplica) {
+        self.abandon_applies(replica.id);
+        self.table
+            .note_reset(replica.id, Some(replica.applied.index));
+        self.subscriptions.note_reset(now, replica.id);
     }
 
     /// The peer is disconnected or silent.
@@ -299,7 +316,7 @@ impl Watches {
         let failure = match result {
             Ok(Answer::Watched(page)) => {
                 let watch = self.table.watch(id);
-                watch.cursor.move_to(&page.cursor);
+                watch.handle_page(&page);
                 if page.events.is_empty() && watch.goal != Goal::OnePage {
                     self.table.runnable.insert(id);
                 } else {
@@ -307,16 +324,15 @@ impl Watches {
                 }
                 return;
             }
-            Ok(Answer::Compacted { group, oldest }) => {
-                let message = format!("the history of {group} starts at {oldest}");
-                let mut failure = Failure::refused(ErrorKind::Compacted, message);
-                failure.oldest = Some((group, oldest));
-                failure
-            }
+            Ok(Answer::Compacted { group, oldest }) => gap::compacted(group, oldest),
             Ok(_) => Failure::refused(ErrorKind::Internal, "unexpected response to a watch"),
             Err(failure) => failure,
         };
-        self.end(cx, id, Err(failure));
+        if self.table.watch(id).handle_failure(&failure) {
+            self.table.runnable.insert(id);
+        } else {
+            self.end(cx, id, Err(failure));
+        }
     }
 
     fn respond(

@@ -401,7 +401,7 @@ fn choose_source(
         )
 }
 
-fn is_reachable(liveness: &Liveness, node: NodeId) -> bool {
+pub(super) fn is_reachable(liveness: &Liveness, node: NodeId) -> bool {
     !liveness.is_down(node) && !liveness.is_silent(node)
 }
 

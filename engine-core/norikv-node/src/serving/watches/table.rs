@@ -55,8 +55,8 @@ impl Table {
         );
     }
 
-    pub(super) fn note_reset(&mut self, group: GroupId) {
-        self.wake(self.ids(), group, Feed::Replica, None);
+    pub(super) fn note_reset(&mut self, group: GroupId, quiet_up_to: Option<LogIndex>) {
+        self.wake(self.ids(), group, Feed::Replica, quiet_up_to);
     }
 
     pub(super) fn note_streamed(

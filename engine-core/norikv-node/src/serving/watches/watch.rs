@@ -7,11 +7,12 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::WatchPage;
+use norikv_protocol::{Failure, WatchPage};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId};
 
 use super::REMOTE_WAIT;
 use super::cursor::{Cursor, Feed, State, rotate};
+use super::gap::{self, Gap, Peers};
 use super::streams::{Streams, Subscriber, buffer};
 use crate::RequestId;
 use crate::base::context::Context;
@@ -20,7 +21,7 @@ use crate::io::Output;
 use crate::ports::Query;
 use crate::replicas::LocalReplicas;
 use crate::serving::limits::group_of_prefix;
-use crate::serving::requests::{Client, NewRequest, PendingRequest, Requests};
+use crate::serving::requests::{Action, Client, NewRequest, PendingRequest, Requests};
 use crate::wire::{CatchUp, Work};
 
 /// A call or a peer's request that waits for events.
@@ -37,6 +38,8 @@ pub(crate) struct Watch {
     pub(super) remote: RemoteAccess,
     /// It has a local read or a [`CatchUp`] in progress.
     pub(super) is_reading: bool,
+    /// While it has one, it reads nothing else.
+    gap: Option<Box<Gap>>,
 }
 
 /// The receiver of a watch's response.
@@ -73,6 +76,7 @@ pub(super) enum Progress {
     /// As `Waiting`, but a stream does not cover it yet. It must run again after the next batch.
     AwaitsStream,
     Done(WatchPage),
+    Failed(Failure),
 }
 
 /// Where unread events are.
@@ -123,6 +127,7 @@ impl Watch {
                 RemoteAccess::Polls
             },
             is_reading: false,
+            gap: None,
         }
     }
 
@@ -144,6 +149,7 @@ impl Watch {
             goal,
             remote: RemoteAccess::Polls,
             is_reading: false,
+            gap: None,
         };
         match &pending.work {
             Work::Watch {
@@ -189,10 +195,14 @@ impl Watch {
         &mut self,
         id: WatchId,
         cx: &mut Context,
-        replicas: &LocalReplicas,
+        peers: Peers<'_>,
         streams: &mut Streams,
         requests: &mut Requests,
     ) -> Progress {
+        if self.gap.is_some() {
+            return self.ask_for_gap(id, cx, peers, requests);
+        }
+        let replicas = peers.replicas;
         let (mut unread, awaits_stream) = self.locate_unread(cx.now, replicas, streams);
         let is_done = match self.goal {
             Goal::Positions => self.cursor.is_complete(),
@@ -215,7 +225,11 @@ impl Watch {
             let positions = Vec::from_iter(same_origin.map(|(_, position)| position));
             match origin {
                 Origin::Storage => self.read_storage(id, cx, positions),
-                Origin::Peer(_) => self.request_page(id, cx, requests, positions),
+                // The request would fail at once, and be repeated.
+                Origin::Peer(_) if self.deadline <= cx.now => {}
+                Origin::Peer(_) => {
+                    requests.start_later(cx, self.catch_up(id, positions, self.deadline));
+                }
                 Origin::Buffer => {
                     let page = self.read_buffers(cx, streams, &positions);
                     if !page.events.is_empty() {
@@ -229,6 +243,30 @@ impl Watch {
         } else {
             Progress::Waiting
         }
+    }
+
+    /// Moves past a page that a replica has returned.
+    pub(super) fn handle_page(&mut self, page: &WatchPage) {
+        self.cursor.move_to(&page.cursor);
+        // A replica that is behind the position returns it unchanged.
+        self.gap.take_if(|gap| {
+            let is_past = |&(group, index): &_| group == gap.group && index > gap.position;
+            page.cursor.iter().any(is_past)
+        });
+    }
+
+    /// Notes that a read has failed. Returns whether the watch goes on with another replica.
+    pub(super) fn handle_failure(&mut self, failure: &Failure) -> bool {
+        match (&mut self.gap, failure.oldest) {
+            (Some(gap), Some((_, oldest))) => gap.oldest = gap.oldest.min(oldest),
+            // A peer's watch does not search: that peer does. Older nodes do not know the request.
+            (None, Some((group, oldest))) if matches!(self.remote, RemoteAccess::Streams(_)) => {
+                let position = self.cursor.get_mut(group).and_then(|own| own.index);
+                self.gap = position.map(|position| Box::new(Gap::new(group, position, oldest)));
+            }
+            _ => {}
+        }
+        self.gap.is_some()
     }
 
     /// Ends the request that was addressed to `group`.
@@ -376,17 +414,13 @@ impl Watch {
         page
     }
 
-    fn request_page(
+    /// Builds the request for the page after `positions`, and waits for its response.
+    fn catch_up(
         &mut self,
         id: WatchId,
-        cx: &Context,
-        requests: &mut Requests,
         positions: Vec<(GroupId, LogIndex)>,
-    ) {
-        // The request would fail at once, and be repeated.
-        if self.deadline <= cx.now {
-            return;
-        }
+        deadline: Mono,
+    ) -> NewRequest {
         self.is_reading = true;
         self.cursor.set_state(&positions, State::Requested);
         let (addressed, _) = positions[0];
@@ -396,10 +430,29 @@ impl Watch {
             limit: self.limit,
             expiries: self.wants_expiries,
         }));
-        requests.start_later(
-            cx,
-            NewRequest::new(addressed, work, Client::Watch(id), self.deadline),
-        );
+        NewRequest::new(addressed, work, Client::Watch(id), deadline)
+    }
+
+    fn ask_for_gap(
+        &mut self,
+        id: WatchId,
+        cx: &Context,
+        peers: Peers<'_>,
+        requests: &mut Requests,
+    ) -> Progress {
+        let gap = self.gap.as_mut().expect("the caller has checked");
+        if self.is_reading || self.deadline <= cx.now {
+            return Progress::Waiting;
+        }
+        let Some(peer) = gap.next_replica(cx, peers) else {
+            return Progress::Failed(gap::compacted(gap.group, gap.oldest));
+        };
+        let positions = Vec::from([(gap.group, gap.position)]);
+        // A replica that does not respond must leave time for the others.
+        let request = self.catch_up(id, positions, self.deadline.min(cx.now + REMOTE_WAIT));
+        let request = requests.insert(cx, request);
+        requests.defer(request, Action::Forward(peer));
+        Progress::Waiting
     }
 
     fn poll_remote_groups(
