@@ -447,6 +447,16 @@ pub struct SessionId(pub u64);
 
 impl SessionId {
     const SKIP: u64 = 1 << 63;
+    const WITH_HISTORY: u64 = 1 << 62;
+
+    pub(crate) const fn with_history(self) -> Self {
+        Self(self.0 | Self::WITH_HISTORY)
+    }
+
+    /// Whether its export is a [`Storage::export_with_history`](crate::ports::Storage::export_with_history).
+    pub(crate) const fn has_history(self) -> bool {
+        self.0 & Self::WITH_HISTORY != 0
+    }
 
     pub(crate) fn skip_of(group: GroupId) -> Self {
         Self(Self::SKIP | u64::from(group.0))

@@ -44,6 +44,7 @@ mod supplied;
 mod traces;
 pub mod transport;
 mod volume;
+mod watch_history;
 mod workers;
 
 #[expect(deprecated, reason = "the released type stays available")]

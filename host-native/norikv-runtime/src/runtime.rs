@@ -84,6 +84,8 @@ impl Runtime {
         shared.set_access(machine.access());
         shared.set_directories(&machine);
 
+        stores.restore_watch_history();
+
         // Only now: attaching may disconnect an earlier start of this node.
         let to = inbox.clone();
         let sink = Box::new(move |inbound| to.put(Message::Peer(inbound)));

@@ -8,6 +8,7 @@
 //! <data_dir>/identity       the node and cluster that own the data
 //! <data_dir>/last-segment   how far the log had come at the last start
 //! <data_dir>/map            the node's latest copy of the cluster map
+//! <data_dir>/watch-history  recent events, from a clean stop until the next start
 //! <data_dir>/ballast        takes space that the node frees on a full disk
 //! <data_dir>/log/           the replicated log of all groups
 //! <data_dir>/data/          the storage
@@ -35,7 +36,7 @@ use crate::identity::{DATA, Identity, LOG, LOST_AND_FOUND};
 use crate::log_guard::LogGuard;
 use crate::small_files::SmallFiles;
 use crate::volume::Volume;
-use crate::{Error, Settings, kept_map, supplied};
+use crate::{Error, Settings, kept_map, supplied, watch_history};
 
 /// Durably records in the data directory whether the node founds the cluster or joins it.
 pub(crate) type Settle = Arc<dyn Fn(&Directory) -> Result<(), PortError> + Send + Sync>;
@@ -290,12 +291,18 @@ impl Stores {
         })
     }
 
-    /// Marks the log as cleanly closed and releases the directory.
+    pub(crate) fn restore_watch_history(&self) {
+        watch_history::restore(&self.directory, self.identity.id, &*self.storage);
+    }
+
+    /// Marks the log as cleanly closed, saves the watch history and releases the directory.
     pub(crate) fn close(self) -> Result<(), Error> {
-        match &self.wal {
-            Some(wal) => wal.close().map_err(|source| self.failed(source)),
-            None => Ok(()),
+        if let Some(wal) = &self.wal {
+            wal.close().map_err(|source| self.failed(source))?;
         }
+        let save = || watch_history::save(&self.directory, self.identity.id, &*self.storage);
+        self.disk_calls.time(save);
+        Ok(())
     }
 }
 

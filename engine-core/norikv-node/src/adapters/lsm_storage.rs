@@ -18,6 +18,7 @@ mod group_states;
 mod hints;
 mod histories;
 mod history;
+mod history_copies;
 mod indexer;
 mod locked;
 mod lsm_view;
@@ -61,7 +62,7 @@ use crate::state_machine::{
     encode_group, for_each_lookup, group_key, index_mark_key, index_range, metadata_range,
     needs_index, only, reads_only_cached,
 };
-use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
+use crate::{Beginning, DirectoryId, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
 use self::apply::Spare;
 use self::checkpoints::Checkpoints;
@@ -298,6 +299,19 @@ impl Inner {
             Some(replica) => replica,
             None => panic!("{group} is not of this plan"),
         }
+    }
+
+    fn export(&self, group: GroupId) -> Result<LsmExport, PortError> {
+        let groups = [group];
+        let view = self.view(&groups);
+        self.replica(group).check_usable(group)?;
+        if let Some(hole) = self.holes_in(group, &self.holes()).pop() {
+            return Err(from_lsm(hole.error));
+        }
+        let record = view.group(group)?.record;
+        #[cfg(feature = "mutants")]
+        let record = mutants::older_record(&view, group).unwrap_or(record);
+        Ok(LsmExport::new(&view, group, record, self.ranges(group)))
     }
 
     /// Replaces `ranges` and the index's marks of `groups` with `entries`, durably. The groups then have
@@ -645,17 +659,23 @@ impl Storage for LsmStorage {
     }
 
     fn export(&self, group: GroupId) -> Result<Box<dyn Export>, PortError> {
-        let groups = [group];
-        let view = self.inner.view(&groups);
-        self.inner.replica(group).check_usable(group)?;
-        if let Some(hole) = self.inner.holes_in(group, &self.inner.holes()).pop() {
-            return Err(from_lsm(hole.error));
-        }
-        let record = view.group(group)?.record;
-        #[cfg(feature = "mutants")]
-        let record = mutants::older_record(&view, group).unwrap_or(record);
-        let ranges = self.inner.ranges(group);
-        Ok(Box::new(LsmExport::new(&view, group, record, ranges)))
+        Ok(Box::new(self.inner.export(group)?))
+    }
+
+    fn export_with_history(&self, group: GroupId) -> Result<Box<dyn Export>, PortError> {
+        // Without an apply in between, the history ends exactly at the export.
+        let _no_apply = self.inner.replica(group).index.state.lock();
+        let export = self.inner.export(group)?;
+        let history = self.inner.copy_history(group).unwrap_or_default();
+        Ok(Box::new(export.with_history(history.into())))
+    }
+
+    fn save_history(&self, directory: DirectoryId) -> Option<Vec<u8>> {
+        self.inner.save_histories(directory)
+    }
+
+    fn restore_history(&self, directory: DirectoryId, saved: &[u8]) {
+        self.inner.restore_histories(directory, saved);
     }
 
     fn stage(&self, group: GroupId) -> Result<Box<dyn Staging>, PortError> {

@@ -35,7 +35,12 @@ impl SnapshotWorker {
     pub fn run(&mut self, task: &SnapshotTask) -> Option<Input> {
         match *task {
             SnapshotTask::Export { session, group } => {
-                let result = self.storage.export(group).map(|export| {
+                let export = if session.has_history() {
+                    self.storage.export_with_history(group)
+                } else {
+                    self.storage.export(group)
+                };
+                let result = export.map(|export| {
                     let at = export.at();
                     self.exports.insert(session, export);
                     at

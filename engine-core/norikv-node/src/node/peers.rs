@@ -103,7 +103,7 @@ impl Node {
             Item::Reply(reply) => self.handle_reply(from, reply),
             Item::Blocked { boot, token } => self.requests.handle_blocked(cx, boot, token),
             Item::Chunk(chunk) => self.snapshots.handle_chunk(cx, from, chunk),
-            Item::Fetch(fetch) => self.snapshots.handle_fetch(cx, replicas, from, &fetch),
+            Item::Fetch(it) => (self.snapshots).handle_fetch(cx, replicas, version, from, &it),
             Item::Alive { boot } => self.liveness.handle_alive(cx, replicas, from, boot),
             Item::NoReplica { group, boot } => self
                 .lifecycle

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{PrefixSet, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse};
 use crate::command::Decided;
-use crate::{Beginning, Chunk, PortError};
+use crate::{Beginning, Chunk, DirectoryId, PortError};
 
 /// Applies commands, answers queries, exports and installs whole groups.
 ///
@@ -241,6 +241,28 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// # Errors
     /// I/O.
     fn export(&self, group: GroupId) -> Result<Box<dyn Export>, PortError>;
+
+    /// Like [`export`](Self::export), with the group's recent events, so that watches can continue at the
+    /// receiver. Nodes ask for it from cluster version 6 on. By default it has none.
+    ///
+    /// # Errors
+    /// I/O.
+    fn export_with_history(&self, group: GroupId) -> Result<Box<dyn Export>, PortError> {
+        self.export(group)
+    }
+
+    /// The recent events of all groups, if there are any. A host stores them when it stops, after the
+    /// last flush.
+    fn save_history(&self, directory: DirectoryId) -> Option<Vec<u8>> {
+        let _ = directory;
+        None
+    }
+
+    /// Takes what [`save_history`](Self::save_history) returned, before the first apply. The bytes may be
+    /// corrupt, outdated or from another `directory`; they must then be ignored.
+    fn restore_history(&self, directory: DirectoryId, saved: &[u8]) {
+        let _ = (directory, saved);
+    }
 
     /// Opens a staging area for an incoming snapshot of `group`. It uses bounded memory. A snapshot
     /// that is not installed is deleted on drop, or at the next start.

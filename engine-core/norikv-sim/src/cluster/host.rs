@@ -82,6 +82,9 @@ pub(crate) struct Host {
     pub(crate) directory: Directory,
     /// The log's newest segment at the last start, as recorded outside the log.
     pub(crate) last_segment: Option<u64>,
+    /// The watch history of the last process that was killed. Unlike a real host, this one saves it without
+    /// a flush and never deletes it, so it is often outdated or from a lost disk.
+    watch_history: Vec<u8>,
     /// The newest map that its disks keep.
     pub(crate) map: Option<ClusterMap>,
     /// Its configuration names a node that the cluster does not have.
@@ -222,6 +225,7 @@ impl Host {
             is_log_deleted: false,
             directory: Directory::new(DirectoryId(id.0)),
             last_segment: None,
+            watch_history: Vec::new(),
             map: None,
             misconfigured: false,
             disk_failing: false,
@@ -354,6 +358,7 @@ impl Host {
             storage
         });
         let storage = Arc::clone(&lsm) as Arc<dyn Storage>;
+        storage.restore_history(self.directory.id, &self.watch_history);
         let mut found = Vec::new();
         for group in &groups {
             found.push((*group, log.restore(*group)?));
@@ -531,6 +536,11 @@ impl Host {
             self.log_disk.crash(prng);
             self.data_disk.crash(prng);
         } else {
+            if let Some(saved) =
+                (process.as_ref()).and_then(|it| it.storage.save_history(self.directory.id))
+            {
+                self.watch_history = saved;
+            }
             // A process that dies does not clean up.
             self.log_disk.power_off();
             self.data_disk.power_off();

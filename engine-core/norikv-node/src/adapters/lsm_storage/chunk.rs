@@ -1,8 +1,8 @@
 //! The wire format of a snapshot's chunks.
 //!
 //! **Invariant: a chunk has a checksum, and names its group, its export and its number.** An export
-//! is named by its (term, index). Chunks of two exports of one (term, index) may be mixed: their
-//! content is the same.
+//! is named by its (term, index). Two exports of one (term, index) have the same records, but
+//! the watch history after those may differ.
 //!
 //! Layout, little-endian: magic `NKVS` ‖ format u8 (1) ‖ last u8 (0 or 1) ‖ zero u16 ‖ group u32 ‖
 //! number u32 ‖ term u64 ‖ index u64 ‖ items length u32 ‖ items ‖ CRC-32 u32 of all preceding

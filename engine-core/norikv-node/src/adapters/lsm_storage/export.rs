@@ -1,5 +1,6 @@
 //! The export of a group.
 
+use alloc::collections::VecDeque;
 use core::ops::Range;
 
 use bytes::Bytes;
@@ -11,15 +12,18 @@ use crate::state_machine::{Cursor, GroupRecord, StateView, expiry_of, group_key,
 use crate::{Chunk, Export, PortError, PortErrorKind};
 
 use super::chunk::{ChunkHead, ChunkWriter, item_bytes};
+use super::history_copies;
 use super::lsm_view::{LsmCursor, LsmView};
 use super::record_item;
 
 /// Reads a group's records from one snapshot of the LSM, which it holds open.
 ///
-/// **Invariant: the same state gives the same chunks.**
+/// **Invariant: the same state gives the same chunks**, unless they carry the watch history.
 #[derive(Debug)]
 pub(super) struct LsmExport {
     records: LiveRecords,
+    /// The items after the records.
+    history: VecDeque<(Bytes, Bytes)>,
     /// The item that did not fit into the previous chunk.
     waiting: Option<(Bytes, Bytes)>,
     /// The number of the next chunk.
@@ -50,16 +54,22 @@ impl LsmExport {
     ) -> Self {
         Self {
             records: LiveRecords::new(view, group, record, ranges, &Bytes::new()),
+            history: VecDeque::new(),
             waiting: None,
             number: 0,
             ended: false,
         }
     }
 
+    pub(super) fn with_history(mut self, copy: Bytes) -> Self {
+        self.history.extend(history_copies::snapshot_items(copy));
+        self
+    }
+
     fn next_item(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
         match self.waiting.take() {
             Some(item) => Ok(Some(item)),
-            None => self.records.next(),
+            None => Ok(self.records.next()?.or_else(|| self.history.pop_front())),
         }
     }
 }

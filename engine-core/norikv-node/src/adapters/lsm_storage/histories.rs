@@ -55,6 +55,14 @@ impl Histories {
         }
     }
 
+    pub(super) fn read<T>(&self, group: GroupId, read: impl FnOnce(&History) -> T) -> T {
+        read(&self.by_group[&group].history.lock())
+    }
+
+    pub(super) const fn bytes_max(&self) -> u64 {
+        self.bytes_max
+    }
+
     /// Collects the events after each position until the page is full. Groups that no longer fit in
     /// the page keep their position.
     pub(super) fn watch(

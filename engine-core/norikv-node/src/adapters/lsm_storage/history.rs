@@ -2,7 +2,7 @@
 //!
 //! **Invariant: a watch gets every event after its position, or is refused.** Events are evicted in
 //! the order of the log, an index at a time; those of the newest index always stay. A restart or an
-//! installed snapshot drops all events.
+//! installed snapshot drops all events, unless it comes with [a copy](super::history_copies).
 
 mod evicted;
 
@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 
 use norikv_protocol::WatchEvent;
 use norikv_types::LogIndex;
+use serde::{Deserialize, Serialize};
 
 use self::evicted::Evicted;
 #[cfg(feature = "mutants")]
@@ -19,12 +20,15 @@ use crate::ports::PrefixSet;
 use crate::response::event_bytes;
 
 /// The latest events of one group.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(from = "Stored")]
 pub(super) struct History {
     events: VecDeque<WatchEvent>,
     /// The bytes of `events`.
+    #[serde(skip)]
     bytes: u64,
     /// The bytes of the events with the newest index.
+    #[serde(skip)]
     newest_bytes: u64,
     /// The indexes whose events are expiries.
     expiries: BTreeSet<LogIndex>,
@@ -32,6 +36,29 @@ pub(super) struct History {
     /// Apart from the others, since only a watch that asks for them has lost them.
     evicted_expiries: Evicted,
     seen: LogIndex,
+}
+
+/// A serialised [`History`], which lacks the sizes.
+#[derive(Deserialize)]
+struct Stored {
+    events: Vec<WatchEvent>,
+    expiries: BTreeSet<LogIndex>,
+    evicted: Evicted,
+    evicted_expiries: Evicted,
+    seen: LogIndex,
+}
+
+impl From<Stored> for History {
+    fn from(stored: Stored) -> Self {
+        let mut history = Self {
+            expiries: stored.expiries,
+            evicted: stored.evicted,
+            evicted_expiries: stored.evicted_expiries,
+            ..Self::new(LogIndex(0))
+        };
+        history.add(stored.events, stored.seen);
+        history
+    }
 }
 
 /// The events that a watch asks for.
@@ -90,12 +117,21 @@ impl History {
 
     /// Drops everything: a snapshot replaced the entries up to `at`.
     pub(super) fn reset(&mut self, at: LogIndex) {
+        self.replace(Self::new(at));
+    }
+
+    pub(super) fn replace(&mut self, other: Self) {
         #[cfg(feature = "mutants")]
         if mutants::watches_over_snapshot() {
-            self.seen = at;
+            self.seen = other.seen;
             return;
         }
-        *self = Self::new(at);
+        *self = other;
+    }
+
+    /// The last index that it covers.
+    pub(super) const fn end(&self) -> LogIndex {
+        self.seen
     }
 
     /// Adds the events of the entries up to `applied`.

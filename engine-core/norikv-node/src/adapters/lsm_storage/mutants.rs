@@ -20,6 +20,11 @@ pub(super) fn watches_over_snapshot() -> bool {
     breaks(Mutant::WatchOverSnapshot)
 }
 
+/// Adopts a copy of the history although the group has moved on since.
+pub(super) fn restores_stale_history() -> bool {
+    breaks(Mutant::StaleHistoryRestored)
+}
+
 /// Expires values by this replica's clock instead of the replicated time.
 pub(super) fn at_local_time(record: GroupRecord, clock: &dyn Clock) -> Option<GroupRecord> {
     breaks(Mutant::ExpiryByLocalClock).then(|| GroupRecord {

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::ToString;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_env::sync::Ordering;
@@ -14,10 +15,9 @@ use crate::state_machine::{
 };
 use crate::{PortError, PortErrorKind, Staging};
 
-use super::Inner;
-use super::chunk;
 use super::errors::from_lsm;
 use super::spool::Spool;
+use super::{Inner, chunk, history_copies};
 
 /// Chunks of a snapshot, kept in the LSM's store until they are installed.
 ///
@@ -83,7 +83,8 @@ impl LsmStaging {
                 head.at
             )));
         }
-        let ranges = self.inner.ranges(self.group);
+        let [metadata, data] = self.inner.ranges(self.group);
+        let ranges = [metadata, data, history_copies::snapshot_keys()];
         let mut last = self.last_key.take();
         while let Some((key, value)) = items
             .next()
@@ -116,6 +117,21 @@ impl LsmStaging {
         } else {
             Ok(())
         }
+    }
+
+    /// Takes the next record. The items after the last one are appended to `history`.
+    fn pop_record(&mut self, history: &mut Vec<u8>) -> Result<Option<(Bytes, Bytes)>, PortError> {
+        // The events of the newest entry come on top of the budget. A truncated copy is ignored.
+        let bytes_max = self.inner.histories.bytes_max() + nori_lsm::BATCH_BYTES_MAX as u64;
+        while let Some((key, value)) = self.spool.pop_item()? {
+            if !history_copies::snapshot_keys().contains(&key) {
+                return Ok(Some((key, value)));
+            }
+            if history.len() as u64 <= bytes_max {
+                history.extend_from_slice(&value);
+            }
+        }
+        Ok(None)
     }
 
     /// Rejects a snapshot below the applied index, unless the replica is suspended. The node has then checked
@@ -186,21 +202,20 @@ impl Staging for LsmStaging {
         }
         self.check_discards()?;
         self.prepare_rewind(record)?;
-        let mut failed = None;
-        let ranges = self.inner.ranges(self.group);
+        let (inner, group, discards) = (Arc::clone(&self.inner), self.group, self.discards);
+        let (mut failed, mut history) = (None, Vec::new());
         let items = &mut || {
-            self.spool.pop_item().map_err(|error| {
+            self.pop_record(&mut history).map_err(|error| {
                 failed = Some(error);
                 // This error only aborts the replacement. The caller gets `failed`.
                 nori_lsm::Error::Stalled
             })
         };
-        let replaced = self
-            .inner
-            .replace(&[self.group], ranges, items, record, self.discards);
+        let replaced = inner.replace(&[group], inner.ranges(group), items, record, discards);
         match (replaced, failed) {
             (Ok(()), None) => {
-                self.inner.expiry_filter.flushed(self.group, record.stamp);
+                inner.expiry_filter.flushed(group, record.stamp);
+                inner.adopt_history(group, &history);
                 Ok(())
             }
             (_, Some(error)) => Err(error),

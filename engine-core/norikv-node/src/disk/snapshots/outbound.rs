@@ -87,6 +87,7 @@ impl Snapshots {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
+        cluster_version: u16,
         from: NodeId,
         fetch: &SnapshotFetch,
     ) {
@@ -118,14 +119,24 @@ impl Snapshots {
                 if applied < fetch.at_least.max(LogIndex(1)) {
                     return refuse_fetch(cx, from, fetch.group, fetch.stream);
                 }
-                self.begin_export(cx, from, fetch)
+                let mut session = self.next_session();
+                if cluster_version >= HISTORY_VERSION_MIN {
+                    session = session.with_history();
+                }
+                self.begin_export(cx, session, from, fetch);
+                session
             }
         };
         self.grant_credit(cx, session, fetch);
     }
 
-    fn begin_export(&mut self, cx: &Context, to: NodeId, fetch: &SnapshotFetch) -> SessionId {
-        let session = self.next_session();
+    fn begin_export(
+        &mut self,
+        cx: &Context,
+        session: SessionId,
+        to: NodeId,
+        fetch: &SnapshotFetch,
+    ) {
         self.outbound.insert(
             session,
             Outbound {
@@ -143,7 +154,6 @@ impl Snapshots {
                 stall_checked: cx.now,
             },
         );
-        session
     }
 
     /// Drops the chunks before `fetch.next`, which the receiver has, and sends those before
@@ -378,3 +388,6 @@ fn refuse_fetch(cx: &mut Context, to: NodeId, group: GroupId, stream: StreamId) 
     let item = Item::NoExport(NoExport { group, stream });
     cx.frames.push(to, Lane::Snapshot, &item);
 }
+
+/// The first cluster version in which every member accepts the watch history in a snapshot.
+const HISTORY_VERSION_MIN: u16 = 6;

@@ -6,11 +6,12 @@
 use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Threshold};
+use serde::{Deserialize, Serialize};
 
 use super::Keys;
 
 /// The prefixes of a group's evicted events.
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Evicted {
     floor: LogIndex,
     /// Prefixes only get shorter, so the summary starts anew from time to time.
@@ -21,7 +22,7 @@ pub(super) struct Evicted {
 }
 
 /// Sorted prefixes with the last index of each. None begins with another.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 struct Prefixes(Vec<(Vec<u8>, LogIndex)>);
 
 impl Evicted {
