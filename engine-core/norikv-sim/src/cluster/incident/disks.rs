@@ -28,7 +28,7 @@ impl Script<'_> {
         if !has_majority {
             hung.extend(sound.drain(1..));
         }
-        let began = self.now();
+        let (began, cursor) = (self.now(), self.newest_cursor());
         for host in &hung {
             self.host_mut(*host).hung = Some(worker);
         }
@@ -39,6 +39,7 @@ impl Script<'_> {
         } else {
             if has_majority {
                 self.must_serve_again(&sound, began);
+                self.must_watch_writes(host, cursor);
             } else {
                 // In a run without clients, these calls are the first to hang.
                 let _any = self.find_outage(&sound, began + OUTAGE_MAX / 10);

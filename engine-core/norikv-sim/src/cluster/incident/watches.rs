@@ -64,5 +64,6 @@ impl Script<'_> {
     }
 }
 
-/// How long a watch may go on without the writes.
-const TIMEOUT: Duration = Duration::from_secs(6);
+/// How long a watch may go on without the writes. A replica may lag for five seconds, and the call that
+/// is waiting by then ends only at its deadline.
+const TIMEOUT: Duration = Duration::from_secs(8);
