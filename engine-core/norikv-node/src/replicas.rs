@@ -358,12 +358,13 @@ impl LocalReplicas {
         }
     }
 
-    /// Registers the deadline of a drained Raft. Returns the replica.
-    pub(crate) fn update_timers(
+    /// Announces the commit index of a drained Raft, and registers its deadline. Returns the replica.
+    pub(crate) fn finish_drain(
         &mut self,
-        cx: &Context,
+        cx: &mut Context,
         group: GroupId,
     ) -> Option<&mut LocalReplica> {
+        self.announce_commit(cx, group);
         let replica = self.by_group.get_mut(&group)?;
         let deadline = replica.raft.poll_timeout().unwrap_or(Mono::MAX);
         let before = core::mem::replace(&mut replica.deadline, deadline);

@@ -61,9 +61,8 @@ impl Node {
                 self.start_map_task(goal, requester, deadline);
             }
             Call::Watch(watch) => {
-                self.replicas.note_watch(self.map.version(), deadline);
-                let watch = Watch::of_host(&self.cx, self.map.version(), request, deadline, watch);
-                self.watches.start(&mut self.cx, &self.replicas, watch);
+                let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+                (self.watches).handle_call(cx, replicas, &self.map, (request, deadline), watch);
             }
             Call::Scan(scan) => self.scatter(|scans, cx, routes, _| {
                 scans.start(cx, routes, version, (request, source), scan, deadline)

@@ -21,9 +21,8 @@ impl Node {
         while let Some(output) = self.replicas.poll_output(group) {
             self.raft_output(group, output);
         }
-        self.replicas.announce_commit(&mut self.cx, group);
         self.snapshots.drop_refused(&mut self.cx, group);
-        if let Some(replica) = self.replicas.update_timers(&self.cx, group) {
+        if let Some(replica) = self.replicas.finish_drain(&mut self.cx, group) {
             self.liveness.watch_leader(&self.cx, replica);
         }
     }

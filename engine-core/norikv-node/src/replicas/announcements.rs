@@ -88,7 +88,7 @@ impl LocalReplicas {
     }
 
     /// Answers the requests to a drained Raft. Its appends have gone out, so none is about to carry the index.
-    pub(crate) fn announce_commit(&mut self, cx: &mut Context, group: GroupId) {
+    pub(super) fn announce_commit(&mut self, cx: &mut Context, group: GroupId) {
         if self.announcements.awaited.is_empty() {
             return;
         }

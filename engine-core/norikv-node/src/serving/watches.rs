@@ -40,6 +40,7 @@ use self::table::Table;
 pub(crate) use self::watch::Watch;
 use self::watch::{Goal, Progress, RemoteAccess, WatchClient};
 use super::requests::Requests;
+use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
 use crate::base::ids::{PendingId, WatchId};
@@ -64,6 +65,20 @@ pub(crate) struct Watches {
 }
 
 impl Watches {
+    /// Starts the watch of a host's caller.
+    pub(crate) fn handle_call(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        map: &MapCopy,
+        (request, deadline): (RequestId, Mono),
+        call: norikv_protocol::Watch,
+    ) {
+        replicas.note_watch(map.version(), deadline);
+        let watch = Watch::of_host(cx, map.version(), request, deadline, call);
+        self.start(cx, replicas, watch);
+    }
+
     /// Registers a watch. It runs at the next [`advance`](Self::advance).
     pub(crate) fn start(&mut self, cx: &mut Context, replicas: &LocalReplicas, watch: Watch) {
         let freshness = self
@@ -99,11 +114,14 @@ impl Watches {
             map,
         };
         while let Some(id) = self.table.runnable.pop_first() {
-            match self
-                .table
-                .watch(id)
-                .advance(id, cx, peers, &mut self.streams, requests)
-            {
+            match self.table.watch(id).advance(
+                id,
+                cx,
+                peers,
+                &mut self.streams,
+                &mut self.freshness,
+                requests,
+            ) {
                 Progress::Waiting => {}
                 Progress::AwaitsStream => self.table.awaiting_stream.extend([id]),
                 Progress::Done(page) => self.respond(cx, replicas, id, page),
@@ -217,6 +235,7 @@ impl Watches {
         id: WatchId,
         mut result: Result<Answer, Failure>,
     ) {
+        self.freshness.reads.remove(&id);
         if let Ok(Answer::Watched(page)) = &mut result {
             for event in &mut page.events {
                 replicas.offset_of(cx, event.group).remove_from_event(event);

@@ -55,4 +55,5 @@ mod stalls;
 mod transactions;
 mod transfers;
 mod turns;
+mod watch_continuity;
 mod watchers;

@@ -122,7 +122,7 @@ impl LsmStaging {
     /// Takes the next record. The items after the last one are appended to `history`.
     fn pop_record(&mut self, history: &mut Vec<u8>) -> Result<Option<(Bytes, Bytes)>, PortError> {
         // The events of the newest entry come on top of the budget. A truncated copy is ignored.
-        let bytes_max = self.inner.histories.bytes_max() + nori_lsm::BATCH_BYTES_MAX as u64;
+        let bytes_max = self.inner.histories.bytes_max() + NEWEST_EVENTS_BYTES_MAX;
         while let Some((key, value)) = self.spool.pop_item()? {
             if !history_copies::snapshot_keys().contains(&key) {
                 return Ok(Some((key, value)));
@@ -227,3 +227,5 @@ impl Staging for LsmStaging {
 fn bad_snapshot(detail: impl Into<alloc::string::String>) -> PortError {
     PortError::new(PortErrorKind::BadSnapshot, detail)
 }
+
+const NEWEST_EVENTS_BYTES_MAX: u64 = 8 << 20;

@@ -15,6 +15,7 @@ use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 use super::REMOTE_WAIT;
 use super::streams::Streams;
 use crate::base::context::Context;
+use crate::base::ids::WatchId;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::replicas::{LocalReplica, LocalReplicas};
@@ -25,6 +26,8 @@ pub(crate) struct Freshness {
     leaderless: BTreeMap<GroupId, Mono>,
     /// The first and the last of a run of requests that no remote replica has answered.
     unanswered: BTreeMap<GroupId, (Mono, Mono)>,
+    /// When each read of the storage in progress began. A read may outlast its watch.
+    pub(super) reads: BTreeMap<WatchId, Mono>,
 }
 
 impl Freshness {
@@ -59,6 +62,14 @@ impl Freshness {
         if mutants::watch_ignores_silence() {
             return Ok(());
         }
+        let own = cx.config.id;
+        // A read that hangs soon has the lowest id.
+        if (self.reads.first_key_value()).is_some_and(|(_, began)| cx.now.since(*began) >= LAG_MAX)
+        {
+            let message =
+                format!("{own} cannot read its storage; continue the watch at another node");
+            return Err(Failure::refused(ErrorKind::NoLeader, message));
+        }
         self.leaderless.retain(|group, _| replicas.contains(*group));
         self.unanswered
             .retain(|_, (_, last)| is_recent(cx.now, *last));
@@ -84,14 +95,13 @@ impl Freshness {
         let Some(group) = groups.find(is_stale) else {
             return Ok(());
         };
-        let own = cx.config.id;
-        let why = match (replicas.stuck_at(group), replicas.get(group)) {
+        let reason = match (replicas.stuck_at(group), replicas.get(group)) {
             (Some(_), _) => "has a corrupt copy",
             (None, Some(replica)) if is_lagging(cx.now, replica) => "is behind the leader",
             (None, _) => "cannot reach the leader",
         };
         let message = format!(
-            "{own} {why} of {group} and may miss its writes; continue the watch at another node"
+            "{own} {reason} of {group} and may miss its writes; continue the watch at another node"
         );
         Err(Failure::refused(ErrorKind::NoLeader, message))
     }

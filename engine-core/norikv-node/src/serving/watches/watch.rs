@@ -12,6 +12,7 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId};
 
 use super::REMOTE_WAIT;
 use super::cursor::{Cursor, Feed, State, rotate};
+use super::freshness::Freshness;
 use super::gap::{self, Gap, Peers};
 use super::streams::{Streams, Subscriber, buffer};
 use crate::RequestId;
@@ -93,7 +94,7 @@ type Unread = (Origin, (GroupId, LogIndex));
 
 impl Watch {
     /// A host's caller watches every group.
-    pub(crate) fn of_host(
+    pub(super) fn of_host(
         cx: &Context,
         cluster_version: u16,
         request: RequestId,
@@ -197,6 +198,7 @@ impl Watch {
         cx: &mut Context,
         peers: Peers<'_>,
         streams: &mut Streams,
+        freshness: &mut Freshness,
         requests: &mut Requests,
     ) -> Progress {
         if self.gap.is_some() {
@@ -224,7 +226,10 @@ impl Watch {
             let same_origin = unread.extract_if(.., |(other, _)| *other == origin);
             let positions = Vec::from_iter(same_origin.map(|(_, position)| position));
             match origin {
-                Origin::Storage => self.read_storage(id, cx, positions),
+                Origin::Storage => {
+                    freshness.reads.insert(id, cx.now);
+                    self.read_storage(id, cx, positions);
+                }
                 // The request would fail at once, and be repeated.
                 Origin::Peer(_) if self.deadline <= cx.now => {}
                 Origin::Peer(_) => {

@@ -1,6 +1,8 @@
 //! The events that watchers get of applied entries.
 
+use crate::DirectoryId;
 use crate::adapters::lsm_storage::history::{Filter, Keys};
+use crate::ports::repair::Step;
 use norikv_protocol::{Change, WatchEvent};
 
 use super::*;
@@ -104,6 +106,60 @@ fn watch_from_before_snapshot_or_restart_is_answered_as_compacted() {
     target.flush();
     target.reopen();
     assert_eq!(gone(&target, 199), (GROUP, 200));
+}
+
+#[test]
+fn saved_history_is_restored_only_intact_and_for_the_same_directory_and_state() {
+    let (log, own) = (log_without_expiry(6, 41), DirectoryId(1));
+    let mut replica = Replica::new();
+    replica.storage.apply(GROUP, &log[..40]).unwrap();
+    replica.flush();
+    let (events, saved) = (
+        watched(&replica, 0),
+        replica.storage.save_history(own).unwrap(),
+    );
+    let is_ignored = |replica: &Replica, directory, saved: &[u8]| {
+        replica.storage.restore_history(directory, saved);
+        matches!(watch(replica, 39, 1), Answer::Compacted { .. })
+    };
+
+    replica.reopen();
+    assert!(is_ignored(&replica, DirectoryId(2), &saved));
+    for at in 0..saved.len() {
+        let mut flipped = saved.clone();
+        flipped[at] ^= 1;
+        assert!(is_ignored(&replica, own, &flipped), "{at}");
+        assert!(is_ignored(&replica, own, &saved[..at]), "{at}");
+    }
+    assert!(!is_ignored(&replica, own, &saved));
+    assert_eq!(watched(&replica, 0), events);
+
+    replica.storage.apply(GROUP, &log[40..]).unwrap();
+    replica.flush();
+    replica.reopen();
+    assert!(is_ignored(&replica, own, &saved));
+}
+
+#[test]
+fn discard_invalidates_a_saved_history() {
+    let mut replica = Replica::new();
+    replica
+        .storage
+        .apply(GROUP, &log_without_expiry(6, 40))
+        .unwrap();
+    let saved = replica.storage.save_history(DirectoryId(1)).unwrap();
+    for step in [
+        Step::Freeze { discard: 1 },
+        Step::Discard {
+            discard: 1,
+            holes: Vec::new(),
+        },
+    ] {
+        replica.storage.repair(GROUP, &RepairRequest(step)).unwrap();
+        replica.reopen();
+        replica.storage.restore_history(DirectoryId(1), &saved);
+        assert!(matches!(watch(&replica, 39, 1), Answer::Compacted { .. }));
+    }
 }
 
 #[test]
