@@ -96,7 +96,10 @@ impl<S: Service> Pages<S> {
             }
             let page = match first {
                 Some(page) => Ok(page),
-                None => pages.next(POLL_TIMEOUT).await?,
+                None => match pages.next(POLL_TIMEOUT).await {
+                    Some(page) => page,
+                    None => Ok(pages.last().await?),
+                },
             };
             match &page {
                 Ok(page) => pages.cursor.clone_from(&page.cursor),
@@ -108,18 +111,9 @@ impl<S: Service> Pages<S> {
 
     /// Fetches the next page. Returns `None` if the server is shutting down.
     async fn next(&mut self, timeout: Duration) -> Option<Result<WatchPage, Failure>> {
-        let mut watch = Watch::new(self.prefix.clone(), self.cursor.clone(), self.limit);
-        watch.expiries = self.expiries;
-        let call = Call::Watch(watch);
-        let answer = async {
-            // A zero timeout asks only for existing events, but the node still needs some time to
-            // answer.
-            match self.service.call(call, timeout.max(POLL_TIMEOUT_MIN)).await {
-                Ok(Answer::Watched(page)) => Ok(page),
-                Ok(_) => Err(unexpected_answer()),
-                Err(failure) => Err(failure),
-            }
-        };
+        // A zero timeout asks only for existing events, but the node still needs some time to
+        // answer.
+        let answer = fetch(&self.service, self.call(), timeout.max(POLL_TIMEOUT_MIN));
         let Some(stopping) = &mut self.stopping else {
             return Some(answer.await);
         };
@@ -128,11 +122,40 @@ impl<S: Service> Pages<S> {
             _ = stopping.wait_for(|stop| *stop) => None,
         }
     }
+
+    /// Ends the watch with a current cursor, so that it needs no old history at the next node.
+    async fn last(&mut self) -> Option<WatchPage> {
+        self.ended = true;
+        let page = fetch(&self.service, self.call(), LAST_POLL_TIMEOUT);
+        tokio::time::timeout(POLL_TIMEOUT_MIN, page)
+            .await
+            .ok()?
+            .ok()
+    }
+
+    fn call(&self) -> Call {
+        let mut watch = Watch::new(self.prefix.clone(), self.cursor.clone(), self.limit);
+        watch.expiries = self.expiries;
+        Call::Watch(watch)
+    }
+}
+
+async fn fetch<S: Service>(
+    service: &Guarded<S>,
+    call: Call,
+    timeout: Duration,
+) -> Result<WatchPage, Failure> {
+    match service.call(call, timeout).await? {
+        Answer::Watched(page) => Ok(page),
+        _ => Err(unexpected_answer()),
+    }
 }
 
 /// How long to wait for a page. A watch without events sends a cursor at least this often.
 const POLL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The minimum timeout for fetching a page. The first page uses it.
 const POLL_TIMEOUT_MIN: Duration = Duration::from_millis(500);
+/// The shutdown waits this long for a watch without events.
+const LAST_POLL_TIMEOUT: Duration = Duration::from_millis(50);
 /// One byte more than the longest key: a prefix that is cut to this still matches nothing.
 const PREFIX_BYTES_MAX: usize = 1_025;

@@ -20,6 +20,7 @@ mod released;
 mod transactions;
 mod uploads;
 mod walks;
+mod watches;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
