@@ -86,6 +86,11 @@ pub const CURSOR: &str = "norikv-cursor";
 /// watch from that cursor reports the changes that the scan does not include. The client sends the
 /// cursor back when it requests the next page, so that the next page's cursor covers both pages.
 pub const WATCH_CURSOR: &str = "norikv-watch-cursor";
+/// The value of `Prefer` that moves a scan's [`WATCH_CURSOR`] into a first line of the body, a
+/// [`WatchLine::Cursor`]. The header may be too large for a proxy. Older nodes send it anyway.
+pub const CURSOR_IN_BODY: &str = "watch-cursor=body";
+/// The header with the real method of a `POST` whose body is a query too long for a proxy.
+pub const METHOD_OVERRIDE: &str = "x-http-method-override";
 /// The response header with a value's remaining time to live in milliseconds. It is absent if the
 /// value does not expire.
 pub const TTL_MS: &str = "norikv-ttl-ms";

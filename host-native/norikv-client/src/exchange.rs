@@ -5,10 +5,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
-use hyper::{Request, Response, StatusCode};
+use hyper::header::{CONTENT_TYPE, HeaderValue};
+use hyper::{Method, Request, Response, StatusCode};
 use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::Client as Pool;
 use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::{self, Client as Pool};
+use norikv_api::METHOD_OVERRIDE;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// Connections to all nodes, kept between calls.
@@ -84,7 +86,7 @@ pub(crate) async fn exchange(
     Timeouts { silence, total, .. }: Timeouts,
 ) -> Result<Answer, Failed> {
     let deadline = Instant::now() + total;
-    let response = timeout(silence, connections.request(request)).await;
+    let response = timeout(silence, send(connections, request)).await;
     let response = response.map_err(|_elapsed| Failed::after(silence))?;
     let response: Response<Incoming> = response.map_err(|why| {
         if why.is_connect() {
@@ -119,6 +121,40 @@ pub(crate) async fn exchange(
     })
 }
 
+/// Sends `request`, with the query in the body if a proxy might reject the URL.
+pub(crate) async fn send(
+    connections: &Connections,
+    request: Request<Full<Bytes>>,
+) -> Result<Response<Incoming>, legacy::Error> {
+    if let Some(form) = as_form(&request) {
+        let response = connections.request(form).await?;
+        // An older node has done nothing, and needs the long URL.
+        if response.status() != StatusCode::METHOD_NOT_ALLOWED {
+            return Ok(response);
+        }
+    }
+    connections.request(request).await
+}
+
+fn as_form(request: &Request<Full<Bytes>>) -> Option<Request<Full<Bytes>>> {
+    let uri = request.uri();
+    let query = uri.query().filter(|query| query.len() > QUERY_BYTES_MAX)?;
+    if !matches!(uri.path(), "/kv" | "/watch") {
+        return None;
+    }
+    let mut form = Request::new(Full::from(query.to_owned()));
+    *form.method_mut() = Method::POST;
+    *form.uri_mut() = uri.to_string().split_once('?')?.0.parse().ok()?;
+    let headers = form.headers_mut();
+    headers.clone_from(request.headers());
+    headers.insert(METHOD_OVERRIDE, request.method().as_str().parse().ok()?);
+    headers.insert(
+        CONTENT_TYPE,
+        HeaderValue::from_static("application/x-www-form-urlencoded"),
+    );
+    Some(form)
+}
+
 /// The root cause of an error. The HTTP client's outer errors add no information.
 pub(crate) fn cause(error: &dyn std::error::Error) -> String {
     let mut cause = error;
@@ -127,3 +163,6 @@ pub(crate) fn cause(error: &dyn std::error::Error) -> String {
     }
     cause.to_string()
 }
+
+/// By default, nginx rejects a request line of more than 8 KiB.
+const QUERY_BYTES_MAX: usize = 8_000;

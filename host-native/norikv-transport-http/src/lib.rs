@@ -10,6 +10,7 @@ mod events;
 mod get_many;
 mod health;
 mod keys;
+mod long_query;
 mod openapi;
 mod preconditions;
 mod query;

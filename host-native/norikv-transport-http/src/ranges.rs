@@ -6,7 +6,9 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use norikv_api::{ItemBody, KeyBody, KeyCountBody, NDJSON, RangeDeletedBody, items};
+use norikv_api::{
+    CURSOR_IN_BODY, ItemBody, KeyBody, KeyCountBody, NDJSON, RangeDeletedBody, items,
+};
 use norikv_frontend::{Deletion, Guarded, RangeWalk, Service};
 use norikv_protocol::{Answer, Call, Consistency, Item, Scan};
 
@@ -38,7 +40,13 @@ pub(crate) async fn scan<S: Service>(
     } else {
         (NDJSON, reply::lines(&page, ItemBody::of))
     };
-    reply::of_page(&page, service.cluster_version(), media_type, body)
+    let prefers_body = (headers.get_all("prefer").iter()).any(|prefer| prefer == CURSOR_IN_BODY);
+    reply::of_page(
+        &page,
+        service.cluster_version(),
+        (media_type, body),
+        prefers_body,
+    )
 }
 
 fn parse_scan(uri: &Uri) -> Result<(Scan, Duration), String> {

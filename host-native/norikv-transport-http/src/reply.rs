@@ -76,19 +76,26 @@ pub(crate) fn lines<L: serde::Serialize>(page: &Page, encode: impl Fn(&Item) -> 
 pub(crate) fn of_page(
     page: &Page,
     cluster_version: u16,
-    media_type: &'static str,
-    body: Vec<u8>,
+    (media_type, mut body): (&'static str, Vec<u8>),
+    is_cursor_in_body: bool,
 ) -> Response<Body> {
+    let cursor = cursor::format(&page.cursor);
+    if is_cursor_in_body {
+        // Base64url needs no escapes.
+        let line = format!("{{\"event\":\"cursor\",\"cursor\":\"{cursor}\"}}\n");
+        body = [line.as_bytes(), &body].concat();
+    }
     let mut response = Response::new(Body::from(body));
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     headers.insert(VARY, HeaderValue::from_static("accept"));
+    headers.append(VARY, HeaderValue::from_static("prefer"));
     let next = page.items.last().filter(|_| page.more);
     let next = next.map(|item| scan_cursor::format(&item.key, cluster_version));
     if let Some(Ok(cursor)) = next.map(HeaderValue::try_from) {
         headers.insert(CURSOR, cursor);
     }
-    if let Ok(cursor) = HeaderValue::from_str(&cursor::format(&page.cursor)) {
+    if !is_cursor_in_body && let Ok(cursor) = HeaderValue::try_from(cursor) {
         headers.insert(WATCH_CURSOR, cursor);
     }
     response

@@ -13,7 +13,8 @@ use norikv_types::ErrorKind;
 use crate::transactions::{increment, transact};
 use crate::watch::watch;
 use crate::{
-    admin, batch, cut, get_many, health, keys, openapi, ranges, reply, status, tokens, ttl, turn,
+    admin, batch, cut, get_many, health, keys, long_query, openapi, ranges, reply, status, tokens,
+    ttl, turn,
 };
 
 /// The HTTP API, for a [`Port`](norikv_frontend::Port).
@@ -27,8 +28,9 @@ impl Api for Http {
             .delete(keys::write::<S>);
         let expiry = put(ttl::set::<S>).delete(ttl::set::<S>);
         let queue = post(turn::serve::<S>).delete(turn::serve::<S>);
+        let range = get(ranges::scan::<S>).delete(ranges::delete::<S>);
         Router::new()
-            .route("/kv", get(ranges::scan::<S>).delete(ranges::delete::<S>))
+            .route("/kv", range.fallback(long_query::range::<S>))
             .route("/kv/", one_key.clone())
             .route("/kv/{*key}", one_key)
             .route("/count", get(ranges::count::<S>))
@@ -41,7 +43,7 @@ impl Api for Http {
             .route("/get", post(get_many::post::<S>))
             .route("/txn", post(transact::<S>))
             .route("/batch", post(batch::post::<S>))
-            .route("/watch", get(watch::<S>))
+            .route("/watch", get(watch::<S>).fallback(long_query::watch::<S>))
             .route("/cut", get(cut::get::<S>))
             .route("/admin/groups/{group}/replicas", post(admin::replicas::<S>))
             .route("/admin/groups/{group}/leader", post(admin::leader::<S>))

@@ -14,6 +14,9 @@ const UNREAD_BYTES_MAX = 64 << 10;
 /** A proxy responds so while its node is down, slow or busy. */
 const TRANSIENT_STATUSES = [408, 429, 502, 503, 504];
 
+/** By default, nginx rejects a request line of more than 8 KiB. */
+const isLong = ({ path }: HttpRequest) => path.length > 8_000 && /^\/(kv|watch)\?/.test(path);
+
 export class Exchange implements Receiver {
   /** Whether the node has exceeded a time limit. */
   wasSilent = false;
@@ -39,7 +42,8 @@ export class Exchange implements Receiver {
 
   /** Returns a successful response, and throws the error of any other. */
   async request(send: Send, request: HttpRequest): Promise<[Bytes, ResponseHeaders]> {
-    this.#start(send, request);
+    if (isLong(request)) await this.#startAsForm(send, request);
+    else this.#start(send, request);
     while (this.#state !== "complete" || !this.#head) await this.#progress();
     if (this.#head.status !== 200) throw this.#rejection(this.#head.status);
     this.#checkEncoding(this.#head.headers);
@@ -49,7 +53,8 @@ export class Exchange implements Receiver {
   /** Like `request`, but leaves the body of a successful response to `read`. */
   async stream(send: Send, request: HttpRequest): Promise<void> {
     this.#isStream = true;
-    this.#start(send, request);
+    if (isLong(request)) await this.#startAsForm(send, request);
+    else this.#start(send, request);
     while (!this.#head) await this.#progress();
     if (this.#head.status === 200) {
       this.#checkEncoding(this.#head.headers);
@@ -119,6 +124,25 @@ export class Exchange implements Receiver {
   #start(send: Send, request: HttpRequest): void {
     if (this.signal) this.#unsubscribe = onAbort(this.signal, () => this.close());
     this.#transfer = send(this.origin, request, this);
+  }
+
+  /** Sends the query in the body. An older node rejects that, and then gets the long URL. */
+  async #startAsForm(send: Send, request: HttpRequest): Promise<void> {
+    const [path = "", query] = request.path.split("?");
+    const headers = {
+      ...request.headers,
+      "x-http-method-override": request.method,
+      "content-type": "application/x-www-form-urlencoded",
+    };
+    this.#start(send, { method: "POST", path, headers, body: new TextEncoder().encode(query) });
+    while (!this.#head) await this.#progress();
+    if (this.#head.status !== 405) return;
+    while (this.#state !== "complete") await this.#progress();
+    if (this.signal?.aborted) throw this.lost("the request was aborted", false);
+    this.#take();
+    this.#head = undefined;
+    this.#state = "open";
+    this.#start(send, request);
   }
 
   #finish(state: "complete" | NoriKVError): void {

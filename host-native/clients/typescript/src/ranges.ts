@@ -110,10 +110,14 @@ function scanPage(cluster: Cluster, query: Query, signal?: AbortSignal) {
     method: "GET",
     path: "/kv",
     query,
+    // With many groups, the header would be too large for a proxy. Older nodes send it anyway.
+    headers: { prefer: "watch-cursor=body" },
     signal,
     parse: (body, headers) => {
-      const position = headers.get("norikv-watch-cursor");
       const [lines, rest] = splitLines(body);
+      const position =
+        headers.get("norikv-watch-cursor") ??
+        (parseJson(lines.shift() ?? rest) as { cursor?: string }).cursor;
       if (!position || rest.length > 0) throw new Error("the page is incomplete");
       const entries = lines.map((line): ScanEntry => {
         const item = parseJson(line) as ItemBody & { folder?: boolean };

@@ -6,7 +6,9 @@
 //! until it has advanced past them.
 
 use bytes::Bytes;
-use norikv_api::{CURSOR, ItemBody, KeyBody, WATCH_CURSOR, cursor, items, scan_cursor};
+use norikv_api::{
+    CURSOR, CURSOR_IN_BODY, ItemBody, KeyBody, WATCH_CURSOR, WatchLine, cursor, items, scan_cursor,
+};
 use norikv_protocol::{Consistency, Item, Listing, Page, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
 use serde::de::DeserializeOwned;
@@ -14,6 +16,7 @@ use serde::de::DeserializeOwned;
 use super::query::{flag, parameter, range_query};
 use super::{Call, Client, Watch, foreign};
 use crate::Error;
+use crate::exchange::Answer;
 
 /// A paginated scan of the keys that begin with a prefix.
 #[derive(Debug)]
@@ -82,7 +85,9 @@ impl Client {
         query += &flag("reverse", listing.reverse);
         let mut call = Call::get(query);
         call.headers.push(("accept", items::MEDIA_TYPE.to_owned()));
-        let (endpoint, answer) = self.call(&call).await?;
+        call.headers.push(("prefer", CURSOR_IN_BODY.to_owned()));
+        let (endpoint, mut answer) = self.call(&call).await?;
+        let cursor = take_cursor(&mut answer);
         let media_type = answer.headers.get("content-type");
         let items = if media_type.is_some_and(|it| it == items::MEDIA_TYPE) {
             items::decode(answer.body)
@@ -92,16 +97,26 @@ impl Client {
             parse_lines(&answer.body, KeyBody::into_item)
         };
         let items = items.map_err(|why| foreign(&endpoint, why))?;
-        let cursor = answer.headers.get(WATCH_CURSOR);
-        let cursor = cursor.and_then(|text| text.to_str().ok());
         let cursor = cursor.ok_or_else(|| "a scan page without a watch cursor".to_owned());
         Ok(Page {
             items,
             more: answer.headers.contains_key(CURSOR),
             cursor: cursor
-                .and_then(cursor::parse)
+                .and_then(|text| cursor::parse(&text))
                 .map_err(|why| foreign(&endpoint, why))?,
         })
+    }
+}
+
+/// Removes the watch cursor from the first line of a page. Older nodes have it in a header.
+fn take_cursor(answer: &mut Answer) -> Option<String> {
+    if let Some(header) = answer.headers.get(WATCH_CURSOR) {
+        return Some(header.to_str().ok()?.to_owned());
+    }
+    let end = answer.body.iter().position(|byte| *byte == b'\n')?;
+    match serde_json::from_slice(&answer.body.split_to(end + 1)).ok()? {
+        WatchLine::Cursor { cursor } => Some(cursor),
+        _ => None,
     }
 }
 

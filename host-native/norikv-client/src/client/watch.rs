@@ -25,7 +25,7 @@ use super::scan::ScannedRanges;
 use super::{Client, foreign, proxy, upgrade};
 use crate::Error;
 use crate::error::REJECTED;
-use crate::exchange::cause;
+use crate::exchange::{cause, send};
 
 /// A watch of the keys that begin with a prefix. If its node fails, it resumes on another node.
 #[derive(Debug)]
@@ -306,7 +306,7 @@ impl Watch {
             .header(ACCEPT_ENCODING, "identity")
             .body(Full::<Bytes>::default())
             .map_err(|why| lost(why.to_string()))?;
-        let answer = inner.connections.request(request);
+        let answer = send(&inner.connections, request);
         // Without events, a node responds only after half a second.
         let limit = inner
             .config

@@ -12,6 +12,7 @@ mod framing;
 mod grpc;
 mod http2;
 mod keys;
+mod long_queries;
 mod openapi;
 mod operations;
 mod origin;

@@ -10,6 +10,8 @@ from ._request import Idempotency, Query, Request
 from ._values import OMITTED, Data, Entry, entry_in, key_in, to_bytes
 
 _PARAMETERS = {"prefix": "prefix", "start": "from", "end": "to"}
+# With many groups, the header would be too large for a proxy.
+_CURSOR_IN_BODY = {"Prefer": "watch-cursor=body"}
 
 
 def range_query(**bounds: Data | None) -> dict[str, bytes]:
@@ -46,13 +48,17 @@ class AsyncScan:
                 raise StopAsyncIteration
             limit = min(self._page_size, self._remaining or self._page_size)
             position: Query = {"cursor": self._after, "watch_cursor": self._cursor, "limit": limit}
-            await self._cluster.call(Request("GET", "/kv", {**self._query, **position}), self._add)
+            request = Request("GET", "/kv", {**self._query, **position}, headers=_CURSOR_IN_BODY)
+            await self._cluster.call(request, self._add)
         return self._page.popleft()
 
     def _add(self, reply: Reply) -> None:
-        bodies = map(json.loads, reply.body.splitlines())
+        bodies = [json.loads(line) for line in reply.body.splitlines()]
+        # Older nodes ignore the preference.
+        header = reply.headers.get(b"norikv-watch-cursor")
+        cursor = bodies.pop(0)["cursor"] if header is None else header.decode()
         entries = [entry_in(body, key_in(body)) for body in bodies]
-        self._cursor = reply.headers[b"norikv-watch-cursor"].decode()
+        self._cursor = cursor
         self._has_more = b"norikv-cursor" in reply.headers
         if self._has_more:
             self._after = entries[-1].key

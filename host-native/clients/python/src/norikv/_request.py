@@ -5,7 +5,7 @@ import re
 import secrets
 import time
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from urllib.parse import quote
 
 from ._errors import Invalid, invalid
@@ -16,6 +16,8 @@ Query = Mapping[str, bytes | str | int | None]
 # A node's own limit for a key is lower. A far longer URL would get an answer without a code.
 _URL_KEY_BYTES_MAX = 4096
 _URL_BYTES_MAX = 65_000
+# By default, nginx rejects a request line of more than 8 KiB.
+_PROXY_URL_BYTES_MAX = 8_000
 _TIMEOUT_MS_MAX = 60_000
 
 
@@ -92,6 +94,21 @@ class Request:
             headers |= self.idempotency.headers(max(arrival, timeout))
         fields = "".join([f"{name}: {value}\r\n" for name, value in headers.items()]).encode()
         return b"%b %b HTTP/1.1\r\n%b\r\n%b" % (self.method.encode(), target, fields, self.body)
+
+    def as_form(self) -> "Request | None":
+        """The same request with its query in the body, if a proxy might reject the URL."""
+        if self.path not in ("/kv", "/watch"):
+            return None
+        target = self.target(None)
+        if not _PROXY_URL_BYTES_MAX < len(target) <= _URL_BYTES_MAX:
+            return None
+        headers = {
+            **self.headers,
+            "X-HTTP-Method-Override": self.method,
+            "Content-Type": "application/x-www-form-urlencoded",
+        }
+        query = target.partition(b"?")[2]
+        return replace(self, method="POST", query={}, body=query, headers=headers)
 
     def target(self, timeout_ms: int | None) -> bytes:
         pairs = []
