@@ -57,12 +57,21 @@ pub(crate) fn in_other_runtimes(shell: &Shell) -> Result<()> {
 
 /// Runs the recipes and the scenarios with these further `arguments`.
 pub(crate) fn scenarios(shell: &Shell, arguments: &[&str]) -> Result<()> {
+    run_with_drivers(shell, "run.py", arguments)
+}
+
+/// Runs the scenarios through the proxies of the manual.
+pub(crate) fn through_proxies(shell: &Shell) -> Result<()> {
+    run_with_drivers(shell, "real_proxies.py", &[])
+}
+
+fn run_with_drivers(shell: &Shell, script: &str, arguments: &[&str]) -> Result<()> {
     let norikv = artifacts::norikv(shell)?;
     let examples = artifacts::programs(shell).join("examples");
     let examples = format!("--rust-examples={}", examples.display());
     let mut arguments = arguments.to_vec();
     arguments.push(&examples);
-    run_with_packages(shell, "run.py", &norikv, &arguments)
+    run_with_packages(shell, script, &norikv, &arguments)
 }
 
 /// Sends requests to FastAPI, gunicorn and Next.js applications during a rolling restart.

@@ -267,6 +267,12 @@ impl Run<'_> {
             .needs(&[NODE, PYTHON])
             .for_releases();
         steps
+            .add("clients through nginx and HAProxy", || {
+                cluster_clients::through_proxies(shell)
+            })
+            .needs(&[NODE, PYTHON, setup::NGINX, setup::HAPROXY])
+            .for_releases();
+        steps
             .add("client benchmark", || {
                 cluster_clients::check_benchmark(shell)
             })

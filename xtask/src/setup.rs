@@ -46,6 +46,7 @@ pub(crate) const SCRIPT: Tool = tool("script", "script --version", Source::Apt("
 pub(crate) const FLOCK: Tool = tool("flock", "flock --version", Source::Apt("util-linux"));
 pub(crate) const UNSHARE: Tool = tool("unshare", "unshare --version", Source::Apt("util-linux"));
 pub(crate) const HAPROXY: Tool = tool("haproxy", "haproxy -v", Source::Apt("haproxy"));
+pub(crate) const NGINX: Tool = tool("nginx", "nginx -v", Source::Apt("nginx-light"));
 pub(crate) const REDIS: Tool = tool(
     "redis-cli",
     "redis-cli --version",

@@ -12,6 +12,6 @@ runs:
     - shell: bash
       run: |
         sudo apt-get update
-        sudo apt-get install -y --no-install-recommends redis-tools haproxy librocksdb-dev libclang-dev
+        sudo apt-get install -y --no-install-recommends redis-tools haproxy nginx-light librocksdb-dev libclang-dev
         # The tests of full disks need user namespaces, which Ubuntu restricts.
         sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

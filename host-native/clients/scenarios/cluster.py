@@ -21,11 +21,17 @@ class Cluster:
     """At most one node is faulty at a time."""
 
     def __init__(
-        self, norikv: Path, folder: Path, nodes: tuple[int, ...] = NODES, groups: int = 8
+        self,
+        norikv: Path,
+        folder: Path,
+        nodes: tuple[int, ...] = NODES,
+        groups: int = 8,
+        first_index: int | None = None,
     ) -> None:
         self._norikv = norikv
         self._folder = folder
         self._groups = groups
+        self._first_index = first_index
         self._processes: dict[int, subprocess.Popen[bytes]] = {}
         self._faulty: int | None = None
         # With an address of its own, no other socket takes the port of a node that is down.
@@ -47,6 +53,9 @@ class Cluster:
         endpoints, groups = ",".join(self.endpoints.values()), str(self._groups)
         self._run("init", "--nodes", endpoints, "--groups", groups, "--out", str(self._folder))
         for node in self.endpoints:
+            if self._first_index is not None:
+                with (self._folder / f"node-{node}/norikv.toml").open("a") as config:
+                    config.write(f"[begin]\nterm = 1\nindex = {self._first_index}\ntime_ms = 1\n")
             self._spawn(node)
         self._await_health()
         return {

@@ -9,7 +9,7 @@ from relay import serving
 
 # No attempt may time out, since that would change the number of requests.
 SETTINGS = {"routing": False, "timeout_ms": 60_000, "attempt_timeout_ms": 20_000}
-VERSION = {"ETag": '"1-1"'}
+VALUE_HEADERS = {"ETag": '"1-1"', "Content-Type": "application/octet-stream"}
 
 
 def all_responses(cluster: Cluster, driver: Driver) -> None:
@@ -17,7 +17,10 @@ def all_responses(cluster: Cluster, driver: Driver) -> None:
         _fails_over(cluster, driver, MockNode(cluster, status, b"<html>"))
     for status in (301, 403, 404):
         _is_rejected(driver, MockNode(cluster, status, b""))
-    compressed = {"Content-Encoding": "gzip", **VERSION}
+    with serving(MockNode(cluster, 200, b"v", VALUE_HEADERS)) as endpoint:
+        driver.ok("connect", endpoints=endpoint, **SETTINGS)
+        assert driver.value("k") == "v", "only the encoding may make the next response invalid"
+    compressed = {"Content-Encoding": "gzip", **VALUE_HEADERS}
     _is_rejected(driver, MockNode(cluster, 200, gzip.compress(b"v"), compressed))
 
     node = MockNode(cluster, 200, {"version": {"term": 1, "index": 1}}, interim_status=103)

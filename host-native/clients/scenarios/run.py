@@ -40,6 +40,8 @@ class Runner(ExitStack):
         self._variables = cluster.start()
         self._projects = installed
         self._drivers: dict[str, Driver] = {}
+        #: The arguments with which each scenario's clients connect.
+        self.settings: dict[str, object] = {}
 
     def programs(self) -> None:
         for project in self._projects:
@@ -54,7 +56,7 @@ class Runner(ExitStack):
         began = time.monotonic()
         drivers = [self._driver(client) for client in clients]
         for driver in drivers:
-            driver.ok("connect")
+            driver.ok("connect", **self.settings)
         summary = scenario(self._cluster, drivers)
         self._cluster.heal()
         for driver in drivers:

@@ -64,9 +64,11 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/embed/javascript.md", "", NPM_TESTS),
     ("docs/develop/python.md", "", CLIENT_TESTS),
     ("docs/develop/typescript.md", "", CLIENT_TESTS),
+    ("docs/develop/proxies.md", "", PROXY_TESTS),
     ("README.md", "import norikv", CLIENT_TESTS),
 ];
 const CLIENT_TESTS: &str = "host-native/clients/scenarios/projects.py";
+const PROXY_TESTS: &str = "host-native/clients/scenarios/real_proxies.py";
 const NPM_TESTS: &str = "host-wasm/norikv-js/tests/package.test.ts";
 const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";
 const CONTAINER_TESTS: &str = "host-native/norikv-server/tests/it/deploy/stage.rs";
@@ -78,7 +80,7 @@ const EDGE_TESTS: &str = "host-native/norikv-edge/tests/it/manual.rs";
 pub(super) fn test_of(page: &str, block: &Code) -> Option<&'static str> {
     let is_runnable = matches!(
         &*block.language,
-        "console" | "html" | "js" | "python" | "ts"
+        "console" | "haproxy" | "html" | "js" | "nginx" | "python" | "ts"
     );
     let mut entries = ELSEWHERE.iter().filter(|_| is_runnable);
     let found = entries.find(|(path, part, _)| *path == page && block.text.contains(part));
