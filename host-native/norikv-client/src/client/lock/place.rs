@@ -56,11 +56,16 @@ impl Place {
             self.ttl.as_millis(),
             wait.as_micros().div_ceil(1_000)
         );
-        let request = self.request(
+        let mut request = self.request(
             Method::POST,
             &query,
             self.client.config().attempt_timeout.saturating_add(wait),
         );
+        if !wait.is_zero() {
+            // The router would take each wait for a frozen leader, and keep asking for the new one.
+            // Those requests would use up the rate limit.
+            request.call.target = Target::Endpoint;
+        }
         // Set first, since the caller may be cancelled.
         self.may_be_queued.store(true, Ordering::Relaxed);
         self.client.call(&request).await

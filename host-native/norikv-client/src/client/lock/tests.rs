@@ -195,3 +195,19 @@ async fn waiter_writes_in_its_turn_and_leaves_the_queue_after_the_release() {
         ]
     );
 }
+
+#[tokio::test]
+async fn idle_waiter_asks_for_nothing_but_its_turn() {
+    let node = FakeNode::start(vec![turn(false); 40]).await;
+    let client = Client::new(Config::new([node.address.clone()]));
+    let place = Place::new(&client, b"job", HOUR);
+    for _ in 0..40 {
+        assert!(!place.request_turn(HOUR).await.unwrap());
+    }
+    place.forget();
+    let requests = node.requests();
+    assert!(
+        requests.iter().all(|path| path.starts_with("/turn/")),
+        "{requests:?}"
+    );
+}
