@@ -4,13 +4,16 @@
 
 use std::ops::ControlFlow::{Break, Continue};
 use std::pin::pin;
+use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
+use norikv_api::cursor::index_of;
 use norikv_client::{Client, Error, Watch};
 use norikv_types::{GroupId, LogIndex};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::collector::Collector;
+use super::positions::positions;
 use super::run::RunWriter;
 use super::seen::Seen;
 use super::sink::Sink;
@@ -40,11 +43,40 @@ impl<S: Sink> Changes<S> {
 
     /// Collects all changes up to `target`.
     pub(super) async fn catch_up(&mut self, target: &[(GroupId, LogIndex)]) -> Result<()> {
+        self.catch_up_within(target, STALL_TIMEOUT).await
+    }
+
+    /// Fails after `patience` without progress. An older node with a hung disk sends empty pages for ever.
+    async fn catch_up_within(
+        &mut self,
+        target: &[(GroupId, LogIndex)],
+        patience: Duration,
+    ) -> Result<()> {
+        let mut deadline = Instant::now() + patience;
         while !self.collector.has_reached(target)? {
-            self.collector.add(self.watch.next_until(target).await?);
+            let before = self.lag(target)?;
+            let Ok(page) = timeout_at(deadline, self.watch.next_until(target)).await else {
+                bail!(
+                    "no change has arrived for {patience:?}, although the cluster is {before} log entries ahead; \
+                     run `norikv doctor`, and try again"
+                );
+            };
+            self.collector.add(page?);
             self.collector.spill_if_full().await?;
+            if self.lag(target)? < before {
+                deadline = Instant::now() + patience;
+            }
         }
         Ok(())
+    }
+
+    fn lag(&self, target: &[(GroupId, LogIndex)]) -> Result<u64> {
+        let reached = positions(self.collector.cursor())?;
+        let lags = target.iter().map(|(group, index)| {
+            let own = index_of(&reached, *group).unwrap_or_default();
+            index.0.saturating_sub(own.0)
+        });
+        Ok(lags.fold(0, u64::saturating_add))
     }
 
     /// Collects changes until the time `end`. The watch resumes by itself after an outage of the
@@ -97,3 +129,8 @@ impl<S: Sink> Changes<S> {
 
 /// Size in bytes at which the changes in memory are written as a run.
 const BUFFERED_BYTES_MAX: usize = 64 << 20;
+/// Enough for a watch to notice a silent node, and to move to another one.
+const STALL_TIMEOUT: Duration = Duration::from_secs(45);
+
+#[cfg(test)]
+mod tests;
