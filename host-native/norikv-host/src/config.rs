@@ -131,7 +131,7 @@ pub struct Tuning {
         deserialize_with = "units::some_size"
     )]
     pub wal_segment_bytes: Option<u64>,
-    /// Bytes of flushed log that a group keeps for lagging followers. Unless this is set, a group
+    /// Bytes of flushed log that a group keeps for lagging followers. Unless this is changed, a group
     /// keeps more while a member is down.
     #[serde(
         skip_serializing_if = "Option::is_none",

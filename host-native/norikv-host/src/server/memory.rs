@@ -26,10 +26,13 @@ pub(super) enum Memory {
 impl Memory {
     /// The memory of one of `nodes` nodes that share this machine.
     pub(super) fn of(tuning: &Tuning, nodes: u64) -> Self {
-        tuning.memory.map_or_else(
-            || Self::default_on(Machine::read(Path::new("/")), nodes.max(1)),
-            Self::Limit,
-        )
+        Self::default_on(Machine::read(Path::new("/")), nodes.max(1)).with_setting(tuning)
+    }
+
+    /// Like every setting, one that repeats its default changes nothing.
+    pub(super) fn with_setting(self, tuning: &Tuning) -> Self {
+        let changed = tuning.memory.filter(|bytes| *bytes != self.bytes());
+        changed.map_or(self, Self::Limit)
     }
 
     fn default_on(machine: Machine, nodes: u64) -> Self {

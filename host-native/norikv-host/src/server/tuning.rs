@@ -13,7 +13,8 @@ use crate::config::Tuning;
 /// Default idle time after which a group quiesces (stops sending heartbeats).
 const QUIESCE_AFTER_MS: u64 = 1_000;
 
-/// Applies the settings in the file; the others get their defaults for `memory`.
+/// Applies the settings in the file; the others get their defaults for `memory`. A setting that repeats its
+/// default changes nothing, so the output of `norikv config` behaves like the original file.
 pub(super) fn apply(
     tuning: &Tuning,
     memory: Memory,
@@ -27,7 +28,7 @@ pub(super) fn apply(
     if let Some(bytes) = tuning.wal_segment_bytes {
         storage.segment_bytes = bytes;
     }
-    if let Some(bytes) = tuning.keep_log_bytes {
+    if let Some(bytes) = (tuning.keep_log_bytes).filter(|bytes| *bytes != node.keep_log_bytes) {
         node.keep_log_bytes = bytes;
         node.absence_log_bytes_max = 0;
     }
@@ -73,10 +74,12 @@ pub(super) fn connection_limits(
     open_files: u64,
 ) -> ConnectionLimits {
     let mut limits = ConnectionLimits::of_open_files(open_files);
-    if let Some(bytes) = tuning.client_memory_bytes {
+    memory.fit_clients(&mut limits);
+    if let Some(bytes) =
+        (tuning.client_memory_bytes).filter(|bytes| *bytes != limits.node_bytes as u64)
+    {
+        limits = ConnectionLimits::of_open_files(open_files);
         limits.node_bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
-    } else {
-        memory.fit_clients(&mut limits);
     }
     limits
 }

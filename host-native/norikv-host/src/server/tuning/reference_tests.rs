@@ -13,8 +13,6 @@ fn the_reference_has_the_real_defaults() {
         // Without a limit no budget shrinks, however small the machine is.
         let memory = Memory::Guess(0);
         apply(&tuning, memory, &mut node, &mut storage);
-        // Any explicit `keep_log_bytes` turns this off.
-        node.absence_log_bytes_max = 0;
         (node, storage, connection_limits(&tuning, memory, 1_024))
     };
     let (_, section) = PAGE.split_once("## `[tuning]`").unwrap();

@@ -74,3 +74,25 @@ fn smallest_node_has_room_for_several_slow_clients_and_for_an_absence() {
     let usual_log = node.unflushed_bytes_max + node.keep_log_bytes * u64::from(node.groups);
     assert!(node.absence_log_bytes_max >= usual_log + (64 << 20));
 }
+
+#[test]
+fn settings_that_repeat_their_defaults_change_nothing() {
+    for default in [Memory::Guess(512 << 20), Memory::Limit(512 << 20)] {
+        let tune = |file: &str| {
+            let mut node = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7);
+            let mut storage = StorageOptions::default();
+            let tuning: Tuning = toml::from_str(file).unwrap();
+            let memory = default.with_setting(&tuning);
+            apply(&tuning, memory, &mut node, &mut storage);
+            (node, storage, connection_limits(&tuning, memory, 1_024))
+        };
+        let original = tune("");
+        let printed = format!(
+            "memory = {}\nkeep_log_bytes = {}\nclient_memory_bytes = {}",
+            default.bytes(),
+            original.0.keep_log_bytes,
+            original.2.node_bytes
+        );
+        assert!(tune(&printed) == original, "{default:?}");
+    }
+}
