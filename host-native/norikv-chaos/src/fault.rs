@@ -302,7 +302,8 @@ impl Fault {
                 Self::Network(Links::Around(Target::Leader(group)), Trouble::Cut)
             }
             Kind::Delay => {
-                let max = millis(5, 150, prng);
+                // Short delays only reorder packets, which QUIC must not take for losses.
+                let max = Duration::from_millis(1 << prng.below(8));
                 Self::Network(some, Trouble::Delay { max })
             }
             Kind::Lose => {
