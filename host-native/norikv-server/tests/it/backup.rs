@@ -5,6 +5,7 @@ mod buckets;
 mod clocks;
 mod closed;
 mod late_writes;
+mod maintenance;
 mod manual;
 mod moments;
 mod month;
