@@ -65,6 +65,7 @@ fn describe(item: Item) -> FrameItem {
         Item::Pull(_) | Item::Changes(_) => Notice("changes"),
         Item::Repair(_) => Snapshot("repair"),
         Item::Verify(_) => Notice("comparison"),
+        Item::AwaitsCommit(_) | Item::Committed(_) => Notice("commit index"),
         Item::Terms(..) => Notice("terms"),
         Item::Host { .. } => Notice("report"),
     }
