@@ -21,7 +21,7 @@ impl Node {
         while let Some(output) = self.replicas.poll_output(group) {
             self.raft_output(group, output);
         }
-        self.snapshots.drop_refused(&mut self.cx, group);
+        (self.snapshots).drop_unneeded(&mut self.cx, &self.replicas, group);
         if let Some(replica) = self.replicas.finish_drain(&mut self.cx, group) {
             self.liveness.watch_leader(&self.cx, replica);
         }

@@ -468,3 +468,45 @@ fn an_install_without_space_fails_the_transfer_and_not_the_node() {
         assert!(!cluster.status(RECEIVER).halted);
     }
 }
+
+#[test]
+fn transfer_is_dropped_once_a_later_leader_has_sent_the_entries() {
+    let mut cluster = Cluster::with(3, 1, |config| {
+        config.groups = 1;
+        (config.keep_log_bytes, config.keep_log_entries) = (0, 4);
+    });
+    cluster.until_ready();
+    cluster.kill(RECEIVER);
+    cluster.run_for(Duration::from_secs(3));
+    write(&mut cluster, 60, "value");
+    // Only the leader releases its log, and no chunk arrives.
+    let leader = cluster.leader(GroupId(0)).unwrap();
+    cluster.flush(leader);
+    let lanes = [1, 2].map(|source| (NodeId(source), RECEIVER, Lane::Snapshot));
+    cluster.lossy_lanes.extend(lanes);
+    cluster.run_for(Duration::from_millis(400));
+    cluster.start(RECEIVER);
+    cluster.run_until(Duration::from_secs(5), "an export", |cluster| {
+        !exports(cluster).is_empty()
+    });
+
+    cluster.snapshot_tasks.clear();
+    cluster.kill(leader);
+    cluster.run_until(
+        Duration::from_secs(5),
+        "the end of the transfer",
+        |cluster| {
+            let mut tasks = cluster.snapshot_tasks.iter();
+            tasks.any(|task| matches!(task, (RECEIVER, SnapshotTask::Abandon { .. })))
+        },
+    );
+    assert!(
+        cluster
+            .node(RECEIVER)
+            .replica(GroupId(0))
+            .unwrap()
+            .commit_index()
+            .0
+            > 50
+    );
+}

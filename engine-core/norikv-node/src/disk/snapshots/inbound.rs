@@ -30,7 +30,7 @@ pub(crate) struct Inbound {
     /// The leader that made the newest offer, and its term.
     pub(crate) leader: NodeId,
     pub(crate) term: Term,
-    at_least: LogIndex,
+    pub(super) at_least: LogIndex,
     /// The node that sends the chunks.
     pub(crate) source: NodeId,
     /// Another source that the newest offer names. It is used once the present source stalls.

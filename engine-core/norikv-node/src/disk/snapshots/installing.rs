@@ -12,7 +12,7 @@ use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::io::Output;
-use crate::replicas::LocalReplicas;
+use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::SnapshotState;
 use crate::{Event, PortError, PortErrorKind, SessionId};
 
@@ -96,10 +96,30 @@ impl Snapshots {
         }
     }
 
-    /// Drops a snapshot that Raft has refused. Call it after draining Raft's outputs.
-    pub(crate) fn drop_refused(&mut self, cx: &mut Context, group: GroupId) {
-        let inbound = self.inbound.get(&group);
-        if inbound.is_some_and(|inbound| inbound.phase == Phase::Offered) {
+    /// Drops a snapshot that Raft has refused, or no longer needs. Call it after draining Raft's outputs.
+    pub(crate) fn drop_unneeded(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+    ) {
+        let Some(inbound) = self.inbound.get(&group) else {
+            return;
+        };
+        // A later leader has sent the entries instead. The transfer would keep a repair from starting its own.
+        let is_obsolete = |replica: &LocalReplica| {
+            inbound.term < replica.term
+                && replica.raft.commit_index() >= inbound.at_least.max(inbound.at().index)
+                && !replica.raft.is_damaged()
+        };
+        let is_unneeded = match inbound.phase {
+            Phase::Offered => true,
+            Phase::Coming | Phase::Complete => {
+                !inbound.is_repair && replicas.get(group).is_some_and(is_obsolete)
+            }
+            Phase::Accepted | Phase::Installing => false,
+        };
+        if is_unneeded {
             self.drop_inbound(cx, group);
         }
     }
