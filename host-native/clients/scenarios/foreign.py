@@ -23,6 +23,8 @@ def all_responses(cluster: Cluster, driver: Driver) -> None:
     compressed = {"Content-Encoding": "gzip", **VALUE_HEADERS}
     _is_rejected(driver, MockNode(cluster, 200, gzip.compress(b"v"), compressed))
 
+    _may_have_resent(cluster, driver)
+
     node = MockNode(cluster, 200, {"version": {"term": 1, "index": 1}}, interim_status=103)
     with serving(node) as endpoint:
         driver.ok("connect", endpoints=endpoint, **SETTINGS)
@@ -52,3 +54,14 @@ def _is_rejected(driver: Driver, proxy: MockNode) -> None:
         assert "error" in read, f"{driver.name}, status {proxy.status}: {read}"
         write = driver.call({"op": "put", "key": "k", "value": "v"})
         assert write["error"]["applied"] == "unknown", f"{driver.name}: {write}"
+
+
+def _may_have_resent(cluster: Cluster, driver: Driver) -> None:
+    """nginx passes on the second node's rejection of a write that the first may have applied."""
+    rejection = {"code": "no_leader", "message": "mock", "applied": "no", "next": "try again"}
+    with serving(MockNode(cluster, 503, rejection, {"Server": "nginx"})) as proxy:
+        invalid = MockNode(cluster, 400, rejection | {"code": "invalid"})
+        with serving(invalid) as node:
+            driver.ok("connect", endpoints=f"{proxy},{node}", **SETTINGS)
+            write = driver.call({"op": "put", "key": "k", "value": "v"})
+    assert write["error"]["applied"] == "unknown", f"{driver.name}: {write}"

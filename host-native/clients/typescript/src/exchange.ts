@@ -2,7 +2,7 @@
 
 import { onAbort } from "./abort.ts";
 import type { Bytes } from "./arguments.ts";
-import { NoriKVError } from "./error.ts";
+import { NoriKVError, uncertain } from "./error.ts";
 import type { HttpRequest, Receiver, ResponseHeaders, Send, Stage, Transfer } from "./transport.ts";
 import { type ErrorBody, concat, errorOf, parseJson } from "./wire.ts";
 
@@ -184,7 +184,10 @@ export class Exchange implements Receiver {
 
   #rejection(status: number): NoriKVError {
     try {
-      return errorOf(parseJson(this.#take()) as ErrorBody);
+      const error = errorOf(parseJson(this.#take()) as ErrorBody);
+      // A proxy may have sent the request to another node first. Nodes send neither header.
+      const isProxied = ["server", "via"].some((name) => this.#head?.headers.get(name));
+      return isProxied && (status === 429 || status >= 500) ? uncertain(error) : error;
     } catch {
       const why = `status ${status}`;
       return TRANSIENT_STATUSES.includes(status) ? this.lost(why) : this.#foreign(why);

@@ -273,7 +273,10 @@ impl Client {
             let output = checked.and_then(|()| A::of_http(endpoint, answer));
             return output.map_err(|why| AttemptError::Foreign(foreign(endpoint, why)));
         }
-        let body = error_body(endpoint, &answer).map_err(AttemptError::Foreign)?;
+        let mut body = error_body(endpoint, &answer).map_err(AttemptError::Foreign)?;
+        if rpc.is_write() && proxy::may_have_resent(answer.status, &answer.headers) {
+            mark_uncertain(&mut body);
+        }
         Err(AttemptError::Refused(Box::new(body)))
     }
 }
@@ -327,11 +330,17 @@ fn add_timeout(path: &mut String, timeout_ms: u32) {
 /// The error for a refused attempt. That attempt had no effect, but another, unanswered attempt of
 /// the same write may still be applied.
 fn refusal(mut body: Box<ErrorBody>, write_may_apply: bool) -> Error {
-    if write_may_apply && !is_final(body.code) && body.applied == Applied::No {
+    if write_may_apply {
+        mark_uncertain(&mut body);
+    }
+    Error::Refused(body)
+}
+
+fn mark_uncertain(body: &mut ErrorBody) {
+    if !is_final(body.code) && body.applied == Applied::No {
         body.applied = Applied::Unknown;
         body.next = next_step(body.code, body.applied).to_owned();
     }
-    Error::Refused(body)
 }
 
 /// Whether the error is the group's final result for a write with an idempotency key. Every retry

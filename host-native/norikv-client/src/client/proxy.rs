@@ -5,7 +5,7 @@
 //! **Invariant: such a response never proves that a write was not applied.** The proxy may have
 //! forwarded the request before it gave up.
 
-use hyper::header::CONTENT_ENCODING;
+use hyper::header::{CONTENT_ENCODING, SERVER, VIA};
 use hyper::{HeaderMap, StatusCode};
 use norikv_api::ErrorBody;
 
@@ -16,6 +16,13 @@ pub(super) fn transient_failure(status: StatusCode, body: &[u8]) -> Option<Strin
     // A node uses some of these statuses too, always with an error body.
     (is_transient && serde_json::from_slice::<ErrorBody>(body).is_err())
         .then(|| format!("a proxy responded with {status}"))
+}
+
+/// Whether a node's temporary failure may not be the first response to its request. By default, nginx
+/// resends a `PUT` or a `DELETE` to another node when the first one fails. Nodes send neither header.
+pub(super) fn may_have_resent(status: StatusCode, headers: &HeaderMap) -> bool {
+    (status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS)
+        && (headers.contains_key(SERVER) || headers.contains_key(VIA))
 }
 
 /// Rejects a body that a proxy has compressed, although the request forbids that.

@@ -405,12 +405,15 @@ def _detail(error: Error) -> Detail:
 
 def _error_in(node: Node, status: int, reply: Reply) -> Error:
     try:
-        return from_body(reply.json())
+        error = from_body(reply.json())
     except (ValueError, KeyError, TypeError):
         # A proxy responds so while its node is down, slow or busy.
         is_transient = status in (408, 429, 502, 503, 504)
         what = f"status {status}"
         return _no_answer(what, "unknown") if is_transient else _bad_response(node, what)
+    # A proxy may have sent the request to another node first. Nodes send neither header.
+    is_proxied = b"server" in reply.headers or b"via" in reply.headers
+    return uncertain(error) if is_proxied and (status == 429 or status >= 500) else error
 
 
 def _no_answer(cause: str, applied: Applied) -> NoAnswer:

@@ -61,3 +61,20 @@ async fn watch_moves_on_after_a_transient_failure_of_a_proxy() {
     let error = client(&[&proxy, &node]).watch(b"", "").next().await;
     assert!(matches!(error, Err(Error::Refused(_))), "{error:?}");
 }
+
+#[tokio::test]
+async fn write_may_have_been_applied_if_a_proxy_has_passed_on_a_temporary_failure() {
+    let [no_leader, invalid] = [ErrorKind::NoLeader, ErrorKind::Invalid]
+        .map(|kind| Reply::failure(&Failure::refused(kind, "no")));
+    for (first, applied) in [
+        (no_leader.clone(), Applied::No),
+        (no_leader.with("server", "nginx"), Applied::Unknown),
+    ] {
+        let node = FakeNode::start(vec![first, invalid.clone()]).await;
+        let error = client(&[&node])
+            .delete(b"k", Expect::Any)
+            .await
+            .unwrap_err();
+        assert_eq!(error.applied(), applied);
+    }
+}
