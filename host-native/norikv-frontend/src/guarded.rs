@@ -96,6 +96,18 @@ impl<S: Service> Guarded<S> {
         limit.map_or(Ok(()), |limit| limit.count(self.account()?, Instant::now()))
     }
 
+    /// Like [`count_request`](Self::count_request), for a put that has a TTL and expects a version, as the
+    /// renewal of a lock does. Other requests cannot starve it.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn count_renewal(&self) -> Result<(), Failure> {
+        let limit = self.service.rate_limit();
+        limit.map_or(Ok(()), |limit| {
+            limit.count_renewal(self.account()?, Instant::now())
+        })
+    }
+
     /// Like [`count_request`](Self::count_request), for a request that waits for its turn.
     pub(crate) fn count_wait(&self) -> Result<(), Failure> {
         let limit = self.service.rate_limit();

@@ -49,6 +49,12 @@ pub trait Api: Send + Sync + fmt::Debug + 'static {
         false
     }
 
+    /// Whether the request may renew a lock. See [`Guarded::count_renewal`].
+    fn is_renewal(&self, request: &Request) -> bool {
+        let _ = request;
+        false
+    }
+
     /// Whether an invited node needs `path`. The token of an invitation reaches no other.
     fn is_for_joining(&self, path: &str) -> bool {
         let _ = path;
@@ -236,6 +242,8 @@ impl<S: Service> Checks<S> {
                 Ok(())
             } else if apis.iter().any(|api| api.is_wait(method, path)) {
                 guarded.count_wait()
+            } else if apis.iter().any(|api| api.is_renewal(&request)) {
+                guarded.count_renewal()
             } else {
                 guarded.count_request()
             }

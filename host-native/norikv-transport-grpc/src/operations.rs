@@ -95,6 +95,12 @@ async fn execute_one<S: Service>(node: &Guarded<S>, operation: Operation) -> Out
         None => RequestKind::Other,
     };
     let result = match operation.request {
+        Some(operation::Request::Put(put)) if put.if_match.is_some() && put.ttl_ms > 0 => {
+            match node.count_renewal() {
+                Ok(()) => requests::ask(node, put, timeout).await.map(Answer::Put),
+                Err(failure) => Err(failure),
+            }
+        }
         Some(operation::Request::Put(put)) => ask(node, put, timeout, Answer::Put).await,
         Some(operation::Request::Get(get)) => ask(node, get, timeout, Answer::Get).await,
         Some(operation::Request::Delete(delete)) => {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::Request;
+use axum::http::header::IF_MATCH;
 use axum::http::{Method, Response, StatusCode, Uri};
 use axum::routing::{get, post, put};
 use norikv_frontend::{Api, DirectApi, Guarded, RequestKind, Service};
@@ -96,6 +97,13 @@ impl Api for Http {
 
     fn is_wait(&self, method: &Method, path: &str) -> bool {
         method == Method::POST && path.starts_with("/turn/")
+    }
+
+    fn is_renewal(&self, request: &Request) -> bool {
+        let mut parameters = request.uri().query().unwrap_or_default().split('&');
+        request.method() == Method::PUT
+            && request.headers().contains_key(IF_MATCH)
+            && parameters.any(|parameter| parameter.starts_with("ttl="))
     }
 
     fn is_for_joining(&self, path: &str) -> bool {

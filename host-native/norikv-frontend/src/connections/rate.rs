@@ -1,7 +1,7 @@
 //! Per-client rate limiting.
 //!
-//! **Invariant: at most `(t + 1) × per_second` requests of a client are admitted in `t` seconds.**
-//! Rejected requests do not count.
+//! **Invariant: at most `(t + 1) × per_second` requests of a client are admitted in `t` seconds**, and
+//! another `per_second` if they are renewals. Rejected requests do not count.
 //!
 //! This is the generic cell rate algorithm (GCRA). The only state per client is the time at which
 //! its allowance is fully replenished. Once that time has passed, the client's entry can be
@@ -11,6 +11,9 @@
 //! the node has just held another one of the client's for its full time. Otherwise idle waiters
 //! would use up the allowance that the holder needs for its renewals. The invariant counts only
 //! the other requests. The queues have a limited number of places, which bounds the free ones.
+//!
+//! The first waiter of each lock also reads its key. So renewals may borrow the next second's allowance,
+//! which no other request can use up.
 
 use std::collections::{HashMap, VecDeque};
 use std::fmt;
@@ -75,14 +78,23 @@ impl RateLimit {
     ///
     /// # Errors
     /// Returns `overloaded` if the allowance is used up. Another request is admitted within a
-    /// second.
+    /// second, unless renewals have borrowed from the next one.
     pub(crate) fn count(&self, account: Account, now: Instant) -> Result<(), Failure> {
+        self.count_within(SECOND, account, now)
+    }
+
+    /// Like [`count`](Self::count), for the renewal of a lock.
+    pub(crate) fn count_renewal(&self, account: Account, now: Instant) -> Result<(), Failure> {
+        self.count_within(2 * SECOND, account, now)
+    }
+
+    fn count_within(&self, burst: Duration, account: Account, now: Instant) -> Result<(), Failure> {
         let per_second = self.per_second.get();
         let mut state = self.state.lock();
         let account = state.account_or_shared(account, now);
         let replenished_at = state.replenished_at.entry(account).or_insert(now);
         let next = now.max(*replenished_at) + SECOND / per_second;
-        if next <= now + SECOND {
+        if next <= now + burst {
             *replenished_at = next;
             return Ok(());
         }

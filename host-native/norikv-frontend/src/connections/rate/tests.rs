@@ -93,3 +93,16 @@ fn ended_wait_frees_only_one_prompt_wait_of_the_same_client() {
     limit.end_wait(address(1), now);
     assert_eq!(waits(address(1), now + Duration::from_secs(2)), 2);
 }
+
+#[test]
+fn other_requests_cannot_starve_renewals_and_renewals_keep_to_the_rate() {
+    let (limit, start) = (limit(10), Instant::now());
+    let mut admitted = 0;
+    for second in 0..20 {
+        let now = start + Duration::from_secs(second);
+        admitted += passed(&limit, address(1), now);
+        assert!((0..8).all(|_| limit.count_renewal(address(1), now).is_ok()));
+        admitted += 8;
+    }
+    assert!(admitted <= 21 * 10, "{admitted}");
+}
