@@ -40,7 +40,9 @@ pub(crate) async fn scan<S: Service>(
     } else {
         (NDJSON, reply::lines(&page, ItemBody::of))
     };
-    let prefers_body = (headers.get_all("prefer").iter()).any(|prefer| prefer == CURSOR_IN_BODY);
+    let prefers_body = (headers.get_all("prefer").iter())
+        .flat_map(|list| list.to_str().unwrap_or_default().split(','))
+        .any(|preference| preference.trim().eq_ignore_ascii_case(CURSOR_IN_BODY));
     reply::of_page(
         &page,
         service.cluster_version(),

@@ -84,6 +84,8 @@ impl Api for Http {
     fn request_kind(&self, method: &Method, path: &str) -> Option<RequestKind> {
         match path.split('/').nth(1)? {
             "kv" | "ttl" | "count" if method.is_safe() => Some(RequestKind::Read),
+            // A long query, which may be a scan or a deletion.
+            "kv" if method == Method::POST => None,
             "get" => Some(RequestKind::Read),
             "kv" | "ttl" | "incr" | "txn" => Some(RequestKind::Write),
             "batch" => Some(RequestKind::Batch),

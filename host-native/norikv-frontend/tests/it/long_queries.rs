@@ -16,7 +16,7 @@ async fn scan_has_its_cursor_in_the_body_if_the_client_prefers() {
         cursor: vec![(GroupId(0), LogIndex(5)), (GroupId(1), LogIndex(300))],
         ..Page::default()
     };
-    let request = Request::get("/kv").header("prefer", CURSOR_IN_BODY);
+    let request = Request::get("/kv").header("prefer", format!("wait=5, {CURSOR_IN_BODY}"));
     let response = ask(
         &recorder(Ok(Answer::Page(page))),
         request.body(Body::empty()).unwrap(),
