@@ -9,6 +9,7 @@ use std::path::Path;
 use std::{env, fs};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use strsim::damerau_levenshtein;
 use toml::{Table, Value};
 
 use super::NodeFile;
@@ -161,7 +162,7 @@ pub fn ignored_variables() -> Vec<String> {
     warnings.collect()
 }
 
-/// The key whose variable differs from `name` only by its table, its unit, its case or a final S.
+/// The key whose variable differs from `name` only by its table, its unit, its case, a final S or a typing error.
 fn resembled_key(name: &str) -> Option<&'static str> {
     if KEYS.iter().any(|key| variable(key) == name) {
         return None;
@@ -177,7 +178,8 @@ fn resembled_key(name: &str) -> Option<&'static str> {
         let short = key
             .trim_start_matches("tuning.")
             .trim_start_matches("telemetry.");
-        stem(short) == stem(&name)
+        let is_close = |known: &str| damerau_levenshtein(&stem(known), &stem(&name)) <= 1;
+        is_close(short) || key.starts_with("tuning.") && is_close(&key.replace('.', "_"))
     })
 }
 
@@ -203,6 +205,9 @@ fn only_a_variable_that_resembles_a_setting_gets_a_warning() {
         ("NORIKV_OTLP", Some("telemetry.otlp")),
         ("Norikv_Zone", Some("zone")),
         ("NORIKV_PEER", Some("peers")),
+        ("NORIKV_MEMROY", Some("tuning.memory")),
+        ("NORIKV_TUNNING_MEMORY", Some("tuning.memory")),
+        ("norikv_tuning_memory", Some("tuning.memory")),
         ("NORIKV_ZONE", None),
         ("NORIKV_TOKEN", None),
         ("NORIKV_PORT", None),

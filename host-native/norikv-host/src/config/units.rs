@@ -12,7 +12,7 @@ impl<'de> Deserialize<'de> for Millis {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let millis = match Value::deserialize(from)? {
             Value::Integer(millis) => u64::try_from(millis).ok(),
-            Value::String(text) if text == "0s" || text == "0ms" => Some(0),
+            Value::String(text) if matches!(&*text, "0ms" | "0s" | "0m" | "0h" | "0d") => Some(0),
             // The parser would read a bare number as seconds.
             Value::String(text) if text.ends_with(char::is_alphabetic) => {
                 norikv_api::ttl::parse(&text).ok()

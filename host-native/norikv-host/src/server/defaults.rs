@@ -12,7 +12,7 @@ use super::start::settings;
 use super::tuning;
 use crate::config::{NodeFile, Tuning};
 
-/// The tuning of `file`, with a value for every key.
+/// The tuning of `file`, with a value for every key whose default has one.
 ///
 /// # Errors
 /// When the node would not start with `file`.
@@ -37,7 +37,8 @@ pub fn tuning_in_force(file: &NodeFile) -> Result<Tuning> {
         election_timeout_ms: Some([raft.election_timeout_min, raft.election_timeout_max].map(ms)),
         replace_after_ms: Some(ms(node.replace_after)),
         client_requests_per_second: Some(given.client_requests_per_second.unwrap_or(0)),
-        client_threads: Some(given.client_threads.unwrap_or(threads)),
+        // An explicit 0 is not the default of a small machine, which has a thread with a low priority.
+        client_threads: given.client_threads.or((threads > 0).then_some(threads)),
         client_memory_bytes: Some(limits.node_bytes as u64),
     })
 }
