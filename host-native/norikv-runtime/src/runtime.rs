@@ -84,8 +84,6 @@ impl Runtime {
         shared.set_access(machine.access());
         shared.set_directories(&machine);
 
-        stores.restore_watch_history();
-
         // Only now: attaching may disconnect an earlier start of this node.
         let to = inbox.clone();
         let sink = Box::new(move |inbound| to.put(Message::Peer(inbound)));
@@ -96,6 +94,8 @@ impl Runtime {
         let peers = Peers(peers);
         peers.connect(&*transport, id, machine.config().map.as_ref());
 
+        // This deletes the file, so it comes after the steps that may fail.
+        stores.restore_watch_history();
         let readers = usize::try_from(storage.readers).unwrap_or(1);
         let (queues, threads) =
             workers::start(&stores, readers, &clock, &inbox, &shared).map_err(Error::Thread)?;
