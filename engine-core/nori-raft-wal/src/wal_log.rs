@@ -465,7 +465,11 @@ impl ReplicatedLog for WalLog {
         let Some(group_state) = state.groups.get(&group) else {
             return Ok(None);
         };
-        group_state.empty_log().map(Some).ok_or_else(|| {
+        let log = group_state.empty_log();
+        drop(state);
+        // After a failed write, memory is ahead of the disk. A second attempt must fail like the first.
+        self.wal.commit().map_err(port_error)?;
+        log.map(Some).ok_or_else(|| {
             let detail = format!("the log of {group} was written to since it was opened");
             PortError::new(PortErrorKind::Other, detail)
         })

@@ -168,3 +168,20 @@ fn power_cut_during_a_start_or_a_write_is_not_a_missing_log() {
         }
     }
 }
+
+#[test]
+fn restore_whose_reset_has_failed_fails_again() {
+    let disk = SimDisk::new(DiskOptions::default());
+    let entropy = Arc::new(SimEntropy::new(1));
+    let log = WalLog::open(
+        Arc::new(disk.clone()),
+        entropy,
+        nori_wal::Options::default(),
+    )
+    .unwrap();
+    let snapshot = entry(3, 45, 1).version();
+    disk.power_off();
+    for _ in 0..2 {
+        assert!(crate::restore(&log, GroupId(0), snapshot, None).is_err());
+    }
+}
