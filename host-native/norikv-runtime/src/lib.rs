@@ -23,6 +23,7 @@ mod handle;
 mod hot_keys;
 mod identity;
 mod inbox;
+mod install_pacing;
 mod kept_map;
 mod last_segment;
 mod log_discard;

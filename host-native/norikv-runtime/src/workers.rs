@@ -18,9 +18,11 @@ use norikv_node::host::{
     JobTask, JobWorker, LogWorker, PersistTask, Reclaimer, SnapshotTask, SnapshotWorker,
 };
 use norikv_node::io::Input;
+use norikv_node::ports::Storage;
 
 use crate::applier::{Applier, ApplyScheduler};
 use crate::inbox::{Inbox, Message};
+use crate::install_pacing::wait_for_compaction;
 use crate::readers::ReadQueues;
 use crate::scrub::Scrub;
 use crate::shared::Shared;
@@ -119,8 +121,10 @@ pub(crate) fn start(
     let (snapshot, tasks) = unbounded();
     let worker = SnapshotWorker::new(Arc::clone(storage));
     let volume = stores.volume.clone();
-    let jobs = waker.clone();
-    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, volume.as_ref(), inbox, &jobs);
+    let (paced, jobs) = (Arc::clone(storage), waker.clone());
+    let run = move |inbox: &_, _: &_| {
+        run_snapshots(worker, &*paced, &tasks, volume.as_ref(), inbox, &jobs);
+    };
     spawn("norikv-snapshot", Box::new(run))?;
 
     let (job, tasks) = unbounded();
@@ -230,6 +234,7 @@ fn run_log(
 
 fn run_snapshots(
     mut worker: SnapshotWorker,
+    storage: &dyn Storage,
     tasks: &Receiver<SnapshotTask>,
     volume: Option<&Volume>,
     inbox: &Inbox,
@@ -246,6 +251,9 @@ fn run_snapshots(
             let result = Err(error);
             inbox.put_inputs(vec![Input::Staged { session, result }]);
             continue;
+        }
+        if matches!(task, SnapshotTask::Install { .. }) {
+            wait_for_compaction(|| storage.pressure());
         }
         let answer = worker.run(&task);
         if let Some(Input::Installed {

@@ -273,3 +273,19 @@ async fn directory_without_its_log_is_refused() {
     let error = cluster.refused(cluster.settings(1));
     assert!(error.to_string().contains("log is missing"), "{error}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn saved_watch_history_lasts_until_a_start_succeeds() {
+    let cluster = Cluster::on_quic(1);
+    let node = cluster.start(1);
+    until_ready(node.handle()).await;
+    node.shutdown().await.expect("clean");
+    let file = cluster.data_dir(1).join("watch-history");
+
+    let port = std::net::UdpSocket::bind(cluster.address(1)).expect("it is free");
+    cluster.refused(cluster.settings(1));
+    assert!(file.exists());
+    drop(port);
+    let _node = cluster.start(1);
+    assert!(!file.exists());
+}
