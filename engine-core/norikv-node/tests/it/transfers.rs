@@ -474,16 +474,17 @@ fn transfer_is_dropped_once_a_later_leader_has_sent_the_entries() {
     let mut cluster = Cluster::with(3, 1, |config| {
         config.groups = 1;
         (config.keep_log_bytes, config.keep_log_entries) = (0, 4);
+        // The transfer outlasts the test.
+        config.snapshot.chunk_bytes = 64;
+        config.snapshot.bytes_per_second = 100;
     });
     cluster.until_ready();
     cluster.kill(RECEIVER);
     cluster.run_for(Duration::from_secs(3));
     write(&mut cluster, 60, "value");
-    // Only the leader releases its log, and no chunk arrives.
+    // Only the leader releases its log.
     let leader = cluster.leader(GroupId(0)).unwrap();
     cluster.flush(leader);
-    let lanes = [1, 2].map(|source| (NodeId(source), RECEIVER, Lane::Snapshot));
-    cluster.lossy_lanes.extend(lanes);
     cluster.run_for(Duration::from_millis(400));
     cluster.start(RECEIVER);
     cluster.run_until(Duration::from_secs(5), "an export", |cluster| {
