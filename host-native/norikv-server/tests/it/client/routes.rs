@@ -100,14 +100,14 @@ async fn another_cluster_at_an_advertised_address_gets_no_call() {
     let cluster = advertising(&other.nodes[0].http);
     let client = client_of(&[&cluster.nodes[1]]);
     until_direct(&cluster, &client, &[2, 3]).await;
-    let mut rounds = 0;
-    until("calls for groups that node 1 leads", async || {
-        write_each_group(&client).await;
-        let groups = client.status().await.unwrap().groups;
-        rounds += usize::from(groups.iter().any(|group| group.leader == Some(1)));
-        rounds == 50
-    })
-    .await;
+    for _ in 0..50 {
+        until("calls for groups that node 1 leads", async || {
+            write_each_group(&client).await;
+            let groups = client.status().await.unwrap().groups;
+            groups.iter().any(|group| group.leader == Some(1))
+        })
+        .await;
+    }
     assert_eq!(other.run(&["export"]).stdout, b"");
 }
 
