@@ -38,7 +38,9 @@ pub fn tuning_in_force(file: &NodeFile) -> Result<Tuning> {
         replace_after_ms: Some(ms(node.replace_after)),
         client_requests_per_second: Some(given.client_requests_per_second.unwrap_or(0)),
         // An explicit 0 is not the default of a small machine, which has a thread with a low priority.
-        client_threads: given.client_threads.or((threads > 0).then_some(threads)),
+        client_threads: given
+            .client_threads
+            .or_else(|| (threads > 0).then_some(threads)),
         client_memory_bytes: Some(limits.node_bytes as u64),
     })
 }
