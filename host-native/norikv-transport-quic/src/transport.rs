@@ -403,8 +403,10 @@ const INITIAL_RTT: core::time::Duration = core::time::Duration::from_millis(50);
 /// discards a packet that has been overtaken by more than 128 others, so that one is really lost.
 const LOSS_PACKETS: u32 = 129;
 /// Below that, a packet is lost this many round-trip times after it was sent, if a newer one is
-/// acknowledged. TCP allows the same quarter for reordering (RFC 8985 §6.2).
-const LOSS_RTTS: f32 = 1.25;
+/// acknowledged. TCP starts with a quarter of a round trip for reordering, and widens that up to a
+/// whole one (RFC 8985 §6.2). quinn can neither adapt it nor undo a needless window reduction. On a
+/// path that reorders, a quarter makes every short pause of a busy peer look like a loss.
+const LOSS_RTTS: f32 = 2.0;
 
 /// Number of packets that a peer may receive without acknowledging them. QUIC's default of one
 /// makes every third packet a bare acknowledgement, which wakes its receiver needlessly. Eight

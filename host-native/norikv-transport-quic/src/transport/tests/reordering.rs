@@ -24,6 +24,25 @@ async fn jitter_is_not_taken_for_loss() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_delay_of_half_a_round_trip_is_not_taken_for_loss() {
+    let path = Path {
+        jitter_ms: DELAY_MS,
+        loss_ppm: 0,
+    };
+    // Small messages, so that no packet is overtaken by more than `LOSS_PACKETS` others.
+    let (count, bytes) = (100, 50_000);
+    let ours = send(path, count, bytes, |_| {}).await;
+    let strict = send(path, count, bytes, |config| {
+        config.time_threshold(1.25);
+    })
+    .await;
+    assert!(
+        ours.lost_packets * 4 < strict.lost_packets,
+        "{ours:?} against {strict:?}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn real_loss_costs_about_as_much_as_with_the_default_thresholds() {
     let path = Path {
         jitter_ms: 0,
@@ -43,9 +62,23 @@ fn use_default_thresholds(config: &mut TransportConfig) {
     config.packet_threshold(3).time_threshold(9.0 / 8.0);
 }
 
-/// How long a new connection takes for [`MESSAGES`] messages, each sent after the previous one has
-/// been acknowledged.
 async fn time_to_send(path: Path, adjust: impl FnOnce(&mut TransportConfig)) -> Duration {
+    send(path, MESSAGES, MESSAGE_BYTES, adjust).await.time
+}
+
+#[derive(Debug)]
+struct Cost {
+    time: Duration,
+    lost_packets: u64,
+}
+
+/// Sends `count` messages on a new connection, each after the previous one has been acknowledged.
+async fn send(
+    path: Path,
+    count: u32,
+    bytes: usize,
+    adjust: impl FnOnce(&mut TransportConfig),
+) -> Cost {
     let (authority, limits) = (Authority::create(CLUSTER).unwrap(), Limits::default());
     let configs = |id| crypto(&authority.issue(NodeId(id), &[]).unwrap(), &limits).unwrap();
     let ((_, mut client), (server, _)) = (configs(1), configs(2));
@@ -65,8 +98,8 @@ async fn time_to_send(path: Path, adjust: impl FnOnce(&mut TransportConfig)) -> 
     });
     let (outgoing, incoming) = (outgoing.unwrap(), incoming.unwrap());
 
-    let (began, message) = (Instant::now(), vec![7; MESSAGE_BYTES]);
-    for _ in 0..MESSAGES {
+    let (began, message) = (Instant::now(), vec![7; bytes]);
+    for _ in 0..count {
         let send = async {
             let mut stream = outgoing.open_uni().await.unwrap();
             stream.write_all(&message).await.unwrap();
@@ -75,12 +108,15 @@ async fn time_to_send(path: Path, adjust: impl FnOnce(&mut TransportConfig)) -> 
         };
         let receive = async {
             let mut stream = incoming.accept_uni().await.unwrap();
-            stream.read_to_end(MESSAGE_BYTES).await.unwrap()
+            stream.read_to_end(bytes).await.unwrap()
         };
         assert!(tokio::join!(send, receive).1 == message);
     }
     relay.abort();
-    began.elapsed()
+    Cost {
+        time: began.elapsed(),
+        lost_packets: outgoing.stats().path.lost_packets,
+    }
 }
 
 async fn relay(socket: Arc<UdpSocket>, [one, other]: [SocketAddr; 2], path: Path) {
