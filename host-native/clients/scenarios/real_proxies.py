@@ -16,7 +16,7 @@ from driver import Driver
 from run import MAIN, Runner, each
 from waiting import eventually
 
-PAGE = projects.ROOT / "docs/develop/proxies.md"
+PAGE = Path(f"{projects.ROOT}/docs/develop/proxies.md")
 PORT = 7443
 GROUPS = 1024
 #: As after a recovery. Cursors then have more than 10 KiB.

@@ -207,7 +207,7 @@ fn only_a_variable_that_resembles_a_setting_gets_a_warning() {
         ("NORIKV_PEER", Some("peers")),
         ("NORIKV_MEMROY", Some("tuning.memory")),
         ("NORIKV_TUNNING_MEMORY", Some("tuning.memory")),
-        ("norikv_tuning_memory", Some("tuning.memory")),
+        ("Norikv_Tuning_Memory", Some("tuning.memory")),
         ("NORIKV_ZONE", None),
         ("NORIKV_TOKEN", None),
         ("NORIKV_PORT", None),
