@@ -273,18 +273,8 @@ pub(crate) struct Suspension {
 }
 
 /// The highest cluster version that this release supports.
-///
-/// | version | since then |
-/// |--:|---|
-/// | 1 | the first release |
-/// | 2 | the cluster has a map with tokens, which a group of its own replicates; commands of format 3 |
-/// | 3 | commands of formats 4 and 5; tokens with a narrow scope |
-/// | 4 | every member reports its disk, and answers for its health over the peers' connection; commands of format 6, and cuts |
-/// | 5 | every member accepts a token as the cursor of an HTTP scan; a node reports forwarded requests that are blocked; change streams |
-/// | 6 | the log holds the origin of each replica; replicas are compared, and rebuilt from a chosen one |
+/// [`cluster_version`](norikv_protocol::cluster_version) lists what each version adds.
 pub const CLUSTER_VERSION_MAX: u16 = 6;
-/// The first cluster version with a map.
-pub(crate) const MAP_VERSION_MIN: u16 = 2;
 
 impl Default for ScrubOptions {
     fn default() -> Self {

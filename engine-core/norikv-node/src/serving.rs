@@ -18,7 +18,7 @@
 //!
 //! # Adding an operation
 //!
-//! **First gate it by an unreleased cluster version** (`CLUSTER_VERSION_MAX`), in `Call::requirement`.
+//! **First gate it by an unreleased cluster version** (`cluster_version`), in `Call::requirement`.
 //! An older replica would skip an unknown entry as malformed, and diverge. The compiler does not
 //! enforce this, nor any other match on the `#[non_exhaustive]` types of `norikv-protocol`. So also
 //! search for the operation that serves as your model.

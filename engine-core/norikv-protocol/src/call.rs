@@ -7,7 +7,7 @@ use norikv_placement::{Leaders, MapChange, Scope};
 
 use crate::{
     Admin, Count, Cut, Delete, DeleteRange, Edit, EditPlan, Execute, Get, GetGroup, Idempotency,
-    Increment, Put, Scan, ScanShards, Transact, Transaction, Turn, Txn, Watch,
+    Increment, Put, Scan, ScanShards, Transact, Transaction, Turn, Txn, Watch, cluster_version,
 };
 
 /// One request of a client.
@@ -197,25 +197,37 @@ impl Call {
     /// serves it.
     #[must_use]
     pub fn requirement(&self) -> Option<(&'static str, u16)> {
-        let feature = match self {
-            Self::Execute(call) if call.is_bulk => {
-                return Some(("a transaction of more than 1,024 operations", 5));
+        Some(match self {
+            Self::Execute(call) if call.is_bulk => (
+                "a transaction of more than 1,024 operations",
+                cluster_version::BULK_TRANSACTIONS,
+            ),
+            Self::GetGroup(_) => ("reading several keys at once", cluster_version::GROUP_GETS),
+            Self::Execute(_) => (
+                "a transaction with these steps or comparisons",
+                cluster_version::TRANSACTIONS,
+            ),
+            Self::Cut(_) => ("a snapshot of the cluster", cluster_version::CUTS),
+            Self::SetLeaders(_) => (
+                "a preference for leaders",
+                cluster_version::LEADER_PREFERENCE,
+            ),
+            Self::Turn(_) => ("waiting for a turn", cluster_version::TURNS),
+            Self::Edit(_) => (
+                "changing a value or its expiry in place",
+                cluster_version::EDITS,
+            ),
+            Self::DeleteRange(_) => ("deleting a prefix or a range", cluster_version::RANGES),
+            Self::Count(_) => ("counting keys", cluster_version::RANGES),
+            Self::Scan(scan) if !scan.listing.is_plain() => (
+                "listing keys only, a range, backwards or by a delimiter",
+                cluster_version::RANGES,
+            ),
+            Self::Watch(watch) if watch.expiries => {
+                ("watching for expiries", cluster_version::TRACKED_REMOVALS)
             }
-            Self::GetGroup(_) => return Some(("reading several keys at once", 5)),
-            Self::Execute(_) => return Some(("a transaction with these steps or comparisons", 4)),
-            Self::Cut(_) => return Some(("a snapshot of the cluster", 4)),
-            Self::SetLeaders(_) => return Some(("a preference for leaders", 4)),
-            Self::Turn(_) => return Some(("waiting for a turn", 5)),
-            Self::Edit(_) => "changing a value or its expiry in place",
-            Self::DeleteRange(_) => "deleting a prefix or a range",
-            Self::Count(_) => "counting keys",
-            Self::Scan(scan) if !scan.listing.is_plain() => {
-                "listing keys only, a range, backwards or by a delimiter"
-            }
-            Self::Watch(watch) if watch.expiries => "watching for expiries",
             _ => return None,
-        };
-        Some((feature, 3))
+        })
     }
 }
 

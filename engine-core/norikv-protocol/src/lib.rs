@@ -8,6 +8,7 @@ mod access;
 mod admin;
 mod answer;
 mod call;
+pub mod cluster_version;
 mod compaction;
 mod comparison;
 mod corruption;

@@ -12,7 +12,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
-use norikv_protocol::Bounds;
+use norikv_protocol::{Bounds, cluster_version};
 
 use crate::continuation::hash;
 use crate::path;
@@ -21,7 +21,7 @@ use crate::path;
 /// the next page may go to any of them.
 #[must_use]
 pub fn format(key: &[u8], cluster_version: u16) -> String {
-    if cluster_version < TOKEN_VERSION_MIN {
+    if cluster_version < cluster_version::SCAN_TOKENS {
         return plain(key);
     }
     let payload = URL_SAFE_NO_PAD.encode([key, &checksum(key)].concat());
@@ -81,8 +81,6 @@ fn checksum(key: &[u8]) -> [u8; 8] {
 const MARKER: &str = "nkc1.";
 /// Decodes to [`MARKER`], but no URL encoder produces it.
 const ESCAPED_MARKER: &str = "%6Ekc1.";
-/// The first cluster version in which every node accepts a token.
-const TOKEN_VERSION_MIN: u16 = 5;
 
 #[cfg(test)]
 mod tests;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use norikv_api::{Continuation, KeyRange};
-use norikv_protocol::{Answer, Call, Consistency, Failure, Page, Scan, Walk};
+use norikv_protocol::{Answer, Call, Consistency, Failure, Page, Scan, Walk, cluster_version};
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
@@ -100,11 +100,13 @@ impl RangeWalk {
             // The node's message names a listing, which the client did not ask for.
             Err(failure) if failure.needs_upgrade => {
                 const FEATURE: &str = "counting or deleting a range of keys";
-                let mut renamed = Failure::upgrade_needed(FEATURE, CLUSTER_VERSION_MIN);
+                let mut renamed = Failure::upgrade_needed(FEATURE, cluster_version::RANGES);
                 // Its remedy names the nodes that the cluster version waits for.
                 if let Some((_, remedy)) = failure.message.split_once("; ") {
-                    renamed.message =
-                        format!("{FEATURE} needs cluster version {CLUSTER_VERSION_MIN}; {remedy}");
+                    renamed.message = format!(
+                        "{FEATURE} needs cluster version {}; {remedy}",
+                        cluster_version::RANGES
+                    );
                 }
                 Err(renamed)
             }
@@ -141,4 +143,3 @@ impl Progress {
 /// Twice the steps that a small range takes in 1,024 groups.
 const STEPS_MAX: u32 = 2_048;
 const PROBED_KEYS_MAX: u32 = 1_000;
-const CLUSTER_VERSION_MIN: u16 = 3;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use norikv_frontend::Service;
-use norikv_protocol::{Answer, Call, Failure, GetGroup, Txn, TxnStep};
+use norikv_protocol::{Answer, Call, Failure, GetGroup, Txn, TxnStep, cluster_version};
 use norikv_types::{GroupId, LogIndex, Version};
 use tokio::time::Instant;
 
@@ -36,7 +36,7 @@ pub(crate) async fn read<S: Service>(
     groups: u32,
     steps: &[TxnStep],
 ) -> Result<Outcome, Failure> {
-    if steps.len() > Txn::STEPS_MAX || node.cluster_version() < VERSION_MIN {
+    if steps.len() > Txn::STEPS_MAX || node.cluster_version() < cluster_version::GROUP_GETS {
         return Ok(Outcome::Unsupported);
     }
     let mut by_group = BTreeMap::<_, Vec<_>>::new();
@@ -106,7 +106,6 @@ async fn read_round<S: Service>(
     Ok(Some(round))
 }
 
-const VERSION_MIN: u16 = 5;
 const CONCURRENT_GROUPS_MAX: usize = 64;
 
 #[cfg(test)]

@@ -8,7 +8,9 @@
 
 use futures::future::try_join_all;
 use norikv_frontend::Service;
-use norikv_protocol::{Answer, Comparison, Execute, Failure, StepResult, Test, Txn};
+use norikv_protocol::{
+    Answer, Comparison, Execute, Failure, StepResult, Test, Txn, cluster_version,
+};
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
@@ -48,7 +50,7 @@ pub(crate) async fn run<S: Service>(
             return Ok(Some(results));
         }
         let call = view.to_write(txn).unwrap_or_else(|| {
-            let outcome = if node.cluster_version() >= EDIT_VERSION_MIN {
+            let outcome = if node.cluster_version() >= cluster_version::EDITS {
                 view.to_edit()
             } else {
                 view.to_oldest_txn()
@@ -86,5 +88,3 @@ async fn read<S: Service>(node: &S, txn: &Txn, deadline: Instant) -> Result<View
 const fn needs_history(comparison: &Comparison) -> bool {
     matches!(comparison.test, Test::AbsentSince(_))
 }
-
-const EDIT_VERSION_MIN: u16 = 3;

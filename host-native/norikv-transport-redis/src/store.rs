@@ -11,7 +11,7 @@ use norikv_frontend::reply::now;
 use norikv_placement::{Access, SHARD_COUNT, shard_of};
 use norikv_protocol::{
     Answer, Call, Change, Delete, EditState, Executed, Expect, Expiry, Failure, Get, Increment,
-    Item, KnownAccess, NodeStatus, Page, ScanShards, StepAnswer, Transact, Txn,
+    Item, KnownAccess, NodeStatus, Page, ScanShards, StepAnswer, Transact, Txn, cluster_version,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Term, Version, WallMs};
 
@@ -165,7 +165,7 @@ impl State {
         };
         let group = |key| shard_of(key).0 / (SHARD_COUNT / 4);
         let spans_groups = call.keys().map(group).min() != call.keys().map(group).max();
-        if spans_groups && (version < 4 || !across_groups) {
+        if spans_groups && (version < cluster_version::TRANSACTIONS || !across_groups) {
             let why = "the keys are in several groups";
             return Err(Failure::refused(ErrorKind::SeveralGroups, why));
         }

@@ -10,7 +10,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use norikv_placement::{ClusterMap, Leaders, NodeRole};
-use norikv_protocol::{Expect, MemberState};
+use norikv_protocol::{Expect, MemberState, cluster_version};
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::survey::Survey;
@@ -18,7 +18,6 @@ use super::map_tasks::MapGoal;
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
-use crate::config::MAP_VERSION_MIN;
 use crate::membership::bootstrap::Bootstrap;
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
@@ -248,7 +247,7 @@ fn first_map(
     let Ok(mut map) = first else {
         unreachable!("the router was made of the same");
     };
-    map.version = MAP_VERSION_MIN.max(bootstrap.initial_version(cx));
+    map.version = cluster_version::MAP.max(bootstrap.initial_version(cx));
     if let Some(beginning) = config.beginning {
         map.begin_at(beginning.at.index);
     }

@@ -46,7 +46,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_placement::NodeRole;
-use norikv_protocol::{Admin, Failure, RepairState};
+use norikv_protocol::{Admin, Failure, RepairState, cluster_version};
 use norikv_types::{GroupId, Mono, NodeId, Version};
 
 use self::calls::{Caller, Calls, Completion};
@@ -355,7 +355,7 @@ impl Env<'_> {
 
     /// Whether every member reads a [`RepairMessage`].
     fn can_call_peers(&self) -> bool {
-        self.map.version() >= 5
+        self.map.version() >= cluster_version::RANGE_REPAIRS
     }
 }
 

@@ -218,6 +218,3 @@ impl Verification {
         self.background.note_round_ended(cx, id, work);
     }
 }
-
-/// The first cluster version in which every member reads a [`VerifyMessage`].
-const VERSION_MIN: u16 = 6;

@@ -22,12 +22,12 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_protocol::Failure;
+use norikv_protocol::{Failure, cluster_version};
 use norikv_types::{ErrorKind, Mono, NodeId};
 
 use self::compatibility::{mismatch, refusal, too_old};
 use crate::base::context::Context;
-use crate::config::{MAP_VERSION_MIN, NodeConfig};
+use crate::config::NodeConfig;
 use crate::mismatch::Ids;
 use crate::wire::{FrameReader, Introduction, Item};
 use crate::{Directory, Event, FoundingRole, FrameRefusal, Lane, Mismatch};
@@ -124,7 +124,7 @@ impl Bootstrap {
 
     /// Whether a peer's release supports maps.
     pub(crate) fn understands_maps(&self, peer: NodeId) -> bool {
-        self.version_of(peer) >= MAP_VERSION_MIN
+        self.version_of(peer) >= cluster_version::MAP
     }
 
     /// Whether a peer's introduction [is extended](Introduction::is_extended).

@@ -16,6 +16,7 @@ use core::ops::RangeInclusive;
 use core::time::Duration;
 
 use nori_raft as raft;
+use norikv_protocol::cluster_version;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId};
 
 use super::LocalReplicas;
@@ -43,7 +44,7 @@ struct Awaited {
 impl LocalReplicas {
     /// Notes that a watch on this node may wait until `deadline`.
     pub(crate) fn note_watch(&mut self, cluster_version: u16, deadline: Mono) {
-        if cluster_version >= VERSION_MIN {
+        if cluster_version >= cluster_version::COMMIT_ANNOUNCEMENTS {
             let until = &mut self.announcements.watched_until;
             *until = (deadline + WATCH_PAUSE_MAX).max(*until);
         }
@@ -131,5 +132,3 @@ const fn followers(group: GroupId) -> RangeInclusive<(GroupId, NodeId)> {
 
 /// A client's watch is a series of calls, so the requests must outlast the pauses between them.
 const WATCH_PAUSE_MAX: Duration = Duration::from_secs(1);
-/// The first cluster version in which every member knows both messages.
-const VERSION_MIN: u16 = 6;

@@ -2,7 +2,7 @@
 
 use alloc::boxed::Box;
 
-use norikv_protocol::{Call, Consistency, Expiry, GetGroup, Put};
+use norikv_protocol::{Call, Consistency, Expiry, GetGroup, Put, cluster_version};
 use norikv_types::GroupId;
 
 use crate::base::context::Context;
@@ -57,12 +57,13 @@ fn write_of(cx: &Context, version: u16, write: Call) -> (GroupId, Work) {
     let age_ms = write
         .idempotency()
         .and_then(|idempotency| idempotency.age_ms);
-    let age_ms = age_ms.filter(|_| version >= KEY_AGE_VERSION_MIN);
+    let age_ms = age_ms.filter(|_| version >= cluster_version::KEY_AGE);
     let tenant = write.idempotency().map(|idempotency| idempotency.tenant);
     let mut command = command_of(cx, write);
     command.tenant =
-        tenant.filter(|_| command.idempotency.is_some() && version >= TENANT_VERSION_MIN);
-    command.tracked = command.operation.may_remove() && version >= TRACKED_VERSION_MIN;
+        tenant.filter(|_| command.idempotency.is_some() && version >= cluster_version::TENANTS);
+    command.tracked =
+        command.operation.may_remove() && version >= cluster_version::TRACKED_REMOVALS;
     let mut groups = command.operation.keys().map(|key| cx.group_of(key));
     let first = match (&command.operation, groups.next()) {
         (Operation::DeleteRange { walk, .. }, _) => cx.router.group_of(walk.start.shard),
@@ -148,10 +149,3 @@ fn command_of_put(cx: &Context, put: Put) -> Command {
         _ => command,
     }
 }
-
-/// The first cluster version in which every member can read commands of format 3.
-const KEY_AGE_VERSION_MIN: u16 = 2;
-/// The same for format 4.
-const TENANT_VERSION_MIN: u16 = 3;
-/// The same for format 5.
-pub(crate) const TRACKED_VERSION_MIN: u16 = 3;

@@ -12,10 +12,9 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
-use norikv_protocol::{Answer, Failure};
+use norikv_protocol::{Answer, Failure, cluster_version};
 use norikv_types::{GroupId, Mono, Threshold, WallMs};
 
-use super::calls::TRACKED_VERSION_MIN;
 use super::requests::{Client, NewRequest};
 use crate::base::context::Context;
 use crate::command::{Command, Operation};
@@ -59,7 +58,7 @@ impl Sweeps {
         group: GroupId,
         entries: &[Entry],
     ) {
-        if cx.config.version_max < TRACKED_VERSION_MIN
+        if cx.config.version_max < cluster_version::TRACKED_REMOVALS
             || group == GroupId::MAP
             || replicas.led(group).is_none()
         {

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use norikv_placement::{SHARD_COUNT, shard_of_prefix};
 use norikv_protocol::{
     Action, Call, Count, Cut, Delete, DeleteRange, Expiry, Failure, Get, Increment, Scan,
-    ScanShards, Step, Transaction, Turn, Txn, Watch,
+    ScanShards, Step, Transaction, Turn, Txn, Watch, cluster_version,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 
@@ -371,7 +371,7 @@ fn check_groups(
     across_groups: bool,
     version_message: &dyn Fn(&str, u16) -> String,
 ) -> Result<(), Failure> {
-    if across_groups && version >= ACROSS_GROUPS_VERSION_MIN {
+    if across_groups && version >= cluster_version::TRANSACTIONS {
         return Ok(());
     }
     let mut keys = call.keys();
@@ -391,10 +391,10 @@ fn check_groups(
         separator = ',';
     }
     message += "; ";
-    if version >= ACROSS_GROUPS_VERSION_MIN {
+    if version >= cluster_version::TRANSACTIONS {
         message += "allow that with the option `across_groups` (`--across-groups`)";
     } else {
-        message += &version_message("a transaction across groups", ACROSS_GROUPS_VERSION_MIN);
+        message += &version_message("a transaction across groups", cluster_version::TRANSACTIONS);
     }
     Err(Failure::refused(ErrorKind::SeveralGroups, message))
 }
@@ -438,8 +438,6 @@ fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
     Err(Failure::refused(ErrorKind::Invalid, message))
 }
 
-/// The first cluster version in which every member obeys locks.
-pub(crate) const ACROSS_GROUPS_VERSION_MIN: u16 = 4;
 /// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::config::Limits).
 pub(crate) const PARTS_PER_PAGE: u32 = 8;
 /// The page of several groups must fit into a frame between two nodes.

@@ -35,7 +35,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use norikv_protocol::{Answer, Failure, Page, Scan, Source};
+use norikv_protocol::{Answer, Failure, Page, Scan, Source, cluster_version};
 use norikv_types::{GroupId, LogIndex, Mono, Threshold};
 
 use self::gather::{LocalRead, Progress};
@@ -125,7 +125,7 @@ impl Scans {
         deadline: Mono,
     ) -> Vec<NewRequest> {
         // Older members support neither `ScanGroups` nor a cursor with position 0 for an unread group.
-        let is_batched = cluster_version >= BATCHED_VERSION_MIN;
+        let is_batched = cluster_version >= cluster_version::BATCHED_SCANS;
         let query = GroupsScan {
             groups: match group_of_prefix(cx, &call.prefix).filter(|_| is_batched) {
                 Some(group) => vec![group],
@@ -297,7 +297,5 @@ fn cursor_of_all_groups(
     cx.data_groups().map(position).collect()
 }
 
-/// The first cluster version in which every member serves [`Work::ScanGroups`].
-const BATCHED_VERSION_MIN: u16 = 3;
 /// Larger pages waste little with ample shares, and would be costly to repeat.
 const TIGHT_LIMIT_MAX: Threshold<u32> = Threshold::new("node_tight_scan_limit", 100);

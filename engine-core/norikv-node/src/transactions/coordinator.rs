@@ -23,7 +23,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_protocol::{Consistency, Failure};
+use norikv_protocol::{Consistency, Failure, cluster_version};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 
 use self::attempt::{Attempt, Progress};
@@ -36,7 +36,6 @@ use crate::base::mutants;
 use crate::command::{AttemptId, Command, CommitRecord, Operation, Writes};
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
-use crate::serving::limits::ACROSS_GROUPS_VERSION_MIN;
 use crate::serving::requests::{Action, ByNumber, Client, NewRequest, Requests};
 use crate::wire::Work;
 
@@ -202,7 +201,7 @@ impl Coordinator {
         }
         let mut to_forget = core::mem::take(&mut self.to_forget);
         let stale_groups = env.requests.locks.take_stale();
-        if cluster_version >= ACROSS_GROUPS_VERSION_MIN {
+        if cluster_version >= cluster_version::TRANSACTIONS {
             // An empty `Forget` changes nothing, but its outcome lists all that the group holds.
             to_forget.extend(stale_groups.into_iter().map(|group| (group, Vec::new())));
         }

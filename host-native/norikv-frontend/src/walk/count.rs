@@ -5,7 +5,7 @@
 
 use norikv_api::Continuation;
 use norikv_placement::SHARD_COUNT;
-use norikv_protocol::{Answer, Call, Consistency, Count, Failure, Item, Page};
+use norikv_protocol::{Answer, Call, Consistency, Count, Failure, Item, Page, cluster_version};
 use norikv_types::ErrorKind;
 
 use super::{Progress, RangeWalk, STEPS_MAX};
@@ -86,7 +86,7 @@ async fn can_list<S: Service>(node: &Guarded<S>, first: &Page) -> bool {
         return false;
     }
     let map = node.status().await.and_then(|status| status.map);
-    map.is_some_and(|map| map.version >= LISTED_VERSION_MIN)
+    map.is_some_and(|map| map.version >= cluster_version::LISTED_COUNTS)
 }
 
 /// Adds the keys of `page` to `progress`, and returns the step after them.
@@ -104,5 +104,3 @@ fn after_page(mut page: Page, progress: &mut Progress) -> Result<Option<Continua
 const COUNTED_KEYS_MAX: u64 = 1 << 18;
 /// If none of a thousand keys expires within this time, few pages meet an expiry.
 const EXPIRY_MARGIN_MS: u64 = 10_000;
-/// The first cluster version in which every node takes the continuation of such a count.
-const LISTED_VERSION_MIN: u16 = 4;

@@ -6,6 +6,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use norikv_protocol::cluster_version;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version};
 
 use super::Snapshots;
@@ -120,7 +121,7 @@ impl Snapshots {
                     return refuse_fetch(cx, from, fetch.group, fetch.stream);
                 }
                 let mut session = self.next_session();
-                if cluster_version >= HISTORY_VERSION_MIN {
+                if cluster_version >= cluster_version::HISTORY_IN_SNAPSHOTS {
                     session = session.with_history();
                 }
                 self.begin_export(cx, session, from, fetch);
@@ -388,6 +389,3 @@ fn refuse_fetch(cx: &mut Context, to: NodeId, group: GroupId, stream: StreamId) 
     let item = Item::NoExport(NoExport { group, stream });
     cx.frames.push(to, Lane::Snapshot, &item);
 }
-
-/// The first cluster version in which every member accepts the watch history in a snapshot.
-const HISTORY_VERSION_MIN: u16 = 6;

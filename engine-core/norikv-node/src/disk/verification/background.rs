@@ -9,9 +9,9 @@
 
 use core::time::Duration;
 
+use norikv_protocol::cluster_version;
 use norikv_types::{GroupId, Mono};
 
-use super::VERSION_MIN;
 use super::leader::{self, READ_TIME, Work};
 use super::ledgers::Ledgers;
 use super::mail::Mail;
@@ -59,7 +59,7 @@ impl Background {
         }
         self.running = None;
         self.due = Some(env.cx.now + env.cx.config.verify.poll_interval);
-        if env.map.version() < VERSION_MIN {
+        if env.map.version() < cluster_version::VERIFICATION {
             return;
         }
 

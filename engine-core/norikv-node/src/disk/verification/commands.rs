@@ -6,10 +6,9 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_protocol::{Admin, Answer, Failure, ReplicaComparison};
+use norikv_protocol::{Admin, Answer, Failure, ReplicaComparison, cluster_version};
 use norikv_types::{ErrorKind, GroupId, Mono};
 
-use super::VERSION_MIN;
 use super::mail::Mail;
 use crate::RequestId;
 use crate::base::context::Context;
@@ -57,10 +56,13 @@ impl Commands {
         if from.len() > POSITION_BYTES_MAX {
             return invalid("`from` must be the `next` of a comparison".into());
         }
-        if env.map.version() < VERSION_MIN {
-            let remedy = env.map.version_remedy(env.cx, env.bootstrap, VERSION_MIN);
+        if env.map.version() < cluster_version::VERIFICATION {
+            let remedy =
+                env.map
+                    .version_remedy(env.cx, env.bootstrap, cluster_version::VERIFICATION);
             return invalid(format!(
-                "this needs cluster version {VERSION_MIN}; {remedy}"
+                "this needs cluster version {}; {remedy}",
+                cluster_version::VERIFICATION
             ));
         }
         if self.0.len() >= COMMANDS_MAX {

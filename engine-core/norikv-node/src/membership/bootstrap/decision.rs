@@ -31,13 +31,13 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use norikv_protocol::cluster_version;
 use norikv_types::{GroupId, NodeId};
 
 use super::{Bootstrap, Peer, Phase};
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
-use crate::config::MAP_VERSION_MIN;
 use crate::io::Output;
 use crate::replicas::LocalReplicas;
 use crate::{Directory, DirectoryId, Event, FoundingRole, InitialCluster};
@@ -144,7 +144,7 @@ impl Bootstrap {
         decided: &Directory,
     ) -> Option<Vec<(NodeId, DirectoryId)>> {
         let Directory { id, .. } = cx.config.directory;
-        if cx.config.version_max < MAP_VERSION_MIN || cx.config.directory.has_map() {
+        if cx.config.version_max < cluster_version::MAP || cx.config.directory.has_map() {
             return None;
         }
         let own = (cx.config.id, id);
@@ -158,7 +158,7 @@ impl Bootstrap {
             if directory.has_map() && !directory.map_founders.contains(&own) {
                 return Some(directory.map_founders.clone());
             }
-            if introduction.version_max >= MAP_VERSION_MIN {
+            if introduction.version_max >= cluster_version::MAP {
                 answered.insert(*peer, directory.id);
             }
             if reported.is_empty() {

@@ -9,6 +9,7 @@
 
 use alloc::boxed::Box;
 
+use norikv_protocol::cluster_version;
 use norikv_types::GroupId;
 
 use super::{Lifecycle, StorageStep};
@@ -35,7 +36,8 @@ impl Lifecycle {
         replicas: &mut LocalReplicas,
         cluster_version: u16,
     ) {
-        let is_supported = cluster_version >= VERSION_MIN && cx.config.has_repair_ports;
+        let is_supported =
+            cluster_version >= cluster_version::LOGGED_ORIGINS && cx.config.has_repair_ports;
         #[cfg(feature = "mutants")]
         let is_supported = is_supported && !crate::base::mutants::keeps_origin_only_in_tables();
         if !replicas.has_uncopied_origin || !is_supported || self.origin_copy == OriginCopy::Running
@@ -56,6 +58,3 @@ impl Lifecycle {
         });
     }
 }
-
-/// Earlier releases cannot open a log with an origin.
-const VERSION_MIN: u16 = 6;

@@ -4,7 +4,7 @@
 //! holds no slot meanwhile**, neither here nor at the node or host that sent it. The news travels back
 //! along the request's path, once.
 
-use norikv_protocol::Failure;
+use norikv_protocol::{Failure, cluster_version};
 use norikv_types::ErrorKind;
 
 use super::Requests;
@@ -55,7 +55,9 @@ impl Requests {
         }
         match client {
             Client::Host(request, _) => cx.outbox.push_back(Output::Blocked(request)),
-            Client::Peer { node, boot, token } if cluster_version >= BLOCKED_VERSION_MIN => {
+            Client::Peer { node, boot, token }
+                if cluster_version >= cluster_version::BLOCKED_REPORTS =>
+            {
                 cx.frames
                     .push(node, Lane::Forward, &Item::Blocked { boot, token });
             }
@@ -84,6 +86,3 @@ pub(super) fn check_room_for_response(
         _ => Ok(()),
     }
 }
-
-/// The first cluster version in which every member can read [`Item::Blocked`].
-const BLOCKED_VERSION_MIN: u16 = 5;

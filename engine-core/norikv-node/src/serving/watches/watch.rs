@@ -7,7 +7,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::{Failure, WatchPage};
+use norikv_protocol::{Failure, WatchPage, cluster_version};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId};
 
 use super::REMOTE_WAIT;
@@ -122,7 +122,7 @@ impl Watch {
             } else {
                 Goal::Events
             },
-            remote: if cluster_version >= STREAMS_VERSION_MIN {
+            remote: if cluster_version >= cluster_version::CHANGE_STREAMS {
                 RemoteAccess::Streams(None)
             } else {
                 RemoteAccess::Polls
@@ -501,6 +501,3 @@ impl Watch {
         }
     }
 }
-
-/// The first cluster version in which every member serves change streams.
-const STREAMS_VERSION_MIN: u16 = 5;

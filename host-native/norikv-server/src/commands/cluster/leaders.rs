@@ -9,6 +9,7 @@ use norikv_client::Client;
 use norikv_host::health::moves::stall_reason;
 use norikv_host::health::{Finding, Survey};
 use norikv_placement::Leaders;
+use norikv_protocol::cluster_version;
 
 use crate::cli::LeadersArgs;
 use crate::output::{self, Output};
@@ -37,7 +38,8 @@ pub(super) async fn set(client: &Client, args: LeadersArgs, output: Output) -> R
 
 /// The line for `cluster status`; `None` if the leaders are spread.
 pub(super) async fn status_line(client: &Client, survey: &Survey) -> Option<String> {
-    let map = (survey.map.as_ref()).filter(|map| map.version >= VERSION_MIN)?;
+    let map =
+        (survey.map.as_ref()).filter(|map| map.version >= cluster_version::LEADER_PREFERENCE)?;
     match read(client, survey).await {
         None => Some(
             "the leader preference is unknown: the cluster map's Raft group did not respond".into(),
@@ -50,7 +52,8 @@ pub(super) async fn status_line(client: &Client, survey: &Survey) -> Option<Stri
 
 /// The problem for `doctor`, if the preference names no member.
 pub(in crate::commands) async fn finding(client: &Client, survey: &Survey) -> Option<Finding> {
-    let map = (survey.map.as_ref()).filter(|map| map.version >= VERSION_MIN)?;
+    let map =
+        (survey.map.as_ref()).filter(|map| map.version >= cluster_version::LEADER_PREFERENCE)?;
     let leaders = read(client, survey).await?;
     (!has_member(map, &leaders)).then(|| {
         let found = format!("{}, {NO_MEMBER}", describe(leaders));
@@ -81,7 +84,5 @@ fn describe(leaders: LeadersBody) -> String {
 
 const NO_MEMBER: &str = "but the cluster has no such node";
 const REMEDY: &str = "choose another with `norikv cluster set leaders`, or add `--spread`";
-/// The first cluster version that stores a preference.
-const VERSION_MIN: u16 = 4;
 /// `cluster status` must answer quickly during an outage too.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
