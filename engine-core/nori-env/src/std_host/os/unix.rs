@@ -2,6 +2,7 @@
 
 use std::fs::{self, File, Metadata};
 use std::io;
+use std::os::fd::AsFd;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -24,12 +25,41 @@ pub(crate) struct Identity {
 
 impl Identity {
     pub(crate) fn of(file: &File) -> io::Result<Self> {
-        Ok(Self::from_metadata(&file.metadata()?))
+        match Self::from_statx(file, Path::new("")) {
+            Some(identity) => Ok(identity),
+            None => Ok(Self::from_metadata(&file.metadata()?)),
+        }
     }
 
     /// Whether `path` names this file.
     pub(crate) fn is_at(&self, path: &Path) -> bool {
-        fs::metadata(path).is_ok_and(|metadata| Self::from_metadata(&metadata) == *self)
+        Self::from_statx(rustix::fs::CWD, path).is_some_and(|found| found == *self)
+            || fs::metadata(path).is_ok_and(|metadata| Self::from_metadata(&metadata) == *self)
+    }
+
+    /// Asks only for the identity. Once a file's modification time has been read, Linux gives its next
+    /// write a finer timestamp, and the next sync must then write the inode too.
+    ///
+    /// An empty `path` stands for `base` itself. `None` after any error: a sandbox may forbid the call.
+    #[cfg(target_os = "linux")]
+    fn from_statx(base: impl AsFd, path: &Path) -> Option<Self> {
+        use rustix::fs::{AtFlags, StatxFlags, makedev, statx};
+        let wanted = StatxFlags::INO | StatxFlags::BTIME;
+        let found = statx(base, path, AtFlags::EMPTY_PATH, wanted).ok()?;
+        let created = (found.stx_mask & StatxFlags::BTIME.bits() != 0).then(|| {
+            let seconds = u64::try_from(found.stx_btime.tv_sec).ok()?;
+            SystemTime::UNIX_EPOCH.checked_add(Duration::new(seconds, found.stx_btime.tv_nsec))
+        });
+        Some(Self {
+            device: makedev(found.stx_dev_major, found.stx_dev_minor),
+            inode: found.stx_ino,
+            created: created.flatten(),
+        })
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn from_statx(_base: impl AsFd, _path: &Path) -> Option<Self> {
+        None
     }
 
     fn from_metadata(metadata: &Metadata) -> Self {
