@@ -72,6 +72,8 @@ enum Workload {
     Huge,
     /// Transfers between two accounts in different groups.
     Transfers,
+    /// The same, but each client reads both balances, and writes them if they are unchanged.
+    CompareAndPut,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -226,7 +228,7 @@ impl Workload {
             Self::Small => Some(256),
             Self::Large => Some(200_000),
             Self::Huge => Some(1_000_000),
-            Self::Transfers => None,
+            Self::Transfers | Self::CompareAndPut => None,
         }
     }
 }

@@ -66,6 +66,38 @@ impl Accounts {
         }
     }
 
+    /// Like [`Self::transfer`], but reads both balances, and writes them if they are unchanged. It starts
+    /// over after a conflict.
+    pub(super) async fn compare_and_put(
+        &self,
+        client: &mut Connection,
+        prng: &mut Prng,
+    ) -> Result<Outcome> {
+        if matches!(client, Connection::Etcd(_)) {
+            // That is the only kind of transfer that etcd has.
+            return self.transfer(client, prng).await;
+        }
+        let keys = self.draw_pair(prng).map(|nth| self.keys[nth].as_bytes());
+        let amount = 1 + prng.below(AMOUNT_MAX).cast_signed();
+        loop {
+            let mut old = [0; 2];
+            for (key, balance) in keys.into_iter().zip(&mut old) {
+                match client.call(Call::Get { key }).await? {
+                    Answer::Value(value) => *balance = parse_balance(&value)?,
+                    Answer::Failed(error) => return Ok(Err(error)),
+                    other => bail!("an account returned {other:?}"),
+                }
+            }
+            let new = [old[0] - amount, old[1] + amount];
+            match client.call(Call::CompareAndPut { keys, old, new }).await? {
+                Answer::Stored => return Ok(Ok(())),
+                Answer::Declined => {}
+                Answer::Failed(error) => return Ok(Err(error)),
+                other => bail!("a transaction returned {other:?}"),
+            }
+        }
+    }
+
     /// Two accounts, in different groups if the cluster has several.
     fn draw_pair(&self, prng: &mut Prng) -> [usize; 2] {
         loop {

@@ -39,13 +39,19 @@ pub(super) enum Call<'a> {
         to: &'a [u8],
         amount: i64,
     },
+    /// Atomically replaces two decimal numbers, if both are still `old`. NoriKV over HTTP only.
+    CompareAndPut {
+        keys: [&'a [u8]; 2],
+        old: [i64; 2],
+        new: [i64; 2],
+    },
 }
 
 /// A system's response.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Answer {
     Stored,
-    /// The balance is too low for the transfer.
+    /// A comparison has failed.
     Declined,
     Value(Bytes),
     Absent,
@@ -129,6 +135,7 @@ async fn call_client(client: &Client, call: Call<'_>) -> Answer {
             let executed = client.execute(&txn).await;
             executed.map(|executed| Answer::of_transfer(executed.succeeded))
         }
+        Call::CompareAndPut { .. } => Ok(Answer::Failed("only HTTP has this request".to_owned())),
     };
     answer.unwrap_or_else(|why| Answer::Failed(why.to_string()))
 }

@@ -49,6 +49,7 @@ struct Worker {
     endpoint: Endpoint,
     /// `None` before the first request, and after one that got no response.
     connection: Option<Connection>,
+    workload: Workload,
     /// `None` for transfers.
     value: Option<Arc<[u8]>>,
     accounts: Arc<Accounts>,
@@ -97,6 +98,7 @@ pub(super) async fn apply_load(
         let mut worker = Worker {
             endpoint: endpoint.clone(),
             connection: None,
+            workload,
             value: value.clone(),
             accounts: Arc::clone(&target.accounts),
             prng: prng.fork(),
@@ -186,6 +188,11 @@ impl Worker {
     async fn try_send(&mut self) -> Result<Result<(), String>> {
         let mut connection = reuse_or_connect(self.connection.take(), &self.endpoint).await?;
         let result = match &self.value {
+            None if self.workload == Workload::CompareAndPut => {
+                self.accounts
+                    .compare_and_put(&mut connection, &mut self.prng)
+                    .await?
+            }
             None => {
                 self.accounts
                     .transfer(&mut connection, &mut self.prng)

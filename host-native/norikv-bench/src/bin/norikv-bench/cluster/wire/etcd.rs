@@ -173,6 +173,9 @@ impl Etcd {
                     Answer::Items(found.map(|found| (found.key, found.value)).collect())
                 })
             }
+            Call::CompareAndPut { .. } => {
+                anyhow::bail!("etcd's transfer compares and puts by itself")
+            }
             Call::Transfer { from, to, amount } => self.transfer([from, to], amount).await?,
         };
         Ok(answer.unwrap_or_else(Answer::Failed))

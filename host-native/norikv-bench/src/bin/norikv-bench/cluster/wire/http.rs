@@ -116,6 +116,20 @@ impl Http {
                 body = Some(&self.json);
                 write!(self.request, "POST /txn?across_groups=true")?;
             }
+            Call::CompareAndPut {
+                keys: [from, to],
+                old: [from_old, to_old],
+                new: [from_new, to_new],
+            } => {
+                let (from, to) = (str::from_utf8(from)?, str::from_utf8(to)?);
+                self.json.clear();
+                write!(
+                    self.json,
+                    r#"{{"compare":[{{"key":"{from}","value":"{from_old}"}},{{"key":"{to}","value":"{to_old}"}}],"then":[{{"op":"put","key":"{from}","value":"{from_new}"}},{{"op":"put","key":"{to}","value":"{to_new}"}}]}}"#
+                )?;
+                body = Some(&self.json);
+                write!(self.request, "POST /txn?across_groups=true")?;
+            }
         }
         self.request.extend_from_slice(self.head.as_bytes());
         if let Some(body) = body {
@@ -138,7 +152,7 @@ impl Http {
             (Call::Get { .. }, 200) => Answer::Value(body.freeze()),
             (Call::Get { .. }, 404) => Answer::Absent,
             (Call::Scan { .. }, 200) => Answer::Items(items(&body)?),
-            (Call::Transfer { .. }, 200) => {
+            (Call::Transfer { .. } | Call::CompareAndPut { .. }, 200) => {
                 Answer::of_transfer(serde_json::from_slice::<Executed>(&body)?.succeeded)
             }
             _ => Answer::Failed(format!("{status} {}", String::from_utf8_lossy(&body))),

@@ -55,7 +55,7 @@ impl Redis {
                     other => Answer::Failed(format!("{other:?}")),
                 })
             }
-            Call::Scan { .. } | Call::Transfer { .. } => {
+            Call::Scan { .. } | Call::Transfer { .. } | Call::CompareAndPut { .. } => {
                 bail!("only puts and gets are measured over this protocol")
             }
             Call::Get { key } => {

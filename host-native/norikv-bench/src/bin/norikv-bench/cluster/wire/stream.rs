@@ -43,7 +43,7 @@ impl Stream {
                 value: Bytes::copy_from_slice(value),
                 ..PutRequest::default()
             }),
-            Call::Scan { .. } | Call::Transfer { .. } => {
+            Call::Scan { .. } | Call::Transfer { .. } | Call::CompareAndPut { .. } => {
                 bail!("only puts and gets are measured over this protocol")
             }
             Call::Get { key } => operation::Request::Get(GetRequest {
