@@ -6,7 +6,8 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_TYPE, ETAG, VARY, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{HeaderValue, Response, StatusCode};
 use norikv_api::{
-    CURSOR, CountedBody, ErrorBody, ReplicasBody, WATCH_CURSOR, WrittenBody, cursor, scan_cursor,
+    CURSOR, CountedBody, ErrorBody, ReplicasBody, WATCH_CURSOR, WatchLine, WrittenBody, cursor,
+    scan_cursor,
 };
 use norikv_frontend::Charged;
 pub(crate) use norikv_frontend::reply::{json, of_error, refused, with_status};
@@ -81,9 +82,11 @@ pub(crate) fn of_page(
 ) -> Response<Body> {
     let cursor = cursor::format(&page.cursor);
     if is_cursor_in_body {
-        // Base64url needs no escapes.
-        let line = format!("{{\"event\":\"cursor\",\"cursor\":\"{cursor}\"}}\n");
-        body = [line.as_bytes(), &body].concat();
+        let line = WatchLine::Cursor {
+            cursor: cursor.clone(),
+        };
+        let line = serde_json::to_vec(&line).unwrap_or_default();
+        body.splice(..0, line.into_iter().chain([b'\n']));
     }
     let mut response = Response::new(Body::from(body));
     let headers = response.headers_mut();

@@ -46,25 +46,26 @@ impl<S: Sink> Changes<S> {
         self.catch_up_within(target, STALL_TIMEOUT).await
     }
 
-    /// Fails after `patience` without progress. An older node with a hung disk sends empty pages for ever.
+    /// Fails after `timeout` without progress. An older node with a hung disk sends empty pages for ever.
     async fn catch_up_within(
         &mut self,
         target: &[(GroupId, LogIndex)],
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<()> {
-        let mut deadline = Instant::now() + patience;
+        let mut deadline = Instant::now() + timeout;
+        let mut lag = self.lag(target)?;
         while !self.collector.has_reached(target)? {
-            let before = self.lag(target)?;
             let Ok(page) = timeout_at(deadline, self.watch.next_until(target)).await else {
                 bail!(
-                    "no change has arrived for {patience:?}, although the cluster is {before} log entries ahead; \
+                    "no change has arrived for {timeout:?}, although the cluster is {lag} log entries ahead; \
                      run `norikv doctor`, and try again"
                 );
             };
             self.collector.add(page?);
             self.collector.spill_if_full().await?;
-            if self.lag(target)? < before {
-                deadline = Instant::now() + patience;
+            let before = std::mem::replace(&mut lag, self.lag(target)?);
+            if lag < before {
+                deadline = Instant::now() + timeout;
             }
         }
         Ok(())
@@ -73,8 +74,8 @@ impl<S: Sink> Changes<S> {
     fn lag(&self, target: &[(GroupId, LogIndex)]) -> Result<u64> {
         let reached = positions(self.collector.cursor())?;
         let lags = target.iter().map(|(group, index)| {
-            let own = index_of(&reached, *group).unwrap_or_default();
-            index.0.saturating_sub(own.0)
+            let position = index_of(&reached, *group).unwrap_or_default();
+            index.0.saturating_sub(position.0)
         });
         Ok(lags.fold(0, u64::saturating_add))
     }
