@@ -151,6 +151,9 @@ pub struct Limits {
     pub admission_bytes_min: u64,
     /// The memory of all requests that wait for admission. One client gets at most half of it.
     pub queued_bytes_max: u64,
+    /// The memory of responses, from their lookup until their callers take them. A host that sets it must
+    /// handle [`Output::LargeReply`](crate::io::Output::LargeReply). `None`, the default, sets no limit.
+    pub response_bytes_max: Option<u64>,
 }
 
 /// Limits and timeouts of snapshot transfers.
@@ -336,6 +339,7 @@ impl Default for Limits {
             calls_max: 65_536,
             admission_bytes_min: 128 << 10,
             queued_bytes_max: 256 << 20,
+            response_bytes_max: None,
         }
     }
 }

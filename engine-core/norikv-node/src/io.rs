@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::command::Decided;
 use crate::host::Stored;
 use crate::ports::{Damage, Query, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse};
-use crate::{Directory, Event, Origin, PortError, Pressure};
+use crate::{Directory, Event, Origin, PortError, Pressure, Reservation};
 
 /// An input of a node.
 #[derive(Debug, Clone, PartialEq)]
@@ -257,6 +257,8 @@ pub enum Input {
         /// What the storage has returned.
         result: Box<Result<VerifyResponse, PortError>>,
     },
+    /// The caller has taken the response of an [`Output::LargeReply`], or has left.
+    Released(Reservation),
 }
 
 /// An output of a node. After every input drain them all, in order.
@@ -430,6 +432,16 @@ pub enum Output {
         step: u64,
         /// What to do.
         request: Box<VerifyRequest>,
+    },
+    /// An [`Output::Reply`] that counts against the node's memory until the host sends [`Input::Released`].
+    /// Only with [`Limits::response_bytes_max`](crate::config::Limits::response_bytes_max).
+    LargeReply {
+        /// The call.
+        request: RequestId,
+        /// Its response.
+        answer: Answer,
+        /// Pass it back.
+        reservation: Reservation,
     },
 }
 

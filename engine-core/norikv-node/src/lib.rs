@@ -40,6 +40,7 @@ mod directory;
 mod error;
 mod event;
 mod mismatch;
+mod reservation;
 mod response;
 mod wire;
 
@@ -57,6 +58,7 @@ pub use ports::{
     Export, GroupLog, LogReport, Maintenance, Membership, MembershipOutput, Origin, PersistRef,
     PortError, PortErrorKind, Pressure, ReplicatedLog, Router, Staging,
 };
+pub use reservation::Reservation;
 
 // Released paths, hidden so that the documentation shows one API. The current types of these names
 // are in the modules above and in `norikv-protocol`.

@@ -316,6 +316,7 @@ impl Node {
             }
             Input::Restored { group, result } => self.handle_restored(group, *result),
             Input::Abandoned(calls) => self.requests.drop_abandoned(calls),
+            Input::Released(reservation) => self.requests.release(cx, reservation),
             Input::GroupBytes(bytes) => cx.volumes.group_bytes = bytes,
             Input::Congested { peer, is_congested } => {
                 self.liveness.set_congested(peer, is_congested);

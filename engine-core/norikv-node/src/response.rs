@@ -9,7 +9,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::{Answer, Change, Failure, StepAnswer, WatchEvent};
+use norikv_protocol::{Answer, Change, Failure, Page, StepAnswer, WatchEvent};
 use norikv_types::{Applied, ErrorKind, LogIndex, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -169,6 +169,23 @@ pub(crate) fn payload_bytes(answer: &Answer) -> usize {
     }
 }
 
+/// About how much memory `answer` takes.
+pub(crate) fn memory_bytes(answer: &Answer) -> u64 {
+    match answer {
+        Answer::Page(page) => page_memory_bytes(page),
+        answer => payload_bytes(answer) as u64,
+    }
+}
+
+/// About how much memory `page` takes.
+pub(crate) fn page_memory_bytes(page: &Page) -> u64 {
+    let sizes = page
+        .items
+        .iter()
+        .map(|item| item.key.len() + item.value.len());
+    sizes.map(|bytes| bytes as u64 + ITEM_BYTES).sum()
+}
+
 /// The size of an event's key and value.
 pub(crate) const fn event_bytes(event: &WatchEvent) -> usize {
     match &event.change {
@@ -182,6 +199,9 @@ pub(crate) fn unexpected_response(request: &str) -> Failure {
     let message = format!("unexpected response to {request}");
     Failure::new(ErrorKind::Internal, Applied::Unknown, message)
 }
+
+/// The memory of an item besides its key and value, on a 64-bit host.
+const ITEM_BYTES: u64 = 96;
 
 #[cfg(test)]
 mod tests;

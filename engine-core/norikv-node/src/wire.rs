@@ -353,6 +353,9 @@ pub(crate) enum Work {
     /// Read one page of several local replicas that are confirmed.
     #[serde(skip_deserializing)]
     ReadGroups(Box<GroupsScan>),
+    /// Wait until memory is reserved for a scan.
+    #[serde(skip_deserializing)]
+    Reserve,
 }
 
 /// What a request for a position means for the group's new commands.
@@ -451,7 +454,11 @@ impl Work {
     pub(crate) const fn is_local(&self) -> bool {
         matches!(
             self,
-            Self::Timers { .. } | Self::Confirm(_) | Self::ConfirmGroups(_) | Self::ReadGroups(_)
+            Self::Timers { .. }
+                | Self::Confirm(_)
+                | Self::ConfirmGroups(_)
+                | Self::ReadGroups(_)
+                | Self::Reserve
         )
     }
 
@@ -484,7 +491,8 @@ impl Work {
             | Self::Coordinate { .. }
             | Self::Resolve(_)
             | Self::Cut(_)
-            | Self::Turn(_) => None,
+            | Self::Turn(_)
+            | Self::Reserve => None,
             Self::Position { .. } => Some(Consistency::Linearizable),
             Self::Get { consistency, .. }
             | Self::GetGroup { consistency, .. }

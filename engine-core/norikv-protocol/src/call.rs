@@ -7,7 +7,8 @@ use norikv_placement::{Leaders, MapChange, Scope};
 
 use crate::{
     Admin, Count, Cut, Delete, DeleteRange, Edit, EditPlan, Execute, Get, GetGroup, Idempotency,
-    Increment, Put, Scan, ScanShards, Transact, Transaction, Turn, Txn, Watch, cluster_version,
+    Increment, Put, Scan, ScanShards, Step, Transact, Transaction, Turn, Txn, Watch,
+    cluster_version,
 };
 
 /// One request of a client.
@@ -70,6 +71,19 @@ impl Call {
     #[must_use]
     pub const fn is_write(&self) -> bool {
         self.idempotency().is_some()
+    }
+
+    /// Whether it is a write whose response may contain values.
+    #[must_use]
+    pub fn is_write_with_reads(&self) -> bool {
+        match self {
+            Self::Transact(call) => {
+                (call.transaction.steps()).any(|step| matches!(step, Step::Get { .. }))
+            }
+            Self::Edit(call) => call.plan.steps.iter().any(|step| step.reads),
+            Self::Execute(call) => call.txn.steps().any(|step| step.reads),
+            _ => false,
+        }
     }
 
     /// The idempotency key of a write and its age; `None` for other calls.

@@ -594,6 +594,10 @@ mutants! {
     /// A watch then misses the events between the two positions.
     StaleHistoryRestored: "norikv-node", Cluster,
         "restores a watch history that was saved at another position";
+    /// The responses that wait for slow callers then take any amount of memory.
+    IgnoresResponseMemory: "norikv-node", Overload, "keeps large responses although their memory is used up";
+    /// They then time out, although there is room for them.
+    MemoryWakesNobody: "norikv-node", Overload, "does not wake the reads that wait for memory";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -20,7 +20,7 @@ use crate::config::NodeConfig;
 use crate::io::Output;
 use crate::response::payload_bytes;
 use crate::wire::{FrameWriter, Item, Reply, Request};
-use crate::{Error, Event, FoundingRole, Lane, RequestId, Router};
+use crate::{Error, Event, FoundingRole, Lane, RequestId, Reservation, Router};
 
 /// The surroundings of the parts. It holds no part.
 #[derive(Debug)]
@@ -81,9 +81,27 @@ impl Context {
         started: Mono,
         result: Result<Answer, Failure>,
     ) {
+        self.hand_over((request, kind, started), result, None);
+    }
+
+    /// Like [`Self::reply_to_host`]. The host returns `memory` once its caller has taken the response.
+    pub(crate) fn hand_over(
+        &mut self,
+        (request, kind, started): (RequestId, CallKind, Mono),
+        result: Result<Answer, Failure>,
+        memory: Option<Reservation>,
+    ) {
         self.metrics
             .answered(kind, self.now.since(started), &result);
-        self.outbox.push_back(Output::Reply { request, result });
+        self.outbox.push_back(match (result, memory) {
+            (result, None) => Output::Reply { request, result },
+            (Ok(answer), Some(reservation)) => Output::LargeReply {
+                request,
+                answer,
+                reservation,
+            },
+            (Err(_), Some(_)) => unreachable!("a failure holds no memory"),
+        });
     }
 
     pub(crate) fn group_of(&self, key: &[u8]) -> GroupId {

@@ -221,6 +221,16 @@ pub(crate) fn admits_everything() -> bool {
     breaks(Mutant::AdmitsEverything)
 }
 
+/// Keeps a response although its pool is full.
+pub(crate) fn ignores_response_memory() -> bool {
+    breaks(Mutant::IgnoresResponseMemory)
+}
+
+/// Lets the reads that wait for room for their responses sleep on.
+pub(crate) fn memory_wakes_nobody(pool: crate::reservation::Pool) -> bool {
+    !pool.is_for_lookups() && breaks(Mutant::MemoryWakesNobody)
+}
+
 /// The size of a window that never fills.
 pub(crate) fn unlimited_send_window() -> Option<u64> {
     breaks(Mutant::IgnoresSendWindow).then_some(u64::MAX)

@@ -10,7 +10,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
 use crate::io::Output;
 use crate::ports::{Query, RepairRequest, VerifyRequest};
-use crate::{Directory, Event, Lane, Origin, ReadToken, RequestId, SessionId};
+use crate::{Directory, Event, Lane, Origin, ReadToken, RequestId, Reservation, SessionId};
 
 /// An [`Output`], sorted by the worker that carries it out. [`route`] converts one to the other.
 ///
@@ -58,6 +58,12 @@ pub enum Task {
     FromHost { from: NodeId, bytes: Bytes },
     /// [`Output::Blocked`], for the caller.
     Blocked(RequestId),
+    /// [`Output::LargeReply`], for the caller.
+    LargeReply {
+        request: RequestId,
+        answer: Answer,
+        reservation: Reservation,
+    },
 }
 
 /// [`Output::Persist`], for the [`LogWorker`](super::LogWorker).
@@ -218,6 +224,15 @@ pub fn route(output: Output) -> Task {
         Output::Send { to, lane, frame } => Task::Send { to, lane, frame },
         Output::Datagram { to, packet } => Task::Datagram { to, packet },
         Output::Reply { request, result } => Task::Reply { request, result },
+        Output::LargeReply {
+            request,
+            answer,
+            reservation,
+        } => Task::LargeReply {
+            request,
+            answer,
+            reservation,
+        },
         Output::Blocked(request) => Task::Blocked(request),
         Output::Event(event) => Task::Event(event),
         Output::FromHost { from, bytes } => Task::FromHost { from, bytes },

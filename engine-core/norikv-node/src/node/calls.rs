@@ -12,7 +12,9 @@ use crate::base::ids::{PendingId, WatchId};
 use crate::control::map_tasks;
 use crate::io::Output;
 use crate::response::Response;
-use crate::serving::requests::{Action, Client, NewRequest, Requests, read_failure};
+use crate::serving::requests::{
+    Action, Client, NewRequest, Requests, WRITE_RESERVATION, read_failure,
+};
 use crate::serving::scans::{Routes, ScanEffect, Scans};
 use crate::serving::watches::Watch;
 use crate::serving::{calls, limits};
@@ -26,9 +28,7 @@ impl Node {
         call: Call,
         deadline: Mono,
     ) {
-        let kind = CallKind::of(&call);
-        let now = self.cx.now;
-        let halted = self.halted.as_ref();
+        let (kind, now, halted) = (CallKind::of(&call), self.cx.now, self.halted.as_ref());
         if let Err(failure) = limits::check_serving(&self.cx, &self.bootstrap, &self.map, halted) {
             let result = Err(failure);
             self.cx.outbox.push_back(Output::Reply { request, result });
@@ -46,9 +46,8 @@ impl Node {
         call: Call,
         deadline: Mono,
     ) -> Result<(), Failure> {
-        let version = self.cluster_version();
         limits::check(&self.cx, &self.bootstrap, &self.map, &call)?;
-        limits::check_load(&self.cx, self.call_count(), &call)?;
+        Requests::check_load(&self.cx, self.call_count(), &call)?;
         match limits::clamp(&self.cx, call) {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,
             Call::Map => {
@@ -64,13 +63,14 @@ impl Node {
                 let (cx, replicas) = (&mut self.cx, &mut self.replicas);
                 (self.watches).handle_call(cx, replicas, &self.map, (request, deadline), watch);
             }
-            Call::Scan(scan) => self.scatter(|scans, cx, routes, _| {
-                scans.start(cx, routes, version, (request, source), scan, deadline)
+            Call::Scan(scan) => self.scatter(|scans, cx, routes, requests| {
+                scans.start(cx, routes, requests, (request, source), scan, deadline)
             }),
             call => {
-                let (group, work) = calls::work_of(&self.cx, version, call);
-                let client = Client::Host(request, kind);
-                self.start(NewRequest::new(group, work, client, deadline).sent_by(source));
+                let memory = call.is_write_with_reads().then_some(WRITE_RESERVATION);
+                let (group, work) = calls::work_of(&self.cx, self.cluster_version(), call);
+                let new = NewRequest::new(group, work, Client::Host(request, kind), deadline);
+                self.start(new.sent_by(source).reserving(memory));
             }
         }
         Ok(())
@@ -110,7 +110,7 @@ impl Node {
                 Action::FindReplica => requests.find_replica(cx, replicas, liveness, map, id),
                 Action::Forward(to) => requests.forward(cx, bootstrap, liveness, id, to),
                 Action::Park => requests.park(cx, replicas, liveness, id),
-                Action::Read => requests.read(cx, replicas, id),
+                Action::Read => requests.read(cx, replicas, liveness, id),
                 Action::Block(lock) => requests.block(cx, replicas, id, &lock),
                 Action::Tick => requests.await_tick(cx, id),
                 Action::Change => self
@@ -143,19 +143,19 @@ impl Node {
 
     /// Tells the client of a blocked request. A scan or a transaction is blocked with its request.
     pub(super) fn report_blocked(&mut self, id: PendingId) {
-        let version = self.map.version();
-        let parent = match self.requests.report_blocked(&mut self.cx, version, id) {
-            Some(Client::Scan(scan)) => self.scans.report_blocked(&mut self.cx, scan),
+        let (cx, requests) = (&mut self.cx, &mut self.requests);
+        let parent = match requests.report_blocked(cx, self.map.version(), id) {
+            Some(Client::Scan(scan)) => self.scans.report_blocked(cx, requests, scan),
             Some(Client::Coordinator(task)) => self.coordinator.request_of(task),
             _ => None,
         };
         self.requests.note_blocked(parent);
     }
 
-    /// Starts the requests of the scan that `register` adds.
+    /// Takes a `step` of a scan, and carries out its effect.
     fn scatter(
         &mut self,
-        register: impl FnOnce(&mut Scans, &Context, Routes<'_>, &Requests) -> Vec<NewRequest>,
+        step: impl FnOnce(&mut Scans, &mut Context, Routes<'_>, &mut Requests) -> ScanEffect,
     ) {
         let routes = Routes {
             replicas: &self.replicas,
@@ -163,15 +163,16 @@ impl Node {
             bootstrap: &self.bootstrap,
             map: &self.map,
         };
-        let requests = register(&mut self.scans, &self.cx, routes, &self.requests);
-        self.start_all(requests);
+        match step(&mut self.scans, &mut self.cx, routes, &mut self.requests) {
+            ScanEffect::Start(requests) => self.start_all(requests),
+            ScanEffect::Finish(id, result) => self.finish(id, result),
+            ScanEffect::Nothing => {}
+        }
     }
 
     /// Runs each of the requests from `action` on.
     pub(super) fn advance_all(&mut self, ids: Vec<PendingId>, action: &Action) {
-        for id in ids {
-            self.advance(id, action.clone());
-        }
+        (ids.into_iter()).for_each(|id| self.advance(id, action.clone()));
     }
 
     /// Resumes parked requests: the group has a leader, or a peer can be reached again.
@@ -201,7 +202,6 @@ impl Node {
     /// Removes a request and passes its result to its client.
     pub(super) fn finish(&mut self, id: PendingId, result: Result<Response, Failure>) {
         let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
-        let (scans, cuts) = (&mut self.scans, &mut self.cuts);
         let Some((pending, result)) = requests.finish(cx, replicas, &self.liveness, id, result)
         else {
             return;
@@ -210,18 +210,16 @@ impl Node {
         let answer = |result: Result<Response, Failure>| result.map(Response::into_answer);
         match pending.client {
             Client::Host(request, kind) => {
-                cx.reply_to_host(request, kind, pending.started, answer(result));
+                let call = (request, kind, pending.started);
+                cx.hand_over(call, answer(result), pending.reservation());
             }
             Client::Peer { node, boot, token } => {
                 let leader = replicas.leader_of(group);
                 cx.reply_to_peer(node, (boot, token), leader, answer(result));
             }
-            Client::Scan(scan) => match scans.handle_response(cx, replicas, scan, &pending, result)
-            {
-                ScanEffect::Start(requests) => self.start_all(requests),
-                ScanEffect::Finish(id, result) => self.finish(id, result),
-                ScanEffect::Nothing => {}
-            },
+            Client::Scan(scan) => self.scatter(|scans, cx, routes, requests| {
+                scans.handle_response(cx, routes, requests, scan, &pending, result)
+            }),
             Client::Coordinator(task) => {
                 self.coordinate(|coordinator, env| {
                     coordinator.handle_response(env, task, group, result);
@@ -231,7 +229,7 @@ impl Node {
                 self.coordinate(|coordinator, env| coordinator.handle_probe(env, group, result));
             }
             Client::Forget if result.is_err() => requests.locks.mark_stale(group),
-            Client::Cut(round) => cuts.handle_response(cx, requests, round, group, result),
+            Client::Cut(round) => (self.cuts).handle_response(cx, requests, round, group, result),
             Client::Tick => {
                 let waiting = requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));

@@ -204,25 +204,6 @@ fn check_cursor(cx: &Context, cursor: &[(GroupId, LogIndex)]) -> Result<(), Fail
     Ok(())
 }
 
-/// Refuses a call if too many `calls` are in progress.
-pub(crate) fn check_load(cx: &Context, calls: usize, call: &Call) -> Result<(), Failure> {
-    if call.is_administrative() {
-        return Ok(());
-    }
-    check_call_count(cx, calls, matches!(call, Call::Watch(_)))
-}
-
-fn check_call_count(cx: &Context, calls: usize, is_watch: bool) -> Result<(), Failure> {
-    if is_watch {
-        return check_watch_load(cx, calls);
-    }
-    if calls as u64 >= u64::from(cx.config.limits.calls_max) {
-        let message = format!("this node is at its limit of {calls} requests in progress");
-        return Err(Failure::refused(ErrorKind::Overloaded, message));
-    }
-    Ok(())
-}
-
 /// Rejects every call at a node that has `halted`, was removed, or is not yet part of a cluster.
 pub(crate) fn check_serving(
     cx: &Context,
@@ -252,8 +233,8 @@ pub(crate) fn final_failure(cx: &Context, halted: Option<&PortError>, applied: A
     Failure::new(kind, applied, message)
 }
 
-/// Refuses a peer's request for an unknown group, or beyond the limit of `calls`.
-pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Result<(), Failure> {
+/// Rejects a peer's request for an unknown group.
+pub(crate) fn check_request(cx: &Context, request: &Request) -> Result<(), Failure> {
     let has_groups = match &request.work {
         Work::ScanGroups(scan) => {
             scan.groups.is_sorted_by(|one, next| one < next)
@@ -267,19 +248,6 @@ pub(crate) fn check_request(cx: &Context, calls: usize, request: &Request) -> Re
     if !cx.has_group(request.group) || !has_groups {
         let message = "the group does not exist here";
         return Err(Failure::refused(ErrorKind::Internal, message));
-    }
-    match check_call_count(cx, calls, request.work.is_watch()) {
-        Err(_) if request.work.is_essential(request.group) => Ok(()),
-        verdict => verdict,
-    }
-}
-
-/// Refuses a watch sooner than other calls. Watches never end, so they could keep a node full.
-fn check_watch_load(cx: &Context, calls: usize) -> Result<(), Failure> {
-    let calls_max = cx.config.limits.calls_max;
-    if calls as u64 >= u64::from(calls_max - calls_max / 4) {
-        let message = format!("this node accepts no watches with {calls} requests in progress");
-        return Err(Failure::refused(ErrorKind::Overloaded, message));
     }
     Ok(())
 }

@@ -26,7 +26,7 @@
 //! | `pending` | a request, and its stages |
 //! | `table`, `by_number` | all requests, by id, deadline and stage |
 //! | `routing` | serves a request here, or picks the node that does |
-//! | `admission` | queues or rejects clients' requests under overload |
+//! | `admission` | queues or rejects requests under overload |
 //! | `blocked` | frees the slots of requests that wait for a leader or a lock |
 //! | `forwarding` | requests that are sent to peers, and those that come from them |
 //! | `relays` | reaches a leader through another node |
@@ -67,6 +67,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId, Version};
 
 pub(crate) use self::action::Action;
 use self::admission::Admission;
+pub(crate) use self::admission::memory::{WRITE_RESERVATION, charged_bytes, item_bytes_max};
 pub(crate) use self::by_number::ByNumber;
 use self::forwarding::SeenRequests;
 pub(crate) use self::outcome::response_of;
@@ -85,6 +86,7 @@ use crate::base::mutants;
 use crate::base::time::offset::Offset;
 use crate::membership::liveness::Liveness;
 use crate::replicas::LocalReplicas;
+use crate::reservation::Reservation;
 use crate::response::Response;
 use crate::wire::{PauseOrder, Work};
 
@@ -127,6 +129,8 @@ pub(crate) struct NewRequest {
     pub(crate) deadline: Mono,
     /// Set if the request must pass admission control.
     source: Option<Source>,
+    /// The memory that it needs before it starts.
+    reservation: Option<Reservation>,
 }
 
 impl NewRequest {
@@ -137,11 +141,19 @@ impl NewRequest {
             client,
             deadline,
             source: None,
+            reservation: None,
         }
     }
 
     pub(crate) fn sent_by(self, source: Option<Source>) -> Self {
         Self { source, ..self }
+    }
+
+    pub(crate) fn reserving(self, reservation: Option<Reservation>) -> Self {
+        Self {
+            reservation,
+            ..self
+        }
     }
 }
 
@@ -242,14 +254,6 @@ impl Requests {
 
     fn back_off(&mut self, id: PendingId, until: Mono) -> Action {
         self.note_blocked([id]);
-        self.sleep_until(id, until)
-    }
-
-    /// Waits for room on a congested link. The request is part of that load, so it keeps its slot.
-    fn wait_for_link(&mut self, cx: &Context, id: PendingId) -> Action {
-        let pending = &mut self.table[id];
-        let until = cx.now + backoff(pending.retries);
-        pending.retries += 1;
         self.sleep_until(id, until)
     }
 
@@ -357,6 +361,13 @@ impl Requests {
                 let message = format!("{group} had no leader within {waited:?}");
                 Failure::new(ErrorKind::NoLeader, pending.applied_so_far(), message)
             }
+            Stage::AwaitsMemory(_) => {
+                let message = format!(
+                    "earlier requests held all response memory for {waited:?}; send fewer at once, \
+                     or raise `client_memory_bytes` under [tuning]"
+                );
+                Failure::new(ErrorKind::Overloaded, pending.applied_so_far(), message)
+            }
             Stage::Changing => {
                 let message = match self.table.progress(id) {
                     Some(progress) => format!("not completed within {waited:?}: {progress}"),
@@ -387,7 +398,8 @@ impl Requests {
         Some(failure)
     }
 
-    /// Removes a request. Returns it, and the result that its client gets.
+    /// Removes a request. Returns it, and the result that its client gets. Returns `None` if it has
+    /// ended already, or is a read that must run again.
     pub(crate) fn finish(
         &mut self,
         cx: &Context,
@@ -396,7 +408,10 @@ impl Requests {
         id: PendingId,
         mut result: Result<Response, Failure>,
     ) -> Option<(PendingRequest, Result<Response, Failure>)> {
-        let pending = self.table.get(id)?;
+        if !self.table.contains(id) || self.finish_admission(cx, liveness, id, &result).is_break() {
+            return None;
+        }
+        let pending = &self.table[id];
         if let Some(replica) = replicas.get_mut(pending.group) {
             // Only the node whose replica produced a result translates its times, so that a forwarded
             // result is not translated twice.
@@ -420,11 +435,7 @@ impl Requests {
                 _ => {}
             }
         }
-        if let Err(failure) = blocked::check_room_for_response(pending, liveness) {
-            result = Err(failure);
-        }
         let stage = pending.stage;
-        self.finish_admission(cx, id, &result);
         let pending = self.table.remove(id)?;
         self.leave_queue(pending.group, id);
         if let Work::Position {

@@ -28,6 +28,7 @@
 //! read, a local read also waits for the locks that its first lookup meets.
 
 mod gather;
+mod memory;
 mod merge;
 mod scatter;
 
@@ -49,6 +50,7 @@ use crate::base::context::metrics::CallKind;
 use crate::base::ids::{PendingId, ScanId};
 use crate::io::Output;
 use crate::replicas::LocalReplicas;
+use crate::reservation::{Pool, Reservation};
 use crate::response::Response;
 use crate::wire::{GroupsScan, Work};
 
@@ -57,6 +59,8 @@ use crate::wire::{GroupsScan, Work};
 pub(crate) struct Scans {
     last_scan: u64,
     by_id: BTreeMap<ScanId, ScatterGather>,
+    /// The most memory that the latest client's scan of several groups needed.
+    recent_peak_bytes: u64,
 }
 
 /// What the dispatcher must do for a scan.
@@ -83,8 +87,11 @@ struct ScatterGather {
     /// The number of groups that none of `partial_pages` covers.
     missing_groups: usize,
     partial_pages: Vec<Page>,
-    /// The size of the items in `partial_pages`.
+    /// The memory of `partial_pages`.
     held_bytes: u64,
+    /// Covers `held_bytes`, and in the end the merged page.
+    memory: Reservation,
+    peak_bytes: u64,
 }
 
 /// How many items a scan requests of each set of groups.
@@ -101,6 +108,7 @@ enum Shares {
 enum ScanClient {
     Host {
         request: RequestId,
+        source: Option<Source>,
         started: Mono,
         /// The cursor of the previous page.
         cursor: Vec<(GroupId, LogIndex)>,
@@ -119,13 +127,14 @@ impl Scans {
         &mut self,
         cx: &Context,
         routes: Routes<'_>,
-        cluster_version: u16,
+        requests: &Requests,
         (request, source): (RequestId, Option<Source>),
         call: Scan,
         deadline: Mono,
-    ) -> Vec<NewRequest> {
+    ) -> ScanEffect {
         // Older members support neither `ScanGroups` nor a cursor with position 0 for an unread group.
-        let is_batched = cluster_version >= cluster_version::BATCHED_SCANS;
+        let is_batched =
+            routes.map.serving_version(cx, routes.bootstrap) >= cluster_version::BATCHED_SCANS;
         let query = GroupsScan {
             groups: match group_of_prefix(cx, &call.prefix).filter(|_| is_batched) {
                 Some(group) => vec![group],
@@ -139,12 +148,14 @@ impl Scans {
         };
         let client = ScanClient::Host {
             request,
+            source,
             started: cx.now,
             cursor: call.cursor,
             is_batched,
             reports_block: source.is_some(),
         };
         let bytes_max = u64::from(cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
+        let recent_peak_bytes = self.recent_peak_bytes;
         let scan = self.insert(client, query, deadline, bytes_max);
         if is_batched
             && scan.query.limit <= TIGHT_LIMIT_MAX.get()
@@ -152,17 +163,26 @@ impl Scans {
         {
             scan.shares = Shares::Tight;
         }
-        let requests = scan.scatter(cx, routes).into_iter();
-        requests.map(|request| request.sent_by(source)).collect()
+        if scan.memory.pool == Pool::ClientScans && requests.is_full(cx, Pool::ClientScans) {
+            // Its first page would be dropped, so it queues at once.
+            return ScanEffect::Start(vec![scan.request_memory(cx, 2 * recent_peak_bytes)]);
+        }
+        ScanEffect::Start(scan.scatter(cx, routes))
     }
 
     /// A request of the scan is blocked. Tells the host, or returns the peer's request.
-    pub(crate) fn report_blocked(&mut self, cx: &mut Context, id: ScanId) -> Option<PendingId> {
-        // A wider scan holds the pages of its other groups, and so still needs the host's reservation.
+    pub(crate) fn report_blocked(
+        &mut self,
+        cx: &mut Context,
+        requests: &mut Requests,
+        id: ScanId,
+    ) -> Option<PendingId> {
+        // A wider scan holds the pages of its other groups, and so keeps its memory.
         let scan = self
             .by_id
             .get_mut(&id)
             .filter(|scan| scan.query.groups.len() == 1)?;
+        requests.resize(cx, &mut scan.memory, 0);
         match &mut scan.client {
             ScanClient::Peer(request) => Some(*request),
             ScanClient::Host {
@@ -185,7 +205,7 @@ impl Scans {
         routes: Routes<'_>,
         requests: &Requests,
         id: PendingId,
-    ) -> Vec<NewRequest> {
+    ) -> ScanEffect {
         let pending = &requests.table()[id];
         let Work::ScanGroups(query) = &pending.work else {
             unreachable!("no other work is scattered");
@@ -202,26 +222,43 @@ impl Scans {
             pending.deadline,
             bytes_max.into(),
         );
-        scan.scatter(cx, routes)
+        ScanEffect::Start(scan.scatter(cx, routes))
     }
 
     /// Handles the result of one of a scan's requests.
     pub(crate) fn handle_response(
         &mut self,
         cx: &mut Context,
-        replicas: &LocalReplicas,
+        routes: Routes<'_>,
+        requests: &mut Requests,
         id: ScanId,
         request: &PendingRequest,
         result: Result<Response, Failure>,
     ) -> ScanEffect {
         // A scan ends at its first failure, while its other requests are still in flight.
         let Some(scan) = self.by_id.get_mut(&id) else {
+            assert!(
+                request.reservation().is_none(),
+                "a scan waits for its memory"
+            );
             return ScanEffect::Nothing;
         };
-        match scan.gather(cx, replicas, request, result) {
+        if let Some(reservation) = request.reservation() {
+            assert_eq!(
+                scan.memory.bytes, 0,
+                "a scan holds nothing while it waits for memory"
+            );
+            scan.memory = reservation;
+            return ScanEffect::Start(scan.scatter(cx, routes));
+        }
+        let progress = scan.gather(cx, routes.replicas, request, result);
+        if !scan.try_charge(cx, requests, &progress) {
+            return ScanEffect::Start(vec![self.restart(cx, requests, id)]);
+        }
+        match progress {
             Progress::Waiting => ScanEffect::Nothing,
             Progress::Start(requests) => ScanEffect::Start(requests),
-            Progress::Done(result) => self.end(cx, replicas, id, result),
+            Progress::Done(result) => self.end(cx, routes.replicas, id, result),
         }
     }
 
@@ -236,6 +273,11 @@ impl Scans {
         debug_assert!(!query.groups.is_empty() && query.groups.is_sorted());
         self.last_scan += 1;
         let id = ScanId(self.last_scan);
+        let pool = match client {
+            ScanClient::Peer(_) => Pool::PeerScans,
+            ScanClient::Host { .. } if query.groups.len() == 1 => Pool::Responses,
+            ScanClient::Host { .. } => Pool::ClientScans,
+        };
         self.by_id.entry(id).or_insert(ScatterGather {
             id,
             client,
@@ -247,6 +289,8 @@ impl Scans {
             local_read: LocalRead::Idle,
             partial_pages: Vec::new(),
             held_bytes: 0,
+            memory: Reservation::new(pool, 0),
+            peak_bytes: 0,
         })
     }
 
@@ -257,8 +301,14 @@ impl Scans {
         id: ScanId,
         mut result: Result<Page, Failure>,
     ) -> ScanEffect {
-        match self.by_id.remove(&id).expect("a scan ends once").client {
+        let scan = self.by_id.remove(&id).expect("a scan ends once");
+        let memory = (scan.memory.bytes > 0).then_some(scan.memory);
+        if scan.memory.pool == Pool::ClientScans && result.is_ok() {
+            self.recent_peak_bytes = scan.peak_bytes;
+        }
+        match scan.client {
             ScanClient::Peer(request) => {
+                assert_eq!(memory, None, "a peer's page goes into a frame");
                 ScanEffect::Finish(request, result.map(Answer::Page).map(Response::Answer))
             }
             ScanClient::Host {
@@ -275,7 +325,11 @@ impl Scans {
                     // earlier pages. So each group keeps the lowest position of any page.
                     lower(&mut page.cursor, &cursor);
                 }
-                cx.reply_to_host(request, CallKind::Scan, started, result.map(Answer::Page));
+                cx.hand_over(
+                    (request, CallKind::Scan, started),
+                    result.map(Answer::Page),
+                    memory,
+                );
                 ScanEffect::Nothing
             }
         }

@@ -121,6 +121,9 @@ pub struct Tuning {
     pub prefetch: bool,
     /// How much log a node keeps for absent members.
     pub absence_log_bytes_max: u64,
+    /// The memory for responses, if it is not a server's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub response_bytes_max: Option<u64>,
 }
 
 impl SimConfig {

@@ -281,6 +281,8 @@ impl Host {
         node_config.unflushed_bytes_max = config.storage.unflushed_bytes_max;
         let tuning = config.tuning();
         node_config.absence_log_bytes_max = tuning.map_or(0, |tuning| tuning.absence_log_bytes_max);
+        let response_bytes = tuning.and_then(|tuning| tuning.response_bytes_max);
+        node_config.limits.response_bytes_max = response_bytes.or(Some(512 << 20));
         node_config.verify.period = None;
         if let Some(piece_bytes) = config.verified_piece_bytes() {
             node_config.verify.period = Some(Duration::from_secs(1));

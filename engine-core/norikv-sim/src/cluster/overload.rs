@@ -1,6 +1,6 @@
 //! Checks that a cluster makes progress when links and disks have a limited throughput.
 //!
-//! The seed picks one of four situations. The safety checks of an ordinary run apply too.
+//! The seed picks one of five situations. The safety checks of an ordinary run apply too.
 //!
 //! | situation | must hold |
 //! |---|---|
@@ -8,6 +8,7 @@
 //! | ten times the writes that the disks can store | the same |
 //! | one follower has a slow link | the others keep their goodput, and nothing is sent twice |
 //! | requests for groups without a majority | prompt small requests in the other groups |
+//! | large responses that their callers take slowly | bounded memory, no failed read, the same goodput, prompt small requests |
 //!
 //! Rates, values and windows are a 32nd of those of 200 kB values on 50 Mbit/s links. So times are
 //! realistic, and a run is cheap.
@@ -32,7 +33,7 @@ use crate::cluster::Violation;
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum Stall {
-    #[error("{goodput} writes per second succeed, after a peak of {peak}")]
+    #[error("{goodput} requests per second succeed, after a peak of {peak}")]
     GoodputCollapsed { peak: u64, goodput: u64 },
     #[error("{count} leaders were elected without a fault")]
     ElectionWithoutFault { count: u64 },
@@ -44,6 +45,10 @@ pub enum Stall {
     SendQueueUnbounded { bytes: u64 },
     #[error("{0}")]
     Unsafe(Box<Violation>),
+    #[error("{bytes} bytes of responses waited for their callers on one node")]
+    ResponseMemoryExceeded { bytes: u64 },
+    #[error("{failed} reads with large responses failed, although their callers kept up")]
+    ReadsStarved { failed: u64 },
 }
 
 /// Runs the situation of `seed`.
@@ -51,7 +56,7 @@ pub enum Stall {
 /// # Errors
 /// The first check that fails.
 pub fn run(seed: u64) -> Result<(), Stall> {
-    match seed % 4 {
+    match seed % 5 {
         0 => tenfold_load(
             seed,
             Rates {
@@ -67,7 +72,8 @@ pub fn run(seed: u64) -> Result<(), Stall> {
             },
         ),
         2 => slow_follower(seed),
-        _ => lost_groups(seed),
+        3 => lost_groups(seed),
+        _ => large_responses(seed),
     }
 }
 
@@ -131,6 +137,33 @@ fn lost_groups(seed: u64) -> Result<(), Stall> {
     check_small_requests(&driver.measure(Load::PerSecond(100))?)
 }
 
+fn large_responses(seed: u64) -> Result<(), Stall> {
+    let rates = Rates {
+        link: FAST_RATE,
+        disk: FAST_RATE,
+    };
+    // With five nodes, a scan holds its local page while it waits for a peer's.
+    let mut driver = Driver::start(seed, 5, rates)?;
+    driver.entry_nodes.truncate(2);
+    driver.value_bytes = 20_000;
+    driver.switch_to_reads()?;
+    let peak = driver.measure(Load::Clients(PEAK_CLIENTS))?;
+    // Their responses would take more than the memory of a node.
+    let overloaded = driver.measure(Load::Clients(16 * PEAK_CLIENTS))?;
+    let bytes = driver.capacity.response_bytes_max;
+    if bytes > RESPONSE_BYTES {
+        return Err(Stall::ResponseMemoryExceeded { bytes });
+    }
+    if overloaded.failed > 0 {
+        return Err(Stall::ReadsStarved {
+            failed: overloaded.failed,
+        });
+    }
+    check_elections(&driver)?;
+    check_goodput(&peak, &overloaded)?;
+    check_small_requests(&overloaded)
+}
+
 fn check_goodput(before: &Phase, after: &Phase) -> Result<(), Stall> {
     let peak = before.goodput();
     let goodput = after.goodput();
@@ -177,6 +210,10 @@ const GROUPS: u32 = 16;
 /// In bytes per second.
 const LINK_RATE: u64 = 200_000;
 const FAST_RATE: u64 = 100 * LINK_RATE;
+/// How fast the callers of one node take large responses.
+const CALLER_RATE: u64 = 10 * LINK_RATE;
+/// The memory for responses.
+const RESPONSE_BYTES: u64 = 2 << 20;
 const APPEND_BYTES: u32 = 16 << 10;
 /// A window of 16 appends, the append that overshoots it, and their framing.
 const QUEUED_ENTRY_BYTES_MAX: u64 = 18 * APPEND_BYTES as u64;

@@ -128,6 +128,12 @@ enum SimEvent {
         generation: u64,
         directory: Directory,
     },
+    /// A caller has taken a large response.
+    Release {
+        host: usize,
+        generation: u64,
+        reservation: norikv_node::Reservation,
+    },
     /// A message that arrived while the receiver was paused.
     Deliver(Message<Packet>),
     /// A connection may come up or go down, as `host` sees it.
@@ -505,6 +511,11 @@ impl Cluster {
                 generation,
                 directory,
             } => self.settle(host, generation, directory),
+            SimEvent::Release {
+                host,
+                generation,
+                reservation,
+            } => self.release(host, generation, reservation),
             SimEvent::Deliver(message) => self.deliver(message),
             SimEvent::Connection { host, peer, up } => self.connection_changes(host, peer, up),
             SimEvent::Call(event) => upcall = self.on_call_event(event),
@@ -586,6 +597,7 @@ impl SimEvent {
             Self::Work { host, .. }
             | Self::Connection { host, .. }
             | Self::Settle { host, .. }
+            | Self::Release { host, .. }
             | Self::Call(CallEvent::Arrive { host, .. }) => Some(*host),
             Self::Deliver(message) => usize::try_from(message.to.0.checked_sub(1)?).ok(),
             Self::Call(_) | Self::Restart { .. } | Self::Links | Self::Timer(_) => None,
@@ -595,6 +607,7 @@ impl SimEvent {
     const fn kind(&self) -> StepKind {
         match self {
             Self::Work { worker, .. } => StepKind::Worked(*worker),
+            Self::Release { .. } => StepKind::Worked(Worker::Read),
             Self::Settle { .. } => StepKind::Worked(Worker::Log),
             Self::Deliver(_) => StepKind::Delivered,
             Self::Connection { .. } => StepKind::Connection,

@@ -20,7 +20,8 @@ use norikv_node::ports::{
     Damage, Query, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse,
 };
 use norikv_node::{
-    Chunk, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId, SessionId,
+    Chunk, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId, Reservation,
+    SessionId,
 };
 use norikv_placement::{ClusterMap, MapChange};
 use norikv_protocol::{
@@ -108,6 +109,7 @@ impl Encode for Input {
             Self::LogBytes(bytes) => put!(out; 33_u8, bytes),
             Self::Repaired { step, result } => put!(out; 34_u8, step, **result),
             Self::Verified { step, result } => put!(out; 36_u8, step, **result),
+            Self::Released(reservation) => put!(out; 37_u8, reservation),
             Self::Restored { group, result } => put!(out; 35_u8, group, result.is_ok()),
             Self::ClientCall { request, source, call, deadline } => put!(out; 32_u8, request, u64::from_be_bytes(source.tenant.to_bytes()), source.connection, call, deadline),
             other => unknown(other),
@@ -140,6 +142,7 @@ impl Encode for Output {
             Self::Event(event) => put!(out; 18_u8, event),
             Self::Blocked(request) => put!(out; 19_u8, request),
             Self::Repair { step, group, request } => put!(out; 20_u8, step, group, **request),
+            Self::LargeReply { request, answer, reservation } => put!(out; 23_u8, request, answer, reservation),
             Self::Restore { group } => put!(out; 21_u8, group),
             Self::Verify { step, request } => put!(out; 22_u8, step, **request),
             other => unknown(other),
@@ -317,7 +320,7 @@ by_serde! {
     Cut, Executed, GroupPosition, Txn,
     EditPlan, EditResult, Listing, Walk, Walked, BTreeSet<(GroupId, LogIndex)>,
     Chunk, Decided, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId,
-    SessionId, Damage, Duration, (GroupId, u64),
+    Reservation, SessionId, Damage, Duration, (GroupId, u64),
     Corruption, RepairRequest, RepairResponse, SalvagePage,
     ReplicaComparison, VerifyRequest, VerifyResponse,
 }

@@ -6,7 +6,7 @@ use norikv_types::Mutant;
 
 #[test]
 fn cluster_makes_progress_in_every_situation() {
-    for seed in 0..4 * u64::from(budget::cases(5)) {
+    for seed in 0..5 * u64::from(budget::cases(5)) {
         assert_eq!(overload::run(seed), Ok(()), "seed {seed}");
     }
 }
@@ -43,4 +43,15 @@ fn slow_follower_needs_the_send_window_and_evidence_of_loss() {
 fn blocked_requests_that_keep_their_slots_starve_healthy_keys() {
     let stall = stall_with(Mutant::BlockedRequestKeepsSlot, 3);
     assert!(matches!(stall, Stall::HealthyKeysStarved { .. }), "{stall}");
+}
+
+#[test]
+fn large_responses_need_their_bound_and_their_wake_ups() {
+    let stall = stall_with(Mutant::IgnoresResponseMemory, 4);
+    assert!(
+        matches!(stall, Stall::ResponseMemoryExceeded { .. }),
+        "{stall}"
+    );
+    let stall = stall_with(Mutant::MemoryWakesNobody, 4);
+    assert!(matches!(stall, Stall::ReadsStarved { .. }), "{stall}");
 }

@@ -6,7 +6,7 @@
 /// The engine must be correct, and make progress, with the lowest value. `node_sessions` and
 /// `node_session_bytes` decide the outcome of a retried write; clients can also notice
 /// `node_history_bytes` and `node_stream_buffer_bytes`, which decide when a watch is compacted.
-pub(super) const RANGES: [(&str, u32, u32); 74] = [
+pub(super) const RANGES: [(&str, u32, u32); 76] = [
     // nori-lsm
     ("lsm_neighbour_steps", 1, 4),
     ("lsm_reclaim_grace_ms", 100, 4_000),
@@ -82,6 +82,8 @@ pub(super) const RANGES: [(&str, u32, u32); 74] = [
     ("node_lock_queue_length", 1, 4),
     ("node_departed_waiters", 1, 4),
     ("node_small_write_bytes", 32, 256),
+    ("node_small_response_bytes", 8, 256),
+    ("node_response_bytes", 256, 4_194_304),
     ("node_stream_buffer_bytes", 1_024, 32_768),
     ("node_stream_filter_versions", 2, 4),
     ("node_stream_update_bytes", 1, 32),

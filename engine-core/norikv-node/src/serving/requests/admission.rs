@@ -1,5 +1,13 @@
-//! Admission control: keeps the excess of an overload in one queue, where it can still be rejected.
+//! Admission control: every rule by which the node delays or rejects a request for load.
 //!
+//! | module | limits |
+//! |---|---|
+//! | `gate` | the work in progress at each leader |
+//! | `memory` | the memory of responses |
+//! | `contention` | the transactions that wait for one key |
+//! | `load` | the number of requests, and what is sent over a full link |
+//!
+//! The gates keep the excess of an overload in one queue, where it can still be rejected.
 //! A client's request passes a [`Gate`] at the node that received it, before it is proposed or
 //! forwarded. There is one gate for each leader and class of request. So a slow leader delays only its
 //! own requests, and small requests never queue behind large ones.
@@ -13,8 +21,11 @@
 //! **Invariant: a request is admitted at most once, and only before that can it be rejected here.** So
 //! a rejected request was not applied. Peers' requests and the node's own work need no admission.
 
+mod contention;
 mod fair_queue;
 mod gate;
+mod load;
+pub(super) mod memory;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -26,12 +37,15 @@ use norikv_placement::Tenant;
 use norikv_protocol::{Failure, Source};
 use norikv_types::{ErrorKind, Mono, NodeId};
 
+use self::contention::RecentRejections;
 use self::gate::{Class, Gate, Slot, request_bytes};
+use self::memory::Memory;
 use super::pending::{Client, Stage};
 use super::{Action, Requests};
 use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
+use crate::membership::liveness::Liveness;
 use crate::response::{Response, payload_bytes};
 use crate::wire::Work;
 
@@ -41,6 +55,8 @@ pub(super) struct Admission {
     /// The memory of the queued requests, by owner.
     queued_bytes: BTreeMap<(Tenant, Class), u64>,
     total_queued_bytes: u64,
+    memory: Memory,
+    rejections: RecentRejections,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -102,10 +118,20 @@ impl Requests {
         id: PendingId,
         leader: NodeId,
     ) -> ControlFlow<Action> {
+        // In this order, a slow leader ties up no more memory than its window allows.
+        self.pass_gate(cx, id, leader)?;
+        self.reserve_response(cx, id)
+    }
+
+    fn pass_gate(&mut self, cx: &Context, id: PendingId, leader: NodeId) -> ControlFlow<Action> {
         let pending = &mut self.table[id];
         match pending.ticket {
             Ticket::NotNeeded | Ticket::Admitted(..) => Continue(()),
             Ticket::Needed(source) => {
+                if let Some(failure) = self.admission.rejections.find(cx.now, pending) {
+                    cx.metrics.lock_queue_rejected.add(1);
+                    return Break(Action::Finish(Err(failure)));
+                }
                 let class = Class::of(&pending.work);
                 let gate = GateId { leader, class };
                 let Some(slot) =
@@ -120,7 +146,7 @@ impl Requests {
             }
             Ticket::Queued { gate, .. } if gate.leader != leader => {
                 self.leave_gate_queue(cx, id);
-                self.admit(cx, id, leader)
+                self.pass_gate(cx, id, leader)
             }
             Ticket::Queued {
                 gate, since, until, ..
@@ -138,18 +164,28 @@ impl Requests {
         }
     }
 
-    /// Takes a request that has ended with `result` out of admission control.
+    /// Takes a request that has a `result` out of admission control. Breaks if there is no room for that
+    /// result: the request, which is a read, then waits to run again.
     pub(super) fn finish_admission(
         &mut self,
         cx: &Context,
+        liveness: &Liveness,
         id: PendingId,
         result: &Result<Response, Failure>,
-    ) {
+    ) -> ControlFlow<()> {
+        self.check_link(cx, liveness, id, result)?;
+        self.charge_response(cx, id, result)?;
         match self.table[id].ticket {
-            Ticket::NotNeeded | Ticket::Needed(_) => {}
+            Ticket::Needed(_) => {}
             Ticket::Queued { .. } => self.leave_gate_queue(cx, id),
-            Ticket::Admitted(..) => self.release_slot(cx, id, response_bytes(result)),
+            Ticket::NotNeeded | Ticket::Admitted(..) => {
+                if let Err(failure) = result {
+                    (self.admission.rejections).note(cx.now, &self.table[id], failure);
+                }
+                self.release_slot(cx, id, response_bytes(result));
+            }
         }
+        Continue(())
     }
 
     /// Frees the request's slot, if it has one, and admits the next ones. `response_bytes` is `None` if

@@ -1,21 +1,19 @@
 //! Keeps requests that wait for a leader or a lock from slowing the others down.
 //!
 //! Such a request is *blocked*. It causes no load, but may wait until its deadline. **Invariant: it
-//! holds no slot meanwhile**, neither here nor at the node or host that sent it. The news travels back
+//! holds no slot and no memory meanwhile**, neither here nor at the node or host that sent it. The news travels back
 //! along the request's path, once.
 
-use norikv_protocol::{Failure, cluster_version};
-use norikv_types::ErrorKind;
+use norikv_protocol::cluster_version;
 
 use super::Requests;
-use super::pending::{Client, PendingRequest};
+use super::pending::Client;
 use crate::Lane;
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::io::Output;
-use crate::membership::liveness::Liveness;
 use crate::wire::Item;
 
 impl Requests {
@@ -41,7 +39,7 @@ impl Requests {
         self.newly_blocked.pop_front()
     }
 
-    /// Frees the request's slot, and tells the host or peer that sent it. Returns any other client.
+    /// Frees the request's slot and memory, and tells the host or peer that sent it. Returns any other client.
     pub(crate) fn report_blocked(
         &mut self,
         cx: &mut Context,
@@ -50,6 +48,7 @@ impl Requests {
     ) -> Option<Client> {
         let client = self.table.get(id)?.client;
         self.release_slot(cx, id, None);
+        self.release_while_blocked(cx, id);
         if !core::mem::take(&mut self.table[id].reports_block) {
             return None;
         }
@@ -64,25 +63,5 @@ impl Requests {
             client => return Some(client),
         }
         None
-    }
-}
-
-/// Fails a peer's read that was blocked, if the link to that peer is full. Nothing is reserved for its
-/// response any more, and one release of a lock may wake any number of such reads.
-pub(super) fn check_room_for_response(
-    pending: &PendingRequest,
-    liveness: &Liveness,
-) -> Result<(), Failure> {
-    match pending.client {
-        Client::Peer { node, .. }
-            if !pending.reports_block
-                && pending.work.consistency().is_some()
-                && !pending.work.is_essential(pending.group)
-                && liveness.is_congested(node) =>
-        {
-            let message = "the link from the leader is full; retry later";
-            Err(Failure::refused(ErrorKind::Overloaded, message))
-        }
-        _ => Ok(()),
     }
 }

@@ -214,7 +214,8 @@ impl Requests {
         if !self.is_new(from, &request) {
             return None;
         }
-        if let Err(failure) = limits::check_request(cx, calls, &request) {
+        let checked = limits::check_request(cx, &request);
+        if let Err(failure) = checked.and_then(|()| Self::check_peer_load(cx, calls, &request)) {
             cx.refuse_request(from, &request, replicas.leader_of(request.group), failure);
             return None;
         }

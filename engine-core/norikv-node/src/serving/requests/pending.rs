@@ -6,10 +6,12 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use norikv_protocol::Source;
 use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 
 use super::NewRequest;
 use super::admission::Ticket;
+use super::admission::memory::Claim;
 use super::corruption::Detour;
 use crate::RequestId;
 use crate::base::context::Context;
@@ -17,6 +19,7 @@ use crate::base::context::metrics::CallKind;
 use crate::base::ids::{MapTaskId, RoundId, ScanId, TaskId, WatchId};
 use crate::disk::space::Growth;
 use crate::replicas::LocalReplica;
+use crate::reservation::Pool;
 use crate::wire::Work;
 
 /// One piece of work for one group.
@@ -48,7 +51,11 @@ pub(crate) struct PendingRequest {
     /// What the write stores by its last measurement; 0 without one.
     pub(super) written_bytes: u64,
     pub(super) waits: Waits,
+    /// The client that sent it, or its scan.
+    pub(super) source: Option<Source>,
     pub(super) ticket: Ticket,
+    pub(super) lookup_memory: Claim,
+    pub(super) response_memory: Claim,
     /// Its client wants to know if it is blocked, and has not been told.
     pub(super) reports_block: bool,
     pub(crate) stage: Stage,
@@ -74,6 +81,7 @@ impl PendingRequest {
             client,
             deadline,
             source,
+            reservation,
         } = request;
         // The key has aged in transit, and in the socket while this process was paused. Too low an
         // age could let a group apply a retry whose key it has forgotten.
@@ -92,6 +100,9 @@ impl PendingRequest {
                 (_, work) if work.is_local() => Ticket::NotNeeded,
                 (Some(source), _) => Ticket::Needed(source),
             },
+            source,
+            lookup_memory: Claim::None,
+            response_memory: reservation.map_or(Claim::None, Claim::Needed),
             reports_block: source.is_some() || !matches!(client, Client::Host(..)),
             work,
             client,
@@ -205,6 +216,8 @@ pub(crate) enum Stage {
     New,
     /// Waits for its turn at a gate of admission control.
     AwaitsAdmission,
+    /// Waits for its turn at this pool of memory.
+    AwaitsMemory(Pool),
     /// Waits for a reachable leader.
     Parked,
     /// Waits briefly after a failed attempt.

@@ -330,7 +330,7 @@ impl Requests {
     }
 }
 
-fn hashes_of(command: &[u8]) -> Vec<u64> {
+pub(super) fn hashes_of(command: &[u8]) -> Vec<u64> {
     let mut hashes = Vec::new();
     Command::for_each_key(command, |key| hashes.push(xxh3_64(key)));
     hashes

@@ -70,8 +70,14 @@ impl Requests {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
+        liveness: &Liveness,
         id: PendingId,
     ) -> Action {
+        // A read that has waited for memory may find the link full by now.
+        if self.has_memory_for_lookup(id) && self.is_read_for_full_link(liveness, id) {
+            self.end_lookup(cx, id);
+            return self.wait_for_link(cx, id);
+        }
         let pending = &self.table[id];
         let group = pending.group;
         let limits = &cx.config.limits;
@@ -190,8 +196,12 @@ impl Requests {
             | Work::Coordinate { .. }
             | Work::Resolve(_)
             | Work::Turn(_)
-            | Work::Cut(_) => unreachable!("`submit` hands this work to another module"),
+            | Work::Reserve
+            | Work::Cut(_) => unreachable!("another module runs this work"),
         };
+        if let Break(action) = self.reserve_lookup(cx, id, &query) {
+            return action;
+        }
         self.table.set_stage(id, Stage::Reading);
         let read = ReadToken(id.0);
         cx.outbox.push_back(Output::Read { read, query });
@@ -216,7 +226,9 @@ impl Requests {
         id: PendingId,
         mut result: Result<Answer, Failure>,
     ) -> Option<Action> {
-        if matches!(self.table.get(id)?.detour, Detour::DryRun) {
+        let is_dry_run = matches!(self.table.get(id)?.detour, Detour::DryRun);
+        self.end_lookup(cx, id);
+        if is_dry_run {
             return Some(match result {
                 Err(failure) if is_unreadable(&failure) => {
                     self.avoid_corruption(cx, replicas, liveness, id, failure)

@@ -10,7 +10,6 @@
 //!
 //! The replica's role is only a hint here. Raft checks it again for each proposal and read index.
 
-use alloc::format;
 use alloc::vec::Vec;
 use core::ops::ControlFlow::{self, Break, Continue};
 
@@ -59,6 +58,10 @@ impl Requests {
                 return Action::Wait;
             }
             return self.wait_for_link(cx, id);
+        }
+        if matches!(pending.work, Work::Reserve) {
+            let waits = self.reserve_response(cx, id).break_value();
+            return waits.unwrap_or(Action::Finish(Ok(Response::Confirmed)));
         }
         let replica = replicas.get(pending.group);
         let leads = replica.is_some_and(LocalReplica::leads);
@@ -225,7 +228,6 @@ impl Requests {
         self.table.set_stage(id, Stage::Parked);
         let pending = &self.table[id];
         let group = pending.group;
-        let is_essential = pending.work.is_essential(group);
         if matches!(pending.client, Client::Peer { .. }) {
             // The forwarding node can ask other replicas, so do not wait here until the deadline.
             self.table
@@ -236,11 +238,8 @@ impl Requests {
         {
             return Action::Forward(relay);
         }
-        // Leave room in the table for the groups that have a leader.
-        let calls_max = cx.config.limits.calls_max;
-        if self.table.len() as u64 > u64::from(calls_max - calls_max / 8) && !is_essential {
-            let message = format!("{group} has no leader, and too many requests are waiting");
-            return Action::reject(ErrorKind::Overloaded, message);
+        if let Break(rejection) = self.admit_parked(cx, id) {
+            return rejection;
         }
         self.note_blocked([id]);
         Action::Wait
@@ -254,6 +253,7 @@ impl Requests {
             Work::Coordinate { .. } => return Action::Coordinate,
             Work::Resolve(attempt) => return Action::Resolve(attempt),
             Work::Cut(_) => return Action::Cut,
+            Work::Reserve => unreachable!("`dispatch` ends this work"),
             Work::Turn(ref turn) => return self.serve_turn(cx, id, &turn.clone()),
             Work::Position { pause, .. } => {
                 self.begin_pause(cx, group, pause);

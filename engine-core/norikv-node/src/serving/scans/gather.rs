@@ -8,11 +8,11 @@ use alloc::vec::Vec;
 use norikv_protocol::{Answer, Consistency, Failure, Page};
 use norikv_types::{GroupId, LogIndex};
 
-use super::merge::{merge, size};
+use super::merge::merge;
 use super::{ScatterGather, Shares};
 use crate::base::context::Context;
 use crate::replicas::LocalReplicas;
-use crate::response::{Response, unexpected_response};
+use crate::response::{Response, page_memory_bytes, unexpected_response};
 use crate::serving::requests::{NewRequest, PendingRequest};
 use crate::wire::Work;
 
@@ -194,7 +194,8 @@ impl ScatterGather {
             self.shares = Shares::Exhausted;
         }
         self.missing_groups -= group_count;
-        self.held_bytes += page.items.iter().map(size).sum::<u64>();
+        self.held_bytes += page_memory_bytes(&page);
+        self.peak_bytes = self.peak_bytes.max(self.held_bytes);
         self.partial_pages.push(page);
         if self.missing_groups == 0 {
             assert_eq!(self.local_read, LocalRead::Idle);
@@ -203,7 +204,7 @@ impl ScatterGather {
         if self.held_bytes > 2 * self.bytes_max {
             // Merging early frees the items that cannot be in the final page.
             let merged = self.merge_pages();
-            self.held_bytes = merged.items.iter().map(size).sum();
+            self.held_bytes = page_memory_bytes(&merged);
             self.partial_pages.push(merged);
         }
         Progress::Waiting

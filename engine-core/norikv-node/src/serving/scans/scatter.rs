@@ -6,7 +6,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use norikv_protocol::Consistency;
+use norikv_protocol::{Consistency, Source};
 use norikv_types::{GroupId, NodeId, Threshold};
 
 use super::gather::LocalRead;
@@ -45,7 +45,9 @@ impl ScatterGather {
         let mut requests = self.request_remote_rounds(cx, routes, &mut other_groups);
         requests.extend(self.request_by_node(cx, replicas, &other_groups));
         requests.extend(round);
-        requests
+        // Only these pass a gate. Later requests finish work that was admitted.
+        let admitted = |request: NewRequest| request.sent_by(self.source());
+        requests.into_iter().map(admitted).collect()
     }
 
     fn wants_term_round(&self, cx: &Context, replicas: &LocalReplicas) -> bool {
@@ -239,8 +241,17 @@ impl ScatterGather {
         }
     }
 
-    const fn request(&self, group: GroupId, work: Work) -> NewRequest {
-        NewRequest::new(group, work, Client::Scan(self.id), self.deadline)
+    pub(super) fn request(&self, group: GroupId, work: Work) -> NewRequest {
+        // Local work passes no gate, but takes its client's turn when it waits for memory.
+        let source = self.source().filter(|_| work.is_local());
+        NewRequest::new(group, work, Client::Scan(self.id), self.deadline).sent_by(source)
+    }
+
+    const fn source(&self) -> Option<Source> {
+        match self.client {
+            ScanClient::Host { source, .. } => source,
+            ScanClient::Peer(_) => None,
+        }
     }
 
     /// A number below `count` that differs from one scan to the next.

@@ -62,6 +62,7 @@ fn shrink_storage(prng: &mut Prng, config: &mut SimConfig) {
         cache_bytes: [0, 16 << 10, 64 << 10][draw(prng, 3) as usize],
         prefetch: draw(prng, 2) == 0,
         absence_log_bytes_max: [0, 256 << 10, 16 << 20][draw(prng, 3) as usize],
+        response_bytes_max: None,
     };
     config.plan.push(Entry {
         at_ms: 0,

@@ -1,4 +1,5 @@
-//! Delays frames by the bandwidth of their sender's link, and log writes by the throughput of its disk.
+//! Delays frames by the bandwidth of their sender's link, log writes by the throughput of its disk, and large
+//! responses by the pace of their callers.
 //!
 //! As in the QUIC transport, control frames go first, and the other streams share the rest equally.
 
@@ -7,9 +8,10 @@ use alloc::vec::Vec;
 
 use norikv_node::Lane;
 use norikv_node::host::Task;
+use norikv_protocol::Answer;
 use norikv_types::NodeId;
 
-use super::TICK;
+use super::{CALLER_RATE, TICK};
 
 /// What each node can send to all of its peers, and write to its log, in bytes per second.
 #[derive(Debug, Clone, Copy)]
@@ -26,12 +28,15 @@ pub(super) struct Capacity {
     pub(super) slow_receiver: Option<(NodeId, u64)>,
     /// The longest that any stream of entries has been.
     pub(super) queued_entry_bytes_max: u64,
+    /// The most that has waited for the callers of one node.
+    pub(super) response_bytes_max: u64,
 }
 
 #[derive(Debug, Default)]
 struct HostQueues {
     disk: Queue,
     control: Queue,
+    responses: Queue,
     streams: BTreeMap<(NodeId, Lane), Queue>,
 }
 
@@ -49,6 +54,7 @@ impl Capacity {
             hosts: BTreeMap::new(),
             slow_receiver: None,
             queued_entry_bytes_max: 0,
+            response_bytes_max: 0,
         }
     }
 
@@ -68,6 +74,7 @@ impl Capacity {
                 queues.streams.entry((*to, *lane)).or_default(),
                 frame.len() as u64,
             ),
+            Task::LargeReply { answer, .. } => (&mut queues.responses, value_bytes(answer)),
             task => unreachable!("{task:?} needs no capacity"),
         };
         queue.bytes += bytes;
@@ -81,6 +88,7 @@ impl Capacity {
             self.queued_entry_bytes_max = self.queued_entry_bytes_max.max(queue.bytes);
         }
         queue.tasks.push_back((bytes, task));
+        self.response_bytes_max = self.response_bytes_max.max(queues.responses.bytes);
     }
 
     /// Lets one [`TICK`] pass. Returns the tasks that are through, by host.
@@ -90,6 +98,7 @@ impl Capacity {
         for (host, queues) in &mut self.hosts {
             let mut finish = |task| done.push((*host, task));
             queues.disk.advance(per_tick(self.rates.disk), &mut finish);
+            queues.responses.advance(per_tick(CALLER_RATE), &mut finish);
             let mut budget = per_tick(self.rates.link);
             budget -= queues.control.advance(budget, &mut finish);
             let mut demands = Vec::from_iter(queues.streams.iter_mut().map(|((to, _), queue)| {
@@ -122,5 +131,13 @@ impl Queue {
             finish(task);
         }
         transferred
+    }
+}
+
+fn value_bytes(answer: &Answer) -> u64 {
+    match answer {
+        Answer::Value { value, .. } => value.len() as u64,
+        Answer::Page(page) => page.items.iter().map(|item| item.value.len() as u64).sum(),
+        _ => 0,
     }
 }

@@ -12,11 +12,13 @@ use norikv_node::host::Task;
 use norikv_node::io::Input;
 use norikv_node::{Event, Lane, RequestId};
 use norikv_placement::Tenant;
-use norikv_protocol::{Call, Consistency, Get, Put, Source};
+use norikv_protocol::{Call, Consistency, Get, Put, Scan, Source};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Prng};
 
 use super::capacity::{Capacity, Rates};
-use super::{APPEND_BYTES, GROUPS, Stall, TICK, groups};
+use super::{APPEND_BYTES, GROUPS, RESPONSE_BYTES, Stall, TICK, groups};
+use crate::cluster::config::Tuning;
+use crate::cluster::plan::{Action, Entry};
 use crate::cluster::{SimConfig, Simulation, frame};
 
 #[derive(Debug)]
@@ -37,7 +39,8 @@ pub(super) struct Driver {
     last_sent: BTreeMap<(NodeId, GroupId), LogIndex>,
     prng: Prng,
     last_request: u64,
-    writes_in_progress: usize,
+    load_in_progress: usize,
+    is_reading: bool,
     /// When each small request was sent.
     small_requests: BTreeMap<RequestId, Mono>,
     phase: Phase,
@@ -54,16 +57,17 @@ pub(super) enum Load {
 /// The counts of one measurement.
 #[derive(Debug, Default)]
 pub(super) struct Phase {
-    successful_writes: u64,
+    succeeded: u64,
+    pub(super) failed: u64,
     pub(super) small_sent: u64,
     /// The small requests that succeeded within [`PROMPT`].
     pub(super) small_prompt: u64,
 }
 
 impl Phase {
-    /// The load's successful writes per second.
+    /// The load's successful requests per second.
     pub(super) const fn goodput(&self) -> u64 {
-        self.successful_writes / MEASURED.as_secs()
+        self.succeeded / MEASURED.as_secs()
     }
 }
 
@@ -71,7 +75,11 @@ impl Phase {
 pub(crate) const fn diverts(task: &Task) -> bool {
     matches!(
         task,
-        Task::Send { .. } | Task::Log(_) | Task::Reply { .. } | Task::Event(_)
+        Task::Send { .. }
+            | Task::Log(_)
+            | Task::Reply { .. }
+            | Task::LargeReply { .. }
+            | Task::Event(_)
     )
 }
 
@@ -90,6 +98,18 @@ impl Driver {
         // A follower that lags gets entries, and no snapshot.
         config.storage.keep_log_bytes = 8 << 20;
         config.storage.keep_log_entries = 16_384;
+        let tuning = Tuning {
+            block_bytes: 4 << 10,
+            filter_bits_per_key: 10,
+            cache_bytes: 1 << 20,
+            prefetch: false,
+            absence_log_bytes_max: 0,
+            response_bytes_max: Some(RESPONSE_BYTES),
+        };
+        config.plan.push(Entry {
+            at_ms: 0,
+            action: Action::Tune { tuning },
+        });
         let mut world = Simulation::new(config);
         world.run_until(Mono::ZERO + SETTLING);
         world.cluster.take_diverted();
@@ -106,7 +126,8 @@ impl Driver {
             last_sent: BTreeMap::new(),
             prng: Prng::new(seed),
             last_request: 0,
-            writes_in_progress: 0,
+            load_in_progress: 0,
+            is_reading: false,
             small_requests: BTreeMap::new(),
             phase: Phase::default(),
         };
@@ -118,7 +139,7 @@ impl Driver {
     pub(super) fn measure(&mut self, load: Load) -> Result<Phase, Stall> {
         let counted_from = self.world.now() + WARM_UP;
         let end = counted_from + MEASURED;
-        let mut next_write = self.world.now();
+        let mut next_request = self.world.now();
         let mut next_small = counted_from;
         while self.world.now() < end {
             let now = self.world.now();
@@ -127,12 +148,12 @@ impl Driver {
             }
             match load {
                 Load::Clients(count) => {
-                    (self.writes_in_progress..count).for_each(|_| self.send_write());
+                    (self.load_in_progress..count).for_each(|_| self.send_load());
                 }
                 Load::PerSecond(rate) => {
-                    while next_write <= now {
-                        next_write += Duration::from_nanos(1_000_000_000 / rate.max(1));
-                        self.send_write();
+                    while next_request <= now {
+                        next_request += Duration::from_nanos(1_000_000_000 / rate.max(1));
+                        self.send_load();
                     }
                 }
             }
@@ -155,13 +176,40 @@ impl Driver {
         processes.find_map(|process| process.node.replica(group)?.leader())
     }
 
-    fn send_write(&mut self) {
+    /// Writes one value in each group. From then on the load reads those.
+    pub(super) fn switch_to_reads(&mut self) -> Result<(), Stall> {
+        for group in groups() {
+            self.send_write(group);
+            while self.load_in_progress > 0 {
+                self.tick()?;
+            }
+        }
+        self.is_reading = true;
+        Ok(())
+    }
+
+    fn send_load(&mut self) {
         let group = pick(&mut self.prng, &self.loaded_groups);
+        if !self.is_reading {
+            return self.send_write(group);
+        }
+        let call = match self.prng.below(16) {
+            0 => Call::Scan(Scan::new("load".into(), 4, Consistency::Linearizable)),
+            _ => Call::Get(Get::new(
+                self.key_in(group, "load"),
+                Consistency::Linearizable,
+            )),
+        };
+        self.load_in_progress += 1;
+        self.send(LOAD_TENANT, call);
+    }
+
+    fn send_write(&mut self, group: GroupId) {
         let put = Put::new(
             self.key_in(group, "load"),
             Bytes::from(vec![b'x'; self.value_bytes]),
         );
-        self.writes_in_progress += 1;
+        self.load_in_progress += 1;
         self.send(LOAD_TENANT, Call::Put(put));
     }
 
@@ -209,8 +257,14 @@ impl Driver {
             }
         }
         for (host, task) in self.capacity.tick() {
-            self.world.cluster.run_task(host, task);
-            self.world.cluster.schedule_work(host);
+            if let Task::LargeReply { reservation, .. } = task {
+                self.load_in_progress -= 1;
+                self.phase.succeeded += 1;
+                self.world.cluster.feed(host, Input::Released(reservation));
+            } else {
+                self.world.cluster.run_task(host, task);
+                self.world.cluster.schedule_work(host);
+            }
         }
         match self.world.violation() {
             Some(violation) => Err(Stall::Unsafe(violation.clone().into())),
@@ -226,8 +280,9 @@ impl Driver {
                     self.phase.small_prompt += u64::from(is_prompt);
                 }
                 None => {
-                    self.writes_in_progress -= 1;
-                    self.phase.successful_writes += u64::from(result.is_ok());
+                    self.load_in_progress -= 1;
+                    self.phase.succeeded += u64::from(result.is_ok());
+                    self.phase.failed += u64::from(result.is_err());
                 }
             },
             Task::Event(Event::Raft {

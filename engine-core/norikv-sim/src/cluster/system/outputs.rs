@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use norikv_node::host::{ApplyTask, Task, route};
 use norikv_node::io::{Input, Output};
-use norikv_node::{Directory, Event, FoundingRole, Lane, Origin, Router as _};
+use norikv_node::{Directory, Event, FoundingRole, Lane, Origin, Reservation, Router as _};
 use norikv_types::{GroupId, NodeId, Prng};
 
 use super::{Cluster, SimEvent};
@@ -231,6 +231,20 @@ impl Cluster {
             },
             Task::Datagram { to, packet } => self.send(host, to, None, packet),
             Task::Reply { request, result } => self.reply(host, request, result),
+            Task::LargeReply {
+                request,
+                answer,
+                reservation,
+            } => {
+                self.reply(host, request, Ok(answer));
+                let generation = self.hosts[host].generation;
+                let release = SimEvent::Release {
+                    host,
+                    generation,
+                    reservation,
+                };
+                self.schedule.push(self.now + HAND_OVER_TIME, release);
+            }
             Task::Event(event) => {
                 if let Event::Raft { group, event } = &event {
                     self.log_changed(id, *group, event);
@@ -283,6 +297,12 @@ impl Cluster {
         if machine.generation == generation && machine.process.is_some() {
             machine.directory = directory;
             self.feed(host, Input::Settled);
+        }
+    }
+
+    pub(super) fn release(&mut self, host: usize, generation: u64, reservation: Reservation) {
+        if self.hosts[host].generation == generation {
+            self.feed(host, Input::Released(reservation));
         }
     }
 
@@ -373,3 +393,6 @@ impl Worker {
 
 /// The longest that a worker takes, however slow its disk.
 const LATENCY_MAX: Duration = Duration::from_secs(2);
+
+/// How long a caller takes to pick up a large response.
+const HAND_OVER_TIME: Duration = Duration::from_millis(3);

@@ -1,14 +1,12 @@
 //! Keeps the lock queue useful when it is too long, or does not move.
 //!
-//! - A prepare that would get its turn too late to commit is rejected. Otherwise every transaction on a
-//!   hot key would take the lock, time out, and abort.
+//! - A prepare that would get its turn too late to commit is rejected (`admission/contention.rs`).
 //! - A waiter for an *orphaned* lock, whose coordinator group is unavailable, must not tie up other keys.
 
 use alloc::collections::BTreeMap;
-use alloc::format;
 use alloc::vec::Vec;
 
-use norikv_types::{ErrorKind, GroupId};
+use norikv_types::GroupId;
 
 use super::State;
 use crate::base::context::Context;
@@ -54,27 +52,6 @@ impl Requests {
         {
             self.defer(id, Action::Finish(Err(failure)));
         }
-    }
-
-    /// The rejection of a prepare that would time out behind the `ahead` ones.
-    pub(super) fn reject_if_hopeless(
-        &self,
-        cx: &Context,
-        id: PendingId,
-        ahead: u32,
-    ) -> Option<Action> {
-        let pending = &self.table[id];
-        // A turn also replicates the prepare, which takes no longer than the lock is held.
-        let needed = self.locks.usual_hold_time(pending.group) * 2 * (ahead + 1);
-        if ahead == 0 || cx.now + needed <= pending.deadline {
-            return None;
-        }
-        cx.metrics.lock_queue_rejected.add(1);
-        let message = format!(
-            "{ahead} transactions wait for the same keys in {}, so this one would time out; retry later",
-            pending.group
-        );
-        Some(Action::reject(ErrorKind::Overloaded, message))
     }
 
     /// The prepares that the queue has moved too slowly for, each with its rejection.
