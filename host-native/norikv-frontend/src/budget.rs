@@ -1,16 +1,16 @@
-//! Limits the memory that a node holds for its clients.
+//! Limits the memory of requests and of unread responses. The node itself bounds the responses that it has
+//! not handed over yet.
 //!
-//! **Invariant: a read starts only when there is room for its largest possible answer.** The answer
-//! then counts with its real size until it is written to the socket. A client that does not read
-//! fills its connection's budget, and only its own reads wait. Watches stop at half of it.
+//! **Invariant: a connection keeps a response only if it has room for it.** The response then counts until
+//! it is written to the socket. A client that does not read fills its connection's budget, and only its own
+//! reads wait. Watches stop at half of it.
 //!
-//! A read that waits for a leader or a lock gives its room back, so that it delays no other read.
+//! A read reserves as much as its connection's recent responses needed. If its response is larger and does
+//! not fit, it is dropped, and the read runs again with room for the largest one. A write cannot run again,
+//! so one that returns values reserves that much at once. A request that waits for a leader or a lock gives
+//! its room back, so that it delays no other.
 //!
-//! | part of the node's budget | holds | when it is used up |
-//! |---|---|---|
-//! | a half | requests and unsent answers | the connection that holds most is closed |
-//! | three eighths | room for the answers of gets, edits and transactions | further ones wait in turn |
-//! | an eighth | room for the pages of scans | further scans wait in turn; gets do not |
+//! If all connections together hold half of the node's budget, the one that holds the most is closed.
 
 mod answers;
 mod body;
@@ -20,7 +20,10 @@ mod streams;
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{
+    AtomicU32, AtomicUsize,
+    Ordering::{Relaxed, SeqCst},
+};
 use std::time::Duration;
 
 use norikv_placement::Tenant;
@@ -29,13 +32,12 @@ use norikv_types::ErrorKind;
 use tokio::sync::{Mutex, MutexGuard, Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
-use self::answers::Pool;
 pub use self::body::Charged;
 pub(crate) use self::body::ChargedBody;
 pub use self::charge::Charge;
 use self::charge::Kind;
 pub(crate) use self::node::NodeBudget;
-use self::node::{NodeReservation, Usage};
+use self::node::Usage;
 pub(crate) use self::streams::OPEN_STREAMS_MAX;
 pub use self::streams::StreamSlot;
 use crate::Service;
@@ -49,6 +51,8 @@ struct Connection {
     usage: Usage,
     /// Room that is set aside for the answers of reads in progress.
     reserved: AtomicUsize,
+    /// An estimate of the next read's response.
+    recent_bytes: AtomicUsize,
     /// Lets reads wait for room one at a time, in the order of their arrival.
     turn: Mutex<()>,
     released: Notify,
@@ -59,6 +63,13 @@ struct Connection {
     uploads: Arc<Semaphore>,
     /// The number of [`StreamSlot`]s.
     streams: AtomicU32,
+}
+
+/// How much room a request reserves for its response.
+#[derive(Debug, Clone, Copy)]
+enum Allowance {
+    Exactly(usize),
+    RecentUpTo(usize),
 }
 
 /// Room in a connection's budget. Dropping it returns the room.
@@ -104,7 +115,7 @@ impl Budget {
 
     /// Waits until the client has read enough for `bytes` more of answers to fit.
     pub async fn room_for(&self, bytes: usize) {
-        drop(self.0.reserve(bytes).await);
+        drop(self.0.reserve(Allowance::Exactly(bytes)).await);
     }
 
     /// Completes when the connection must be closed because it holds too much.
@@ -127,55 +138,60 @@ impl Budget {
             return self.watch(node, &call, limit).await;
         }
         let source = Source::new(tenant, self.0.usage.id());
-        let (pool, bytes) = answers::reservation_for(&call);
-        if bytes == 0 {
-            return node.call_for(source, call, limit, || {}).await;
-        }
+        let largest = answers::bytes_max(&call);
+        let mut allowance = match largest {
+            0 => None,
+            _ if call.is_write() => Some(Allowance::Exactly(largest)),
+            _ => Some(Allowance::RecentUpTo(largest)),
+        };
+        let connection = &*self.0;
         loop {
-            let started = Instant::now();
-            let mut reservation = Some(self.reserve_for_read(tenant, pool, bytes, limit).await?);
-            if let Some(idempotency) = call.idempotency_mut() {
-                idempotency.add_wait(started.elapsed());
-            }
-            let repeatable = (!call.is_write()).then(|| call.clone());
+            let mut reservation = match allowance {
+                Some(allowance) => Some(match connection.try_reserve(allowance) {
+                    Some(reservation) => reservation,
+                    // Boxed, so that every request does not pay for the size of this future.
+                    None => Box::pin(self.wait_for_room(allowance, &mut call, limit)).await?,
+                }),
+                None => None,
+            };
+            let repeatable = (allowance.is_some() && !call.is_write()).then(|| call.clone());
             let on_blocked = || reservation = None;
             let mut answer = node.call_for(source, call, limit, on_blocked).await?;
-            let is_unread = || self.0.usage.answers() >= self.0.usage.node().connection_bytes();
-            match repeatable {
-                // Its room has gone to other reads, whose responses the client has yet to take.
-                Some(read) if reservation.is_none() && is_unread() => call = read,
-                _ => {
-                    answers::charge(&mut answer, self);
-                    return Ok(answer);
+            if let Some(read) = repeatable {
+                let bytes = answers::size(&mut answer).min(largest);
+                connection.note_response(bytes);
+                if !connection.may_keep(reservation.as_ref(), bytes) {
+                    (call, allowance) = (read, Some(Allowance::Exactly(largest)));
+                    continue;
                 }
             }
+            if allowance.is_some() {
+                answers::charge(&mut answer, self);
+            }
+            return Ok(answer);
         }
     }
 
-    /// Waits for room in the budgets of the connection and of the node.
-    async fn reserve_for_read(
+    async fn wait_for_room(
         &self,
-        tenant: Tenant,
-        pool: Pool,
-        bytes: usize,
+        allowance: Allowance,
+        call: &mut Call,
         limit: Duration,
-    ) -> Result<(Reservation<'_>, NodeReservation<'_>), Failure> {
-        let connection = &*self.0;
-        let mut reservation = pin!(async {
-            let own = connection.reserve(bytes).await;
-            (
-                own,
-                connection.usage.node().reserve(tenant, pool, bytes).await,
-            )
-        });
-        loop {
-            match timeout(limit.max(WAIT_MIN), &mut reservation).await {
-                Ok(reservation) => return Ok(reservation),
+    ) -> Result<Reservation<'_>, Failure> {
+        let started = Instant::now();
+        let mut reserving = pin!(self.0.reserve(allowance));
+        let reservation = loop {
+            match timeout(limit.max(WAIT_MIN), &mut reserving).await {
+                Ok(reservation) => break reservation,
                 // A slow reader gets back-pressure, not errors.
-                Err(_elapsed) if connection.is_slow_reader() => {}
+                Err(_elapsed) if self.0.is_slow_reader() => {}
                 Err(_elapsed) => return Err(budget_exhausted(limit)),
             }
+        };
+        if let Some(idempotency) = call.idempotency_mut() {
+            idempotency.add_wait(started.elapsed());
         }
+        Ok(reservation)
     }
 
     /// Fetches a page of a watch. A watch waits most of the time, so it reserves nothing.
@@ -215,6 +231,7 @@ impl Connection {
     fn new(usage: Usage) -> Self {
         Self {
             reserved: AtomicUsize::new(0),
+            recent_bytes: AtomicUsize::new(answers::PAGE_BYTES_MAX),
             turn: Mutex::new(()),
             released: Notify::new(),
             watch_turn: Mutex::new(()),
@@ -239,20 +256,59 @@ impl Connection {
         self.usage.answers() + bytes.min(half) <= half
     }
 
-    async fn reserve(&self, bytes: usize) -> Reservation<'_> {
-        let bytes = bytes.min(self.usage.node().connection_bytes());
+    /// Fails if there is no room, or if earlier requests wait for some.
+    fn try_reserve(&self, allowance: Allowance) -> Option<Reservation<'_>> {
+        let _turn = self.turn.try_lock().ok()?;
+        self.take(allowance)
+    }
+
+    async fn reserve(&self, allowance: Allowance) -> Reservation<'_> {
         // Awaiting a free lock would spend the task's cooperative budget, and split its batch.
         let _turn = match self.turn.try_lock() {
             Ok(turn) => turn,
             Err(_busy) => self.turn.lock().await,
         };
-        while !self.has_capacity(bytes) {
-            self.released.notified().await;
+        loop {
+            match self.take(allowance) {
+                Some(reservation) => return reservation,
+                None => self.released.notified().await,
+            }
         }
-        self.reserved.fetch_add(bytes, SeqCst);
-        Reservation {
-            connection: self,
-            bytes,
+    }
+
+    /// The caller has the turn.
+    fn take(&self, allowance: Allowance) -> Option<Reservation<'_>> {
+        let bytes = match allowance {
+            Allowance::Exactly(bytes) => bytes,
+            Allowance::RecentUpTo(largest) => largest.min(self.recent_bytes.load(Relaxed)),
+        };
+        let bytes = bytes.min(self.usage.node().connection_bytes());
+        self.has_capacity(bytes).then(|| {
+            self.reserved.fetch_add(bytes, SeqCst);
+            Reservation {
+                connection: self,
+                bytes,
+            }
+        })
+    }
+
+    /// A large response raises the estimate at once, and a few small ones lower it again.
+    fn note_response(&self, bytes: usize) {
+        let faded = self.recent_bytes.load(Relaxed) / 4;
+        self.recent_bytes
+            .store(bytes.max(faded).max(ALLOWANCE_BYTES_MIN), Relaxed);
+    }
+
+    /// Whether there is room for a read's response of `bytes`.
+    fn may_keep(&self, reservation: Option<&Reservation<'_>>, bytes: usize) -> bool {
+        let budget = self.usage.node().connection_bytes();
+        match reservation {
+            Some(reservation) => {
+                let excess = bytes.min(budget).saturating_sub(reservation.bytes);
+                excess == 0 || self.has_capacity(excess)
+            }
+            // It was blocked. Only unread responses count, or a read of a hot key might never end.
+            None => self.usage.answers() < budget,
         }
     }
 
@@ -281,12 +337,13 @@ fn upload_bytes(usage: &Usage) -> usize {
 
 fn budget_exhausted(waited: Duration) -> Failure {
     let why = format!(
-        "earlier reads held all response memory for {waited:.1?}; send fewer concurrent reads, or \
-         raise `client_memory_bytes` under [tuning]"
+        "earlier reads held all response memory of this connection for {waited:.1?}; send fewer \
+         concurrent reads, or use more connections"
     );
     Failure::refused(ErrorKind::Overloaded, why)
 }
 
+const ALLOWANCE_BYTES_MIN: usize = 4 << 10;
 /// Keeps a call without time left from spinning while its client is behind.
 const WAIT_MIN: Duration = Duration::from_millis(100);
 

@@ -1,42 +1,18 @@
 //! The size of a call's answer: at most, and as it arrives.
 
 use bytes::Bytes;
-use norikv_placement::shard_of_prefix;
-use norikv_protocol::{Answer, Call, Change, Step, StepAnswer};
+use norikv_protocol::{Answer, Call, Change, StepAnswer};
 
 use super::Budget;
 
-/// The part of the node's budget in which a read reserves room. Scans have their own, since they
-/// may queue for seconds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Pool {
-    Values,
-    Pages,
-    /// Most of `Pages`. A scan of all groups keeps its room while it waits for an unavailable one.
-    PagesOfAllGroups,
-}
-
-/// The room that `call` needs before it starts. A plain write and a step of a walk have small
-/// answers.
-pub(super) fn reservation_for(call: &Call) -> (Pool, usize) {
-    let reads = |step: &Step| matches!(step, Step::Get { .. });
+/// The size of the largest response to `call`; 0 if it is always small.
+pub(super) fn bytes_max(call: &Call) -> usize {
     match call {
-        Call::Get(_) | Call::GetGroup(_) => (Pool::Values, VALUE_BYTES_MAX),
-        Call::Transact(call) if call.transaction.steps().any(reads) => {
-            (Pool::Values, VALUE_BYTES_MAX)
-        }
-        Call::Edit(call) if call.plan.steps.iter().any(|step| step.reads) => {
-            (Pool::Values, VALUE_BYTES_MAX)
-        }
-        Call::Execute(call) if call.txn.steps().any(|step| step.reads) => {
-            (Pool::Values, VALUE_BYTES_MAX)
-        }
-        Call::Scan(scan) if shard_of_prefix(&scan.prefix).is_none() => {
-            (Pool::PagesOfAllGroups, 8 * VALUE_BYTES_MAX)
-        }
-        Call::Scan(_) => (Pool::Pages, 8 * VALUE_BYTES_MAX),
-        Call::ScanShards(_) => (Pool::Pages, 2 * VALUE_BYTES_MAX),
-        _ => (Pool::Values, 0),
+        Call::Get(_) | Call::GetGroup(_) => VALUE_BYTES_MAX,
+        Call::Scan(_) => PAGE_BYTES_MAX,
+        Call::ScanShards(_) => 2 * VALUE_BYTES_MAX,
+        write if write.is_write_with_reads() => VALUE_BYTES_MAX,
+        _ => 0,
     }
 }
 
@@ -96,5 +72,6 @@ fn sum<'a>(
 
 /// The node's limit for a value, and for all values that one transaction or edit reads.
 const VALUE_BYTES_MAX: usize = 1 << 20;
+pub(super) const PAGE_BYTES_MAX: usize = 8 << 20;
 /// The memory of an item or an event, besides its key and value.
 const ITEM_BYTES: usize = 128;

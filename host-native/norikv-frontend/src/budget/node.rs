@@ -6,12 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::SeqCst};
 
 use nori_observe::{Counter, Gauge};
-use norikv_placement::Tenant;
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-use super::answers::Pool;
 use super::charge::Kind;
 use crate::ConnectionLimits;
 use crate::connections::LogThrottle;
@@ -23,20 +21,11 @@ pub(crate) struct NodeBudget {
     /// The bytes of requests and answers over all connections.
     held: Gauge,
     evictions: Counter,
-    /// Room for answers, in units of [`PERMIT_BYTES`].
-    values: Semaphore,
-    pages: Semaphore,
-    pages_of_all_groups: Semaphore,
     pub(super) upload_turns: Semaphore,
-    /// Only a few reads of each tenant wait at a pool, so tenants take turns there.
-    tenant_turns: Mutex<BTreeMap<(Tenant, Pool), Arc<Semaphore>>>,
     next_id: AtomicU64,
     connections: Mutex<BTreeMap<u64, Arc<ConnectionUsage>>>,
     log: Mutex<LogThrottle>,
 }
-
-/// Room in the node's pools. Dropping it returns the room.
-pub(super) type NodeReservation<'a> = [Option<SemaphorePermit<'a>>; 2];
 
 /// One connection's share of the node's budget.
 #[derive(Debug)]
@@ -59,11 +48,7 @@ impl NodeBudget {
             limits,
             held,
             evictions,
-            values: Semaphore::new(permits(limits, Pool::Values)),
-            pages: Semaphore::new(permits(limits, Pool::Pages)),
-            pages_of_all_groups: Semaphore::new(permits(limits, Pool::PagesOfAllGroups)),
             upload_turns: Semaphore::new(UPLOADS_PER_ROUND),
-            tenant_turns: Mutex::default(),
             next_id: AtomicU64::new(0),
             connections: Mutex::default(),
             log: Mutex::default(),
@@ -72,48 +57,6 @@ impl NodeBudget {
 
     pub(super) const fn connection_bytes(&self) -> usize {
         self.limits.connection_bytes
-    }
-
-    /// Waits for room for an answer of `bytes`.
-    pub(super) async fn reserve(
-        &self,
-        tenant: Tenant,
-        pool: Pool,
-        bytes: usize,
-    ) -> NodeReservation<'_> {
-        let permit = self.acquire(tenant, pool, bytes).await;
-        match pool {
-            Pool::Values | Pool::Pages => [permit, None],
-            Pool::PagesOfAllGroups => [permit, self.acquire(tenant, Pool::Pages, bytes).await],
-        }
-    }
-
-    /// Never `None`: the pools are never closed.
-    async fn acquire(
-        &self,
-        tenant: Tenant,
-        pool: Pool,
-        bytes: usize,
-    ) -> Option<SemaphorePermit<'_>> {
-        let wanted = bytes.div_ceil(PERMIT_BYTES).min(permits(self.limits, pool));
-        let wanted = u32::try_from(wanted).unwrap_or(u32::MAX);
-        let room = match pool {
-            Pool::Values => &self.values,
-            Pool::Pages => &self.pages,
-            Pool::PagesOfAllGroups => &self.pages_of_all_groups,
-        };
-        // Free room goes to the waiters first, so this overtakes none that is at the pool.
-        if let Ok(permit) = room.try_acquire_many(wanted) {
-            return Some(permit);
-        }
-        let turn = Arc::clone(
-            self.tenant_turns
-                .lock()
-                .entry((tenant, pool))
-                .or_insert_with(|| Arc::new(Semaphore::new(WAITERS_PER_TENANT))),
-        );
-        let _turn = turn.acquire().await;
-        room.acquire_many(wanted).await.ok()
     }
 
     const fn held_max(&self) -> usize {
@@ -233,21 +176,8 @@ impl ConnectionUsage {
     }
 }
 
-/// The size of a pool. At least one read always fits.
-fn permits(limits: ConnectionLimits, pool: Pool) -> usize {
-    let eighth = limits.node_bytes / 8;
-    let bytes = match pool {
-        Pool::Values => eighth * 3,
-        Pool::Pages => eighth,
-        Pool::PagesOfAllGroups => eighth - eighth / 8,
-    };
-    (bytes / PERMIT_BYTES).max(1)
-}
-
 fn signed(bytes: usize) -> i64 {
     i64::try_from(bytes).unwrap_or(i64::MAX)
 }
 
-const PERMIT_BYTES: usize = 1 << 20;
 const UPLOADS_PER_ROUND: usize = 4;
-const WAITERS_PER_TENANT: usize = 4;

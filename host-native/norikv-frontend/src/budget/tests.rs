@@ -114,12 +114,12 @@ async fn unread_answers_make_only_their_own_connection_wait() {
 }
 
 #[tokio::test]
-async fn queued_scans_time_out_and_do_not_delay_gets() {
-    let ([first, second, third], _) = connections();
-    let mut running = pin!(scan(&first));
+async fn queued_scans_time_out_and_do_not_delay_other_connections() {
+    let ([busy, other, _], _) = connections();
+    let mut running = pin!(scan(&busy));
     assert!(running.as_mut().now_or_never().is_none());
-    assert!(get(&third).now_or_never().is_some_and(|got| got.is_ok()));
-    assert_eq!(scan(&second).await.unwrap_err().kind, ErrorKind::Overloaded);
+    assert!(get(&other).now_or_never().is_some_and(|got| got.is_ok()));
+    assert_eq!(scan(&busy).await.unwrap_err().kind, ErrorKind::Overloaded);
 }
 
 #[test]
@@ -188,8 +188,7 @@ async fn edit_waits_for_room_only_if_it_returns_values() {
 
 #[test]
 fn transaction_reserves_room_for_its_reads_and_its_answer_counts() {
-    let room =
-        |step| answers::reservation_for(&Call::Execute(Execute::new(Txn::new(vec![step])))).1;
+    let room = |step| answers::bytes_max(&Call::Execute(Execute::new(Txn::new(vec![step]))));
     assert_eq!(room(TxnStep::get("k")), MIB);
     assert_eq!(room(TxnStep::increment("k", 1)), 0);
     let mut result = StepResult::new(EditStatus::Done);
@@ -212,21 +211,73 @@ async fn blocked_reads_leave_room_for_others() {
     assert!(matches!(get(&budget).now_or_never(), Some(Ok(_))));
 }
 
+/// Responds to a get after the other tasks have run, with as many bytes as the key says.
+#[derive(Default)]
+struct SizedByKey {
+    running: AtomicUsize,
+    running_max: AtomicUsize,
+    calls: AtomicUsize,
+}
+
+impl Service for SizedByKey {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
+        self.calls.fetch_add(1, SeqCst);
+        self.running_max
+            .fetch_max(self.running.fetch_add(1, SeqCst) + 1, SeqCst);
+        tokio::task::yield_now().await;
+        self.running.fetch_sub(1, SeqCst);
+        let key = str::from_utf8(call.keys().next().unwrap()).unwrap();
+        Ok(Answer::Value {
+            value: vec![0; key.parse().unwrap()].into(),
+            version: Version::default(),
+            expires_at: None,
+        })
+    }
+
+    async fn status(&self) -> Option<NodeStatus> {
+        None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
+    }
+
+    fn metrics(&self) -> String {
+        String::new()
+    }
+}
+
 #[tokio::test]
-async fn tenants_take_turns_at_a_full_pool() {
-    let ([budget, ..], _) = connections();
-    let reserve = |name, bytes| {
-        budget
-            .0
-            .usage
-            .node()
-            .reserve(Tenant::named(name), Pool::Values, bytes)
-            .boxed()
+async fn small_reads_run_together_and_stay_within_budget_when_they_become_large() {
+    let ([budget, ..], held) = connections();
+    let node = SizedByKey::default();
+    let wave = |bytes: usize| {
+        let (budget, node, held) = (&budget, &node, &held);
+        futures::future::join_all((0..25).map(move |_| async move {
+            let get = Call::Get(Get::new(
+                bytes.to_string().into(),
+                Consistency::Linearizable,
+            ));
+            let answer = budget
+                .call(node, Tenant::ANONYMOUS, get, Duration::from_secs(60))
+                .await;
+            assert!(
+                answer.is_ok() && held.value() <= 4 << 20,
+                "{}",
+                held.value()
+            );
+            // The client reads the response a moment later.
+            tokio::task::yield_now().await;
+        }))
     };
-    let everything = reserve("bulk", 7 * MIB).await;
-    let mut waiting = Vec::from_iter((0..20).map(|_| reserve("bulk", MIB)));
-    waiting.push(reserve("app", MIB));
-    assert!(waiting.iter_mut().all(|read| read.now_or_never().is_none()));
-    drop(everything);
-    assert!(waiting.pop().unwrap().now_or_never().is_some());
+    wave(10).await;
+    wave(10).await;
+    assert_eq!(node.running_max.load(SeqCst), 25);
+    node.calls.store(0, SeqCst);
+    wave(MIB).await;
+    assert!((26..=50).contains(&node.calls.swap(0, SeqCst)));
+    // Now the reads reserve enough, and none runs twice.
+    wave(MIB).await;
+    assert_eq!(node.calls.load(SeqCst), 25);
+    assert!(!is_evicted(&budget));
 }
