@@ -183,6 +183,10 @@ pub struct Tuning {
     /// limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_requests_per_second: Option<u32>,
+    /// Whether peer connections, and applies under load, run outside the node's own thread. The
+    /// default is true on machines with more than two CPUs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub offload: Option<bool>,
     /// Number of threads for client connections. With 0, the node's own thread serves them. The
     /// default is 0 on machines with up to two CPUs, and otherwise the number of CPUs minus one.
     /// Unlike an explicit 0, the default 0 moves HTTP and gRPC connections beyond the first 128 to
@@ -190,7 +194,7 @@ pub struct Tuning {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_threads: Option<u8>,
     /// Memory for the requests and responses of all clients, in bytes. If clients hold half of it,
-    /// the connection that holds the most is closed. The other half limits the reads in progress.
+    /// the connection that holds the most is closed. The other half limits the responses in progress.
     #[serde(
         skip_serializing_if = "Option::is_none",
         deserialize_with = "units::some_size"

@@ -1,5 +1,5 @@
-//! Applies committed entries. The event loop applies them itself if that needs no disk access.
-//! Otherwise the apply thread does.
+//! Applies committed entries. The event loop applies them itself if they are few and need no disk access.
+//! Otherwise the apply thread does, which gets all tasks of a turn at once.
 //!
 //! **Invariant: entries are applied, and their results reported, in the order in which the node
 //! issued them.** The event loop applies entries itself only while the apply thread has no task and
@@ -26,12 +26,15 @@ use crate::workers::{JobWaker, submit};
 /// Decides whether a task runs on the event loop or on the apply thread.
 pub(crate) struct ApplyScheduler {
     applier: Arc<Applier>,
-    thread: Sender<ApplyTask>,
+    thread: Sender<Vec<ApplyTask>>,
+    /// The tasks of this turn for the apply thread.
+    batch: Vec<ApplyTask>,
     readers: ReadQueues,
     /// Number of tasks sent to the apply thread whose results the event loop has not yet received.
     outstanding: usize,
     /// Bytes that the event loop may still apply in this turn.
     budget_bytes: u64,
+    turn_bytes: u64,
 }
 
 /// The worker that the event loop and the thread share.
@@ -48,15 +51,22 @@ pub(crate) struct Applier {
 impl ApplyScheduler {
     pub(crate) const fn new(
         applier: Arc<Applier>,
-        thread: Sender<ApplyTask>,
+        thread: Sender<Vec<ApplyTask>>,
         readers: ReadQueues,
+        offload: bool,
     ) -> Self {
         Self {
             applier,
             thread,
             readers,
             outstanding: 0,
-            budget_bytes: TURN_BYTES,
+            batch: Vec::new(),
+            budget_bytes: 0,
+            turn_bytes: if offload {
+                OFFLOADED_TURN_BYTES
+            } else {
+                TURN_BYTES
+            },
         }
     }
 
@@ -76,17 +86,24 @@ impl ApplyScheduler {
             self.readers.prefetch(cold_keys);
         }
         self.outstanding += 1;
-        submit(&self.thread, task);
+        self.batch.push(task);
     }
 
-    /// Records that the apply thread has delivered the results of one task.
-    pub(crate) const fn received(&mut self) {
-        self.outstanding -= 1;
+    /// Sends the tasks of this turn to the apply thread.
+    pub(crate) fn flush(&mut self) {
+        if !self.batch.is_empty() {
+            submit(&self.thread, core::mem::take(&mut self.batch));
+        }
+    }
+
+    /// Records that the apply thread has delivered the results of `tasks` tasks.
+    pub(crate) const fn received(&mut self, tasks: usize) {
+        self.outstanding -= tasks;
     }
 
     /// Resets the byte budget. Called at the start of each turn of the event loop.
     pub(crate) const fn begin_turn(&mut self) {
-        self.budget_bytes = TURN_BYTES;
+        self.budget_bytes = self.turn_bytes;
     }
 }
 
@@ -107,11 +124,20 @@ impl Applier {
     }
 
     /// The main loop of the apply thread.
-    pub(crate) fn serve(&self, tasks: &Receiver<ApplyTask>, inbox: &Inbox) {
-        for task in tasks {
-            let mut inputs = Vec::new();
-            self.run(&task, &mut inputs);
-            inbox.put(Message::Applied(inputs));
+    pub(crate) fn serve(&self, batches: &Receiver<Vec<ApplyTask>>, inbox: &Inbox) {
+        for batch in batches {
+            let mut batch = batch.into_iter().peekable();
+            while batch.peek().is_some() {
+                // Quick tasks share a message, which spares the event loop a turn for each.
+                let report_at = self.clock.now() + REPORT_INTERVAL;
+                let (mut tasks, mut inputs) = (0, Vec::new());
+                while let Some(task) = batch.next_if(|_| tasks == 0 || self.clock.now() < report_at)
+                {
+                    self.run(&task, &mut inputs);
+                    tasks += 1;
+                }
+                inbox.put(Message::Applied { tasks, inputs });
+            }
         }
     }
 
@@ -134,6 +160,9 @@ impl Applier {
 /// Bytes of entries that the event loop applies in one turn at most. This is a few milliseconds of
 /// work.
 const TURN_BYTES: u64 = 256 << 10;
+/// The same with [offloading](crate::Settings::offload). A lone write is still quicker without a handoff.
+const OFFLOADED_TURN_BYTES: u64 = 1 << 10;
+const REPORT_INTERVAL: Duration = Duration::from_micros(200);
 /// How often writes wake the background jobs for work that is not urgent, such as deleting unused
 /// tables.
 const JOBS_INTERVAL: Duration = Duration::from_millis(500);

@@ -24,6 +24,9 @@ pub struct Settings {
     pub storage: StorageOptions,
     /// Records the steps of writes; off by default.
     pub traces: Option<Traces>,
+    /// Moves the peer connections, and applies under load, from the node's thread to others. That takes more
+    /// CPU time in all, and raises the node's throughput if there are idle CPUs. Off by default.
+    pub offload: bool,
 }
 
 /// Sizes of a node's stores.
@@ -60,6 +63,7 @@ impl Settings {
             peers: BTreeMap::new(),
             storage: StorageOptions::default(),
             traces: None,
+            offload: false,
         }
     }
 

@@ -26,7 +26,7 @@ use tokio::time::{Instant, Sleep, sleep, timeout};
 
 use crate::backlog::Backlog;
 use crate::disk_calls::DiskCalls;
-use crate::inbox::{Message, Progress, Reply};
+use crate::inbox::{Inbox, Message, Progress, Release, Reply};
 use crate::peers::Peers;
 use crate::shared::Shared;
 use crate::stores::{Settle, StoreMap};
@@ -41,6 +41,7 @@ pub(crate) struct EventLoop {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) inbox: UnboundedReceiver<Message>,
+    pub(crate) inbox_sender: Inbox,
     pub(crate) queues: WorkerQueues,
     pub(crate) settle: Settle,
     pub(crate) store_map: StoreMap,
@@ -190,8 +191,8 @@ impl EventLoop {
                 });
             }
             Message::Inputs(inputs) => self.handle_results(inputs),
-            Message::Applied(inputs) => {
-                self.queues.applies.received();
+            Message::Applied { tasks, inputs } => {
+                self.queues.applies.received(tasks);
                 self.handle_results(inputs);
             }
             Message::Peer(inbound) => self.handle_inbound(inbound),
@@ -351,12 +352,17 @@ impl EventLoop {
                     tracing::debug!(%error, "packet not sent");
                 }
             }
-            Task::Reply { request, result } => {
-                let slot = usize::try_from(request.0).unwrap_or(usize::MAX);
-                if let Some(reply) = self.waiting.try_remove(slot) {
-                    // The caller may have gone away.
-                    let _gone = reply.send(Progress::Done(result));
-                }
+            Task::Reply { request, result } => self.reply(request, Progress::Done(result)),
+            Task::LargeReply {
+                request,
+                answer,
+                reservation,
+            } => {
+                let inbox = self.inbox_sender.clone();
+                self.reply(
+                    request,
+                    Progress::Large(answer, Release { reservation, inbox }),
+                );
             }
             Task::Blocked(request) => {
                 let slot = usize::try_from(request.0).unwrap_or(usize::MAX);
@@ -368,6 +374,14 @@ impl EventLoop {
             Task::Event(event) => self.emit_event(event),
             Task::FromHost { from, bytes } => self.shared.peer_reports.receive(from, &bytes),
             task => unreachable!("the runtime has no worker for {task:?}"),
+        }
+    }
+
+    fn reply(&mut self, request: RequestId, result: Progress) {
+        let slot = usize::try_from(request.0).unwrap_or(usize::MAX);
+        if let Some(reply) = self.waiting.try_remove(slot) {
+            // The caller may have gone away.
+            let _gone = reply.send(result);
         }
     }
 
@@ -410,6 +424,7 @@ impl EventLoop {
             let next = Vec::with_capacity(self.out.log.len());
             self.queues.log(core::mem::replace(&mut self.out.log, next));
         }
+        self.queues.applies.flush();
         let send = |to, lane: Lane, frame| {
             let sent = self.transport.send(to, lane, frame);
             match sent {

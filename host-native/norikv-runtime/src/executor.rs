@@ -1,8 +1,7 @@
-//! The node's own thread: a single-threaded tokio runtime.
+//! A thread with a single-threaded tokio runtime. **Invariant: no task on it blocks.**
 //!
-//! **Invariant: no task on this thread blocks.** The event loop, the connections to peers and
-//! possibly the connections to clients all run here. So the node can receive a packet, process it
-//! and send the reply without waking another thread.
+//! The event loop has one. Unless they are [offloaded](crate::Settings::offload), the connections to peers
+//! run there too, so the node can receive a packet, process it and reply without waking another thread.
 
 use core::time::Duration;
 use std::io;
@@ -26,7 +25,7 @@ impl Executor {
     ///
     /// # Errors
     /// When the system cannot create a thread or an event queue.
-    pub(crate) fn start() -> io::Result<Self> {
+    pub(crate) fn start(name: &str) -> io::Result<Self> {
         let (running, ended) = oneshot::channel();
         let (started_tx, started) = mpsc::channel();
         let run = move || {
@@ -40,7 +39,7 @@ impl Executor {
                 Err(error) => drop(started_tx.send(Err(error))),
             }
         };
-        let thread = thread::Builder::new().name(NAME.to_owned()).spawn(run)?;
+        let thread = thread::Builder::new().name(name.to_owned()).spawn(run)?;
         Ok(Self {
             handle: started.recv().map_err(io::Error::other)??,
             running,
@@ -60,7 +59,9 @@ impl Executor {
     }
 }
 
-/// The name of the thread.
-pub(crate) const NAME: &str = "norikv-node";
+/// The thread of the event loop.
+pub(crate) const NODE_THREAD: &str = "norikv-node";
+/// The thread of the peer connections, if they are offloaded.
+pub(crate) const PEERS_THREAD: &str = "norikv-peers";
 /// How long shutdown waits for a file that is still being written.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);

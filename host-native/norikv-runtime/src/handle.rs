@@ -19,7 +19,6 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, oneshot};
 
-use crate::hot_keys::HotKeys;
 use crate::inbox::{Inbox, Message, Progress};
 use crate::shared::Shared;
 use crate::transport::Transport;
@@ -42,7 +41,6 @@ struct Inner {
     closing: AtomicBool,
     calls: AtomicU32,
     calls_max: u32,
-    hot_keys: HotKeys,
 }
 
 /// A guard that counts a call as in flight while its caller waits.
@@ -69,7 +67,6 @@ impl RuntimeHandle {
             closing: AtomicBool::new(false),
             calls: AtomicU32::new(0),
             calls_max,
-            hot_keys: HotKeys::default(),
         }))
     }
 
@@ -130,11 +127,6 @@ impl RuntimeHandle {
         }
         let (reply, mut progress) = oneshot::channel();
         let queued_at = inner.clock.now();
-        let transaction =
-            source.and_then(|source| inner.hot_keys.identify(source, &call, queued_at + timeout));
-        if let Some(transaction) = transaction {
-            inner.hot_keys.check(queued_at, transaction)?;
-        }
         inner.inbox.put(Message::Call {
             call,
             source,
@@ -144,14 +136,8 @@ impl RuntimeHandle {
         });
         loop {
             match progress.await {
-                Ok(Progress::Done(result)) => {
-                    if let (Some(transaction), Err(failure)) = (transaction, &result) {
-                        inner
-                            .hot_keys
-                            .note_failure(inner.clock.now(), transaction, failure);
-                    }
-                    return result;
-                }
+                Ok(Progress::Done(result)) => return result,
+                Ok(Progress::Large(answer, _release)) => return Ok(answer),
                 Ok(Progress::Blocked(next)) => {
                     on_blocked();
                     progress = next;

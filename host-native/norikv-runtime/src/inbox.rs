@@ -4,6 +4,7 @@
 //! never wait. The queue has no limit of its own, but each source is bounded. The handle limits
 //! calls, flow-control credits limit frames, and the number of outstanding tasks limits results.
 
+use norikv_node::Reservation;
 use norikv_node::io::Input;
 use norikv_protocol::{Answer, Call, Failure, NodeStatus, Source};
 use norikv_transport_quic::Inbound;
@@ -29,8 +30,8 @@ pub(crate) enum Message {
     },
     /// Results from a worker.
     Inputs(Vec<Input>),
-    /// The results of one task of the apply thread.
-    Applied(Vec<Input>),
+    /// The results of some tasks of the apply thread.
+    Applied { tasks: usize, inputs: Vec<Input> },
     /// An event from the transport.
     Peer(Inbound),
     /// A request for the node's status.
@@ -47,6 +48,22 @@ pub(crate) enum Progress {
     /// The call waits for a leader or a lock. Its result will come through this channel.
     Blocked(oneshot::Receiver<Self>),
     Done(Result<Answer, Failure>),
+    /// A response that counts against the node's memory until its caller has it.
+    Large(Answer, Release),
+}
+
+/// Returns a reservation to the node when it is dropped.
+#[derive(Debug)]
+pub(crate) struct Release {
+    pub(crate) reservation: Reservation,
+    pub(crate) inbox: Inbox,
+}
+
+impl Drop for Release {
+    fn drop(&mut self) {
+        self.inbox
+            .put_inputs(vec![Input::Released(self.reservation)]);
+    }
 }
 
 /// The sending side of the queue.

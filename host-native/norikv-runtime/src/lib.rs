@@ -20,7 +20,6 @@ mod events;
 mod executor;
 mod guarded_log;
 mod handle;
-mod hot_keys;
 mod identity;
 mod inbox;
 mod install_pacing;

@@ -2,6 +2,7 @@
 
 use core::fmt;
 use core::time::Duration;
+use std::iter;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
@@ -20,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use crate::backlog::Backlog;
 use crate::disk_calls::DiskCalls;
 use crate::event_loop::{EventLoop, TurnOutputs};
-use crate::executor::{self, Executor};
+use crate::executor::{Executor, NODE_THREAD, PEERS_THREAD};
 use crate::inbox::{Inbox, Message};
 use crate::peers::Peers;
 use crate::shared::Shared;
@@ -36,7 +37,8 @@ pub struct Runtime {
     handle: RuntimeHandle,
     threads: Vec<JoinHandle<()>>,
     stores: Option<Stores>,
-    executor: Option<Executor>,
+    /// That of the node, and then that of the peer connections if they have their own.
+    executors: Vec<Executor>,
 }
 
 impl Runtime {
@@ -58,9 +60,11 @@ impl Runtime {
             peers,
             storage,
             traces,
+            offload,
             ..
         } = settings;
         (node.boot, node.seed) = (OsEntropy.draw(), OsEntropy.draw());
+        (node.limits.response_bytes_max).get_or_insert(RESPONSE_BYTES);
         (node.directory, node.map) = (stores.identity.clone(), stores.map.clone());
         let (log, storage_port) = (stores.log.as_ref(), stores.storage.as_ref());
         let restored = begin(log, storage_port, &node)
@@ -73,7 +77,9 @@ impl Runtime {
         shared.recent.note_start(clock.wall());
         let (sender, receiver) = mpsc::unbounded_channel();
         let inbox = Inbox(sender);
-        let executor = Executor::start().map_err(Error::Thread)?;
+        let executor = Executor::start(NODE_THREAD).map_err(Error::Thread)?;
+        let peer_executor = offload.then(|| Executor::start(PEERS_THREAD));
+        let peer_executor = peer_executor.transpose().map_err(Error::Thread)?;
         let (id, calls_max) = (node.id, node.limits.calls_max);
         let (settle, store_map) = (stores.settle(&node), stores.store_map());
         let now = clock.now();
@@ -87,9 +93,10 @@ impl Runtime {
         // Only now: attaching may disconnect an earlier start of this node.
         let to = inbox.clone();
         let sink = Box::new(move |inbound| to.put(Message::Peer(inbound)));
+        let sockets = peer_executor.as_ref().unwrap_or(&executor).handle();
         let transport: Arc<dyn Transport> = ports
             .network
-            .attach(machine.config(), executor.handle(), sink)?
+            .attach(machine.config(), sockets, sink)?
             .into();
         let peers = Peers(peers);
         peers.connect(&*transport, id, machine.config().map.as_ref());
@@ -97,8 +104,8 @@ impl Runtime {
         // This deletes the file, so it comes after the steps that may fail.
         stores.restore_watch_history();
         let readers = usize::try_from(storage.readers).unwrap_or(1);
-        let (queues, threads) =
-            workers::start(&stores, readers, &clock, &inbox, &shared).map_err(Error::Thread)?;
+        let (queues, threads) = workers::start(&stores, readers, offload, &clock, &inbox, &shared)
+            .map_err(Error::Thread)?;
         let handle = RuntimeHandle::new(
             id,
             inbox.clone(),
@@ -113,6 +120,7 @@ impl Runtime {
             storage: Arc::clone(&stores.storage),
             clock,
             inbox: receiver,
+            inbox_sender: inbox.clone(),
             queues,
             settle,
             store_map,
@@ -127,14 +135,14 @@ impl Runtime {
             first_connected: None,
             out: TurnOutputs::default(),
         };
-        let guard = PanicGuard::new(executor::NAME, &inbox, &shared);
+        let guard = PanicGuard::new(NODE_THREAD, &inbox, &shared);
         executor.handle().spawn(event_loop.run(guard));
         tracing::info!(node = id.0, address = %handle.address(), "node started");
         Ok(Self {
             handle,
             threads,
             stores: Some(stores),
-            executor: Some(executor),
+            executors: iter::once(executor).chain(peer_executor).collect(),
         })
     }
 
@@ -175,7 +183,7 @@ impl Runtime {
         let transport = self.handle.close();
         let threads = core::mem::take(&mut self.threads);
         let stores = self.stores.take();
-        let executor = self.executor.take();
+        let executors = core::mem::take(&mut self.executors);
         let disk_calls = stores.as_ref().map(|own| Arc::clone(&own.disk_calls));
         let clean = self.handle.failure().is_none();
         let (done, finished) = oneshot::channel();
@@ -187,13 +195,12 @@ impl Runtime {
                     // A panic was already reported.
                     let _panicked = thread.join();
                 }
-                if let (Some(executor), Some(transport)) = (executor, transport) {
+                if let (Some(executor), Some(transport)) = (executors.last(), transport) {
                     executor.handle().block_on(async {
                         let _late = tokio::time::timeout(CLOSE_TIMEOUT, transport.close()).await;
                     });
-                    drop(transport);
-                    executor.join();
                 }
+                executors.into_iter().for_each(Executor::join);
                 let closed = stores.map_or(Ok(()), |stores| finish(stores, clean));
                 let _gone = done.send(closed);
             })
@@ -290,6 +297,8 @@ impl fmt::Debug for Runtime {
     }
 }
 
+/// The memory for responses, unless the settings have a limit.
+const RESPONSE_BYTES: u64 = 512 << 20;
 /// How long to wait for peers when closing their connections.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum time for the flush at shutdown. If the flush is incomplete, the next start reads more of

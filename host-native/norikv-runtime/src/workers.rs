@@ -83,6 +83,7 @@ pub(crate) fn submit<T>(queue: &Sender<T>, task: T) {
 pub(crate) fn start(
     stores: &Stores,
     readers: usize,
+    offload: bool,
     clock: &Arc<dyn Clock>,
     inbox: &Inbox,
     shared: &Arc<Shared>,
@@ -114,7 +115,7 @@ pub(crate) fn start(
     let (apply, tasks) = unbounded();
     let (time, host) = (Arc::clone(clock), Arc::clone(shared));
     let applier = Arc::new(Applier::new(Arc::clone(storage), time, host, waker.clone()));
-    let applies = ApplyScheduler::new(Arc::clone(&applier), apply, reads.clone());
+    let applies = ApplyScheduler::new(Arc::clone(&applier), apply, reads.clone(), offload);
     let run = move |inbox: &_, _: &_| applier.serve(&tasks, inbox);
     spawn("norikv-apply", Box::new(run))?;
 

@@ -197,6 +197,7 @@ const LATE_DEFAULTS: [(&str, &str); 17] = [
     ("tuning.election_timeout_ms", "`[300, 600]`"),
     ("tuning.replace_after_ms", "`300000` (5 minutes)"),
     ("tuning.client_requests_per_second", "no limit"),
+    ("tuning.offload", "depends on the processors"),
     ("tuning.client_threads", "depends on the processors"),
     ("tuning.client_memory_bytes", "`1073741824` (1 GiB)"),
 ];

@@ -49,6 +49,7 @@ pub const KEYS: &[&str] = &[
     "tuning.election_timeout_ms",
     "tuning.replace_after_ms",
     "tuning.client_requests_per_second",
+    "tuning.offload",
     "tuning.client_threads",
     "tuning.client_memory_bytes",
     "telemetry.otlp",

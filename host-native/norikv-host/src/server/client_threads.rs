@@ -69,9 +69,16 @@ fn lower_priority() {
     }
 }
 
-/// The default number of client threads. With two processors, the node and its log use one each,
-/// and a third thread would only add handoffs between threads.
+/// The default number of client threads.
 pub(super) fn default_threads() -> usize {
-    let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
-    if processors <= 2 { 0 } else { processors - 1 }
+    if has_many_cpus() { cpu_count() - 1 } else { 0 }
+}
+
+/// With two CPUs, the node and its log use one each, and a third thread would only add handoffs.
+pub(super) fn has_many_cpus() -> bool {
+    cpu_count() > 2
+}
+
+fn cpu_count() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZeroUsize::get)
 }

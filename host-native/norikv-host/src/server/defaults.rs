@@ -37,6 +37,8 @@ pub fn tuning_in_force(file: &NodeFile) -> Result<Tuning> {
         election_timeout_ms: Some([raft.election_timeout_min, raft.election_timeout_max].map(ms)),
         replace_after_ms: Some(ms(node.replace_after)),
         client_requests_per_second: Some(given.client_requests_per_second.unwrap_or(0)),
+        // Earlier releases reject this key, so it appears only if it was given.
+        offload: given.offload,
         // An explicit 0 is not the default of a small machine, which has a thread with a low priority.
         client_threads: given
             .client_threads

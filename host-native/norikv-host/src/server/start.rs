@@ -24,7 +24,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::client_threads::ClientThreads;
+use super::client_threads::{ClientThreads, has_many_cpus};
 use super::gauges::Measurements;
 use super::memory::Memory;
 use super::service::Node;
@@ -109,6 +109,8 @@ impl Start {
         let operators = bind("operators", file.operators).await?;
         let redis = bind("redis", file.redis).await?;
         let mut settings = settings(&file, memory, address, folder)?;
+        // The connections hold at most the other half.
+        settings.node.limits.response_bytes_max = Some(limits.node_bytes as u64 / 2);
         let resources = resources::read(memory, &settings, &limits, nodes_on_machine);
         resources::warn(node, resources);
         let tls = Credentials::load_from(&folder.join("tls"))
@@ -244,6 +246,7 @@ pub(super) fn settings(
         &mut settings.storage,
     );
     tuning::check(&settings.node)?;
+    settings.offload = file.tuning.offload.unwrap_or_else(has_many_cpus);
     settings.peers = (file.peers.iter())
         .map(|peer| (NodeId(peer.node), peer.quic.to_string()))
         .collect();

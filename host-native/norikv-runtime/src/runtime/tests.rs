@@ -11,6 +11,10 @@ use crate::transport::MemoryNetwork;
 use ports::FakePorts;
 
 async fn started() -> (Runtime, Arc<FakePorts>) {
+    started_with(|_| {}).await
+}
+
+async fn started_with(change: impl FnOnce(&mut Settings)) -> (Runtime, Arc<FakePorts>) {
     let fake = Arc::new(FakePorts::default());
     let mut node = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7);
     node.replication = 1;
@@ -20,7 +24,9 @@ async fn started() -> (Runtime, Arc<FakePorts>) {
     let mut ports = Ports::new(MemoryNetwork::default());
     ports.log = Some(Arc::<FakePorts>::clone(&fake));
     ports.storage = Some(Arc::<FakePorts>::clone(&fake));
-    let runtime = Runtime::compose(Settings::new(folder.path(), node), ports).expect("started");
+    let mut settings = Settings::new(folder.path(), node);
+    change(&mut settings);
+    let runtime = Runtime::compose(settings, ports).expect("started");
     let mut notices = runtime.handle().subscribe();
     while !runtime.handle().ready().await {
         assert!(

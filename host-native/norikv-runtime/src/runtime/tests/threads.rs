@@ -31,7 +31,11 @@ async fn threads_of(handle: &RuntimeHandle, ports: &FakePorts, key: &'static str
 
 /// A node that has applied what it writes at its start.
 async fn settled() -> (Runtime, Arc<FakePorts>) {
-    let (runtime, ports) = started().await;
+    settled_with(|_| {}).await
+}
+
+async fn settled_with(change: impl FnOnce(&mut Settings)) -> (Runtime, Arc<FakePorts>) {
+    let (runtime, ports) = started_with(change).await;
     let begun = Instant::now();
     while threads_of(runtime.handle(), &ports, "warm").await != ["norikv-node"] {
         assert!(
@@ -48,6 +52,22 @@ async fn cached_keys_run_on_the_node_thread_and_cold_keys_on_workers() {
     let cold = threads_of(runtime.handle(), &ports, "cold").await;
     assert_eq!(cold, ["norikv-apply", "norikv-read"]);
     runtime.shutdown().await.expect("clean");
+}
+
+#[tokio::test]
+async fn offloading_moves_all_but_small_applies_to_the_apply_thread() {
+    for (offload, thread) in [(false, "norikv-node"), (true, "norikv-apply")] {
+        let (runtime, ports) = settled_with(|settings| settings.offload = offload).await;
+        ports.threads.lock().clear();
+        let put = Call::Put(Put::new("warm".into(), vec![0; 4 << 10].into()));
+        runtime
+            .handle()
+            .execute(put, TIMEOUT)
+            .await
+            .expect("written");
+        assert_eq!(*ports.threads.lock(), [thread]);
+        runtime.shutdown().await.expect("clean");
+    }
 }
 
 #[tokio::test]
