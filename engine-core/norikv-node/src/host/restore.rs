@@ -179,6 +179,8 @@ fn restore_from(
         erase_log(log, group)?;
         storage.clear(group, Origin::Invited)?;
         raft::Restored::fresh()
+    } else if let Some(restored) = without_earlier_log(log, storage, group, origin)? {
+        restored
     } else {
         restore_group(log, storage, group)?
     };
@@ -221,6 +223,46 @@ pub(crate) fn mark_missing_up_to(replica: &mut raft::Restored, since: Version) {
             up_to,
         }),
     }
+}
+
+/// The replica as its tables have it, if the log is that of an earlier replica on this node.
+///
+/// Erasing a replica resets its log. If corruption destroys that record, the old log comes back, and may
+/// begin beyond the tables. The replica is then recovering, so it does not vote, and keeps this log only
+/// until it has rejoined or is removed.
+fn without_earlier_log(
+    log: &dyn ReplicatedLog,
+    storage: &dyn Storage,
+    group: GroupId,
+    origin: Origin,
+) -> Result<Option<raft::Restored>, PortError> {
+    // An initial member's replica has no predecessor, and an intact log has lost no reset.
+    if origin == Origin::Plan || !log.report().doubtful.contains(&group) {
+        return Ok(None);
+    }
+    let applied = storage.applied(group)?;
+    let found = log.restore(group)?;
+    let Some(earlier) =
+        found.filter(|found| found.is_doubtful && applied.index < found.start.index)
+    else {
+        return Ok(None);
+    };
+    Ok(Some(raft::Restored {
+        hard_state: raft::HardState {
+            term: earlier.hard_state.term.max(applied.term),
+            voted_for: None,
+            commit_index: applied.index,
+        },
+        snapshot: raft::SnapshotMeta {
+            index: applied.index,
+            term: applied.term,
+        },
+        applied: applied.index,
+        configuration: storage.configuration(group)?,
+        amnesia: true,
+        fresh: false,
+        ..raft::Restored::fresh()
+    }))
 }
 
 fn erase_log(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {

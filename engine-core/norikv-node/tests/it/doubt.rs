@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
-use norikv_node::Event;
+use nori_raft::HardState;
+use norikv_node::{Event, PersistRef, ReplicatedLog as _};
 use norikv_protocol::{Admin, Answer, Call, Consistency};
 use norikv_test_support::budget;
-use norikv_types::{ErrorKind, NodeId};
+use norikv_types::{ErrorKind, LogIndex, NodeId, Version};
 
 use crate::cluster::{Cluster, HELLO, put};
 
@@ -71,6 +72,36 @@ fn a_replica_in_doubt_votes_again_without_an_operator() {
         let read = cluster.get(victim, "hello", Consistency::Linearizable);
         assert_eq!(read.as_deref(), Some("after"), "seed {seed}");
     }
+}
+
+#[test]
+fn node_starts_if_corruption_brings_back_the_log_of_an_erased_replica() {
+    let mut cluster = Cluster::new(3, 1);
+    cluster.until_ready();
+    let version = cluster.put(NodeId(1), "hello", "before");
+    let victim = NodeId(cluster.leader(HELLO).unwrap().0 % 3 + 1);
+    start_in_doubt(&mut cluster, victim);
+    until_it_votes(&mut cluster, victim);
+    cluster.kill(victim);
+    // The earlier replica had released its log far beyond what the tables of this one hold.
+    let start = Version {
+        index: LogIndex(1_000),
+        ..version
+    };
+    let hard_state = HardState {
+        term: start.term,
+        voted_for: None,
+        commit_index: start.index,
+    };
+    let earlier = PersistRef::reset(HELLO, &hard_state, start);
+    cluster.log(victim).append(&[earlier]).unwrap();
+    cluster.log(victim).doubt(HELLO);
+    cluster.events.clear();
+    cluster.start(victim);
+    assert!(is_in_doubt(&cluster, victim));
+    until_it_votes(&mut cluster, victim);
+    let read = cluster.get(victim, "hello", Consistency::Follower);
+    assert_eq!(read.as_deref(), Some("before"));
 }
 
 #[test]

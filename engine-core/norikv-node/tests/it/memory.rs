@@ -278,6 +278,11 @@ impl ReplicatedLog for MemoryLog {
     }
 
     fn report(&self) -> LogReport {
-        LogReport::default()
+        let inner = self.inner.lock().unwrap();
+        let doubtful = inner.groups.iter().filter(|(_, log)| log.is_doubtful);
+        LogReport {
+            doubtful: doubtful.map(|(group, _)| *group).collect(),
+            ..LogReport::default()
+        }
     }
 }

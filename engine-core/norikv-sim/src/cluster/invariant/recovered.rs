@@ -222,7 +222,10 @@ impl Replica {
             is_doubtful: false,
         };
         let log = found.log.as_ref().unwrap_or(&nothing);
-        let mut possible = self.explains(log);
+        // Corruption may have destroyed the reset of an erased replica's log, which then shows any earlier
+        // state. That replica owes nothing any more, and it comes back only as one that does not vote.
+        let is_erased_log = self.presence == Presence::Erasing && log.is_doubtful;
+        let mut possible = is_erased_log || self.explains(log);
         while let Some(write) = self.writing.pop_front() {
             write.begin(&mut self.durable, &mut self.durable_hard_state);
             for entry in &write.entries {
