@@ -65,7 +65,7 @@ async fn offloading_moves_all_but_small_applies_to_the_apply_thread() {
             .execute(put, TIMEOUT)
             .await
             .expect("written");
-        assert_eq!(*ports.threads.lock(), [thread]);
+        assert_eq!(*ports.threads.lock(), [thread.to_owned()].into());
         runtime.shutdown().await.expect("clean");
     }
 }
