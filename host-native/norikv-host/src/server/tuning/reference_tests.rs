@@ -33,7 +33,12 @@ fn the_reference_has_the_real_defaults() {
     // `apply` does not handle these.
     assert_eq!(
         in_words,
-        ["memory", "client_requests_per_second", "client_threads"]
+        [
+            "memory",
+            "client_requests_per_second",
+            "offload",
+            "client_threads"
+        ]
     );
 }
 
