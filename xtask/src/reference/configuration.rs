@@ -175,7 +175,7 @@ fn serde_options(attributes: &[Attribute]) -> String {
 
 /// Defaults that the server fills in after it has read the file. The test
 /// `the_reference_has_the_real_defaults` in `norikv-server` compares those of `[tuning]` with the server's.
-const LATE_DEFAULTS: [(&str, &str); 17] = [
+const LATE_DEFAULTS: [(&str, &str); 18] = [
     ("redis_flush", "`false`"),
     ("redis_scripts", "`false`"),
     ("weight", "`100`"),
