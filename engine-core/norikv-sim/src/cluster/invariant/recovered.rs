@@ -45,6 +45,9 @@ pub(crate) struct Replica {
     durable_hard_state: HardState,
     /// The last snapshot that is durable in the storage; the log may hear of it later.
     installed: LogIndex,
+    /// A snapshot below `installed`, for which `durable` lacks the entries since. The real log may still have
+    /// them, because a release need not survive a crash. The next start shows whether it does.
+    older_snapshot: Option<LogIndex>,
     writing: VecDeque<Write>,
     /// How far the log reached when its end was lost. No later term was known then.
     lost_to: Option<Version>,
@@ -149,6 +152,7 @@ impl Replica {
         if can_replay || at.index > self.installed {
             self.installed = at.index;
         }
+        self.older_snapshot = (at.index < self.installed).then_some(at.index);
         self.clear_repaired_loss();
     }
 
@@ -271,7 +275,9 @@ impl Replica {
         let (group, restored) = (found.group, &found.restored);
         // A snapshot that was reported installed must be there again.
         let erasing = self.presence == Presence::Erasing;
-        if restored.applied < self.installed && !erasing {
+        let replays = self.older_snapshot.take() == Some(restored.applied)
+            && has_entries_up_to(restored, self.installed);
+        if restored.applied < self.installed && !erasing && !replays {
             return Err(Violation::DurableLost {
                 node,
                 group,
@@ -343,6 +349,13 @@ impl Replica {
     }
 }
 
+/// Whether the log has every entry after the applied one, up to `last`.
+fn has_entries_up_to(restored: &Restored, last: LogIndex) -> bool {
+    let is_needed = |entry: &&Entry| restored.applied < entry.index && entry.index <= last;
+    let count = restored.entries.iter().filter(is_needed).count();
+    restored.applied.0 + count as u64 >= last.0
+}
+
 fn is_damaged(found: &GroupLog, index: LogIndex) -> bool {
     let mut damaged = found.damaged.iter();
     damaged.any(|stretch| (stretch.from..=stretch.up_to).contains(&index))
@@ -397,5 +410,38 @@ fn older_snapshot_loses_nothing_only_if_the_log_has_the_entries_since() {
         replica.durable.release(LogIndex(released));
         replica.installed(at(2));
         assert_eq!(replica.installed, LogIndex(must_be_stored));
+    }
+}
+
+#[test]
+fn older_snapshot_may_rely_on_entries_whose_release_was_not_durable() {
+    let (term, node) = (Term(1), NodeId(1));
+    let at = |index| Version {
+        term,
+        index: LogIndex(index),
+    };
+    for (kept, is_lost) in [([3, 4, 5], false), ([3, 5, 6], true)] {
+        let mut replica = Replica::default();
+        replica.durable.append((1..=6).map(at));
+        replica.installed(at(4));
+        replica.durable.release(LogIndex(3));
+        replica.installed(at(2));
+        let entry = |index| Entry {
+            term,
+            index: LogIndex(index),
+            payload: nori_raft::Payload::Noop,
+        };
+        let found = RecoveredGroup {
+            group: norikv_types::GroupId(0),
+            log: None,
+            exists: false,
+            founders: Vec::new(),
+            restored: Restored {
+                applied: LogIndex(2),
+                entries: kept.map(entry).into(),
+                ..Restored::fresh()
+            },
+        };
+        assert_eq!(replica.resume(node, &found, at(6), at(6)).is_err(), is_lost);
     }
 }
