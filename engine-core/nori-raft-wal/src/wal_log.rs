@@ -73,6 +73,8 @@ struct State {
     /// A segment that could not be emptied because it has unreadable entries, and its number of
     /// live entries then.
     unreadable: Option<(u64, u64)>,
+    /// The end of the last relocated entry.
+    relocated_end: Lsn,
     /// Reused for encoding.
     scratch: Vec<u8>,
 }
@@ -172,6 +174,7 @@ impl WalLog {
             table_end: wal.end_lsn(),
             ends_with_table: true,
             unreadable: None,
+            relocated_end: Lsn(0),
             scratch: Vec::new(),
         };
         Ok(Self {

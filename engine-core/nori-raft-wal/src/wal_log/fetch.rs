@@ -29,6 +29,7 @@ impl WalLog {
     ) -> Result<Vec<Entry>, PortError> {
         let (mut entries, mut next, mut bytes_left) = (Vec::new(), from, bytes_max);
         while next <= up_to && (entries.is_empty() || bytes_left > 0) {
+            let durable = self.wal.durable_lsn();
             let Some(place) = self.find(group, next) else {
                 break;
             };
@@ -43,6 +44,11 @@ impl WalLog {
                     break;
                 }
                 Ok(()) if found == 0 && bytes_left == 0 => break,
+                // Another thread may have relocated the entry. Its old copy may be deleted by now, and
+                // the new one can be read only once it is durable.
+                Ok(()) | Err(_) if found == 0 && self.state.lock().relocated_end > durable => {
+                    self.wal.sync().map_err(port_error)?;
+                }
                 Ok(()) if found == 0 => {
                     let detail = format!("log: entry {next} of {group} is misplaced");
                     return Err(PortError::new(PortErrorKind::Corrupt, detail));

@@ -22,7 +22,7 @@ const RELOCATE_DIVISOR: u64 = 4;
 /// 1/`FEW_DIVISOR` of the oldest.
 pub(super) const SEGMENTS_MAX: u64 = 4;
 const FEW_DIVISOR: u64 = 256;
-/// The limits of one release, which delays appends. Each segment may be read in full, and costs a sync.
+/// The limits of one release, which delays appends. Each segment may be read in full.
 const EMPTIED_BYTES_MAX: u64 = 64 << 20;
 const EMPTIED_SEGMENTS_MAX: u64 = 16;
 /// With at most one live entry in this many bytes, looking each up is cheaper than reading them all.
@@ -39,22 +39,38 @@ impl WalLog {
     pub(super) fn empty_oldest(&self) -> Result<Unreadable, PortError> {
         // Several small segments may be written between two releases, so one is not enough.
         let count = (EMPTIED_BYTES_MAX / self.segment_bytes).clamp(1, EMPTIED_SEGMENTS_MAX);
+        let (mut unreadable, mut has_relocated) = (Vec::new(), false);
         for _ in 0..count {
             let Some(oldest) = self.next_to_empty() else {
                 break;
             };
-            let unreadable = self.relocate(&oldest)?;
-            self.free()?;
+            unreadable = self.relocate(&oldest)?;
+            has_relocated = true;
             if self.live_in(oldest.number).0 > 0 {
-                return Ok(unreadable);
+                break;
             }
         }
-        Ok(Vec::new())
+        // One commit packs the entries together. With a commit and a seal for each small segment, they
+        // would fill as many segments as they left.
+        if has_relocated {
+            self.commit_and_free()?;
+        }
+        Ok(unreadable)
+    }
+
+    fn commit_and_free(&self) -> Result<(), PortError> {
+        self.wal.commit().map_err(port_error)?;
+        self.free()
     }
 
     /// The oldest segment with live entries, if they should be rewritten.
     fn next_to_empty(&self) -> Option<SegmentInfo> {
-        let held_bytes = self.held_bytes();
+        // Segments that this release has already emptied do not count.
+        let kept_from = self.freeable(&self.state.lock());
+        let held_bytes = match kept_from {
+            Some(base) => self.wal.end_lsn().0 - base.0,
+            None => self.held_bytes(),
+        };
         if held_bytes <= 2 * self.segment_bytes {
             return None;
         }
@@ -101,7 +117,7 @@ impl WalLog {
         closed.pop();
         for segment in &closed {
             let unreadable = self.relocate(segment)?;
-            self.free()?;
+            self.commit_and_free()?;
             if self.live_in(segment.number).0 > 0 {
                 return Ok(unreadable);
             }
@@ -109,12 +125,12 @@ impl WalLog {
         Ok(Vec::new())
     }
 
-    /// Rewrites the live entries of `segment`, durably. Returns those that cannot be read, the first
+    /// Stages copies of the live entries of `segment`. Returns those that cannot be read, the first
     /// time that it finds them.
     ///
     /// # Errors
     /// `Corrupt` when a live entry is not where it should be; I/O. The segment stays.
-    fn relocate(&self, segment: &SegmentInfo) -> Result<Unreadable, PortError> {
+    pub(super) fn relocate(&self, segment: &SegmentInfo) -> Result<Unreadable, PortError> {
         let (wanted, _) = self.live_in(segment.number);
         if wanted == 0 || self.state.lock().unreadable == Some((segment.number, wanted)) {
             return Ok(Vec::new());
@@ -134,7 +150,6 @@ impl WalLog {
             }
         }
         self.rewrite(segment.number, &found)?;
-        self.wal.commit().map_err(port_error)?;
         let (left, _) = self.live_in(segment.number);
         if left == 0 {
             return Ok(Vec::new());
@@ -248,6 +263,7 @@ impl WalLog {
                 continue;
             }
             let place = self.stage(&mut state, &batch)?;
+            state.relocated_end = self.wal.end_lsn();
             for record in &batch {
                 if let Some(group_state) = state.groups.get_mut(&record.group()) {
                     group_state.apply(record, place);

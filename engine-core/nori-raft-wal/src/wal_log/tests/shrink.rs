@@ -90,6 +90,49 @@ fn rare_releases_free_several_segments_with_idle_entries() {
 }
 
 #[test]
+fn entries_of_several_small_segments_are_packed_into_one() {
+    let small = nori_wal::Options {
+        segment_bytes: 16 << 10,
+        first_segment_bytes: 16 << 10,
+        batch_bytes_max: 8 << 10,
+        ..options()
+    };
+    let disk = SimDisk::new(DiskOptions {
+        unit: 4_096,
+        ..DiskOptions::default()
+    });
+    let entropy = Arc::new(SimEntropy::new(1));
+    let log = WalLog::open(Arc::new(disk.clone()), entropy, small).unwrap();
+    let idle = Vec::from_iter((1..=100).map(|index| entry(1, index, 10)));
+    for (index, kept) in (1..).zip(idle.chunks(1)) {
+        append(&log, IDLE, kept);
+        append(&log, BUSY, &[entry(1, index, 4_000)]);
+    }
+    assert!(log.segments().len() >= 100, "{}", log.segments().len());
+    for _ in 0..10 {
+        log.release(BUSY, LogIndex(100)).unwrap();
+    }
+    assert!(log.segments().len() <= 10, "{}", log.segments().len());
+    let restored = reopen(&disk, log).restore(IDLE).unwrap().unwrap();
+    assert_eq!(restored.entries, idle);
+}
+
+#[test]
+fn an_entry_can_be_read_while_it_is_relocated() {
+    let log = open(&SimDisk::new(DiskOptions::default()), 1);
+    let idle = [entry(1, 1, 10)];
+    append(&log, IDLE, &idle);
+    for index in 1..=50 {
+        append(&log, BUSY, &[entry(1, index, 2_000)]);
+    }
+    log.release(BUSY, LogIndex(50)).unwrap();
+    log.relocate(&log.segments()[0]).unwrap();
+    assert!(log.durable_lsn().0 < log.appended_bytes());
+    let read = log.read(IDLE, LogIndex(1), LogIndex(1), u64::MAX);
+    assert_eq!(read.unwrap(), idle);
+}
+
+#[test]
 fn an_idle_entry_of_an_earlier_start_does_not_keep_the_whole_log() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
