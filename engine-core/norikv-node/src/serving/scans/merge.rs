@@ -76,7 +76,7 @@ pub(super) fn merge(
     }
 }
 
-pub(super) const fn size(item: &Item) -> u64 {
+const fn size(item: &Item) -> u64 {
     (item.key.len() + item.value.len()) as u64
 }
 

@@ -197,9 +197,7 @@ impl Requests {
         query: &Query,
     ) -> ControlFlow<Action> {
         let item_bytes = item_bytes_max(&cx.config.limits);
-        let pending = &self.table[id];
         let wanted = match *query {
-            _ if pending.work.is_essential(pending.group) => return Continue(()),
             Query::Get { .. } | Query::GetGroup { .. } => {
                 Reservation::new(Pool::ValueLookups, item_bytes)
             }
@@ -221,6 +219,10 @@ impl Requests {
             }
             _ => return Continue(()),
         };
+        let pending = &self.table[id];
+        if pending.work.is_essential(pending.group) {
+            return Continue(());
+        }
         self.reserve(cx, id, wanted)
     }
 
