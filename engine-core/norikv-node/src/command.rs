@@ -28,7 +28,6 @@ pub use self::locking::{Access, AttemptId, Commit, Lock, Part, Reading, Seen, Un
 pub(crate) use self::locking::{CommitRecord, bytes_of};
 use self::operation::Kind;
 pub use self::operation::Operation;
-pub(crate) use self::outcome::Dialect;
 pub use self::outcome::{Decided, Outcome};
 
 /// One replicated write.

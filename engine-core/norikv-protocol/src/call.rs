@@ -6,8 +6,8 @@
 use norikv_placement::{Leaders, MapChange, Scope};
 
 use crate::{
-    Admin, Count, Cut, Delete, DeleteRange, Edit, EditPlan, Execute, Get, GetGroup, Idempotency,
-    Increment, Put, Scan, ScanShards, Step, Transact, Transaction, Turn, Txn, Watch,
+    Admin, Count, Cut, Delete, DeleteRange, Dialect, Edit, EditPlan, Execute, Get, GetGroup,
+    Idempotency, Increment, Put, Scan, ScanShards, Step, Transact, Transaction, Turn, Txn, Watch,
     cluster_version,
 };
 
@@ -43,7 +43,7 @@ pub enum Call {
     Map,
     /// Changes the cluster's map. Answered by the changed map; replicas move afterwards.
     ChangeMap(MapChange),
-    /// Runs a transaction in the whole language. Build it with [`Execute::into_call`].
+    /// Runs a transaction in the whole language.
     Execute(Execute),
     /// Finds a position in each group.
     Cut(Cut),
@@ -211,26 +211,31 @@ impl Call {
     /// serves it.
     #[must_use]
     pub fn requirement(&self) -> Option<(&'static str, u16)> {
+        const EDITS: (&str, u16) = (
+            "changing a value or its expiry in place",
+            cluster_version::EDITS,
+        );
         Some(match self {
             Self::Execute(call) if call.is_bulk => (
                 "a transaction of more than 1,024 operations",
                 cluster_version::BULK_TRANSACTIONS,
             ),
             Self::GetGroup(_) => ("reading several keys at once", cluster_version::GROUP_GETS),
-            Self::Execute(_) => (
-                "a transaction with these steps or comparisons",
-                cluster_version::TRANSACTIONS,
-            ),
+            Self::Execute(call) => match call.dialect() {
+                Dialect::Transaction => return None,
+                Dialect::Edit => EDITS,
+                Dialect::Txn => (
+                    "a transaction with these steps or comparisons",
+                    cluster_version::TRANSACTIONS,
+                ),
+            },
             Self::Cut(_) => ("a snapshot of the cluster", cluster_version::CUTS),
             Self::SetLeaders(_) => (
                 "a preference for leaders",
                 cluster_version::LEADER_PREFERENCE,
             ),
             Self::Turn(_) => ("waiting for a turn", cluster_version::TURNS),
-            Self::Edit(_) => (
-                "changing a value or its expiry in place",
-                cluster_version::EDITS,
-            ),
+            Self::Edit(_) => EDITS,
             Self::DeleteRange(_) => ("deleting a prefix or a range", cluster_version::RANGES),
             Self::Count(_) => ("counting keys", cluster_version::RANGES),
             Self::Scan(scan) if !scan.listing.is_plain() => (

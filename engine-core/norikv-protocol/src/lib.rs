@@ -46,6 +46,7 @@ pub use txn::{
     Action, Comparison, EditState, EditStatus, Effect, Execute, Executed, Refusal, Relation,
     StepResult, Test, Txn, TxnStep, parse_float, parse_integer,
 };
+pub use txn_subsets::Dialect;
 pub use values::{Change, Consistency, Expect, Item, Page, WatchEvent};
 pub use writes::{Delete, Expiry, Idempotency, Increment, Put};
 

@@ -36,6 +36,8 @@ pub struct Execute {
     pub across_groups: bool,
     /// Whether it may have up to [`Txn::BULK_STEPS_MAX`] steps.
     pub is_bulk: bool,
+    /// Whether the node logs it in the oldest [`Dialect`](crate::Dialect) that can express it.
+    pub is_portable: bool,
 }
 
 /// Comparisons, and what to do if all of them hold or one does not.
@@ -162,6 +164,17 @@ impl Execute {
             idempotency: Idempotency::default(),
             across_groups: true,
             is_bulk: false,
+            is_portable: false,
+        }
+    }
+
+    /// Like [`new`](Self::new), for a call that also works on older clusters wherever it can. It follows
+    /// the rules of its [`dialect`](Self::dialect); [`Executed::from_answer`] reads its response.
+    #[must_use]
+    pub fn portable(txn: Txn) -> Self {
+        Self {
+            is_portable: true,
+            ..Self::new(txn)
         }
     }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use norikv_api::ErrorBody;
 use norikv_api::batch::{self, Entry, Sender, Write, Writes};
-use norikv_protocol::{Answer, Call, Delete, Expiry, Idempotency, Put, Transact};
+use norikv_protocol::{Answer, Call, Delete, Execute, Expiry, Idempotency, Put};
 use norikv_types::{ErrorKind, Version};
 
 use crate::{Guarded, Service};
@@ -113,7 +113,8 @@ fn call(writes: Writes, idempotency: Idempotency) -> Call {
     let write = match writes {
         Writes::One(write) => write,
         Writes::Several(all) => {
-            return Call::Transact(Transact::new(all).with_idempotency(idempotency));
+            let execute = Execute::portable(all.into()).with_across_groups(false);
+            return Call::Execute(execute.with_idempotency(idempotency));
         }
     };
     let key = write.key().clone();

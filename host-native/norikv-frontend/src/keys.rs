@@ -5,12 +5,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use norikv_api::removal;
 use norikv_protocol::{
-    Action, Answer, Call, Condition, Delete, Edit, EditStep, Expect, Expiry, Failure, Idempotency,
-    Transact,
+    Action, Answer, Call, Delete, Execute, Expect, Expiry, Failure, Idempotency, Test, Txn, TxnStep,
 };
 use norikv_types::Version;
 
 use crate::service::unexpected_answer;
+use crate::transactions::execute;
 use crate::{Guarded, Service};
 
 /// Carries out `delete`. Returns its version, and whether the key existed.
@@ -23,18 +23,14 @@ pub async fn remove<S: Service>(
     timeout: Duration,
 ) -> Result<(Version, bool), Failure> {
     let expect = delete.expect;
-    let call = match expect {
-        Expect::Any => {
-            let transact = Transact::new(removal::transaction(delete.key));
-            Call::Transact(transact.with_idempotency(delete.idempotency))
-        }
-        // If the condition holds, it says whether the key existed.
-        Expect::Absent | Expect::Version(_) => Call::Delete(delete),
-    };
-    match node.call(call, timeout).await? {
-        Answer::Transacted {
-            version, succeeded, ..
-        } => Ok((version, succeeded)),
+    if expect == Expect::Any {
+        let txn = removal::transaction(delete.key).into();
+        let call = Execute::new(txn).with_idempotency(delete.idempotency);
+        let executed = execute(node, call, timeout).await?;
+        return Ok((executed.version, executed.succeeded));
+    }
+    // If the condition holds, it says whether the key existed.
+    match node.call(Call::Delete(delete), timeout).await? {
         Answer::Written { version } => Ok((version, expect != Expect::Absent)),
         _ => Err(unexpected_answer()),
     }
@@ -53,16 +49,18 @@ pub async fn set_expiry<S: Service>(
     idempotency: Idempotency,
     timeout: Duration,
 ) -> Result<Option<Version>, Failure> {
-    let step = EditStep::new(key.clone(), Action::SetExpiry(expiry));
-    let mut edit = Edit::new(vec![step]).with_idempotency(idempotency);
+    let mut txn = Txn::new(vec![TxnStep::new(key.clone(), Action::SetExpiry(expiry))]);
+    // This makes it an edit, whose failed comparison is an error with the key's version.
+    txn.is_lenient = true;
     if let Some(version) = if_match {
-        edit = edit.with_guard(key, Condition::Version(version));
+        txn = txn.when(key, Test::Version(version));
     }
-    match node.call(Call::Edit(edit), timeout).await? {
-        Answer::Edited { version, results } => Ok(results
-            .iter()
-            .any(|result| result.existed)
-            .then_some(version)),
-        _ => Err(unexpected_answer()),
-    }
+    let executed = execute(
+        node,
+        Execute::new(txn).with_idempotency(idempotency),
+        timeout,
+    )
+    .await?;
+    let existed = executed.results.iter().any(|result| result.existed);
+    Ok(existed.then_some(executed.version))
 }

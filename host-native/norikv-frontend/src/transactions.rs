@@ -8,23 +8,24 @@ use norikv_types::ErrorKind;
 use crate::service::unexpected_answer;
 use crate::{Guarded, Service};
 
-/// Runs `execute` as the oldest call that expresses it.
+/// Runs `execute` as a [portable](Execute::portable) transaction.
 ///
 /// # Errors
 /// The node's [`Failure`], or `too_large` for more than 128 comparisons and steps.
 pub async fn execute<S: Service>(
     node: &Guarded<S>,
-    execute: Execute,
+    mut execute: Execute,
     timeout: Duration,
 ) -> Result<Executed, Failure> {
     let parts = execute.txn.compares.len() + execute.txn.steps().count();
-    let call = execute.into_call();
-    // The node applies this limit to the older call. One new step must not change the limit.
-    if parts > PARTS_MAX && !matches!(call, Call::Transact(_)) {
+    // The node has this limit only for the oldest dialect. One new step must not change the limit.
+    if parts > PARTS_MAX {
         let why = format!("a transaction of {parts} parts is over the limit of {PARTS_MAX}");
         return Err(Failure::refused(ErrorKind::TooLarge, why));
     }
-    Executed::from_answer(node.call(call, timeout).await?).ok_or_else(unexpected_answer)
+    execute.is_portable = true;
+    let answer = node.call(Call::Execute(execute), timeout).await?;
+    Executed::from_answer(answer).ok_or_else(unexpected_answer)
 }
 
 /// The maximum number of comparisons and steps.

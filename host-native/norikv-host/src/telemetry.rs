@@ -15,7 +15,7 @@ use nori_env::{Clock, SystemClock};
 use nori_observe::{EventSink, Ring};
 use nori_observe_otlp::{Exporter, Reading, Span, SpanContext, SpanId, SpanKind, TraceId};
 use norikv_placement::{Placement, shard_of};
-use norikv_protocol::{Answer, Call, Failure};
+use norikv_protocol::{Answer, Call, Dialect, Executed, Failure};
 use norikv_runtime::{RuntimeHandle, Step, StepKind, Traces};
 use norikv_types::{GroupId, Mono, NodeId, Version};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -127,6 +127,7 @@ impl Telemetry {
             Ok(
                 Answer::Written { version }
                 | Answer::Edited { version, .. }
+                | Answer::Executed(Executed { version, .. })
                 | Answer::Counted { version, .. }
                 | Answer::Transacted { version, .. },
             ) => Some(*version),
@@ -282,11 +283,11 @@ fn describe(call: &Call) -> (&'static str, Option<&[u8]>) {
         Call::Put(_) => "put",
         Call::Delete(_) => "delete",
         Call::Increment(_) => "increment",
-        Call::Transact(_) => "transaction",
-        Call::Edit(_) => "edit",
+        Call::Execute(call) if call.dialect() == Dialect::Edit => "edit",
+        Call::Execute(_) => "transaction",
         Call::DeleteRange(_) => "delete_range",
         Call::Count(_) => "count",
-        Call::Get(_) => "get",
+        Call::Get(_) | Call::GetGroup(_) => "get",
         Call::Scan(_) | Call::ScanShards(_) => "scan",
         Call::Watch(_) => "watch",
         _ => "admin",

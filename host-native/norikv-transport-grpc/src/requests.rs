@@ -9,8 +9,8 @@ use norikv_api::batch::Write;
 use norikv_api::{KeyRange, cursor};
 use norikv_frontend::{Batch, Guarded, Service, defaults};
 use norikv_protocol::{
-    Answer, Call, Check, Compare, Consistency, Delete, Expect, Expiry, Failure, Get, Idempotency,
-    Increment, Put, Scan, Step, Transact, Transaction,
+    Answer, Call, Check, Compare, Consistency, Delete, Execute, Expect, Expiry, Failure, Get,
+    Idempotency, Increment, Put, Scan, Step, Transaction,
 };
 use norikv_types::{ErrorKind, WallMs};
 
@@ -117,9 +117,8 @@ pub(crate) fn transact(request: TransactRequest) -> Result<Call, String> {
         otherwise: steps("otherwise", request.otherwise)?,
     };
     let idempotency = idempotency(&request.idempotency_key, request.idempotency_key_age_ms);
-    Ok(Call::Transact(
-        Transact::new(transaction).with_idempotency(idempotency),
-    ))
+    let execute = Execute::portable(transaction.into()).with_across_groups(false);
+    Ok(Call::Execute(execute.with_idempotency(idempotency)))
 }
 
 pub(crate) fn batch(request: v1::BatchRequest, timeout: Duration) -> Result<Batch, String> {

@@ -46,7 +46,7 @@ pub(crate) async fn execute<S: Service>(
     node: &S,
     txn: &Txn,
 ) -> Result<Option<Vec<StepResult>>, Failure> {
-    send(node, Execute::new(txn.clone())).await
+    send(node, Execute::portable(txn.clone())).await
 }
 
 /// Like [`execute`], with the higher limit of `EXEC`.
@@ -62,8 +62,7 @@ pub(crate) async fn execute_bulk<S: Service>(
 async fn send<S: Service>(node: &S, call: Execute) -> Result<Option<Vec<StepResult>>, Failure> {
     let step_count = call.txn.then.len();
     let writes = call.txn.writes();
-    let call = call.into_call();
-    let executed = match node.call(call, COMMAND_TIMEOUT).await {
+    let executed = match node.call(Call::Execute(call), COMMAND_TIMEOUT).await {
         // An edit reports a failed comparison as a failure.
         Err(failure) if failure.kind == ErrorKind::PreconditionFailed => return Ok(None),
         // Without a write, there is no outcome that could be unknown.
@@ -120,7 +119,7 @@ pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) const REPLY_BYTES_MAX: usize = 32 << 20;
 /// Maximum number of calls of one command, or commands of one client, that run concurrently.
 pub(crate) const CONCURRENCY_MAX: usize = 32;
-/// The node's limit on the parts of a [`Call::Transact`].
+/// The node's limit on the parts of a transaction in the oldest dialect.
 pub(crate) const STEPS_MAX: usize = 128;
 pub(crate) const KEY_BYTES_MAX: u32 = 1_024;
 pub(crate) const VALUE_BYTES_MAX: u32 = 1 << 20;

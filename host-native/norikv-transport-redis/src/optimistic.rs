@@ -9,7 +9,7 @@
 use futures::future::try_join_all;
 use norikv_frontend::Service;
 use norikv_protocol::{
-    Answer, Comparison, Execute, Failure, StepResult, Test, Txn, cluster_version,
+    Answer, Call, Comparison, Execute, Failure, StepResult, Test, Txn, cluster_version,
 };
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
@@ -55,9 +55,7 @@ pub(crate) async fn run<S: Service>(
             } else {
                 view.to_oldest_txn()
             };
-            Execute::new(outcome)
-                .with_across_groups(across_groups)
-                .into_call()
+            Call::Execute(Execute::portable(outcome).with_across_groups(across_groups))
         });
         match node.call(call, left(deadline)).await {
             Ok(Answer::Transacted {

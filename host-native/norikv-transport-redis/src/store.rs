@@ -181,6 +181,11 @@ impl State {
 
     fn answer(&mut self, call: Call) -> Result<Answer, Failure> {
         self.check(&call)?;
+        // Like a node, it responds in the transaction's dialect.
+        let call = match call {
+            Call::Execute(execute) if execute.is_portable => execute.into_call(),
+            call => call,
+        };
         if call.keys().any(|key| key == b"down") {
             return Err(Failure::refused(ErrorKind::NoLeader, "its group is down"));
         }

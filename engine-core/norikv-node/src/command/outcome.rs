@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::{EditResult, Effect, Executed, Refusal, StepAnswer, Txn, Walked};
+use norikv_protocol::{Dialect, EditResult, Effect, Executed, Refusal, StepAnswer, Txn, Walked};
 use norikv_types::{LogIndex, Version};
 use serde::{Deserialize, Serialize};
 
@@ -118,43 +118,36 @@ pub enum Outcome {
     Unresolved(Vec<Unresolved>),
 }
 
-/// The form in which a client has sent a transaction. Its outcome has the same form.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Dialect {
-    Transaction,
-    Edit,
-    Txn,
-}
-
-impl Dialect {
-    /// The outcome of `txn` with this `evaluation`, whose writes have `version`.
-    pub(crate) fn outcome(
-        self,
+impl Outcome {
+    /// The outcome of `txn` with this `evaluation`, whose writes have `version`. It has the form of the
+    /// `dialect` in which `txn` was logged.
+    pub(crate) fn of_txn(
+        dialect: Dialect,
         txn: &Txn,
         evaluation: Result<Effect, Refusal>,
         version: Version,
-    ) -> Outcome {
-        match (self, evaluation) {
-            (Self::Edit, Err(Refusal::TooLarge { bytes })) => Outcome::EditTooLarge { bytes },
-            (_, Err(refusal)) => Outcome::Refused(refusal),
-            (Self::Edit, Ok(effect)) if !effect.succeeded => Outcome::PreconditionFailed {
+    ) -> Self {
+        match (dialect, evaluation) {
+            (Dialect::Edit, Err(Refusal::TooLarge { bytes })) => Self::EditTooLarge { bytes },
+            (_, Err(refusal)) => Self::Refused(refusal),
+            (Dialect::Edit, Ok(effect)) if !effect.succeeded => Self::PreconditionFailed {
                 actual: effect.actual,
             },
-            (Self::Edit, Ok(effect)) => Outcome::Edited {
+            (Dialect::Edit, Ok(effect)) => Self::Edited {
                 version,
                 results: effect.results.into_iter().map(Into::into).collect(),
             },
-            (Self::Transaction, Ok(effect)) => {
+            (Dialect::Transaction, Ok(effect)) => {
                 let steps = effect.results.into_iter().zip(txn.branch(effect.succeeded));
                 let answers = steps.map(|(result, step)| result.into_answer(step, version));
-                Outcome::Transacted {
+                Self::Transacted {
                     version,
                     succeeded: effect.succeeded,
                     answers: answers.collect(),
                 }
             }
-            (Self::Txn, Ok(effect)) => {
-                Outcome::Executed(Executed::new(version, effect.succeeded, effect.results))
+            (_, Ok(effect)) => {
+                Self::Executed(Executed::new(version, effect.succeeded, effect.results))
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use alloc::boxed::Box;
 
-use norikv_protocol::{Call, Consistency, Expiry, GetGroup, Put, cluster_version};
+use norikv_protocol::{Call, Consistency, Dialect, Expiry, GetGroup, Put, Txn, cluster_version};
 use norikv_types::GroupId;
 
 use crate::base::context::Context;
@@ -10,7 +10,7 @@ use crate::command::{Command, Operation};
 use crate::wire::Work;
 
 /// The group and the work of a write, a get, a count, a scan of shards, a cut or a turn. The call
-/// has passed the limits. `version` is the cluster's.
+/// is normalized, and has passed the limits. `version` is the cluster's.
 pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work) {
     match call {
         Call::Get(get) => {
@@ -105,23 +105,7 @@ fn command_of(cx: &Context, write: Call) -> Command {
             let by = increment.by;
             (Operation::Increment { key, by }, increment.idempotency)
         }
-        Call::Transact(call) => (Operation::Transaction(call.transaction), call.idempotency),
-        Call::Edit(edit) => {
-            let operation = Operation::Edit {
-                lead_ms: 0,
-                value_bytes_max: cx.config.limits.value_bytes_max,
-                plan: edit.plan,
-            };
-            (operation, edit.idempotency)
-        }
-        Call::Execute(call) => {
-            let operation = Operation::Execute {
-                lead_ms: 0,
-                value_bytes_max: cx.config.limits.value_bytes_max,
-                txn: Box::new(call.txn),
-            };
-            (operation, call.idempotency)
-        }
+        Call::Execute(call) => (encode_txn(cx, call.dialect(), call.txn), call.idempotency),
         Call::DeleteRange(delete) => {
             let up_to = delete.up_to;
             let walk = Box::new(delete.walk);
@@ -130,6 +114,25 @@ fn command_of(cx: &Context, write: Call) -> Command {
         call => unreachable!("{call:?} is no write"),
     };
     Command::new(operation, idempotency.key)
+}
+
+/// The only place where a transaction takes the form of its `dialect`.
+fn encode_txn(cx: &Context, dialect: Dialect, txn: Txn) -> Operation {
+    const FITS: &str = "a transaction fits its own dialect";
+    let (lead_ms, value_bytes_max) = (0, cx.config.limits.value_bytes_max);
+    match dialect {
+        Dialect::Transaction => Operation::Transaction(txn.to_transaction().expect(FITS)),
+        Dialect::Edit => Operation::Edit {
+            lead_ms,
+            value_bytes_max,
+            plan: txn.to_edit().expect(FITS),
+        },
+        _ => Operation::Execute {
+            lead_ms,
+            value_bytes_max,
+            txn: Box::new(txn),
+        },
+    }
 }
 
 fn command_of_put(cx: &Context, put: Put) -> Command {

@@ -12,8 +12,8 @@ use core::fmt::Write as _;
 use bytes::Bytes;
 use norikv_placement::{SHARD_COUNT, shard_of_prefix};
 use norikv_protocol::{
-    Action, Call, Count, Cut, Delete, DeleteRange, Expiry, Failure, Get, Increment, Scan,
-    ScanShards, Step, Transaction, Turn, Txn, Watch, cluster_version,
+    Action, Call, Count, Cut, Delete, DeleteRange, Dialect, Execute, Expiry, Failure, Get,
+    Increment, Scan, ScanShards, Turn, Txn, Watch, cluster_version,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 
@@ -24,7 +24,7 @@ use crate::membership::bootstrap::Bootstrap;
 use crate::membership::map::MapCopy;
 use crate::wire::{Request, Work};
 
-/// Checks a call against the limits and the cluster version.
+/// Checks a normalized call against the limits and the cluster version.
 pub(crate) fn check(
     cx: &Context,
     bootstrap: &Bootstrap,
@@ -64,30 +64,8 @@ pub(crate) fn check(
             get.keys.iter().try_for_each(|key| check_key(cx, key))?;
             check_groups(cx, version, call, false, &version_message)?;
         }
-        Call::Transact(transact) => {
-            check_transaction(cx, &transact.transaction)?;
-            check_groups(cx, version, call, transact.across_groups, &version_message)?;
-        }
-        Call::Edit(edit) => {
-            check_txn(
-                cx,
-                &edit.plan.clone().into(),
-                Txn::STEPS_MAX,
-                ("edit", "an edit", "guards"),
-            )?;
-            check_groups(cx, version, call, edit.across_groups, &version_message)?;
-        }
         Call::Execute(execute) => {
-            check_txn(
-                cx,
-                &execute.txn,
-                if execute.is_bulk {
-                    Txn::BULK_STEPS_MAX
-                } else {
-                    Txn::STEPS_MAX
-                },
-                ("transaction", "a transaction", "comparisons"),
-            )?;
+            check_txn(cx, execute)?;
             check_groups(cx, version, call, execute.across_groups, &version_message)?;
         }
         Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
@@ -273,41 +251,28 @@ fn check_idempotency_key(cx: &Context, key: Option<&Bytes>) -> Result<(), Failur
     within("an idempotency key", key.len(), max)
 }
 
-fn check_transaction(cx: &Context, transaction: &Transaction) -> Result<(), Failure> {
-    if transaction.is_empty() {
-        let message = "the transaction has neither comparisons nor steps";
-        return Err(Failure::refused(ErrorKind::Invalid, message));
-    }
-    let parts = transaction.len() as u64;
-    if parts > PARTS_MAX {
-        let message = format!("a transaction of {parts} parts is over the limit of {PARTS_MAX}");
-        return Err(Failure::refused(ErrorKind::TooLarge, message));
-    }
-    for key in transaction.keys() {
-        check_key(cx, key)?;
-    }
-    for step in transaction.steps() {
-        if let Step::Put { value, ttl_ms, .. } = step {
-            check_value(cx, value)?;
-            check_expiry(Expiry::from_ttl_ms(*ttl_ms))?;
-        }
-    }
-    within("a transaction", transaction.bytes(), TRANSACTION_BYTES_MAX)
-}
-
-/// Checks a transaction or an edit. The three words name it and its comparisons in messages.
-fn check_txn(
-    cx: &Context,
-    txn: &Txn,
-    steps_max: usize,
-    (noun, one, tests): (&str, &str, &str),
-) -> Result<(), Failure> {
+fn check_txn(cx: &Context, execute: &Execute) -> Result<(), Failure> {
+    let (txn, dialect) = (&execute.txn, execute.dialect());
+    let (noun, one, tests) = match dialect {
+        Dialect::Edit => ("edit", "an edit", "guards"),
+        _ => ("transaction", "a transaction", "comparisons"),
+    };
+    let steps_max = if execute.is_bulk {
+        Txn::BULK_STEPS_MAX
+    } else {
+        Txn::STEPS_MAX
+    };
+    let parts_max = match dialect {
+        Dialect::Transaction => PARTS_MAX,
+        _ => usize::MAX,
+    };
     let (steps, comparisons) = (txn.steps().count(), txn.comparisons().count());
     if steps + comparisons == 0 {
         let message = format!("the {noun} has neither {tests} nor steps");
         return Err(Failure::refused(ErrorKind::Invalid, message));
     }
     for (what, count, max) in [
+        ("parts", steps + comparisons, parts_max),
         ("steps", steps, steps_max),
         (tests, comparisons, 3 * steps_max),
     ] {
@@ -317,7 +282,13 @@ fn check_txn(
         }
     }
     txn.keys().try_for_each(|key| check_key(cx, key))?;
-    txn.values().try_for_each(|value| check_value(cx, value))?;
+    if dialect == Dialect::Transaction {
+        // Its comparison with an oversized value merely fails.
+        let mut stored = txn.steps().filter_map(|step| step.action.value());
+        stored.try_for_each(|value| check_value(cx, value))?;
+    } else {
+        txn.values().try_for_each(|value| check_value(cx, value))?;
+    }
     for step in txn.steps() {
         if let Action::SetExpiry(expiry)
         | Action::Put {
@@ -410,8 +381,8 @@ fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
 pub(crate) const PARTS_PER_PAGE: u32 = 8;
 /// The page of several groups must fit into a frame between two nodes.
 const PAGE_BYTES_MAX: u32 = 8 << 20;
-/// The maximum number of comparisons and steps in a transaction.
-const PARTS_MAX: u64 = 128;
+/// The maximum number of comparisons and steps in the oldest dialect.
+const PARTS_MAX: usize = 128;
 /// The maximum total size of a transaction's keys and values, in bytes.
 const TRANSACTION_BYTES_MAX: u32 = 2 << 20;
 

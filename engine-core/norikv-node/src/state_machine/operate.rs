@@ -9,14 +9,15 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_placement::shard_for;
 use norikv_protocol::{
-    Change, Check, Compare, Expect, Step, StepAnswer, Transaction, WatchEvent, parse_integer,
+    Change, Check, Compare, Dialect, Expect, Step, StepAnswer, Transaction, WatchEvent,
+    parse_integer,
 };
 use norikv_types::WallMs;
 
 #[cfg(feature = "mutants")]
 use super::mutants;
 use crate::PortError;
-use crate::command::{Dialect, Operation, Outcome};
+use crate::command::{Operation, Outcome};
 
 use super::ANSWER_BYTES_MAX;
 use super::apply::StateMachine;

@@ -2,14 +2,14 @@
 //! `norikv-protocol`.
 
 use bytes::Bytes;
-use norikv_protocol::{Change, EditState, Item, Txn};
+use norikv_protocol::{Change, Dialect, EditState, Item, Txn};
 use norikv_types::{LogIndex, WallMs};
 
 use super::apply::StateMachine;
 use super::owned::detach;
 use super::view::StateView;
 use crate::PortError;
-use crate::command::{Dialect, Outcome, Writes};
+use crate::command::{Outcome, Writes};
 
 impl<V: StateView> StateMachine<'_, V> {
     pub(super) fn run_txn(
@@ -39,7 +39,12 @@ impl<V: StateView> StateMachine<'_, V> {
             }
             self.store(writes)?;
         }
-        Ok(dialect.outcome(txn, evaluation, self.record.applied))
+        Ok(Outcome::of_txn(
+            dialect,
+            txn,
+            evaluation,
+            self.record.applied,
+        ))
     }
 
     pub(super) fn store(&mut self, writes: Writes) -> Result<(), PortError> {

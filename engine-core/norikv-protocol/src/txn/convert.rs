@@ -1,7 +1,7 @@
 //! Converts between a [`Txn`] and its two older subsets, and between their answers.
 //!
-//! **Invariant: a request that a subset can express is sent as that subset.** So it keeps its
-//! encoding, its fingerprint and its rules, whatever the cluster's version.
+//! **Invariant: a portable transaction that a subset can express is logged as that subset.** So it keeps
+//! its encoding, its fingerprint and its rules at every cluster version.
 
 use alloc::vec::Vec;
 
@@ -9,11 +9,33 @@ use norikv_types::Version;
 
 use super::{Comparison, Execute, Executed, StepResult, Test, Txn, TxnStep};
 use crate::{
-    Action, Answer, Call, Check, Compare, Condition, Edit, EditPlan, EditResult, EditStatus,
-    EditStep, Expiry, Guard, Step, StepAnswer, Transact, Transaction,
+    Action, Answer, Call, Check, Compare, Condition, Dialect, Edit, EditPlan, EditResult,
+    EditStatus, EditStep, Expiry, Guard, Step, StepAnswer, Transact, Transaction,
 };
 
 impl Execute {
+    /// The dialect in which the node logs it.
+    #[must_use]
+    pub fn dialect(&self) -> Dialect {
+        let txn = &self.txn;
+        let is_transaction = || {
+            txn.compares.iter().all(|test| test.to_check().is_some())
+                && txn.steps().all(|step| step.to_step().is_some())
+        };
+        let is_edit = || {
+            txn.otherwise.is_empty() && txn.comparisons().all(|test| test.to_condition().is_some())
+        };
+        if !self.is_portable || self.is_bulk {
+            Dialect::Txn
+        } else if !txn.is_lenient && is_transaction() {
+            Dialect::Transaction
+        } else if txn.is_lenient && is_edit() {
+            Dialect::Edit
+        } else {
+            Dialect::Txn
+        }
+    }
+
     /// The oldest call that expresses it. [`Executed::from_answer`] reads the answer of each. An edit
     /// reports a failed comparison as `precondition_failed`.
     #[must_use]
@@ -33,6 +55,25 @@ impl Execute {
             idempotency: self.idempotency,
             across_groups: self.across_groups,
         })
+    }
+}
+
+impl Call {
+    /// Turns a [`Transact`] or an [`Edit`] into the [`Execute`] that has the same log entry and the same
+    /// response. Other calls stay as they are.
+    #[must_use]
+    pub fn normalized(self) -> Self {
+        let (txn, idempotency, across_groups) = match self {
+            Self::Transact(call) => (
+                call.transaction.into(),
+                call.idempotency,
+                call.across_groups,
+            ),
+            Self::Edit(call) => (call.plan.into(), call.idempotency, call.across_groups),
+            call => return call,
+        };
+        let execute = Execute::portable(txn).with_idempotency(idempotency);
+        Self::Execute(execute.with_across_groups(across_groups))
     }
 }
 
@@ -96,19 +137,27 @@ impl Txn {
 
 impl Comparison {
     fn to_compare(&self) -> Option<Compare> {
-        let check = match &self.test {
+        let (key, check) = (self.key.clone(), self.to_check()?);
+        Some(Compare { key, check })
+    }
+
+    fn to_check(&self) -> Option<Check> {
+        Some(match &self.test {
             Test::Exists => Check::Exists,
             Test::Absent => Check::Absent,
             Test::Version(version) => Check::Version(*version),
             Test::Value(value) => Check::Value(value.clone()),
             _ => return None,
-        };
-        let key = self.key.clone();
-        Some(Compare { key, check })
+        })
     }
 
     fn to_guard(&self) -> Option<Guard> {
-        let condition = match self.test {
+        let (key, condition) = (self.key.clone(), self.to_condition()?);
+        Some(Guard { key, condition })
+    }
+
+    const fn to_condition(&self) -> Option<Condition> {
+        Some(match self.test {
             Test::Exists => Condition::Exists,
             Test::Absent => Condition::Absent,
             Test::Version(version) => Condition::Version(version),
@@ -117,9 +166,7 @@ impl Comparison {
             Test::ExpiresBefore(expiry) => Condition::ExpiresBefore(expiry),
             Test::ExpiresAfter(expiry) => Condition::ExpiresAfter(expiry),
             Test::Value(_) | Test::Number(..) => return None,
-        };
-        let key = self.key.clone();
-        Some(Guard { key, condition })
+        })
     }
 }
 

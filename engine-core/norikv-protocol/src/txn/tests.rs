@@ -5,7 +5,7 @@ use core::convert::Infallible;
 use norikv_types::{ErrorKind, Term};
 
 use super::*;
-use crate::{Call, Change, Condition, Edit, EditState, EditStep, Failure, Item};
+use crate::{Dialect, Call, Change, Condition, Edit, EditState, EditStep, Failure, Item};
 
 /// Keys that begin with `far` are in a group whose time is an hour ahead.
 struct Keys(BTreeMap<&'static str, (&'static str, Option<u64>)>);
@@ -140,6 +140,44 @@ fn request_that_an_older_call_expresses_is_sent_as_that_call() {
     assert_eq!(call(&edit.plan.into()), expected);
 
     assert!(matches!(call(&transfer("bob", 1)), Call::Execute(_)));
+}
+
+#[test]
+fn portable_transaction_has_the_dialect_of_its_released_call() {
+    let tests = [
+        Test::Exists,
+        Test::Permanent,
+        Test::Value("0".into()),
+        Test::Number(Relation::Less, 1),
+    ];
+    let mut steps = vec![
+        TxnStep::get("a"),
+        TxnStep::delete("a"),
+        TxnStep::increment("a", 1),
+        TxnStep::put("a", "1", Expiry::AfterMs(9)),
+        TxnStep::put("a", "1", Expiry::At(WallMs(9))),
+    ];
+    steps.extend(tests.clone().map(|test| TxnStep::get("a").with_guard("b", test)));
+    for (test, step) in tests.iter().flat_map(|test| steps.iter().map(move |step| (test, step))) {
+        for (is_lenient, else_steps) in [(false, 0), (false, 1), (true, 0), (true, 1)] {
+            let mut txn = Txn::new(vec![step.clone()]).when("a", test.clone());
+            txn.otherwise = vec![step.clone(); else_steps];
+            txn.is_lenient = is_lenient;
+            assert_eq!(Execute::new(txn.clone()).dialect(), Dialect::Txn);
+
+            let execute = Execute::portable(txn).with_across_groups(is_lenient);
+            let released = execute.clone().into_call();
+            let expected = match released {
+                Call::Transact(_) => Dialect::Transaction,
+                Call::Edit(_) => Dialect::Edit,
+                _ => Dialect::Txn,
+            };
+            assert_eq!(execute.dialect(), expected, "{execute:?}");
+            let call = Call::Execute(execute);
+            assert_eq!(call.requirement(), released.requirement());
+            assert_eq!(released.normalized(), call);
+        }
+    }
 }
 
 #[test]

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::Tenant;
-use norikv_protocol::{Action, EditState, Item, Refusal, Test, Txn};
+use norikv_protocol::{Action, Dialect, EditState, Item, Refusal, Test, Txn};
 use norikv_types::{GroupId, LogIndex, Version, WallMs};
 
 use crate::PortError;
@@ -16,8 +16,7 @@ use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::command::{
-    Access, Command, CommitRecord, Dialect, Operation, Outcome, Part, Reading, Seen, Writes,
-    bytes_of,
+    Access, Command, CommitRecord, Operation, Outcome, Part, Reading, Seen, Writes, bytes_of,
 };
 
 /// A client's transaction, and its participants.
@@ -161,7 +160,7 @@ impl Plan {
         }
         // Each participant gives its keys the version of its own entry. No single version is right
         // for the result, so it gets the zero version, which matches no key.
-        let outcome = self.dialect.outcome(&self.txn, verdict, Version::default());
+        let outcome = Outcome::of_txn(self.dialect, &self.txn, verdict, Version::default());
         Ok(Evaluation {
             outcome,
             coordinator_writes,
