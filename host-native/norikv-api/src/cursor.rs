@@ -16,7 +16,8 @@ use norikv_types::{GroupId, LogIndex, varint};
 /// Encodes one log position per group as a cursor.
 #[must_use]
 pub fn format(positions: &[(GroupId, LogIndex)]) -> String {
-    let mut bytes = vec![FORMAT];
+    let mut bytes = Vec::with_capacity(4 + 6 * positions.len());
+    bytes.push(FORMAT);
     varint::put(&mut bytes, positions.len() as u64);
     for (group, index) in positions {
         varint::put(&mut bytes, u64::from(group.0));

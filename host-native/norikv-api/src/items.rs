@@ -1,16 +1,40 @@
-//! The items of a scan's page in binary. JSON would have to escape and check every byte.
+//! The items of a scan's page, as JSON lines or in binary. JSON has to escape and check every byte.
 //!
-//! An item is five varints, then its key and its value. The varints are the lengths of the key and
+//! A binary item is five varints, then its key and its value. The varints are the lengths of the key and
 //! the value, the term and the index of the version, and the expiry time, or 0 if there is none.
 
 use bytes::{Buf as _, Bytes};
 use norikv_protocol::Item;
 use norikv_types::{LogIndex, Term, Version, WallMs, varint};
 
+use crate::VersionBody;
+use crate::text::{write_field, write_json};
+
 /// A client asks for this encoding in `Accept`. A node of an earlier release answers in NDJSON.
 pub const MEDIA_TYPE: &str = "application/vnd.norikv.items";
 
-/// Encodes `items`.
+/// Encodes each of `items` as a line with the JSON of its [`ItemBody`](crate::ItemBody).
+#[must_use]
+pub fn encode_lines(items: &[Item]) -> Vec<u8> {
+    let bytes = |item: &Item| LINE_BYTES + item.key.len() + item.value.len();
+    let mut lines = Vec::with_capacity(items.iter().map(bytes).sum());
+    for item in items {
+        lines.push(b'{');
+        write_field(&mut lines, "key", &item.key);
+        lines.push(b',');
+        write_field(&mut lines, "value", &item.value);
+        lines.extend_from_slice(b",\"version\":");
+        write_json(&mut lines, VersionBody::from(item.version));
+        if let Some(at) = item.expires_at {
+            lines.extend_from_slice(b",\"expires_at_ms\":");
+            write_json(&mut lines, at.0);
+        }
+        lines.extend_from_slice(b"}\n");
+    }
+    lines
+}
+
+/// Encodes `items` in binary.
 #[must_use]
 pub fn encode(items: &[Item]) -> Vec<u8> {
     let bytes = |item: &Item| HEAD_BYTES + item.key.len() + item.value.len();
@@ -73,6 +97,8 @@ fn take_item(body: &mut Bytes) -> Option<Item> {
 
 /// The usual size of an item's varints.
 const HEAD_BYTES: usize = 24;
+/// The same for a line, with some room for escapes.
+const LINE_BYTES: usize = 160;
 
 #[cfg(test)]
 mod tests;

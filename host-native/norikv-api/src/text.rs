@@ -4,7 +4,6 @@
 //! JSON.
 
 use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 
 /// Bytes in a JSON object that has the fields `name` and `name_b64`.
@@ -22,7 +21,7 @@ impl Text {
     pub fn of(bytes: &[u8]) -> Self {
         match core::str::from_utf8(bytes) {
             Ok(text) => Self::Utf8(text.to_owned()),
-            Err(_not_utf8) => Self::Base64(STANDARD.encode(bytes)),
+            Err(_not_utf8) => Self::Base64(base64_engine().encode(bytes)),
         }
     }
 
@@ -76,13 +75,48 @@ impl Text {
     pub fn bytes(plain: Option<String>, base64: Option<String>) -> Result<Bytes, String> {
         match (plain, base64) {
             (Some(text), None) => Ok(Bytes::from(text)),
-            (None, Some(text)) => STANDARD
+            (None, Some(text)) => base64_engine()
                 .decode(text)
                 .map(Bytes::from)
                 .map_err(|why| format!("not base64: {why}")),
             (Some(_), Some(_)) => Err("both forms of the field are present".to_owned()),
             (None, None) => Err("the field is missing".to_owned()),
         }
+    }
+}
+
+/// Appends `bytes` to a JSON object as the field `name` or `name_b64`, without copying them first.
+pub(crate) fn write_field(json: &mut Vec<u8>, name: &str, bytes: &[u8]) {
+    json.push(b'"');
+    json.extend_from_slice(name.as_bytes());
+    if let Ok(text) = core::str::from_utf8(bytes) {
+        json.extend_from_slice(b"\":");
+        return write_json(json, text);
+    }
+    // Base64 needs no escaping.
+    json.extend_from_slice(b"_b64\":\"");
+    let start = json.len();
+    json.resize(start + bytes.len().div_ceil(3) * 4, 0);
+    let encoded = base64_engine().encode_slice(bytes, &mut json[start..]);
+    encoded.expect("three bytes take four characters");
+    json.push(b'"');
+}
+
+pub(crate) fn write_json(json: &mut Vec<u8>, value: impl serde::Serialize) {
+    serde_json::to_writer(json, &value).expect("a vector grows as needed");
+}
+
+/// Standard base64, with SIMD where the library has it.
+fn base64_engine() -> &'static impl Engine {
+    use base64::engine::general_purpose;
+    cfg_select! {
+        any(target_arch = "x86_64", all(target_arch = "aarch64", target_feature = "neon")) => {
+            use base64::engine::Simd;
+            use std::sync::LazyLock;
+            static ENGINE: LazyLock<Simd> = LazyLock::new(|| Simd::standard(general_purpose::PAD));
+            &*ENGINE
+        }
+        _ => { &general_purpose::STANDARD }
     }
 }
 

@@ -6,9 +6,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use norikv_api::{
-    CURSOR_IN_BODY, ItemBody, KeyBody, KeyCountBody, NDJSON, RangeDeletedBody, items,
-};
+use norikv_api::{CURSOR_IN_BODY, KeyBody, KeyCountBody, NDJSON, RangeDeletedBody, items};
 use norikv_frontend::{Deletion, Guarded, RangeWalk, Service};
 use norikv_protocol::{Answer, Call, Consistency, Item, Scan};
 
@@ -38,7 +36,7 @@ pub(crate) async fn scan<S: Service>(
     } else if wants_binary {
         (items::MEDIA_TYPE, items::encode(&page.items))
     } else {
-        (NDJSON, reply::lines(&page, ItemBody::of))
+        (NDJSON, items::encode_lines(&page.items))
     };
     let prefers_body = (headers.get_all("prefer").iter())
         .flat_map(|list| list.to_str().unwrap_or_default().split(','))

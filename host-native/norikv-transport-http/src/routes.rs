@@ -121,11 +121,20 @@ impl Api for Http {
 
 impl DirectApi for Http {
     fn is_direct(&self, method: &Method, path: &str) -> bool {
-        matches!(*method, Method::GET | Method::PUT | Method::DELETE) && path.starts_with("/kv/")
+        match *method {
+            Method::GET if path == "/kv" => true,
+            Method::GET | Method::PUT | Method::DELETE => path.starts_with("/kv/"),
+            _ => false,
+        }
     }
 
     async fn serve<S: Service>(&self, service: Guarded<S>, request: Request) -> Response<Body> {
         match *request.method() {
+            Method::GET if request.uri().path() == "/kv" => {
+                let (head, _) = request.into_parts();
+                // Boxed, so that requests for one key do not move a future of this size.
+                Box::pin(ranges::scan(service, head.headers, head.uri)).await
+            }
             Method::GET => keys::read(service, request).await,
             _ => keys::write(service, request).await,
         }

@@ -31,3 +31,23 @@ fn cut_item_is_an_error() {
         assert_eq!(why, "item 1 of the page is truncated");
     }
 }
+
+#[test]
+fn lines_are_the_json_of_item_bodies() {
+    let texts = ["", "plain", "\"\\\n\0é"].map(Bytes::from);
+    let binaries = (1..100).map(|len| Bytes::from_iter((0..=255).rev().take(len)));
+    for (nth, bytes) in (0..).zip(texts.into_iter().chain(binaries)) {
+        let item = Item {
+            key: bytes.clone(),
+            value: bytes,
+            version: Version {
+                term: Term(nth),
+                index: LogIndex(u64::MAX),
+            },
+            expires_at: (nth % 2 == 0).then_some(WallMs(nth)),
+        };
+        let line = serde_json::to_string(&crate::ItemBody::of(&item)).unwrap() + "\n";
+        let lines = encode_lines(&[item.clone(), item]);
+        assert_eq!(String::from_utf8(lines).unwrap(), line.repeat(2));
+    }
+}
