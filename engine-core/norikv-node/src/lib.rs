@@ -39,6 +39,7 @@ mod beginning;
 mod directory;
 mod error;
 mod event;
+mod group_map;
 mod mismatch;
 mod reservation;
 mod response;

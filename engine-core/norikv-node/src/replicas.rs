@@ -40,6 +40,7 @@ use crate::base::time::newest_stamp;
 use crate::base::time::offset::Offset;
 use crate::command::Decided;
 use crate::config::NodeConfig;
+use crate::group_map::GroupMap;
 use crate::host::{Stored, mark_missing_up_to};
 use crate::io::Output;
 use crate::wire::Item;
@@ -48,7 +49,7 @@ use crate::{Beginning, Error, Event, Lane, PortError, Pressure};
 /// The replicas on this node.
 #[derive(Debug)]
 pub(crate) struct LocalReplicas {
-    by_group: BTreeMap<GroupId, Box<LocalReplica>>,
+    by_group: GroupMap<Box<LocalReplica>>,
     /// Raft settings and the configuration that the replicas share.
     common: Arc<raft::Common>,
     /// Groups whose Raft may have outputs.
@@ -94,7 +95,7 @@ impl LocalReplicas {
         let (config, now) = (&cx.config, cx.now);
         let first = restored.keys().next().copied();
         let mut replicas = Self {
-            by_group: BTreeMap::new(),
+            by_group: GroupMap::new(),
             common: common_of(config, first.map_or(&[], |id| cx.router.replicas(id))),
             dirty: VecDeque::new(),
             deadlines: BTreeSet::new(),
@@ -195,7 +196,7 @@ impl LocalReplicas {
 
     /// Stops a replica, and returns it.
     pub(crate) fn remove(&mut self, cx: &Context, group: GroupId) -> Option<Box<LocalReplica>> {
-        let replica = self.by_group.remove(&group)?;
+        let replica = self.by_group.remove(group)?;
         self.dirty.retain(|dirty| *dirty != group);
         self.holds.forget(group);
         self.corruption.forget(group);
@@ -248,7 +249,7 @@ impl LocalReplicas {
             },
             _ => None,
         };
-        let Some(replica) = self.by_group.get_mut(&group) else {
+        let Some(replica) = self.by_group.get_mut(group) else {
             return Ok(());
         };
         insert_sorted(&mut self.dirty, group);
@@ -278,7 +279,7 @@ impl LocalReplicas {
 
     /// A group's Raft, for a change. It is drained afterwards.
     pub(crate) fn raft_mut(&mut self, group: GroupId) -> Option<&mut raft::Replica> {
-        let replica = self.by_group.get_mut(&group)?;
+        let replica = self.by_group.get_mut(group)?;
         insert_sorted(&mut self.dirty, group);
         Some(&mut replica.raft)
     }
@@ -299,7 +300,7 @@ impl LocalReplicas {
     pub(crate) fn pop_dirty(&mut self) -> Option<GroupId> {
         self.dirty.pop_front().or_else(|| {
             let group = self.send_windows.next_turn()?;
-            if let Some(replica) = self.by_group.get_mut(&group) {
+            if let Some(replica) = self.by_group.get_mut(group) {
                 replica.raft.resume_sending();
             }
             Some(group)
@@ -307,7 +308,7 @@ impl LocalReplicas {
     }
 
     pub(crate) fn poll_output(&mut self, group: GroupId) -> Option<raft::Output> {
-        let raft = &mut self.by_group.get_mut(&group)?.raft;
+        let raft = &mut self.by_group.get_mut(group)?.raft;
         let output = raft.poll_output_within(&mut self.send_windows.of(group));
         if output.is_none() {
             self.send_windows
@@ -365,7 +366,7 @@ impl LocalReplicas {
         group: GroupId,
     ) -> Option<&mut LocalReplica> {
         self.announce_commit(cx, group);
-        let replica = self.by_group.get_mut(&group)?;
+        let replica = self.by_group.get_mut(group)?;
         let deadline = replica.raft.poll_timeout().unwrap_or(Mono::MAX);
         let before = core::mem::replace(&mut replica.deadline, deadline);
         if before != deadline {
@@ -391,7 +392,7 @@ impl LocalReplicas {
             && deadline <= cx.now
         {
             self.deadlines.pop_first();
-            if let Some(replica) = self.by_group.get_mut(&group) {
+            if let Some(replica) = self.by_group.get_mut(group) {
                 replica.deadline = Mono::MAX;
             }
             self.input(cx, group, raft::Input::Timeout);
@@ -400,7 +401,7 @@ impl LocalReplicas {
 
     /// Passes a Raft's write to the host.
     pub(crate) fn persist(&mut self, cx: &mut Context, group: GroupId, persist: raft::Persist) {
-        if let Some(replica) = self.by_group.get_mut(&group) {
+        if let Some(replica) = self.by_group.get_mut(group) {
             replica.bookkeeping_mut().persisting += 1;
             if let Some(reset) = persist.reset {
                 replica.retention.reset(reset.version());
@@ -420,7 +421,7 @@ impl LocalReplicas {
         group: GroupId,
         write: raft::WriteId,
     ) {
-        if let Some(replica) = self.by_group.get_mut(&group) {
+        if let Some(replica) = self.by_group.get_mut(group) {
             let bookkeeping = replica.bookkeeping_mut();
             bookkeeping.persisting = bookkeeping.persisting.saturating_sub(1);
         }
@@ -446,7 +447,7 @@ impl LocalReplicas {
 
     /// Passes committed entries to the host.
     pub(crate) fn apply(&mut self, cx: &mut Context, group: GroupId, entries: Entries) {
-        if let Some(replica) = self.by_group.get_mut(&group) {
+        if let Some(replica) = self.by_group.get_mut(group) {
             replica.time_history.note(newest_stamp(&entries), cx.now);
             replica.note_configurations(&entries, cx.config.id);
         }
@@ -463,7 +464,7 @@ impl LocalReplicas {
         let (Some(first), Some(last)) = (results.first(), results.last()) else {
             unreachable!("an apply has entries, and a result for each");
         };
-        let replica = self.by_group.get_mut(&group)?;
+        let replica = self.by_group.get_mut(group)?;
         let bookkeeping = replica.bookkeeping_mut();
         bookkeeping.applying = bookkeeping.applying.saturating_sub(1);
         assert!(
@@ -502,7 +503,7 @@ impl LocalReplicas {
         time: WallMs,
         is_member: Option<bool>,
     ) -> (Vec<PendingId>, Vec<PendingId>) {
-        let Some(replica) = self.by_group.get_mut(&group) else {
+        let Some(replica) = self.by_group.get_mut(group) else {
             return (Vec::new(), Vec::new());
         };
         assert!(
@@ -535,11 +536,11 @@ impl LocalReplicas {
     }
 
     pub(crate) fn get_mut(&mut self, group: GroupId) -> Option<&mut LocalReplica> {
-        self.by_group.get_mut(&group).map(Box::as_mut)
+        self.by_group.get_mut(group).map(Box::as_mut)
     }
 
     pub(crate) fn get(&self, group: GroupId) -> Option<&LocalReplica> {
-        self.by_group.get(&group).map(Box::as_ref)
+        self.by_group.get(group).map(Box::as_ref)
     }
 
     /// The group's replica, if it leads.
@@ -553,7 +554,7 @@ impl LocalReplicas {
     }
 
     pub(crate) fn contains(&self, group: GroupId) -> bool {
-        self.by_group.contains_key(&group)
+        self.by_group.get(group).is_some()
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &LocalReplica> {
@@ -562,10 +563,7 @@ impl LocalReplicas {
 
     /// The replica of `group`, or else of the next group that has one here.
     pub(crate) fn at_or_after(&self, group: GroupId) -> Option<&LocalReplica> {
-        self.by_group
-            .range(group..)
-            .next()
-            .map(|(_, replica)| &**replica)
+        self.by_group.values_from(group).next().map(Box::as_ref)
     }
 
     /// The groups of the replicas that `is_wanted` selects, ascending.

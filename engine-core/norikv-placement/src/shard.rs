@@ -37,6 +37,10 @@ pub fn shard_of_prefix(prefix: &[u8]) -> Option<ShardId> {
 /// The text between the first `{` and the next `}`, unless it is missing or empty. It determines the
 /// shard in place of the whole key, so a transaction can span keys with the same tag.
 fn tag(key: &[u8]) -> Option<&[u8]> {
+    // Most keys have no tag, and this searches a word at a time.
+    if !key.contains(&b'{') {
+        return None;
+    }
     let open = key.iter().position(|byte| *byte == b'{');
     let tagged = open.and_then(|open| key.get(open + 1..));
     let tag = tagged.and_then(|rest| {

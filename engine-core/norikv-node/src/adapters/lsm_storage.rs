@@ -53,6 +53,7 @@ use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, ShardId, Threshold, Version, WallMs};
 
 use crate::command::Decided;
+use crate::group_map::GroupMap;
 use crate::ports::{
     Damage, Query, RepairRequest, RepairResponse, Storage, VerifyRequest, VerifyResponse,
 };
@@ -95,7 +96,7 @@ struct Inner {
     clock: Arc<dyn Clock>,
     placement: Placement,
     expiry_filter: Arc<ExpiryFilter>,
-    replicas: BTreeMap<GroupId, GroupMemory>,
+    replicas: GroupMap<GroupMemory>,
     states: Arc<GroupStates>,
     /// Held during each step of the index. Locked before the state of a group's index.
     sweep: Mutex<Option<Sweep>>,
@@ -204,7 +205,7 @@ impl LsmStorage {
                 };
                 Ok((group, replica))
             })
-            .collect::<Result<BTreeMap<_, _>, PortError>>()?;
+            .collect::<Result<GroupMap<_>, PortError>>()?;
         let applied = replicas
             .iter()
             .map(|(group, replica)| (*group, replica.oldest_cursor()));
@@ -295,10 +296,7 @@ impl Inner {
     }
 
     fn replica(&self, group: GroupId) -> &GroupMemory {
-        match self.replicas.get(&group) {
-            Some(replica) => replica,
-            None => panic!("{group} is not of this plan"),
-        }
+        &self.replicas[group]
     }
 
     fn export(&self, group: GroupId) -> Result<LsmExport, PortError> {

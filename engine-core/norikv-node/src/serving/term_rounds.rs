@@ -265,9 +265,11 @@ impl Round {
                 continue;
             };
             // A replica may have become ineligible between the request and the round.
+            // Both lists ascend, so one pass is enough.
+            let mut confirmed = self.groups.iter();
             let response = if wanted
                 .iter()
-                .all(|group| self.groups.binary_search(group).is_ok())
+                .all(|group| confirmed.any(|next| next == group))
             {
                 Response::Confirmed
             } else {
@@ -294,7 +296,7 @@ pub(crate) fn send_report(cx: &mut Context, replicas: &LocalReplicas, to: NodeId
 
 /// The terms of the replicas that lead, or that would acknowledge a heartbeat of their leader.
 fn local_terms(cx: &Context, replicas: &LocalReplicas) -> Vec<ReplicaTerm> {
-    let mut terms = Vec::new();
+    let mut terms = Vec::with_capacity(replicas.iter().size_hint().0);
     for replica in replicas.iter() {
         // Ask Raft itself: the replica's cached role and term lag until it is drained.
         let raft = &replica.raft;

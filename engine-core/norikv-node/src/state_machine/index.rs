@@ -36,6 +36,13 @@ pub(super) struct IndexedGroups {
 }
 
 impl IndexedGroups {
+    pub(super) fn with_capacity(group_count: usize) -> Self {
+        Self {
+            groups: Vec::with_capacity(group_count),
+            ..Self::default()
+        }
+    }
+
     pub(super) fn add(&mut self, shards: Range<ShardId>, now: WallMs) {
         self.skips_left += u64::from(shards.end.0 - shards.start.0) * STEPS_PER_SEEK.get();
         self.groups.push((shards, now));

@@ -63,7 +63,7 @@ pub(crate) fn scan<V: StateView>(
             view,
             query,
             span: query.span(query.after),
-            indexed: IndexedGroups::default(),
+            indexed: IndexedGroups::with_capacity(groups.size_hint().0),
             sources: Vec::new(),
             heads: BinaryHeap::new(),
         };

@@ -5,7 +5,7 @@ use core::convert::Infallible;
 use norikv_types::{ErrorKind, Term};
 
 use super::*;
-use crate::{Dialect, Call, Change, Condition, Edit, EditState, EditStep, Failure, Item};
+use crate::{Call, Change, Condition, Dialect, Edit, EditState, EditStep, Failure, Item};
 
 /// Keys that begin with `far` are in a group whose time is an hour ahead.
 struct Keys(BTreeMap<&'static str, (&'static str, Option<u64>)>);
@@ -157,8 +157,15 @@ fn portable_transaction_has_the_dialect_of_its_released_call() {
         TxnStep::put("a", "1", Expiry::AfterMs(9)),
         TxnStep::put("a", "1", Expiry::At(WallMs(9))),
     ];
-    steps.extend(tests.clone().map(|test| TxnStep::get("a").with_guard("b", test)));
-    for (test, step) in tests.iter().flat_map(|test| steps.iter().map(move |step| (test, step))) {
+    steps.extend(
+        tests
+            .clone()
+            .map(|test| TxnStep::get("a").with_guard("b", test)),
+    );
+    for (test, step) in tests
+        .iter()
+        .flat_map(|test| steps.iter().map(move |step| (test, step)))
+    {
         for (is_lenient, else_steps) in [(false, 0), (false, 1), (true, 0), (true, 1)] {
             let mut txn = Txn::new(vec![step.clone()]).when("a", test.clone());
             txn.otherwise = vec![step.clone(); else_steps];

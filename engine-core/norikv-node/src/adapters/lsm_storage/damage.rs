@@ -68,7 +68,7 @@ impl Inner {
             return None;
         }
         let (holes, mut groups, mut error) = (self.holes(), Vec::new(), None);
-        for (&group, replica) in &self.replicas {
+        for (&group, replica) in self.replicas.iter() {
             let unusable = replica.check_usable(group).err();
             if unusable.is_some()
                 || !self.is_empty(group) && !self.holes_in(group, &holes).is_empty()

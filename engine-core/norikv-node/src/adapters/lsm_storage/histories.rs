@@ -3,18 +3,17 @@
 //! **Invariant: only the largest history loses events.** So one busy group may use nearly the whole
 //! budget, and takes nothing from a group that uses less than an equal share.
 
-use alloc::collections::BTreeMap;
-
 use nori_env::sync::{AtomicU64, Mutex, Ordering};
 use norikv_protocol::{Answer, WatchPage};
 use norikv_types::{GroupId, LogIndex, Threshold};
 
 use super::history::{Filter, History};
+use crate::group_map::GroupMap;
 
 /// The latest events of all groups.
 #[derive(Debug)]
 pub(super) struct Histories {
-    by_group: BTreeMap<GroupId, Share>,
+    by_group: GroupMap<Share>,
     /// The sum of all shares.
     bytes: AtomicU64,
     bytes_max: u64,
@@ -46,7 +45,7 @@ impl Histories {
 
     /// Changes the history of `group`, and then evicts what exceeds the budget.
     pub(super) fn update(&self, group: GroupId, change: impl FnOnce(&mut History)) {
-        self.account(&self.by_group[&group], change);
+        self.account(&self.by_group[group], change);
         let size = |share: &&Share| share.bytes.load(Ordering::Relaxed);
         while self.bytes.load(Ordering::Relaxed) > self.bytes_max
             && let Some(largest) = self.by_group.values().max_by_key(size)
@@ -56,7 +55,7 @@ impl Histories {
     }
 
     pub(super) fn read<T>(&self, group: GroupId, read: impl FnOnce(&History) -> T) -> T {
-        read(&self.by_group[&group].history.lock())
+        read(&self.by_group[group].history.lock())
     }
 
     pub(super) const fn bytes_max(&self) -> u64 {
@@ -80,7 +79,7 @@ impl Histories {
                 page.cursor.push((group, after));
                 continue;
             }
-            let history = self.by_group[&group].history.lock();
+            let history = self.by_group[group].history.lock();
             let left = limit - page.events.len();
             match history.events_after(after, filter, left, bytes_left) {
                 Ok(seen) => {

@@ -79,7 +79,7 @@ impl Inner {
 
     /// `None` for an unknown group, and for one that is frozen or unreadable.
     fn anchor(&self, group: GroupId) -> Option<Anchor> {
-        let replica = self.replicas.get(&group)?;
+        let replica = self.replicas.get(group)?;
         replica.check_usable(group).ok()?;
         let record = replica.positions.lock().last();
         Some(Anchor {

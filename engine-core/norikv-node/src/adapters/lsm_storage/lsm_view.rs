@@ -11,6 +11,7 @@ use bytes::Bytes;
 use nori_lsm::{Iter, Lsm, Salvage, Snapshot};
 use norikv_types::GroupId;
 
+use crate::group_map::position_of;
 use crate::ports::repair::intersect;
 use crate::state_machine::{Cursor, GroupState, StateView, stored_record};
 use crate::{PortError, PortErrorKind};
@@ -146,7 +147,7 @@ impl StateView for LsmView<'_> {
     }
 
     fn group(&self, group: GroupId) -> Result<GroupState, PortError> {
-        let state = match self.groups.binary_search(&group) {
+        let state = match position_of(self.groups, group, |group| *group) {
             Ok(0) => self.states.0,
             Ok(nth) => self.states.1[nth - 1],
             Err(_) => unreachable!("the view was not taken for {group}"),

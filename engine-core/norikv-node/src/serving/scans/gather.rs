@@ -48,7 +48,7 @@ impl LocalRead {
         assert_eq!(*self, Self::Idle, "a scan has one local read");
         *self = Self::Confirming {
             outstanding: group_count,
-            confirmed: Vec::new(),
+            confirmed: Vec::with_capacity(group_count),
         };
     }
 }

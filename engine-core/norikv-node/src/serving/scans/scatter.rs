@@ -34,10 +34,10 @@ impl ScatterGather {
     pub(super) fn scatter(&mut self, cx: &Context, routes: Routes<'_>) -> Vec<NewRequest> {
         let replicas = routes.replicas;
         let wants_round = self.wants_term_round(cx, replicas);
-        let (local_groups, mut other_groups): (Vec<_>, Vec<_>) =
-            self.query.groups.iter().copied().partition(|group| {
-                wants_round && routes.term_rounds.may_confirm(cx, replicas, *group)
-            });
+        let mut local_groups = self.query.groups.clone();
+        let mut other_groups = Vec::from_iter(local_groups.extract_if(.., |group| {
+            !(wants_round && routes.term_rounds.may_confirm(cx, replicas, *group))
+        }));
         let round = local_groups.first().copied().map(|first| {
             self.local_read.begin(local_groups.len());
             self.request(first, Work::ConfirmGroups(local_groups))
