@@ -197,6 +197,30 @@ fn large_responses_are_throttled_and_delay_no_other_tenant() {
     }
 }
 
+#[test]
+fn large_response_for_a_full_link_is_dropped_and_read_again() {
+    let mut cluster = Cluster::with(2, 1, |config| {
+        config.replication = 1;
+        config.limits.response_bytes_max = Some(64 << 20);
+    });
+    cluster.until_ready();
+    let leader = cluster.leader(GroupId(0)).unwrap();
+    let peer = NodeId(3 - leader.0);
+    cluster.put(peer, &key(0, 0), &"x".repeat(100_000));
+    let lookups_before = cluster.servers[&leader].lookups;
+
+    cluster.lookup_ms = 200;
+    let get = Call::Get(Get::new(key(0, 0).into(), Consistency::Linearizable));
+    let request = cluster.begin(peer, get, 5 * SECOND);
+    cluster.run_for(SECOND / 10);
+    let congested = |is_congested| Input::Congested { peer, is_congested };
+    cluster.input(leader, congested(true));
+    cluster.run_for(SECOND);
+    cluster.input(leader, congested(false));
+    cluster.finish(request).unwrap();
+    assert_eq!(cluster.servers[&leader].lookups - lookups_before, 2);
+}
+
 fn terms(cluster: &Cluster) -> Vec<Term> {
     let term = |group| cluster.node(FIRST).replica(GroupId(group)).unwrap().term();
     (0..8).map(term).collect()

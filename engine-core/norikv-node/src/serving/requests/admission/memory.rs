@@ -366,3 +366,16 @@ pub(crate) const WRITE_RESERVATION: Reservation =
 const SMALL_RESPONSE_BYTES_MAX: Threshold<u64> =
     Threshold::new("node_small_response_bytes", 16 << 10);
 const MEMORY_BYTES_MAX: Threshold<u64> = Threshold::new("node_response_bytes", u64::MAX);
+
+#[test]
+fn tenants_take_turns_at_a_full_pool() {
+    let owner = |id| Source::new(Tenant::named(if id < 10 { "bulk" } else { "app" }), id);
+    let mut pool = PoolState::default();
+    (0..12).for_each(|id| pool.push(owner(id), PendingId(id)));
+    let served = [(); 4].map(|()| {
+        let id = pool.next_turn().unwrap();
+        pool.remove(owner(id.0), id);
+        id.0
+    });
+    assert!(served.contains(&10) && served.contains(&11), "{served:?}");
+}
