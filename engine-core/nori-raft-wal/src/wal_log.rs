@@ -95,6 +95,8 @@ const STATE_DIVISOR: u64 = 32;
 const ROW_BYTES: u64 = 61;
 /// Space reserved in a segment for data other than records.
 const SLACK_BYTES: u64 = 16 << 10;
+/// That space is at most 1/`SLACK_DIVISOR` of a segment.
+const SLACK_DIVISOR: u64 = 4;
 /// A quiet log may keep 1/`QUIET_DIVISOR` of a segment.
 const QUIET_DIVISOR: u64 = 4;
 
@@ -276,7 +278,9 @@ impl WalLog {
             ends.push(scratch.len());
         }
         let overhead = Wal::RECORD_OVERHEAD * records.len() as u64;
-        let needed = scratch.len() as u64 + overhead + SLACK_BYTES;
+        // With the full slack, a small segment would be rotated for every batch.
+        let slack = SLACK_BYTES.min(self.segment_bytes / SLACK_DIVISOR);
+        let needed = scratch.len() as u64 + overhead + slack;
         if self.wal.segment_remaining() < needed {
             let rows = groups
                 .iter()

@@ -108,7 +108,7 @@ fn entries_of_several_small_segments_are_packed_into_one() {
         append(&log, IDLE, kept);
         append(&log, BUSY, &[entry(1, index, 4_000)]);
     }
-    assert!(log.segments().len() >= 100, "{}", log.segments().len());
+    assert!(log.segments().len() >= 30, "{}", log.segments().len());
     for _ in 0..10 {
         log.release(BUSY, LogIndex(100)).unwrap();
     }
