@@ -79,10 +79,6 @@ impl<S: Service> crate::Service for S {
         call: protocol::Call,
         timeout: Duration,
     ) -> Result<protocol::Answer, protocol::Failure> {
-        let call = match call {
-            protocol::Call::Execute(execute) if execute.is_portable => execute.into_call(),
-            call => call,
-        };
         // A released scan or watch would drop the options that it lacks.
         let is_released = call.requirement().is_none();
         let Some(call) = Call::downgrade(call).filter(|_| is_released) else {

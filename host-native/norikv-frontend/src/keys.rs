@@ -26,7 +26,7 @@ pub async fn remove<S: Service>(
     if expect == Expect::Any {
         let txn = removal::transaction(delete.key).into();
         let call = Execute::new(txn).with_idempotency(delete.idempotency);
-        let executed = execute(node, call, timeout).await?;
+        let executed = execute(node, call.with_across_groups(false), timeout).await?;
         return Ok((executed.version, executed.succeeded));
     }
     // If the condition holds, it says whether the key existed.
@@ -55,12 +55,8 @@ pub async fn set_expiry<S: Service>(
     if let Some(version) = if_match {
         txn = txn.when(key, Test::Version(version));
     }
-    let executed = execute(
-        node,
-        Execute::new(txn).with_idempotency(idempotency),
-        timeout,
-    )
-    .await?;
+    let call = Execute::new(txn).with_idempotency(idempotency);
+    let executed = execute(node, call.with_across_groups(false), timeout).await?;
     let existed = executed.results.iter().any(|result| result.existed);
     Ok(existed.then_some(executed.version))
 }

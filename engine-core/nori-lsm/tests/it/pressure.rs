@@ -130,7 +130,7 @@ fn large_batches_are_delayed_enough_to_avoid_a_stall() {
     let value = Vec::from_iter((0..16 << 10).map(|_| prng.next_u64().to_le_bytes()[0]));
     let mut jobs = vec![];
     for _ in 0..120 {
-        let mut batch = nori_lsm::WriteBatch::new();
+        let mut batch = WriteBatch::new();
         for _ in 0..64 {
             batch.put(&prng.below(1_000).to_be_bytes(), &value);
         }

@@ -218,7 +218,7 @@ async fn transaction_is_parsed_and_returns_a_result_per_step() {
         ],
         otherwise: Vec::new(),
     };
-    let call = Call::Transact(Transact::new(transaction)).normalized();
+    let call = Call::Transact(Transact::new(transaction));
     assert_eq!(service.asked.lock().unwrap().pop(), Some(call));
 }
 

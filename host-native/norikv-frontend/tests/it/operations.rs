@@ -159,7 +159,7 @@ async fn transaction_is_parsed_and_returns_a_result_per_step() {
         ],
         ..Transaction::default()
     };
-    let expected = Call::Transact(Transact::new(transaction)).normalized();
+    let expected = Call::Transact(Transact::new(transaction));
     assert_eq!(service.asked.lock().unwrap().pop(), Some(expected));
     for bad in ["", "7", r#"{"then":[{"op":"put","key":"k"}]}"#] {
         let response = ask(&service, post(bad)).await;

@@ -61,13 +61,13 @@ async fn keys_may_span_groups_only_with_the_option() {
         assert!(!response.headers().contains_key("etag"));
         let results = json!([{"exists": true, "value": "90"}]);
         assert_eq!(json_of(response).await["results"], results);
-        let call = Call::Execute(Execute::portable(debit()).with_across_groups(across_groups));
+        let call = Call::Execute(Execute::new(debit()).with_across_groups(across_groups));
         assert_eq!(*service.asked.lock().unwrap(), [call]);
 
         let service = recorder(transacted());
         post(&service, uri, json!({"then": [{"op": "get", "key": "a"}]})).await;
         let asked = service.asked.lock().unwrap().pop();
-        assert!(matches!(asked, Some(Call::Execute(call)) if call.across_groups == across_groups));
+        assert!(matches!(asked, Some(Call::Transact(call)) if call.across_groups == across_groups));
     }
 }
 
@@ -122,7 +122,7 @@ async fn grpc_has_every_step_and_no_version_across_groups() {
     ]);
     assert_eq!(
         *service.asked.lock().unwrap(),
-        [Call::Execute(Execute::portable(txn))]
+        [Call::Execute(Execute::new(txn))]
     );
 
     request.then = vec![step(txn_step::Step::Expire(v1::StepExpire::default()))];
@@ -144,7 +144,7 @@ async fn atomic_get_is_one_transaction_and_a_plain_one_reads_key_by_key() {
     let txn = Txn::new(vec![TxnStep::get(vec![0xff])]);
     assert_eq!(
         *service.asked.lock().unwrap(),
-        [Call::Execute(Execute::portable(txn))]
+        [Call::Execute(Execute::new(txn))]
     );
 
     let service = holding("v".into());
