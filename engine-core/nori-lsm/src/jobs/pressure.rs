@@ -156,10 +156,7 @@ impl Scheduler {
                 if all >= SERVED_DELAY_NANOS_MIN {
                     // The writer that crosses the threshold pays for the writers before it.
                     let all = self.owed_nanos.swap(0, Ordering::Relaxed);
-                    // The limit grows with the batch. Large batches would otherwise hardly be slowed
-                    // down, and run into a stall.
-                    let limit = SERVED_DELAY_NANOS_MAX.max(bytes.saturating_mul(LARGE_DELAY_NANOS));
-                    self.serve_delay(Duration::from_nanos(all.min(limit)))?;
+                    self.serve_delay(Duration::from_nanos(all.min(SERVED_DELAY_NANOS_MAX)))?;
                 }
                 Ok(())
             }
@@ -207,6 +204,4 @@ const DELAY_NANOS: u64 = 20;
 /// Shorter delays are added up first, since falling asleep takes time too.
 const SERVED_DELAY_NANOS_MIN: u64 = 1_000_000;
 const SERVED_DELAY_NANOS_MAX: u64 = 20_000_000;
-/// A large batch may be delayed by this much per byte instead. It equals 5 MB/s.
-const LARGE_DELAY_NANOS: u64 = 200;
 const STEP_BYTES: u64 = 64 << 10;

@@ -119,32 +119,6 @@ fn slow_background_work_delays_writer_without_stalling_it() {
 }
 
 #[test]
-fn large_batches_are_delayed_enough_to_avoid_a_stall() {
-    let options = nori_lsm::Options {
-        log: Log::External,
-        memtable_bytes: 4 << 20,
-        ..nori_lsm::Options::default()
-    };
-    let lsm = open(&mem(), options, 1).unwrap();
-    let mut prng = norikv_types::Prng::new(1);
-    let value = Vec::from_iter((0..16 << 10).map(|_| prng.next_u64().to_le_bytes()[0]));
-    let mut jobs = vec![];
-    for _ in 0..120 {
-        let mut batch = WriteBatch::new();
-        for _ in 0..64 {
-            batch.put(&prng.below(1_000).to_be_bytes(), &value);
-        }
-        lsm.write(batch).unwrap();
-        // Nearly all background work is left to the delayed writer.
-        jobs.retain_mut(|job: &mut nori_lsm::Job| job.step(1).unwrap() == JobState::More);
-        jobs.extend(std::iter::from_fn(|| lsm.next_job()));
-    }
-    let stats = lsm.stats();
-    assert!(stats.delays > 0 && stats.compactions > 0, "{stats:?}");
-    assert_eq!(stats.stalls, 0, "{stats:?}");
-}
-
-#[test]
 fn write_delay_grows_smoothly_with_backlog() {
     let lsm = open(&mem(), modest(), 1).unwrap();
     let mut delays = vec![];
