@@ -17,6 +17,7 @@ pub(crate) enum Pool {
     PageLookups,
     Responses,
     ClientScans,
+    StaleScans,
     PeerScans,
 }
 
@@ -27,7 +28,12 @@ impl Reservation {
 }
 
 impl Pool {
-    pub(crate) const COUNT: usize = 5;
+    pub(crate) const COUNT: usize = 6;
+
+    /// Whether it holds the pages of clients' scans of several groups.
+    pub(crate) const fn is_for_wide_scans(self) -> bool {
+        matches!(self, Self::ClientScans | Self::StaleScans)
+    }
 
     pub(crate) const fn is_for_lookups(self) -> bool {
         matches!(self, Self::ValueLookups | Self::PageLookups)

@@ -36,7 +36,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use norikv_protocol::{Answer, Failure, Page, Scan, Source, cluster_version};
+use norikv_protocol::{Answer, Consistency, Failure, Page, Scan, Source, cluster_version};
 use norikv_types::{GroupId, LogIndex, Mono, Threshold};
 
 use self::gather::{LocalRead, Progress};
@@ -163,7 +163,7 @@ impl Scans {
         {
             scan.shares = Shares::Tight;
         }
-        if scan.memory.pool == Pool::ClientScans && requests.is_full(cx, Pool::ClientScans) {
+        if scan.memory.pool.is_for_wide_scans() && requests.is_full(cx, scan.memory.pool) {
             // Its first page would be dropped, so it queues at once.
             return ScanEffect::Start(vec![scan.request_memory(cx, 2 * recent_peak_bytes)]);
         }
@@ -276,6 +276,9 @@ impl Scans {
         let pool = match client {
             ScanClient::Peer(_) => Pool::PeerScans,
             ScanClient::Host { .. } if query.groups.len() == 1 => Pool::Responses,
+            ScanClient::Host { .. } if query.consistency == Consistency::StaleOk => {
+                Pool::StaleScans
+            }
             ScanClient::Host { .. } => Pool::ClientScans,
         };
         self.by_id.entry(id).or_insert(ScatterGather {
@@ -303,7 +306,7 @@ impl Scans {
     ) -> ScanEffect {
         let scan = self.by_id.remove(&id).expect("a scan ends once");
         let memory = (scan.memory.bytes > 0).then_some(scan.memory);
-        if scan.memory.pool == Pool::ClientScans && result.is_ok() {
+        if scan.memory.pool.is_for_wide_scans() && result.is_ok() {
             self.recent_peak_bytes = scan.peak_bytes;
         }
         match scan.client {

@@ -454,6 +454,12 @@ impl Cluster {
                     let before = self.replies.insert(request, (self.now, result));
                     assert!(before.is_none(), "{request:?} was answered twice");
                 }
+                // This caller never takes its response, so the memory stays reserved.
+                Task::LargeReply {
+                    request, answer, ..
+                } => {
+                    self.replies.insert(request, (self.now, Ok(answer)));
+                }
                 Task::Event(event) => self.events.push((id, event)),
                 Task::Blocked(request) => assert!(self.blocked.insert(request), "reported twice"),
                 Task::FromHost { from, bytes } => self.host_messages.push((from, id, bytes)),

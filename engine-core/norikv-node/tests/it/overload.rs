@@ -221,6 +221,35 @@ fn large_response_for_a_full_link_is_dropped_and_read_again() {
     assert_eq!(cluster.servers[&leader].lookups - lookups_before, 2);
 }
 
+#[test]
+fn scans_that_wait_for_a_leader_leave_memory_for_stale_scans() {
+    let mut cluster = cluster(5, 1, |config| {
+        config.limits.response_bytes_max = Some(1 << 20)
+    });
+    for group in 0..8 {
+        cluster.put(FIRST, &key(group, 0), &"x".repeat(50_000));
+    }
+    let others = (2..=5).map(NodeId);
+    let holders = others.filter(|node| cluster.node(*node).holds(GroupId(0)));
+    for node in Vec::from_iter(holders.take(2)) {
+        cluster.kill(node);
+    }
+    cluster.run_for(10 * SECOND);
+    let scan =
+        |prefix: &'static str, consistency| Call::Scan(Scan::new(prefix.into(), 100, consistency));
+    for _ in 0..8 {
+        cluster.begin_for(
+            "app",
+            FIRST,
+            scan("key", Consistency::Linearizable),
+            20 * SECOND,
+        );
+    }
+    cluster.run_for(3 * SECOND);
+    let stale = cluster.begin_for("app", FIRST, scan("none", Consistency::StaleOk), 3 * SECOND);
+    cluster.finish(stale).unwrap();
+}
+
 fn terms(cluster: &Cluster) -> Vec<Term> {
     let term = |group| cluster.node(FIRST).replica(GroupId(group)).unwrap().term();
     (0..8).map(term).collect()

@@ -16,8 +16,9 @@
 //! |---|--:|---|
 //! | `ValueLookups` | 4 | gets, while they are in the storage |
 //! | `PageLookups` | 4 | scans, while they are in the storage |
-//! | `Responses` | 5 | large responses of one group, and writes that return values |
+//! | `Responses` | 4 | large responses of one group, and writes that return values |
 //! | `ClientScans` | 2 | the pages of clients' scans of several groups |
+//! | `StaleScans` | 1 | the same for `stale_ok` scans, which must go on while the others wait for a leader |
 //! | `PeerScans` | 1 | the pages of peers' scans of several groups |
 //!
 //! **Invariant: a pool that is full gives out nothing more**, so it exceeds its share by at most one
@@ -133,10 +134,9 @@ impl Requests {
             return false;
         }
         let sixteenths = match pool {
-            Pool::ValueLookups | Pool::PageLookups => 4,
-            Pool::Responses => 5,
+            Pool::ValueLookups | Pool::PageLookups | Pool::Responses => 4,
             Pool::ClientScans => 2,
-            Pool::PeerScans => 1,
+            Pool::StaleScans | Pool::PeerScans => 1,
         };
         cx.config.limits.response_bytes_max.is_some_and(|bytes| {
             let share = bytes.min(MEMORY_BYTES_MAX.get()) / 16 * sixteenths;
