@@ -27,3 +27,7 @@ pub enum Error {
     #[error("the node's metrics cannot be registered: {0}")]
     Observe(#[from] nori_observe::Error),
 }
+
+/// Ends the storage's error for a replica that is frozen for a rebuild. Its kind is `Corrupt`, since hosts
+/// hold back the applies for that kind alone. The node may not have heard of the freeze yet.
+pub(crate) const AWAITS_REBUILD: &str = "awaits the end of a rebuild";

@@ -8,6 +8,7 @@ use norikv_protocol::{Divergence, Member};
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 use serde::{Deserialize, Serialize};
 
+use crate::error::AWAITS_REBUILD;
 use crate::{FoundingRole, Mismatch, PortError};
 
 /// An event in a node. An observer can build its view of the node from these alone.
@@ -156,6 +157,15 @@ pub enum Event {
         /// The group.
         group: GroupId,
     },
+}
+
+impl Event {
+    /// Whether it is a [`StorageDamaged`](Self::StorageDamaged) that only reports a replica which is frozen
+    /// for a rebuild.
+    #[must_use]
+    pub fn is_rebuild(&self) -> bool {
+        matches!(self, Self::StorageDamaged(error) if error.detail.ends_with(AWAITS_REBUILD))
+    }
 }
 
 /// Why a frame was dropped.

@@ -125,7 +125,7 @@ pub struct Tuning {
         deserialize_with = "units::some_size"
     )]
     pub memtable_bytes: Option<u64>,
-    /// Size of a log segment, in bytes.
+    /// Size of a log segment, in bytes. Segments grow to about 8 MiB even if this is smaller.
     #[serde(
         skip_serializing_if = "Option::is_none",
         deserialize_with = "units::some_size"

@@ -63,6 +63,9 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::RolledBack { group } => tracing::warn!(group = group.0, "{ROLLED_BACK}"),
         Event::DiskStalled => tracing::error!("{DISK_STALLED}"),
         Event::DiskResumed => tracing::info!(target: "lifecycle", "the disk is no longer stalled"),
+        Event::StorageDamaged(error) if event.is_rebuild() => {
+            tracing::warn!(detail = %error.detail, "a replica is frozen by `norikv cluster rebuild`");
+        }
         Event::StorageDamaged(error) => tracing::error!(%error, "{STORAGE_DAMAGED}"),
         Event::StorageRepaired => {
             tracing::info!(target: "lifecycle", "the corrupt tables are repaired");
@@ -104,8 +107,8 @@ const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, a
 /// Logged when a call of the disk is late.
 const DISK_STALLED: &str = "the disk is stalled: an I/O operation has been blocked for several \
     seconds. If it stays hung, `norikv doctor` says whether to stop this node";
-/// Logged when the storage meets damage.
 const REPLICAS_DIFFER: &str = "the replicas of this group differ; `norikv cluster verify` shows the \
     first keys";
+/// Logged when the storage finds corruption.
 const STORAGE_DAMAGED: &str = "a table is corrupt, so this node leaves leadership to its peers \
     and fetches the groups from them; `norikv doctor` says whether you need to act";

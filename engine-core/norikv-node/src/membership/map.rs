@@ -216,6 +216,20 @@ impl MapCopy {
         bootstrap.initial_version(cx).max(1)
     }
 
+    /// The failure of a request for a `feature` of a later cluster version.
+    pub(crate) fn upgrade_needed(
+        &self,
+        cx: &Context,
+        bootstrap: &Bootstrap,
+        feature: &str,
+        needed: u16,
+    ) -> Failure {
+        let remedy = self.version_remedy(cx, bootstrap, needed);
+        let mut failure = Failure::upgrade_needed(feature, needed);
+        failure.message = format!("{feature} needs cluster version {needed}; {remedy}");
+        failure
+    }
+
     /// Tells an operator which nodes keep the cluster version below `needed`, and what to do.
     pub(crate) fn version_remedy(
         &self,

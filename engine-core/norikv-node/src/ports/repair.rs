@@ -153,7 +153,3 @@ pub(crate) fn subtract<'a>(
     parts.retain(|part| !part.is_empty());
     parts
 }
-
-/// Ends the storage's error for a replica that is frozen for a rebuild. Its kind is `Corrupt`, since hosts
-/// hold back the applies for that kind alone. The node may not have heard of the freeze yet.
-pub(crate) const AWAITS_REBUILD: &str = "awaits the end of a rebuild";

@@ -32,14 +32,10 @@ pub(crate) fn check(
     call: &Call,
 ) -> Result<(), Failure> {
     let version = map.serving_version(cx, bootstrap);
-    let version_message = |feature: &str, needed| {
-        let remedy = map.version_remedy(cx, bootstrap, needed);
-        format!("{feature} needs cluster version {needed}; {remedy}")
-    };
+    let version_message =
+        |feature: &str, needed| map.upgrade_needed(cx, bootstrap, feature, needed).message;
     if let Some((feature, needed)) = call.requirement().filter(|(_, needed)| version < *needed) {
-        let mut failure = Failure::upgrade_needed(feature, needed);
-        failure.message = version_message(feature, needed);
-        return Err(failure);
+        return Err(map.upgrade_needed(cx, bootstrap, feature, needed));
     }
     let idempotency = call.idempotency();
     if idempotency.is_some_and(|given| given.key.is_none() && given.age_ms.is_some()) {

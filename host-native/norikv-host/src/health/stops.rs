@@ -35,7 +35,7 @@ impl Survey {
             )
         } else if lasting.is_empty() && !last_copies.is_empty() {
             format!(
-                "node {node} must not stop now: the other voters of {} have corrupt tables; see `norikv doctor`",
+                "node {node} must not stop now: the other voters of {} cannot lead, because their nodes have corrupt tables or an unfinished rebuild; see `norikv doctor`",
                 name_groups(last_copies)
             )
         } else if let Some([one, other]) = self.cut_links.first().filter(|_| lasting.is_empty()) {

@@ -6,7 +6,7 @@ use norikv_types::{GroupId, LogIndex};
 
 use super::GroupMemory;
 use super::lsm_view::LsmView;
-use crate::ports::repair::AWAITS_REBUILD;
+use crate::error::AWAITS_REBUILD;
 use crate::state_machine::{
     Discards, GroupRecord, StateView as _, decode_discards, discards_key, stored_record,
 };

@@ -36,7 +36,7 @@ use core::ops::ControlFlow::{self, Break, Continue};
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_protocol::{Admin, Answer, Corruption, CorruptionState, Failure};
+use norikv_protocol::{Admin, Answer, Corruption, CorruptionState, Failure, cluster_version};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
 
 use super::Env;
@@ -125,13 +125,14 @@ impl Command {
             return invalid(&format!("there is no {group} in this cluster"));
         }
         let version = if matches!(round, Round::Rebuilding(_)) {
-            6
+            cluster_version::VERIFICATION
         } else {
-            5
+            cluster_version::RANGE_REPAIRS
         };
         if env.map.version() < version {
-            let remedy = env.map.version_remedy(env.cx, env.bootstrap, version);
-            return invalid(&format!("this needs cluster version {version}; {remedy}"));
+            return Err(env
+                .map
+                .upgrade_needed(env.cx, env.bootstrap, "this", version));
         }
         Ok(Self {
             request,
@@ -252,6 +253,8 @@ impl Command {
         };
         let kind = match (is_late, is_dispensable) {
             (true, _) => ErrorKind::TimedOut,
+            // Nothing is corrupt in a rebuild.
+            (false, false) if matches!(self.round, Round::Rebuilding(_)) => ErrorKind::NoLeader,
             (false, false) => ErrorKind::Corrupt,
             (false, true) => return Continue(reports),
         };

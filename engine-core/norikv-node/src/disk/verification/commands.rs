@@ -56,14 +56,11 @@ impl Commands {
         if from.len() > POSITION_BYTES_MAX {
             return invalid("`from` must be the `next` of a comparison".into());
         }
-        if env.map.version() < cluster_version::VERIFICATION {
-            let remedy =
-                env.map
-                    .version_remedy(env.cx, env.bootstrap, cluster_version::VERIFICATION);
-            return invalid(format!(
-                "this needs cluster version {}; {remedy}",
-                cluster_version::VERIFICATION
-            ));
+        let needed = cluster_version::VERIFICATION;
+        if env.map.version() < needed {
+            return Err(env
+                .map
+                .upgrade_needed(env.cx, env.bootstrap, "this", needed));
         }
         if self.0.len() >= COMMANDS_MAX {
             let message = format!("{COMMANDS_MAX} comparisons are under way; try again later");

@@ -25,10 +25,10 @@ use crate::base::ids::{PendingId, WatchId};
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
 use crate::disk::space::Growth;
+use crate::error::AWAITS_REBUILD;
 use crate::io::Output;
 use crate::membership::liveness::Liveness;
 use crate::ports::Query;
-use crate::ports::repair::AWAITS_REBUILD;
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
 use crate::serving::limits::share_bytes;

@@ -18,6 +18,7 @@ pub(super) async fn run(client: &Client, args: &Rebuild, output: Output) -> Resu
     let name = name_groups([GroupId(group)]);
     // The replicas of an interrupted rebuild are frozen, and cannot be compared.
     let survey = Survey::take(client).await?;
+    check_source(&survey, GroupId(group), source)?;
     if survey.is_rebuilding(GroupId(group)) {
         output::note(format!("{name}: an earlier rebuild has not ended"));
     } else {
@@ -29,7 +30,7 @@ pub(super) async fn run(client: &Client, args: &Rebuild, output: Output) -> Resu
                 output,
             );
         }
-        check_choice(&before, source)?;
+        check_compared(&before)?;
         output::note(before.describe_difference());
     }
     if !args.yes {
@@ -52,17 +53,26 @@ async fn verify(client: &Client, group: u32) -> Result<GroupReport> {
 }
 
 /// A replica that could not be compared may hold the only right copy.
-fn check_choice(report: &GroupReport, source: u64) -> Result<()> {
+fn check_compared(report: &GroupReport) -> Result<()> {
     let name = name_groups([GroupId(report.group)]);
     if let Some(omission) = report.omissions().next() {
         bail!(
             "{name}: {omission}. Nothing was changed; try again once `norikv cluster verify` checks all replicas"
         );
     }
+    Ok(())
+}
+
+fn check_source(survey: &Survey, group: GroupId, source: u64) -> Result<()> {
+    let health = survey.groups.iter().find(|health| health.group == group);
+    let voters = health.into_iter().flat_map(|health| health.voters());
+    let voters = Vec::from_iter(voters.map(|node| node.0));
+    // The comparison reports a group that does not exist.
     ensure!(
-        report.copies.concat().contains(&source),
-        "node {source} has no replica of {name}; choose among {}",
-        name_copies(&[report.copies.concat()])
+        voters.is_empty() || voters.contains(&source),
+        "node {source} has no replica of {}; choose among {}",
+        name_groups([group]),
+        name_copies(&[voters])
     );
     Ok(())
 }

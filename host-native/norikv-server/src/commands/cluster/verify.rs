@@ -54,6 +54,13 @@ pub(super) async fn verify_group(
         Err(Error::Refused(error)) if error.code == ErrorKind::TimedOut => {
             report.give_up(error.message);
         }
+        Err(
+            Error::Unanswered { last, .. }
+            | Error::Unreachable { last, .. }
+            | Error::TooSlow { last, .. },
+        ) => {
+            report.give_up(format!("the comparison timed out: {last}"));
+        }
         result => result?,
     }
     progress.bar.inc(1);

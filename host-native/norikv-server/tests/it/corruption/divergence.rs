@@ -61,6 +61,7 @@ fn difference_is_named_survives_a_restart_and_is_not_repaired() {
         "group 0: the replicas differ: nodes 1, 2 against node 3",
         "key ghost: version 1-1 on nodes 1, 2; absent on node 3",
         "key key07: absent on nodes 1, 2; version ",
+        "there may be more",
     ] {
         assert!(text.contains(expected), "{text}");
     }
@@ -116,7 +117,10 @@ fn rebuild_from_a_follower_in_the_minority_loses_no_write() {
         assert_eq!(local_status(node, "key07"), 200);
         let status = http::get(&node.http, "/meta/cluster").unwrap().json();
         assert_eq!(status.get("divergences"), None);
+        let log = std::fs::read_to_string(node.folder.join("log/norikv.log")).unwrap();
+        assert!(!log.contains("a table is corrupt"), "{log}");
     }
+    stored.until("cluster rebuild 0 --from 9 --yes", "node 9 has no replica");
     let exported = output_text(&stored.run("export --prefix written"));
     for key in &written {
         assert!(exported.contains(&format!("{key}\t")), "{key} is lost");
@@ -148,7 +152,24 @@ fn replica_that_is_down_is_unchecked_and_stops_a_rebuild() {
 
     let rebuilt = stored.run("cluster rebuild 0 --from 1 --yes");
     assert!(output_text(&rebuilt).contains("Nothing was changed"));
+    wait_for("the rejection of a rebuild", || {
+        let (address, path) = (&stored.nodes[0].http, "/admin/groups/0/rebuild");
+        let error = http::ask(address, "POST", path, &[], br#"{"source":1}"#)?.json();
+        let names_node = error["message"].as_str()?.contains("node 3");
+        (names_node && error["code"] == "no_leader").then_some(())
+    });
     assert_eq!(local_status(&stored.nodes[1], "ghost"), 200);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn groups_whose_nodes_hang_are_unchecked() {
+    let (stored, running) = wrong_majority();
+    for node in &running[1..] {
+        crate::cluster::signal(node.0.id(), "STOP");
+    }
+    let verified = stored.until("--timeout 2s cluster verify", "unchecked");
+    assert_eq!(verified.status.code(), Some(3));
 }
 
 #[test]

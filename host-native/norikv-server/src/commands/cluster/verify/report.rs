@@ -85,6 +85,7 @@ impl GroupReport {
         );
         let mut lines = vec![format!("{group}: the replicas differ: {copies}")];
         lines.extend(self.records.iter().map(|record| self.describe(record)));
+        lines.push("  only the first differences are listed; there may be more".to_owned());
         lines.join("\n")
     }
 
