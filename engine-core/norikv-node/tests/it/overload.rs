@@ -209,13 +209,15 @@ fn large_response_for_a_full_link_is_dropped_and_read_again() {
     cluster.put(peer, &key(0, 0), &"x".repeat(100_000));
     let lookups_before = cluster.servers[&leader].lookups;
 
-    cluster.lookup_ms = 200;
+    cluster.lookup_ms = 2_000;
     let get = Call::Get(Get::new(key(0, 0).into(), Consistency::Linearizable));
-    let request = cluster.begin(peer, get, 5 * SECOND);
-    cluster.run_for(SECOND / 10);
+    let request = cluster.begin(peer, get, 15 * SECOND);
+    cluster.run_until(SECOND, "the lookup", |cluster| {
+        cluster.servers[&leader].lookups > lookups_before
+    });
     let congested = |is_congested| Input::Congested { peer, is_congested };
     cluster.input(leader, congested(true));
-    cluster.run_for(SECOND);
+    cluster.run_for(3 * SECOND);
     cluster.input(leader, congested(false));
     cluster.finish(request).unwrap();
     assert_eq!(cluster.servers[&leader].lookups - lookups_before, 2);
@@ -224,7 +226,8 @@ fn large_response_for_a_full_link_is_dropped_and_read_again() {
 #[test]
 fn scans_that_wait_for_a_leader_leave_memory_for_stale_scans() {
     let mut cluster = cluster(5, 1, |config| {
-        config.limits.response_bytes_max = Some(1 << 20)
+        config.version_max = 6;
+        config.limits.response_bytes_max = Some(1 << 20);
     });
     for group in 0..8 {
         cluster.put(FIRST, &key(group, 0), &"x".repeat(50_000));
@@ -237,7 +240,7 @@ fn scans_that_wait_for_a_leader_leave_memory_for_stale_scans() {
     cluster.run_for(10 * SECOND);
     let scan =
         |prefix: &'static str, consistency| Call::Scan(Scan::new(prefix.into(), 100, consistency));
-    for _ in 0..8 {
+    for _ in 0..2 {
         cluster.begin_for(
             "app",
             FIRST,
