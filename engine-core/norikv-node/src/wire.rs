@@ -36,7 +36,7 @@ pub(crate) use self::snapshot::{
     NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
     StreamId,
 };
-pub(crate) use self::verification::{ComparisonId, VerifyBody, VerifyMessage};
+pub(crate) use self::verification::{ComparisonId, End, Finding, VerifyBody, VerifyMessage};
 
 /// The protocol version. Frames of another version are refused.
 pub(crate) const PROTOCOL: u16 = 1;

@@ -5,6 +5,7 @@
 //! a voter only after it has everything up to the configuration that made it a learner, and almost
 //! everything after that. A voter is removed only while a majority of the remaining ones is live.
 
+mod divergent;
 mod placing;
 mod roll_call;
 mod room;

@@ -145,8 +145,7 @@ impl Verification {
     }
 
     pub(crate) fn handle_timeout(&mut self, env: &mut Env<'_>) {
-        self.ledgers
-            .handle_timeout(env.cx, env.replicas, &mut self.mail);
+        self.ledgers.handle_timeout(env, &mut self.mail);
         self.readers.handle_timeout(env.cx, &mut self.mail);
         while let Some(group) = self.rounds.overdue(env.cx.now) {
             self.end_round(env.cx, group);
@@ -206,6 +205,11 @@ impl Verification {
                         .record(env.cx, group, (&from, pass_began), &comparison);
                 }
                 self.commands.finish(env.cx, id, comparison);
+            }
+            VerifyBody::Remind(finding) => {
+                if env.replicas.contains(group) {
+                    self.ledgers.adopt(env.cx, group, finding);
+                }
             }
         }
         if self.rounds.has_all_reports(group) {

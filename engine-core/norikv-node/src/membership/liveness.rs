@@ -215,6 +215,11 @@ impl Liveness {
         self.down.contains_key(&peer)
     }
 
+    /// Since when there has been no connection to a peer.
+    pub(crate) fn down_since(&self, peer: NodeId) -> Option<Mono> {
+        self.down.get(&peer).copied()
+    }
+
     /// The nodes that are in one of these states, according to SWIM.
     pub(crate) fn nodes_in(&self, states: &[MemberState]) -> BTreeSet<NodeId> {
         let members = self.membership.members().into_iter();

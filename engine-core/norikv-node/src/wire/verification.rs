@@ -1,7 +1,7 @@
 //! The messages with which replicas are compared. They need cluster version 6.
 
 use bytes::Bytes;
-use norikv_protocol::{ReplicaComparison, Unchecked};
+use norikv_protocol::{Divergence, ReplicaComparison, Unchecked};
 use norikv_types::{GroupId, LogIndex, NodeId, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -37,4 +37,21 @@ pub(crate) enum VerifyBody {
         pass_began: Option<WallMs>,
         comparison: ReplicaComparison,
     },
+    /// From a replica that knows of a difference to the others, which may have missed the verdict.
+    Remind(Finding),
+}
+
+/// All differences that are known lie in the stored keys `from..to`. This is also a stored format.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Finding {
+    pub(crate) divergence: Divergence,
+    pub(crate) from: Bytes,
+    pub(crate) to: End,
+}
+
+/// The end of a range of stored keys.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum End {
+    Before(Bytes),
+    OfGroup,
 }

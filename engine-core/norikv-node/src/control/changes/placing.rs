@@ -11,7 +11,7 @@ use core::cmp::Reverse;
 use norikv_protocol::MemberState;
 use norikv_types::{GroupId, NodeId, Threshold};
 
-use super::{Changes, FOREVER, Step, next_step, waiting_move};
+use super::{Changes, FOREVER, Step, divergent, next_step, waiting_move};
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
@@ -137,22 +137,18 @@ impl Changes {
             let next = voters.find(can_lead);
             return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }
-        // A move could erase the only right copy. A group that lacks a replica must still get one.
-        let voters = configuration.voters();
-        if cx.divergent_groups.contains(&replica.id)
-            && configuration.members().len() == voters.len()
-            && voters.len() >= plan.len()
-            && voters.iter().all(|node| liveness.is_live(cx, *node))
-        {
-            return Step::Done;
-        }
         if waiting_move(cx, liveness, map, replica).is_some() {
             return Step::Done;
         }
-        let members = configuration.members().into_iter();
-        let extra = members.filter(|node| !plan.contains(node) && *node != own);
-        let extra: Vec<NodeId> = extra.collect();
-        match next_step(cx, liveness, replica, plan, &extra) {
+        let step_towards = |holders: &[NodeId]| {
+            let members = configuration.members().into_iter();
+            let extra = members.filter(|node| !holders.contains(node) && *node != own);
+            next_step(cx, liveness, replica, holders, &Vec::from_iter(extra))
+        };
+        if cx.divergent_groups.contains(&replica.id) {
+            return step_towards(&divergent::holders(cx, liveness, map, configuration, plan));
+        }
+        match step_towards(plan) {
             Step::Done => {}
             step => return step,
         }

@@ -4,14 +4,18 @@
 //! shrinks, only by a comparison of all members that continues where the last one ended. So a lost
 //! message can make a replica repeat work or keep an alert, but never skip keys or drop an alert. Every
 //! replica keeps a ledger, so the next leader continues the pass. One that has missed a part of the pass
-//! takes the leader's word for it.
+//! takes the leader's word for it, and one that has missed a finding takes any other replica's.
 
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_protocol::{Divergence, ReplicaComparison};
-use norikv_types::{GroupId, WallMs};
+use norikv_types::{GroupId, NodeId, WallMs};
 use serde::{Deserialize, Serialize};
+
+use crate::wire::{End, Finding};
 
 /// This is a stored format: see `docs/formats/state.md`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,21 +36,6 @@ enum Pass {
     Complete {
         began: WallMs,
     },
-}
-
-/// All differences that are known lie in the stored keys `from..to`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Finding {
-    divergence: Divergence,
-    from: Bytes,
-    to: End,
-}
-
-/// The end of a range of stored keys.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-enum End {
-    Before(Bytes),
-    OfGroup,
 }
 
 impl Ledger {
@@ -105,10 +94,20 @@ impl Ledger {
         self.finding.as_ref().map(|finding| &finding.divergence)
     }
 
-    fn widen_finding(&mut self, divergence: Divergence, from: &Bytes, end: &End) {
+    pub(super) const fn finding(&self) -> Option<&Finding> {
+        self.finding.as_ref()
+    }
+
+    /// Adopts another replica's finding, unless this one has its own.
+    pub(super) fn adopt(&mut self, finding: Finding) {
+        self.finding.get_or_insert(finding);
+    }
+
+    fn widen_finding(&mut self, mut divergence: Divergence, from: &Bytes, end: &End) {
         let (mut from, mut to) = (from.clone(), end.clone());
         if let Some(earlier) = self.finding.take() {
             (from, to) = (from.min(earlier.from), to.max(earlier.to));
+            divergence.copies = refine(&divergence.copies, &earlier.divergence.copies);
         }
         self.finding = Some(Finding {
             divergence,
@@ -143,6 +142,25 @@ impl Ledger {
         };
         matches!(self.pass, Pass::Complete { .. })
     }
+}
+
+/// Splits the `latest` sets of equal replicas where an `earlier` piece has told them apart. A node that missed
+/// that piece belongs to no part for certain, so a split leaves it out.
+fn refine(latest: &[Vec<NodeId>], earlier: &[Vec<NodeId>]) -> Vec<Vec<NodeId>> {
+    let split = |set: &Vec<NodeId>| {
+        let mut parts = BTreeMap::<usize, Vec<NodeId>>::new();
+        for node in set {
+            if let Some(part) = earlier.iter().position(|nodes| nodes.contains(node)) {
+                parts.entry(part).or_default().push(*node);
+            }
+        }
+        if parts.len() > 1 {
+            Vec::from_iter(parts.into_values())
+        } else {
+            Vec::from([set.clone()])
+        }
+    };
+    latest.iter().flat_map(split).collect()
 }
 
 fn covers(from: &Bytes, end: &End, key: &Bytes) -> bool {

@@ -19,8 +19,10 @@ pub(super) async fn run(client: &Client, args: &Rebuild, output: Output) -> Resu
     // The replicas of an interrupted rebuild are frozen, and cannot be compared.
     let survey = Survey::take(client).await?;
     check_source(&survey, GroupId(group), source)?;
-    if survey.is_rebuilding(GroupId(group)) {
-        output::note(format!("{name}: an earlier rebuild has not ended"));
+    if survey.is_rebuilding(GroupId(group)) && !ends_soon(client, GroupId(group)).await? {
+        output::note(format!(
+            "{name}: an earlier rebuild has not ended. A new one overrides it, also if that one chose another node"
+        ));
     } else {
         let before = verify(client, group).await?;
         if before.state == State::Equal {
@@ -44,8 +46,20 @@ pub(super) async fn run(client: &Client, args: &Rebuild, output: Output) -> Resu
         .await
         .context("the rebuild continues in the background; run `norikv cluster verify` later")?;
     let after = verify(client, group).await?;
-    let success = format!("all replicas now equal that of node {source}");
+    let success = format!("the rebuild from node {source} has ended, and all replicas are equal");
     conclude(&after, &success, output)
+}
+
+/// Waits briefly for a rebuild that has not ended. It may be another operator's, and still running.
+async fn ends_soon(client: &Client, group: GroupId) -> Result<bool> {
+    let began = Instant::now();
+    while began.elapsed() < EARLIER_REBUILD_WAIT {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if !Survey::take(client).await?.is_rebuilding(group) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 async fn verify(client: &Client, group: u32) -> Result<GroupReport> {
@@ -119,3 +133,4 @@ fn conclude(report: &GroupReport, success: &str, output: Output) -> Result<ExitC
 }
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const EARLIER_REBUILD_WAIT: Duration = Duration::from_secs(5);

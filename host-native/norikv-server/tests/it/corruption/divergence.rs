@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
+use std::time::Duration;
 
 use norikv_types::GroupId;
 
@@ -163,6 +164,37 @@ fn replica_that_is_down_is_unchecked_and_stops_a_rebuild() {
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
+fn replica_that_was_down_learns_of_the_difference() {
+    let (stored, mut running) = wrong_majority();
+    drop(running.remove(0));
+    stored.until("cluster verify", "node 2 against node 3");
+    running.push(stored.nodes[0].restart());
+    // Node 1 was unchecked, so a new comparison would name it.
+    wait_for("the finding on node 1", || {
+        let status = http::get(&stored.nodes[0].http, "/meta/cluster")?.json();
+        status.to_string().contains("[[2],[3]]").then_some(())
+    });
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn overlapping_rebuild_does_not_override_the_first() {
+    let (stored, _running) = wrong_majority();
+    stored.until("cluster verify", "nodes 1, 2 against node 3");
+    wait_for("the start of a rebuild", || {
+        let (address, path) = (&stored.nodes[0].http, "/admin/groups/0/rebuild");
+        (http::ask(address, "POST", path, &[], br#"{"source":3}"#)?.status == 200).then_some(())
+    });
+    stored.run("cluster rebuild 0 --from 1 --yes");
+    stored.until(
+        "cluster verify",
+        "group 0 and the map: all replicas are equal",
+    );
+    assert_eq!(local_status(&stored.nodes[0], "ghost"), 404);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn groups_whose_nodes_hang_are_unchecked() {
     let (stored, running) = wrong_majority();
     for node in &running[1..] {
@@ -204,7 +236,7 @@ fn rebuild_of_the_map_gives_every_node_a_new_copy() {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn drain_keeps_the_only_right_copy_until_the_rebuild() {
-    let (stored, _running) = wrong_majority();
+    let (stored, mut running) = wrong_majority();
     stored.until("cluster verify", "nodes 1, 2 against node 3");
     let _joined = add_node(&stored, 142);
     stored.until("cluster drain 3", "is draining");
@@ -219,6 +251,13 @@ fn drain_keeps_the_only_right_copy_until_the_rebuild() {
     });
     stored.until("cluster status", "groups whose replicas differ do not move");
     assert!(holds("/groups/0/replica"));
+
+    // A voter that is down for a moment is no reason to move.
+    drop(running.remove(0));
+    stored.until("cluster verify", "the replica on node 1 is unchecked");
+    thread::sleep(Duration::from_secs(5));
+    running.push(stored.nodes[0].restart());
+    stored.until("cluster verify", "nodes 1, 2 against node 3");
 
     stored.until("cluster rebuild 0 --from 3 --yes", "group 0");
     wait_for("the move of the group", || {

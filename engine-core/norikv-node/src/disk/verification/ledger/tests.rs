@@ -85,6 +85,18 @@ fn finding_ends_only_when_all_its_keys_were_equal_on_all_members() {
     assert_eq!(ledger.divergence(), None);
 }
 
+#[test]
+fn nodes_that_differ_in_any_piece_are_not_reported_as_equal() {
+    let mut ledger = Ledger::default();
+    let mut comparison = ReplicaComparison::default();
+    comparison.next = Some(Bytes::from("f"));
+    comparison.copies = vec![vec![NodeId(1), NodeId(3)], vec![NodeId(2)]];
+    ledger.record(GroupId(4), WallMs(1_000), &Bytes::new(), &comparison);
+    record(&mut ledger, "f", "", Verdict::Different);
+    let copies = &ledger.divergence().unwrap().copies;
+    assert_eq!(*copies, [1, 2, 3].map(|node| vec![NodeId(node)]));
+}
+
 /// The example in `docs/formats/state.md`.
 #[test]
 fn stored_format_never_changes() {
