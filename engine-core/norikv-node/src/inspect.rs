@@ -59,7 +59,7 @@ fn describe(item: Item) -> FrameItem {
         Item::Sent { .. } => Notice("timestamp"),
         Item::LostEntries(_) => Notice("lost entries"),
         Item::Space(_) | Item::Size(_) => Notice("space"),
-        Item::Disk(_) => Notice("disk report"),
+        Item::Disk(_) | Item::Behind(_) => Notice("disk report"),
         Item::AskTerms(_) => Notice("ask for terms"),
         Item::Blocked { .. } => Notice("blocked"),
         Item::Pull(_) | Item::Changes(_) => Notice("changes"),

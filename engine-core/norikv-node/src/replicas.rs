@@ -15,15 +15,13 @@ mod skip;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
-use alloc::format;
 use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use nori_raft::{self as raft, Entries};
-use norikv_protocol::Failure;
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
 use self::announcements::Announcements;
 use self::corruption::Corruption;
@@ -44,7 +42,7 @@ use crate::group_map::GroupMap;
 use crate::host::{Stored, mark_missing_up_to};
 use crate::io::Output;
 use crate::wire::Item;
-use crate::{Beginning, Error, Event, Lane, PortError, Pressure};
+use crate::{Beginning, Error, Event, Lane, PortError};
 
 /// The replicas on this node.
 #[derive(Debug)]
@@ -62,8 +60,6 @@ pub(crate) struct LocalReplicas {
     unflushed_bytes: u64,
     /// A flush was requested, and none has completed since.
     flush_requested: bool,
-    /// Since when the storage has not been able to apply writes.
-    stalled_since: Option<Mono>,
     skips: Skips,
     holds: Holds,
     corruption: Corruption,
@@ -102,7 +98,6 @@ impl LocalReplicas {
             leader_hints: BTreeMap::new(),
             unflushed_bytes: 0,
             flush_requested: false,
-            stalled_since: None,
             skips: Skips::default(),
             holds: Holds::default(),
             corruption: Corruption::default(),
@@ -530,11 +525,6 @@ impl LocalReplicas {
         };
     }
 
-    pub(crate) fn set_pressure(&mut self, now: Mono, pressure: Pressure) {
-        self.stalled_since =
-            (pressure == Pressure::Stop).then(|| self.stalled_since.unwrap_or(now));
-    }
-
     pub(crate) fn get_mut(&mut self, group: GroupId) -> Option<&mut LocalReplica> {
         self.by_group.get_mut(group).map(Box::as_mut)
     }
@@ -623,28 +613,6 @@ impl LocalReplicas {
         let offset = |replica: &LocalReplica| Offset::of(replica.time, &cx.clocks, cx.now);
         self.get(group).map(offset).unwrap_or_default()
     }
-
-    /// Refuses a write if the leader's storage has fallen behind.
-    pub(crate) fn check_storage(&self, cx: &Context, group: GroupId) -> Result<(), Failure> {
-        // A short stall is only latency, to which admission control adapts.
-        if self
-            .stalled_since
-            .is_some_and(|since| cx.now.since(since) >= STALL_MAX)
-        {
-            let message = "the leader's storage is overloaded; slow down";
-            return Err(Failure::refused(ErrorKind::Overloaded, message));
-        }
-        let replica = self.get(group);
-        let bytes = replica.map_or(0, LocalReplica::unapplied_bytes);
-        if bytes > cx.config.raft.uncommitted_bytes_max {
-            let message = format!(
-                "{} MiB of writes to {group} are waiting for the leader's storage; slow down",
-                bytes >> 20
-            );
-            return Err(Failure::refused(ErrorKind::Overloaded, message));
-        }
-        Ok(())
-    }
 }
 
 /// The state of a replica without history. It is not marked as fresh, because it must not vote at
@@ -661,6 +629,3 @@ fn insert_sorted(groups: &mut VecDeque<GroupId>, group: GroupId) {
         groups.insert(place, group);
     }
 }
-
-/// How long the storage may stall before writes are rejected.
-const STALL_MAX: Duration = Duration::from_secs(2);

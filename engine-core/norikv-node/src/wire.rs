@@ -150,6 +150,8 @@ pub(crate) enum Item {
     AwaitsCommit(AwaitsCommit),
     /// The response to `AwaitsCommit`. There may be several, or none.
     Committed(Committed),
+    /// Whether the sender's storage is behind with flushes or compactions.
+    Behind(bool),
 }
 
 impl Item {
@@ -162,7 +164,7 @@ impl Item {
     /// The number of [`Item::Terms`].
     pub(crate) const TERMS: u16 = 25;
     /// How many kinds of items there are.
-    pub(crate) const COUNT: u16 = 33;
+    pub(crate) const COUNT: u16 = 34;
 }
 
 /// Names a round in which a node asks for its peers' terms.

@@ -57,3 +57,5 @@ pub const VERIFICATION: u16 = 6;
 pub const HISTORY_IN_SNAPSHOTS: u16 = 6;
 /// A leader tells a follower with watches at once that entries are committed.
 pub const COMMIT_ANNOUNCEMENTS: u16 = 6;
+/// A node tells its peers while its storage is behind, so that they pace large writes.
+pub const PRESSURE_REPORTS: u16 = 6;

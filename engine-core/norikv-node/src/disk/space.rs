@@ -16,7 +16,7 @@ use crate::base::volumes::Volume;
 use crate::command::{Command, Operation, Purpose};
 use crate::membership::liveness::Liveness;
 use crate::replicas::{LocalReplica, LocalReplicas};
-use crate::wire::{Item, SpaceReport};
+use crate::wire::{GroupSize, Item, SpaceReport};
 
 /// What a write would do to the stored data. See [`Query::Growth`](crate::ports::Query::Growth).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -103,6 +103,13 @@ pub(crate) fn handle_report(
         spent_bytes,
     };
     cx.volumes.by_node.insert(node, volume);
+}
+
+/// Takes a leader's announcement of its group's size.
+pub(crate) fn handle_size(cx: &mut Context, size: GroupSize) {
+    if cx.has_group(size.group) {
+        cx.volumes.note_announced(size);
+    }
 }
 
 /// Reports to a new peer. Its own last report is void: it may now run a release that sends none.

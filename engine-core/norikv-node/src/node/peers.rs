@@ -134,8 +134,8 @@ impl Node {
             Item::Space(report) => space::handle_report(cx, replicas, from, report),
             Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
             Item::Disk(report) => self.liveness.handle_disk_report(cx.now, from, report),
-            Item::Size(size) if cx.has_group(size.group) => cx.volumes.note_announced(size),
-            Item::Size(_) => {}
+            Item::Behind(is_behind) => self.requests.handle_behind(cx.now, from, is_behind),
+            Item::Size(size) => space::handle_size(cx, size),
             Item::AskTerms(id) => term_rounds::send_report(cx, replicas, from, id),
             Item::Terms(id, terms) => self.term_rounds.handle_report(from, id, terms),
             Item::Pull(pull) => self.watches.handle_pull(cx, replicas, from, pull),

@@ -158,7 +158,7 @@ impl LocalReplica {
     }
 
     /// Bytes of the entries that it accepted as the leader and has not applied yet.
-    pub(super) fn unapplied_bytes(&self) -> u64 {
+    pub(crate) fn unapplied_bytes(&self) -> u64 {
         let led_since = self.bookkeeping.as_ref().map(|own| own.led_since);
         let from = self.applied.index.max(led_since.unwrap_or_default());
         self.retention.bytes_after(from)

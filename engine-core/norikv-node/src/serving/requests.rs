@@ -106,6 +106,8 @@ pub(crate) struct Requests {
     turns: TurnQueues,
     pub(crate) write_pauses: WritePauses,
     deferred: VecDeque<Deferred>,
+    /// Each joins `deferred` at its time.
+    delayed: BTreeMap<(Mono, PendingId), Deferred>,
 }
 
 /// An action that waits until the current one has ended. One release may wake a long chain of
@@ -117,6 +119,17 @@ struct Deferred {
     stage: Stage,
     retries: u32,
     action: Action,
+}
+
+impl Deferred {
+    const fn new(id: PendingId, pending: &PendingRequest, action: Action) -> Self {
+        Self {
+            id,
+            stage: pending.stage,
+            retries: pending.retries,
+            action,
+        }
+    }
 }
 
 /// A request that a module wants to be started.
@@ -172,13 +185,14 @@ impl Requests {
     /// Runs a request from `action` on, once the current action has ended.
     pub(crate) fn defer(&mut self, id: PendingId, action: Action) {
         if let Some(pending) = self.table.get(id) {
-            self.deferred.push_back(Deferred {
-                id,
-                stage: pending.stage,
-                retries: pending.retries,
-                action,
-            });
+            self.deferred.push_back(Deferred::new(id, pending, action));
         }
+    }
+
+    /// Like [`Self::defer`], but not before `at`.
+    fn defer_until(&mut self, at: Mono, id: PendingId, action: Action) {
+        let deferred = Deferred::new(id, &self.table[id], action);
+        self.delayed.insert((at, id), deferred);
     }
 
     pub(crate) fn pop_deferred(&mut self) -> Option<(PendingId, Action)> {
@@ -221,6 +235,7 @@ impl Requests {
             self.table.poll_timeout(),
             self.write_pauses.poll_timeout(),
             self.turns.poll_timeout(),
+            self.delayed.first_key_value().map(|((at, _), _)| *at),
         ];
         timeouts.into_iter().flatten().min()
     }
@@ -498,8 +513,13 @@ impl Requests {
         self.table.set_timer(at, id);
     }
 
-    /// Ends the pauses and turns that have reached their limit, and frees the memory of a burst.
+    /// Ends the delays, pauses and turns that have reached their limit, and frees the memory of a burst.
     pub(crate) fn handle_timeout(&mut self, cx: &Context) {
+        while let Some(first) = self.delayed.first_entry()
+            && first.key().0 <= cx.now
+        {
+            self.deferred.push_back(first.remove());
+        }
         self.end_long_pauses(cx);
         self.expire_turns(cx.now);
         self.deferred.shrink_to(0);

@@ -295,7 +295,7 @@ impl Coordinator {
                 // The client need not wait for the delivery. Each written key stays locked until its
                 // participant has applied the write, so no later read can miss it.
                 self.deliver(env, id, record);
-                reply
+                return attempt.respond(env, reply);
             }
             // The `Commit` may yet be applied, so the locks must stay. Recovery resolves them.
             Progress::Unknown => Action::RetryIfSafe("the commit got no response"),

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use norikv_node::io::Input;
-use norikv_node::{Lane, RequestId};
-use norikv_protocol::{Call, Consistency, Execute, Get, Scan, Txn, TxnStep};
+use norikv_node::{Lane, Pressure, RequestId};
+use norikv_protocol::{Answer, Call, Consistency, Execute, Get, Scan, Test, Txn, TxnStep};
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term};
 
 use crate::cluster::{Cluster, put};
@@ -251,6 +251,126 @@ fn scans_that_wait_for_a_leader_leave_memory_for_stale_scans() {
     cluster.run_for(3 * SECOND);
     let stale = cluster.begin_for("app", FIRST, scan("none", Consistency::StaleOk), 3 * SECOND);
     cluster.finish(stale).unwrap();
+}
+
+/// Three nodes whose gates hold nothing back. Also returns the leader of group 0, and a follower.
+fn wide_cluster(version: u16) -> (Cluster, NodeId, NodeId) {
+    let cluster = cluster(3, 1, |config| {
+        config.version_max = version;
+        config.limits.admission_bytes_min = 64 << 20;
+    });
+    let leader = cluster.leader(GroupId(0)).unwrap();
+    (cluster, leader, NodeId(leader.0 % 3 + 1))
+}
+
+/// Sends twelve puts of 1 MiB and a small one, and lets `meanwhile` run twice per second for their timeout.
+/// Returns how many were rejected.
+fn rejected_of_burst(cluster: &mut Cluster, at: NodeId, meanwhile: impl Fn(&mut Cluster)) -> usize {
+    meanwhile(cluster);
+    cluster.run_for(SECOND / 10);
+    let large = put(&key(0, 0), &"x".repeat(1 << 20));
+    let burst = [(); 12].map(|()| cluster.begin_for("bulk", at, large.clone(), 4 * SECOND));
+    let small = cluster.begin_for("bulk", at, put(&key(0, 1), "x"), SECOND / 10);
+    cluster.finish(small).unwrap();
+    for _ in 0..8 {
+        cluster.run_for(SECOND / 2);
+        meanwhile(cluster);
+    }
+    let failures = burst
+        .into_iter()
+        .filter_map(|request| cluster.finish(request).err());
+    let verdicts = Vec::from_iter(failures.map(|failure| (failure.kind, failure.applied)));
+    assert!(
+        verdicts
+            .iter()
+            .all(|verdict| *verdict == (ErrorKind::Overloaded, Applied::No)),
+        "{verdicts:?}"
+    );
+    verdicts.len()
+}
+
+fn sample_disk(node: NodeId) -> impl Fn(&mut Cluster) {
+    move |cluster| cluster.input(node, Input::DiskWait(Duration::ZERO))
+}
+
+#[test]
+fn large_writes_are_paced_while_any_replica_is_behind() {
+    let (mut cluster, leader, follower) = wide_cluster(6);
+    for behind in [leader, follower] {
+        cluster.input(behind, Input::Pressure(Pressure::Slow));
+        // At most 2 MiB per second pass, for three quarters of the timeout.
+        let rejected = rejected_of_burst(&mut cluster, leader, sample_disk(behind));
+        assert!((5..9).contains(&rejected), "{rejected}");
+        cluster.input(behind, Input::Pressure(Pressure::None));
+        assert_eq!(
+            rejected_of_burst(&mut cluster, leader, sample_disk(behind)),
+            0
+        );
+    }
+}
+
+#[test]
+fn follower_that_stays_behind_stops_slowing_its_leader() {
+    let (mut cluster, leader, follower) = wide_cluster(6);
+    cluster.input(follower, Input::Pressure(Pressure::Stop));
+    sample_disk(follower)(&mut cluster);
+    cluster.run_for(40 * SECOND);
+    assert_eq!(
+        rejected_of_burst(&mut cluster, leader, sample_disk(follower)),
+        0
+    );
+}
+
+#[test]
+fn follower_reports_no_pressure_before_cluster_version_6() {
+    let (mut cluster, leader, follower) = wide_cluster(5);
+    cluster.input(follower, Input::Pressure(Pressure::Slow));
+    assert_eq!(
+        rejected_of_burst(&mut cluster, leader, sample_disk(follower)),
+        0
+    );
+}
+
+#[test]
+fn optimistic_clients_that_retry_at_once_do_not_waste_a_hot_key() {
+    let [alone, racing] = [1, 30].map(commits_of_optimistic_clients);
+    assert!(racing >= alone * 3 / 4, "{racing} against {alone}");
+}
+
+/// For two seconds, each client reads a counter, and increments it and a key of another group if it
+/// is unchanged.
+fn commits_of_optimistic_clients(clients: u64) -> u64 {
+    let mut cluster = cluster(3, 5, |_| {});
+    cluster.delay_max = Duration::from_micros(200);
+    let (counter, other) = (key(1, 0), key(4, 0));
+    cluster.put(FIRST, &counter, "0");
+    let get = Call::Get(Get::new(counter.clone().into(), Consistency::Linearizable));
+    let begin = |cluster: &mut Cluster, client: u64, call| {
+        cluster.begin(NodeId(client % 3 + 1), call, 5 * SECOND)
+    };
+    let mut running =
+        Vec::from_iter((0..clients).map(|client| begin(&mut cluster, client, get.clone())));
+    let (end, mut commits) = (cluster.now + 2 * SECOND, 0);
+    while cluster.now < end {
+        cluster.step();
+        for (client, request) in (0..).zip(&mut running) {
+            let next = match cluster.replies.remove(request).map(|(_, result)| result) {
+                None => continue,
+                Some(Ok(Answer::Value { value, .. })) => {
+                    let steps = [&counter, &other].map(|key| TxnStep::increment(key.clone(), 1));
+                    let txn = Txn::new(steps.into()).when(counter.clone(), Test::Value(value));
+                    Call::Execute(Execute::new(txn))
+                }
+                Some(Ok(Answer::Executed(executed))) => {
+                    commits += u64::from(executed.succeeded);
+                    get.clone()
+                }
+                Some(other) => panic!("{other:?}"),
+            };
+            *request = begin(&mut cluster, client, next);
+        }
+    }
+    commits
 }
 
 fn terms(cluster: &Cluster) -> Vec<Term> {

@@ -5,6 +5,8 @@
 //! | `gate` | the work in progress at each leader |
 //! | `memory` | the memory of responses |
 //! | `contention` | the transactions that wait for one key |
+//! | `conflicts` | the retries of clients that race for one key |
+//! | `storage` | the writes to a replica whose storage is behind |
 //! | `load` | the number of requests, and what is sent over a full link |
 //!
 //! The gates keep the excess of an overload in one queue, where it can still be rejected.
@@ -18,14 +20,16 @@
 //!              └───── it has waited too long ──► rejected
 //! ```
 //!
-//! **Invariant: a request is admitted at most once, and only before that can it be rejected here.** So
+//! **Invariant: a request is admitted at most once, and only before that can a gate reject it.** So
 //! a rejected request was not applied. Peers' requests and the node's own work need no admission.
 
+mod conflicts;
 mod contention;
 mod fair_queue;
 mod gate;
 mod load;
 pub(super) mod memory;
+mod storage;
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -37,9 +41,11 @@ use norikv_placement::Tenant;
 use norikv_protocol::{Failure, Source};
 use norikv_types::{ErrorKind, Mono, NodeId};
 
+use self::conflicts::LostRaces;
 use self::contention::RecentRejections;
 use self::gate::{Class, Gate, Slot, request_bytes};
 use self::memory::Memory;
+use self::storage::StorageLoad;
 use super::pending::{Client, Stage};
 use super::{Action, Requests};
 use crate::RequestId;
@@ -57,6 +63,8 @@ pub(super) struct Admission {
     total_queued_bytes: u64,
     memory: Memory,
     rejections: RecentRejections,
+    lost_races: LostRaces,
+    storage: StorageLoad,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -143,7 +143,10 @@ impl Requests {
         let command = match &pending.work {
             Work::Write { command, .. } => command,
             // Each participant checks its space when it is prepared.
-            Work::Coordinate { .. } => return Action::Coordinate,
+            Work::Coordinate { .. } => {
+                let waits = self.pace_large_write(cx, replicas, id).break_value();
+                return waits.unwrap_or(Action::Coordinate);
+            }
             _ => unreachable!("no other work is a write"),
         };
         let replica = replicas.get(pending.group).expect("it leads");
@@ -295,13 +298,11 @@ impl Requests {
 
     /// Gives a write the group's time as its timestamp, and proposes it.
     fn propose(&mut self, cx: &mut Context, replicas: &mut LocalReplicas, id: PendingId) -> Action {
+        if let Break(action) = self.admit_to_log(cx, replicas, id) {
+            return action;
+        }
         let pending = &mut self.table[id];
         let group = pending.group;
-        if let Err(failure) = replicas.check_storage(cx, group)
-            && !pending.work.is_essential(group)
-        {
-            return Action::Finish(Err(failure));
-        }
         let time = replicas.time_of(cx, group);
         let replica = replicas.get_mut(group).expect("it leads");
         let since = pending.key_since(cx, replica);

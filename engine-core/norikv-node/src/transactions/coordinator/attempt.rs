@@ -51,7 +51,8 @@ pub(super) struct Attempt {
     /// The timeout of a round that does not wait for locks.
     round_timeout: Duration,
     rounds: Rounds,
-    has_met_conflict: bool,
+    /// The participant in which a prepare first met a lock.
+    conflict_in: Option<GroupId>,
     /// The client's command, and the values that the prepares have read.
     held_bytes: u64,
     phase: Phase,
@@ -71,6 +72,7 @@ enum Phase {
     Committing {
         /// The client's result, if the commit succeeds.
         outcome: Outcome,
+        has_lost_race: bool,
         record: CommitRecord,
     },
 }
@@ -121,7 +123,7 @@ impl Attempt {
             // Usually only a group without a leader takes this long. Retries allow for slow ones.
             round_timeout: env.cx.config.raft.election_timeout_max * (2 << pending.retries.min(5)),
             rounds,
-            has_met_conflict: false,
+            conflict_in: None,
             held_bytes: command.len() as u64,
             phase: Phase::Probing { outstanding: 0 },
         };
@@ -180,7 +182,8 @@ impl Attempt {
                     self.handle_prepared(env, group, *reading, bytes_max)
                 }
                 Response::Conflict => {
-                    if !core::mem::replace(&mut self.has_met_conflict, true) {
+                    if self.conflict_in.is_none() {
+                        self.conflict_in = Some(group);
                         env.cx.metrics.transaction_conflicts.add(1);
                     }
                     if round.waits {
@@ -214,6 +217,23 @@ impl Attempt {
     pub(super) fn resume_request(self, env: &mut Env<'_>, action: Action) {
         if self.is_awaited(env) {
             env.requests.defer(self.request, action);
+        }
+    }
+
+    /// Ends a committed attempt. The client gets the `reply`, if it still waits.
+    pub(super) fn respond(self, env: &mut Env<'_>, reply: Action) {
+        if let Phase::Committing {
+            has_lost_race: true,
+            ..
+        } = self.phase
+            && let Some(group) = self.conflict_in
+            && self.is_awaited(env)
+        {
+            let key = self.plan.first_key_in(group);
+            env.requests
+                .report_lost_race(env.cx, self.request, key, reply);
+        } else {
+            self.resume_request(env, reply);
         }
     }
 
@@ -376,6 +396,7 @@ impl Attempt {
     fn send_commit(&mut self, env: &mut Env<'_>, id: AttemptId) -> Progress {
         let Evaluation {
             outcome,
+            has_lost_race,
             coordinator_writes,
             record,
         } = match self.plan.evaluate(env.cx) {
@@ -402,7 +423,11 @@ impl Attempt {
         self.send_once(env, self.plan.coordinator_group(), commit, deadline);
         env.requests
             .wait_in(self.request, Stage::Committing(self.task));
-        self.phase = Phase::Committing { outcome, record };
+        self.phase = Phase::Committing {
+            outcome,
+            has_lost_race,
+            record,
+        };
         Progress::Waiting
     }
 
@@ -417,7 +442,10 @@ impl Attempt {
             self.plan.coordinator_group(),
             "all prepares have returned"
         );
-        let Phase::Committing { outcome, record } = &mut self.phase else {
+        let Phase::Committing {
+            outcome, record, ..
+        } = &mut self.phase
+        else {
             unreachable!("the caller has matched the phase");
         };
         match result {

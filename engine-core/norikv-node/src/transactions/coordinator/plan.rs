@@ -49,6 +49,8 @@ pub(super) struct Participant {
 pub(super) struct Evaluation {
     /// The client's result. Its expiry times are in the coordinator group's time.
     pub(super) outcome: Outcome,
+    /// A comparison has failed, and the client will probably read the keys again and retry.
+    pub(super) has_lost_race: bool,
     pub(super) coordinator_writes: Writes,
     pub(super) record: CommitRecord,
 }
@@ -124,6 +126,7 @@ impl Plan {
     pub(super) fn evaluate(&self, cx: &Context) -> Result<Evaluation, PortError> {
         let locked = LockedValues { cx, plan: self };
         let mut verdict = self.txn.evaluate(&locked)?;
+        let has_failed = verdict.as_ref().is_ok_and(|effect| !effect.succeeded);
         let mut writes = alloc::vec![Writes::new(); self.participants.len()];
         if let Ok(effect) = &mut verdict {
             // The coordinator group stores the result, and translates all of its expiry times alike
@@ -163,9 +166,27 @@ impl Plan {
         let outcome = Outcome::of_txn(self.dialect, &self.txn, verdict, Version::default());
         Ok(Evaluation {
             outcome,
+            has_lost_race: has_failed && self.is_optimistic(),
             coordinator_writes,
             record,
         })
+    }
+
+    /// The first key of the transaction in `group`.
+    pub(super) fn first_key_in(&self, group: GroupId) -> &Bytes {
+        &self.participants[self.position_of(group)].keys[0].key
+    }
+
+    /// Whether it checks that keys are unchanged, and otherwise does nothing.
+    fn is_optimistic(&self) -> bool {
+        let is_unchanged = |test: &Test| {
+            matches!(
+                test,
+                Test::Version(_) | Test::Value(_) | Test::AbsentSince(_)
+            )
+        };
+        let mut tests = self.txn.compares.iter().map(|comparison| &comparison.test);
+        self.txn.otherwise.is_empty() && tests.any(is_unchanged)
     }
 
     fn readings(&self) -> impl Iterator<Item = &Reading> {
