@@ -2,11 +2,11 @@
 //!
 //! The requests are plain HTTP, since the retries of a client would hide a lost frame. A lost frame shows as a
 //! request that times out while the cluster has nothing else to do. A slow machine may also fail a request
-//! behind the rest of its burst, or by an election. So one is repeated only while others still succeed.
+//! behind the rest of its burst. So one is repeated only while others still succeed.
 
 use std::sync::Mutex;
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use serde_json::{Value, json};
 
@@ -15,6 +15,23 @@ use crate::http::{self, Reply};
 
 const MIB: usize = 1 << 20;
 const TIMEOUT: Duration = Duration::from_secs(25);
+
+/// A cluster whose nodes wait long for each other. Otherwise a starved leader would seem dead: its peers
+/// would forward their requests again, and ignore the many megabytes of responses that are on their way.
+fn cluster_with_long_election_timeout() -> Cluster {
+    let cluster = Cluster::start();
+    let files = Vec::from_iter((cluster.nodes.iter()).map(|node| node.folder.join("norikv.toml")));
+    let folder = cluster.stop();
+    for file in files {
+        let text = fs::read_to_string(&file).unwrap();
+        fs::write(
+            file,
+            text + "\n[tuning]\nelection_timeout_ms = [5000, 8000]\n",
+        )
+        .unwrap();
+    }
+    Cluster::start_with(folder, &[])
+}
 
 fn ask(node: &str, method: &str, path: &str, body: &[u8]) -> Reply {
     static LAST_SUCCESS: Mutex<Option<Instant>> = Mutex::new(None);
@@ -69,7 +86,7 @@ fn at_once(count: usize, call: impl Fn(usize) + Sync) {
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn largest_requests_and_answers_pass_every_node() {
-    let cluster = Cluster::start();
+    let cluster = cluster_with_long_election_timeout();
     let value = "v".repeat(MIB);
     for node in cluster.nodes.iter().map(|node| &*node.http) {
         at_once(9, |nth| {
