@@ -59,9 +59,7 @@ use self::invitations::Invitations;
 use self::origins::OriginCopy;
 use self::rejoin::Rejoin;
 use self::removal::Draining;
-pub(crate) use self::removal::{
-    AfterDrain, answer_member_query, is_removed_at, notify_removed_candidate,
-};
+pub(crate) use self::removal::{AfterDrain, handle_query, is_removed_at, notify_removed_candidate};
 pub(crate) use self::rollback::{handle_lost_entries, report_lost_entries};
 use crate::base::context::Context;
 #[cfg(feature = "mutants")]

@@ -121,9 +121,7 @@ impl Node {
             Item::Offer(offer) => self.snapshots.handle_offer(cx, replicas, from, offer),
             Item::NoExport(refusal) => self.snapshots.handle_no_export(cx, from, refusal),
             Item::Progress(it) => self.snapshots.handle_progress(cx, replicas, from, it),
-            Item::MemberQuery { group } => {
-                lifecycle::answer_member_query(cx, replicas, from, group);
-            }
+            Item::MemberQuery { group } => lifecycle::handle_query(cx, replicas, from, group),
             Item::Introduction { bytes, asks } => self
                 .bootstrap
                 .handle_reintroduction(cx, version, from, &bytes, asks),

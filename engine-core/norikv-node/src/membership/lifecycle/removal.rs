@@ -187,17 +187,12 @@ pub(crate) fn notify_removed_candidate(
         raft::Body::PreVote { .. } | raft::Body::Vote { .. }
     );
     if campaigns {
-        answer_member_query(cx, replicas, from, id);
+        handle_query(cx, replicas, from, id);
     }
 }
 
 /// Tells a node that it is not a member of a group, if that is certain.
-pub(crate) fn answer_member_query(
-    cx: &mut Context,
-    replicas: &LocalReplicas,
-    from: NodeId,
-    id: GroupId,
-) {
+pub(crate) fn handle_query(cx: &mut Context, replicas: &LocalReplicas, from: NodeId, id: GroupId) {
     let Some(replica) = replicas.get(id) else {
         return;
     };
