@@ -29,7 +29,7 @@ pub(crate) struct Planner {
     gone: BTreeMap<NodeId, Mono>,
     /// Members that do not answer at this moment. SWIM takes seconds to call them gone.
     silent: BTreeSet<NodeId>,
-    /// Members that held no replica in the last survey.
+    /// Members that held no replica in the last survey under the current map.
     empty: BTreeSet<NodeId>,
     /// The preference that was stored with the map when this node last read it.
     leaders: Leaders,
@@ -68,6 +68,8 @@ impl Planner {
     pub(crate) fn map_changed(&mut self) {
         self.cache = PlanCache::default();
         self.is_only_where_planned = false;
+        self.empty.clear();
+        self.survey.abandon();
     }
 
     /// Plans with the preference of the map that has this `revision` and this version in its group,

@@ -271,6 +271,33 @@ fn removed_node_is_drained_and_leaves_the_map() {
 }
 
 #[test]
+fn node_that_was_once_empty_stays_a_member_until_it_has_left_its_groups() {
+    let mut cluster = cluster(5, 1);
+    let (at, once_empty, other) = (NodeId(1), NodeId(4), NodeId(5));
+    let is_member = |cluster: &Cluster, node| map(cluster, at).member(node).is_some();
+    change(&mut cluster, at, MapChange::Drain(once_empty)).unwrap();
+    cluster.run_until(SOON * 2, "an empty node", |cluster| {
+        load(cluster, once_empty) == 0
+    });
+    // This removal takes a survey, which finds both nodes empty.
+    change(&mut cluster, at, MapChange::Remove(other)).unwrap();
+    cluster.run_until(SOON * 2, "a removal", |cluster| !is_member(cluster, other));
+    cluster.kill(other);
+    change(&mut cluster, at, MapChange::Restore(once_empty)).unwrap();
+    cluster.run_until(SOON * 2, "a share", |cluster| load(cluster, once_empty) > 0);
+    until_placed(&mut cluster);
+
+    change(&mut cluster, at, MapChange::Remove(once_empty)).unwrap();
+    cluster.run_until(SOON * 2, "the second removal", |cluster| {
+        !is_member(cluster, once_empty)
+    });
+    for group in (0..8).map(GroupId) {
+        let voters = holders(&cluster, group).map(|(voters, _)| voters);
+        assert_eq!(voters, Some([1, 2, 3].map(NodeId).into()), "{group}");
+    }
+}
+
+#[test]
 fn removed_node_that_returns_is_dismissed_and_refuses_calls() {
     for seed in 0..6 {
         let mut cluster = cluster(4, seed);

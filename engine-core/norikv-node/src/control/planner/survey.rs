@@ -1,7 +1,8 @@
 //! Collects the current members of all groups.
 //!
 //! **Invariant: a survey is used only if the leader of every group has answered** with a committed
-//! configuration.
+//! configuration, **and only while the map is the one with which it began**. Under another map, a node that
+//! held nothing may have become a voter, and dismissing it could cost a group its majority.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -16,24 +17,66 @@ use crate::membership::map::MapCopy;
 use crate::serving::requests::{Client, NewRequest};
 use crate::wire::Work;
 
-/// The answers so far; empty where no survey is under way.
 #[derive(Debug, Default)]
-pub(crate) struct Survey(BTreeMap<GroupId, Option<Vec<NodeId>>>);
+pub(super) enum Survey {
+    #[default]
+    Idle,
+    /// The members of the groups that have answered.
+    Collecting(BTreeMap<GroupId, Vec<NodeId>>, Outstanding),
+    /// A request has failed, or the map has changed. The next survey waits for the remaining answers, so that
+    /// it cannot take them for its own.
+    Abandoned(Outstanding),
+}
+
+/// The number of requests without a result.
+type Outstanding = usize;
+
+impl Survey {
+    pub(super) fn abandon(&mut self) {
+        if let Self::Collecting(_, outstanding) = *self {
+            *self = Self::Abandoned(outstanding);
+        }
+    }
+
+    /// Returns the members of all groups after the last answer.
+    fn record(
+        &mut self,
+        group: GroupId,
+        result: Result<Answer, Failure>,
+    ) -> Option<BTreeMap<GroupId, Vec<NodeId>>> {
+        *self = match (core::mem::take(self), result) {
+            (Self::Idle, _) => unreachable!("a survey outlives its requests"),
+            (Self::Collecting(mut members, outstanding), Ok(Answer::Replicas(replicas))) => {
+                members.insert(group, nodes_of(replicas));
+                if outstanding == 1 {
+                    return Some(members);
+                }
+                Self::Collecting(members, outstanding - 1)
+            }
+            (Self::Collecting(_, 1) | Self::Abandoned(1), _) => Self::Idle,
+            (Self::Collecting(_, outstanding) | Self::Abandoned(outstanding), _) => {
+                Self::Abandoned(outstanding - 1)
+            }
+        };
+        None
+    }
+}
 
 impl Planner {
     /// The requests of a new survey; none if one is under way.
     pub(crate) fn start_survey(&mut self, cx: &Context) -> Vec<NewRequest> {
-        if !self.survey.0.is_empty() {
+        if !matches!(self.survey, Survey::Idle) {
             return Vec::new();
         }
-        self.survey.0 = cx.all_groups().map(|group| (group, None)).collect();
         let deadline = cx.now + MAP_TIMEOUT;
         let ask = |group| NewRequest::new(group, Work::no_change(), Client::Survey, deadline);
-        cx.all_groups().map(ask).collect()
+        let requests = Vec::from_iter(cx.all_groups().map(ask));
+        self.survey = Survey::Collecting(BTreeMap::new(), requests.len());
+        requests
     }
 
-    /// Records a group's answer. Returns the members of all groups after the last one. A failure
-    /// ends the survey; the planner starts another later.
+    /// Records a group's answer. Returns the members of all groups after the last one. After a failure,
+    /// the planner starts another survey later.
     pub(crate) fn record_answer(
         &mut self,
         cx: &Context,
@@ -41,19 +84,7 @@ impl Planner {
         group: GroupId,
         result: Result<Answer, Failure>,
     ) -> Option<BTreeMap<GroupId, Vec<NodeId>>> {
-        let answers = &mut self.survey.0;
-        let Ok(Answer::Replicas(replicas)) = result else {
-            answers.clear();
-            return None;
-        };
-        *answers.get_mut(&group)? = Some(nodes_of(replicas));
-        if answers.values().any(Option::is_none) {
-            return None;
-        }
-        let answers = core::mem::take(answers).into_iter();
-        let members: BTreeMap<GroupId, Vec<NodeId>> = answers
-            .filter_map(|(group, nodes)| Some((group, nodes?)))
-            .collect();
+        let members = self.survey.record(group, result)?;
         let own = cx.config.id;
         let mut listing = members.iter().filter(|(_, nodes)| nodes.contains(&own));
         self.is_only_where_planned =
@@ -70,4 +101,16 @@ fn nodes_of(replicas: Replicas) -> Vec<NodeId> {
     nodes.sort_unstable();
     nodes.dedup();
     nodes
+}
+
+#[test]
+fn abandoned_survey_ends_without_a_result_after_its_last_answer() {
+    let answer = || Ok(Answer::Replicas(Replicas::default()));
+    let mut survey = Survey::Collecting(BTreeMap::new(), 3);
+    assert_eq!(survey.record(GroupId(0), answer()), None);
+    survey.abandon();
+    assert_eq!(survey.record(GroupId(1), answer()), None);
+    assert!(matches!(survey, Survey::Abandoned(1)));
+    assert_eq!(survey.record(GroupId(2), answer()), None);
+    assert!(matches!(survey, Survey::Idle));
 }
