@@ -31,7 +31,12 @@ pub(crate) struct Scripted {
 impl Scripted {
     /// A node that is connected to both peers. One that has joined has no replicas.
     pub(crate) fn new(role: FoundingRole) -> Self {
-        let config = config_of(LOCAL, role);
+        Self::with(role, |_| {})
+    }
+
+    pub(crate) fn with(role: FoundingRole, change: impl FnOnce(&mut NodeConfig)) -> Self {
+        let mut config = config_of(LOCAL, role);
+        change(&mut config);
         let groups = Node::groups_of(&config).unwrap().into_iter();
         let restored = groups.map(|group| (group, Stored::fresh())).collect();
         let now = Mono::from_nanos(1);

@@ -40,6 +40,8 @@ pub(super) struct Attempt {
     earlier_failures: u32,
     /// What is left to try before a snapshot. The last is the current one.
     remedies: Vec<Remedy>,
+    /// The live nodes that may have a replica. The most promising come last.
+    peers: Vec<NodeId>,
     coverage: Coverage,
     /// The holes that all remedies have left, if the coverage is complete.
     exhausted: Option<Vec<Hole>>,
@@ -111,12 +113,13 @@ impl Attempt {
     ) -> Self {
         // Narrowing scans the whole index, so the first attempt does without it.
         let mut remedies = Vec::from_iter((earlier_failures > 0).then_some(Remedy::Narrow));
+        let peers = live_peers(env, group, earlier_failures);
         if env.can_call_peers() {
             let copy_from = |source| Remedy::Copy {
                 source,
                 position: Bytes::new(),
             };
-            remedies.extend(live_peers(env, group).into_iter().map(copy_from));
+            remedies.extend(peers.iter().copied().map(copy_from));
         }
         let is_live = |node: &NodeId| env.liveness.is_live(env.cx, *node);
         let coverage = if earlier_failures < EXHAUSTIVE_AFTER {
@@ -137,6 +140,7 @@ impl Attempt {
             group,
             earlier_failures,
             remedies,
+            peers,
             coverage,
             exhausted: None,
             phase: Phase::Local,
@@ -239,6 +243,9 @@ impl Attempt {
     ) -> Progress {
         if result.is_err() && self.coverage == Coverage::Complete {
             self.coverage = Coverage::Partial;
+        }
+        if (result.as_ref()).is_ok_and(|peer| peer.activity == Activity::NoReplica) {
+            self.peers.retain(|peer| *peer != source);
         }
         // A blocked leader gains nothing by handing over to such a peer.
         let is_no_further = result.as_ref().is_ok_and(|peer| {
@@ -352,9 +359,9 @@ impl Attempt {
             return Progress::Ended(Outcome::Failed(RepairState::NoRoom));
         }
         // Each attempt asks the next peer, so one that cannot export does not stop the repair.
-        let peers = live_peers(env, group);
-        let turn = (self.earlier_failures as usize).checked_rem(peers.len());
-        let Some(&source) = turn.and_then(|turn| peers.iter().nth_back(turn)) else {
+        (self.peers).retain(|peer| env.liveness.is_live(env.cx, *peer));
+        let turn = (self.earlier_failures as usize).checked_rem(self.peers.len());
+        let Some(&source) = turn.and_then(|turn| self.peers.iter().nth_back(turn)) else {
             return Progress::Ended(Outcome::Failed(RepairState::NoSource));
         };
         // Without the hold, the applied index could pass the snapshot during the transfer.
@@ -378,11 +385,22 @@ impl Attempt {
 }
 
 /// The healthiest come last. A corrupt one may still have what is needed.
-fn live_peers(env: &Env<'_>, group: GroupId) -> Vec<NodeId> {
-    let mut peers = env.members(group);
+fn live_peers(env: &Env<'_>, group: GroupId, earlier_failures: u32) -> Vec<NodeId> {
+    let members = env.members(group);
+    // A suspended replica cannot read its configuration, and knows only the map's plan. That may have changed
+    // while the group had no majority to follow it, so any node may be a member.
+    let asks_all = env.replicas.is_suspended(group)
+        && earlier_failures >= EXHAUSTIVE_AFTER
+        && env.can_call_peers();
+    let mut peers = if asks_all {
+        env.map.nodes().to_vec()
+    } else {
+        members.clone()
+    };
     peers.retain(|node| *node != env.cx.config.id && env.liveness.is_live(env.cx, *node));
     peers.sort_by_key(|node| {
         (
+            members.contains(node),
             !env.liveness.is_slow(env.cx.now, *node),
             env.liveness.is_undamaged_peer(env.cx, *node),
         )

@@ -17,9 +17,9 @@
 //! **Invariant: no replica is further ahead than the one that discards.** So every entry has the same result
 //! everywhere:
 //!
-//! 1. The survey reaches every member that this node or any replica knows. One that does not respond fails
-//!    the command, since it may have an intact copy, or be further ahead. The exception is a node that is down
-//!    and that the operator is removing: its copy is given up.
+//! 1. The survey reaches every member that this node or any replica knows, or else all nodes. One that does not
+//!    respond fails the command, since it may have an intact copy, or be further ahead. The exception is a
+//!    node that is down and that the operator is removing: its copy is given up.
 //! 2. Every replica freezes, durably. It then applies nothing, even after a crash.
 //! 3. Every replica reports again. All are frozen for this discard, so none was added meanwhile, and their
 //!    applied indexes are final. The lost keys must still be those that the operator has confirmed.
@@ -215,13 +215,30 @@ impl Command {
     }
 
     /// Asks the members that this node knows, and those that their reports name. This node may have no
-    /// replica, or one with an old configuration.
+    /// replica, or one with an old configuration. If none of them knows a configuration, asks all nodes: the
+    /// map's plan may have changed while the group had no majority to follow it.
     fn ask_new_members(&mut self, env: &mut Env<'_>, calls: &mut Calls, step: &Step) {
         let reports = self.results.values().flatten().flatten();
         let named = reports.flat_map(|report| report.members.iter().copied());
-        for node in Vec::from_iter(named.chain(env.members(self.group))) {
-            if !self.results.contains_key(&node) {
-                self.ask(env.cx, calls, node, step.clone());
+        let members = Vec::from_iter(named.chain(env.members(self.group)));
+        self.ask_unasked(env.cx, calls, &members, step);
+
+        let may_know_configuration = |(node, result): (&NodeId, &Option<CallResult>)| match result {
+            None => env.liveness.is_live(env.cx, *node),
+            Some(Ok(report)) => {
+                report.activity != Activity::NoReplica && report.stored.state.can_start
+            }
+            Some(Err(_)) => false,
+        };
+        if !self.results.iter().any(may_know_configuration) {
+            self.ask_unasked(env.cx, calls, env.map.nodes(), step);
+        }
+    }
+
+    fn ask_unasked(&mut self, cx: &mut Context, calls: &mut Calls, nodes: &[NodeId], step: &Step) {
+        for node in nodes {
+            if !self.results.contains_key(node) {
+                self.ask(cx, calls, *node, step.clone());
             }
         }
     }

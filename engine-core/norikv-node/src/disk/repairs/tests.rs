@@ -7,6 +7,7 @@ use bytes::Bytes;
 use norikv_protocol::{Admin, Answer, CorruptionState};
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, Version};
 
+use crate::config::Suspension;
 use crate::io::{Input, Output};
 use crate::ports::repair::{Content, Hole, RangeCopy, Step, StoredState};
 use crate::ports::{Damage, RepairResponse};
@@ -120,6 +121,66 @@ fn source_that_repeats_its_copy_is_given_up() {
     assert_eq!(sources, [PEERS[1], PEERS[1], PEERS[0]]);
 }
 
+#[test]
+fn suspended_replica_looks_for_a_copy_beyond_the_plan() {
+    let mut node = suspended_and_planned_without(PEERS[1]);
+    for _ in 0..20 {
+        node.wait(50);
+        complete_steps(&mut node, &unreadable());
+        for (peer, id, _) in take_requests(&mut node) {
+            if peer == PEERS[1] {
+                return;
+            }
+            let (state, content) = (intact(), Content::None);
+            let stored = RepairResponse { state, content };
+            report(&mut node, peer, id, stored, Activity::NoReplica);
+        }
+    }
+    panic!("the node outside the plan was not asked");
+}
+
+#[test]
+fn survey_goes_beyond_the_plan_if_no_replica_knows_its_configuration() {
+    let mut node = suspended_and_planned_without(PEERS[1]);
+    node.call(Admin::ListCorruption { group: GROUP });
+    complete_steps(&mut node, &unreadable());
+    for (expected, state) in [(PEERS[0], unreadable()), (PEERS[1], intact())] {
+        let [(peer, id, _)] = take_requests(&mut node)[..] else {
+            panic!("{expected} was not asked");
+        };
+        assert_eq!(peer, expected);
+        respond(&mut node, peer, id, state, Content::None);
+    }
+    let Some(Ok(Answer::Corruption(corruption))) = node.reply() else {
+        panic!("{:?}", node.reply());
+    };
+    assert_eq!(corruption.state, CorruptionState::Repairing);
+}
+
+fn suspended_and_planned_without(absent: NodeId) -> Scripted {
+    Scripted::with(FoundingRole::Founder, |config| {
+        let suspension = Suspension {
+            oldest_snapshot: LogIndex(0),
+            applied: LogIndex(0),
+        };
+        config.unreadable_groups.insert(GROUP, suspension);
+        let plan = &mut config.map.as_mut().unwrap().groups[GROUP.0 as usize];
+        plan.replicas.retain(|node| *node != absent);
+    })
+}
+
+fn unreadable() -> StoredState {
+    StoredState {
+        applied: None,
+        discards: None,
+        can_start: false,
+        holes: vec![Hole {
+            range: range("a", "z"),
+            unchanged_since: LogIndex(0),
+        }],
+    }
+}
+
 fn intact() -> StoredState {
     StoredState {
         applied: Some(LogIndex(9)),
@@ -176,9 +237,20 @@ fn take_requests(node: &mut Scripted) -> Vec<(NodeId, CallId, Step)> {
 }
 
 fn respond(node: &mut Scripted, from: NodeId, id: CallId, state: StoredState, content: Content) {
+    let stored = RepairResponse { state, content };
+    report(node, from, id, stored, Activity::Applying);
+}
+
+fn report(
+    node: &mut Scripted,
+    from: NodeId,
+    id: CallId,
+    stored: RepairResponse,
+    activity: Activity,
+) {
     let result = Ok(ReplicaReport {
-        stored: RepairResponse { state, content },
-        activity: Activity::Applying,
+        stored,
+        activity,
         is_exhausted: false,
         members: Vec::new(),
         released: LogIndex(0),
