@@ -34,6 +34,7 @@
 //! | `mail` | delivers messages, to this node too, and numbers the storage's steps |
 //! | `ledger` | one replica's progress and findings |
 //! | `ledgers` | keeps and stores the ledgers of all local replicas |
+//! | `order` | keeps late verdicts out of the ledgers |
 //! | `reader` | a replica's part |
 //! | `verdict` | judges the replicas' reports |
 //! | `leader` | the leader's part |
@@ -46,6 +47,7 @@ mod leader;
 mod ledger;
 mod ledgers;
 mod mail;
+mod order;
 mod reader;
 mod verdict;
 

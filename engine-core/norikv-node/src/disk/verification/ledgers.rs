@@ -16,6 +16,7 @@ use norikv_types::{GroupId, Mono, WallMs};
 
 use super::ledger::Ledger;
 use super::mail::{Mail, StepId};
+use super::order::VerdictOrder;
 use crate::Event;
 use crate::base::context::Context;
 use crate::disk::repairs::Env;
@@ -36,6 +37,7 @@ pub(super) struct Ledgers {
     remind_at: Option<Mono>,
     /// When each group's last finding ended.
     cleared_at: BTreeMap<GroupId, Mono>,
+    order: VerdictOrder,
 }
 
 impl Ledgers {
@@ -51,6 +53,7 @@ impl Ledgers {
             storing: None,
             remind_at: None,
             cleared_at: BTreeMap::new(),
+            order: VerdictOrder::default(),
         };
         ledgers.note_findings(cx);
         ledgers
@@ -63,6 +66,9 @@ impl Ledgers {
         (from, pass_began): (&Bytes, Option<WallMs>),
         comparison: &ReplicaComparison,
     ) {
+        if !self.order.accept(cx.now, group, comparison) {
+            return;
+        }
         let ledger = self.by_group.entry(group).or_default();
         let before = ledger.clone();
         if let Some(began) = pass_began {
@@ -83,9 +89,11 @@ impl Ledgers {
             return;
         }
         let ledger = self.by_group.entry(group).or_default();
-        let before = ledger.clone();
-        ledger.adopt(finding);
-        self.note_change(cx, group, &before);
+        if ledger.finding().is_none() {
+            let before = ledger.clone();
+            ledger.adopt(finding);
+            self.note_change(cx, group, &before);
+        }
     }
 
     fn note_change(&mut self, cx: &mut Context, group: GroupId, before: &Ledger) {
