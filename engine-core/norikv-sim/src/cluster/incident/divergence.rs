@@ -8,11 +8,11 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_protocol::{Admin, Answer, Call, Watch};
+use norikv_protocol::{Admin, Answer, Call, Watch, WatchPage};
 use norikv_testkit::{SimEntropy, VirtualClock};
-use norikv_types::{ErrorKind, GroupId, NodeId, WallMs};
+use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, WallMs};
 
-use super::Script;
+use super::{RETRY_TIMEOUT, Script};
 use crate::cluster::Mark;
 use crate::cluster::system::Caller;
 
@@ -102,14 +102,27 @@ impl Script<'_> {
         if was_planted == Some(false) && is_planted != Some(false) {
             self.mishandled(format!("{group} was not rebuilt from {source_id}"));
         }
+        self.must_be_compacted(&cursor);
+    }
+
+    /// Polls until the watch fails. A node asks the other replicas before it reports `compacted`, so a lost
+    /// message makes a poll end with an empty page. Such a page claims nothing if it leaves the position as it is.
+    fn must_be_compacted(&mut self, cursor: &[(GroupId, LogIndex)]) {
         let host = self.pick_other(&[]);
-        let watch = Call::Watch(Watch::new(Bytes::new(), cursor, 1));
-        let result = self.call_with_retries(host, &watch);
-        if !result
-            .as_ref()
-            .is_err_and(|failure| failure.kind == ErrorKind::Compacted)
-        {
-            self.mishandled(format!("a cursor from before a rebuild gets {result:?}"));
+        let watch = Call::Watch(Watch::new(Bytes::new(), cursor.to_vec(), 1));
+        let claims_nothing = |page: &WatchPage| {
+            page.events.is_empty() && cursor.iter().all(|position| page.cursor.contains(position))
+        };
+        let deadline = self.now() + RETRY_TIMEOUT;
+        loop {
+            match self.call_with_retries(host, &watch) {
+                Err(failure) if failure.kind == ErrorKind::Compacted => return,
+                Ok(Answer::Watched(page)) if claims_nothing(&page) && self.now() < deadline => {}
+                result => {
+                    return self
+                        .mishandled(format!("a cursor from before a rebuild gets {result:?}"));
+                }
+            }
         }
     }
 
