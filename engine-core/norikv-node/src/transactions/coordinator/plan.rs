@@ -166,7 +166,7 @@ impl Plan {
         let outcome = Outcome::of_txn(self.dialect, &self.txn, verdict, Version::default());
         Ok(Evaluation {
             outcome,
-            has_lost_race: has_failed && self.is_optimistic(),
+            has_lost_race: has_failed && self.has_lost_race(&locked)?,
             coordinator_writes,
             record,
         })
@@ -177,16 +177,20 @@ impl Plan {
         &self.participants[self.position_of(group)].keys[0].key
     }
 
-    /// Whether it checks that keys are unchanged, and otherwise does nothing.
-    fn is_optimistic(&self) -> bool {
-        let is_unchanged = |test: &Test| {
+    /// Whether a key that it expects to be unchanged has changed, and it then does nothing.
+    fn has_lost_race(&self, locked: &LockedValues<'_>) -> Result<bool, PortError> {
+        if !self.txn.otherwise.is_empty() {
+            return Ok(false);
+        }
+        let mut unchanged = Txn::new(Vec::new());
+        unchanged.compares.clone_from(&self.txn.compares);
+        unchanged.compares.retain(|comparison| {
             matches!(
-                test,
+                comparison.test,
                 Test::Version(_) | Test::Value(_) | Test::AbsentSince(_)
             )
-        };
-        let mut tests = self.txn.compares.iter().map(|comparison| &comparison.test);
-        self.txn.otherwise.is_empty() && tests.any(is_unchanged)
+        });
+        Ok((unchanged.evaluate(locked)?).is_ok_and(|effect| !effect.succeeded))
     }
 
     fn readings(&self) -> impl Iterator<Item = &Reading> {

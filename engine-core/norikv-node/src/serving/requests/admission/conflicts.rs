@@ -28,11 +28,12 @@ impl LostRaces {
         self.0.retain(|_, next| *next > now);
         let next = self.0.entry(key).or_insert(now);
         if *next > latest {
-            // It gets no place of its own, so the schedule never runs further ahead than that.
+            // It gets no place of its own, so the schedule runs at most one interval further ahead.
             return latest;
         }
         let at = *next;
-        *next = at + interval;
+        // A stall makes one hold time very long. That must not delay the races after it.
+        *next = at + interval.min(DELAY_MAX);
         at
     }
 }
@@ -75,4 +76,12 @@ fn lost_races_for_one_key_are_reported_an_interval_apart() {
     assert_eq!(schedule(0, 2), at(0));
     assert_eq!(schedule(31, 1), at(31));
     assert_eq!(races.0.len(), 1);
+}
+
+#[test]
+fn long_hold_time_delays_no_race_after_the_stall() {
+    let mut races = LostRaces::default();
+    races.schedule(Mono::ZERO, 1, DELAY_MAX * 20, Mono::ZERO + DELAY_MAX);
+    let now = Mono::ZERO + DELAY_MAX;
+    assert_eq!(races.schedule(now, 1, Duration::ZERO, now + DELAY_MAX), now);
 }
