@@ -257,7 +257,7 @@ impl Node {
                     self.map.poll_soon(cx.now);
                 }
             }
-            Input::Pressure(pressure) => self.requests.set_pressure(cx, pressure),
+            Input::Pressure(pressure) => self.requests.set_pressure(cx, &self.map, pressure),
             Input::Expiring { group, at } => {
                 self.start(NewRequest::tick_if_due(&self.cx, &self.replicas, group, at));
             }

@@ -164,6 +164,10 @@ pub struct LoadBody {
     pub busy_percent: u64,
     /// The mean time of a write to the log, with its sync.
     pub log_sync_ms: u64,
+    /// The large writes that waited at this node because a replica's storage was behind.
+    pub paced: u64,
+    /// 1 if this node's flushes or compactions were behind at the end of the interval.
+    pub storage_behind: u64,
 }
 
 /// The oldest lock that a transaction across groups holds in a group.

@@ -139,8 +139,9 @@ pub(crate) fn start(
     );
     let scrub = Scrub::new(stores, clock.now());
     let (wal, volume, time) = (stores.wal.clone(), stores.volume.clone(), Arc::clone(clock));
+    let maintained = Arc::clone(storage);
     let run = move |inbox: &_, shared: &Shared| {
-        let disk = (wal.as_deref(), volume.as_ref());
+        let disk = (&*maintained, wal.as_deref(), volume.as_ref());
         run_jobs(
             (worker, reclaimer, scrub),
             &tasks,
@@ -279,7 +280,7 @@ fn run_jobs(
     clock: &dyn Clock,
     inbox: &Inbox,
     shared: &Shared,
-    (wal, volume): (Option<&WalLog>, Option<&Volume>),
+    (storage, wal, volume): (&dyn Storage, Option<&WalLog>, Option<&Volume>),
 ) {
     let mut was_corrupt = false;
     loop {
@@ -331,7 +332,9 @@ fn run_jobs(
                 Err(_ended) => return,
             },
             recv(woken) -> _woken => {}
-            default(Reclaimer::INTERVAL) => {}
+            // This worker and the applier each report only the changes that they see. So the end of a pressure
+            // that only the applier saw would wait for the next apply, which a stalled leader never admits.
+            default(Reclaimer::INTERVAL) => inbox.put_inputs(vec![Input::Pressure(storage.pressure())]),
         }
     }
 }

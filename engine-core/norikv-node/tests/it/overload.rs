@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use norikv_node::io::Input;
 use norikv_node::{Lane, Pressure, RequestId};
-use norikv_protocol::{Answer, Call, Consistency, Execute, Get, Scan, Test, Txn, TxnStep};
+use norikv_protocol::{Answer, Call, Consistency, Execute, Expiry, Get, Scan, Test, Txn, TxnStep};
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term};
 
 use crate::cluster::{Cluster, put};
@@ -310,6 +310,51 @@ fn large_writes_are_paced_while_any_replica_is_behind() {
 }
 
 #[test]
+fn paced_bulk_job_does_not_delay_another_tenant() {
+    let (mut cluster, leader, follower) = wide_cluster(6);
+    cluster.input(follower, Input::Pressure(Pressure::Slow));
+    sample_disk(follower)(&mut cluster);
+    cluster.run_for(SECOND / 10);
+    let bulk = begin_puts(&mut cluster, leader, 8, &"x".repeat(1 << 20));
+    let medium = put(&key(0, 0), &"x".repeat(5_000));
+    for _ in 0..10 {
+        let request = cluster.begin_for("app", follower, medium.clone(), SECOND / 10);
+        cluster.finish(request).unwrap();
+        let request = cluster.begin_for("app", leader, medium.clone(), SECOND / 10);
+        cluster.finish(request).unwrap();
+    }
+    let is_done = |request: &&RequestId| cluster.replies.contains_key(request);
+    assert_eq!(bulk.iter().filter(is_done).count(), 1, "it is paced");
+}
+
+#[test]
+fn transaction_is_paced_for_the_replicas_of_all_its_groups() {
+    let mut cluster = cluster(5, 1, |config| config.limits.admission_bytes_min = 64 << 20);
+    let map = cluster.node(FIRST).map().unwrap();
+    let (participant, behind) = (1..8)
+        .flat_map(|group| {
+            map.replicas(GroupId(group))
+                .iter()
+                .map(move |node| (group, *node))
+        })
+        .find(|(_, node)| !map.replicas(GroupId(0)).contains(node))
+        .unwrap();
+    cluster.input(behind, Input::Pressure(Pressure::Slow));
+    sample_disk(behind)(&mut cluster);
+    cluster.run_for(SECOND / 10);
+    let mut write = |keys: &[String]| {
+        let step = |key: &String| TxnStep::put(key.clone(), vec![0; 500_000], Expiry::Never);
+        let call = Call::Execute(Execute::new(Txn::new(keys.iter().map(step).collect())));
+        let request = cluster.begin_for("bulk", FIRST, call, SECOND / 5);
+        cluster.finish(request).map_err(|failure| failure.kind)
+    };
+    let across = [key(0, 0), key(participant, 0)];
+    write(&across).unwrap();
+    assert_eq!(write(&across).unwrap_err(), ErrorKind::Overloaded);
+    write(&[key(0, 0)]).unwrap();
+}
+
+#[test]
 fn follower_that_stays_behind_stops_slowing_its_leader() {
     let (mut cluster, leader, follower) = wide_cluster(6);
     cluster.input(follower, Input::Pressure(Pressure::Stop));
@@ -335,6 +380,25 @@ fn follower_reports_no_pressure_before_cluster_version_6() {
 fn optimistic_clients_that_retry_at_once_do_not_waste_a_hot_key() {
     let [alone, racing] = [1, 30].map(commits_of_optimistic_clients);
     assert!(racing >= alone * 3 / 4, "{racing} against {alone}");
+}
+
+#[test]
+fn failed_comparison_that_is_no_lost_race_is_not_delayed() {
+    let time_of_burst = |guard: Test| {
+        let mut cluster = cluster(3, 5, |_| {});
+        let (status, absent) = (key(1, 0), key(4, 0));
+        cluster.put(FIRST, &status, "open");
+        let txn = Txn::new(vec![TxnStep::delete(status.clone())])
+            .when(status, guard)
+            .when(absent, Test::Exists);
+        let (call, began) = (Call::Execute(Execute::new(txn)), cluster.now);
+        for request in [(); 8].map(|()| cluster.begin(FIRST, call.clone(), 5 * SECOND)) {
+            cluster.finish(request).unwrap();
+        }
+        cluster.now.since(began)
+    };
+    let [plain, guarded] = [Test::Exists, Test::Value("open".into())].map(time_of_burst);
+    assert!(guarded < plain * 3 / 2, "{guarded:?} against {plain:?}");
 }
 
 /// For two seconds, each client reads a counter, and increments it and a key of another group if it

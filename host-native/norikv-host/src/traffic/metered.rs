@@ -18,6 +18,8 @@ pub(crate) struct Metered {
     queue_delay: Timer,
     rejected: u64,
     rejected_for_locks: u64,
+    paced: u64,
+    is_storage_behind: bool,
     log_sync: Timer,
     busy: Duration,
 }
@@ -44,6 +46,8 @@ impl Metered {
                 ("norikv_lock_queue_rejected", Value::Counter(count)) => {
                     sums.rejected_for_locks = *count;
                 }
+                ("norikv_writes_paced", Value::Counter(count)) => sums.paced = *count,
+                ("norikv_storage_behind", Value::Gauge(1)) => sums.is_storage_behind = true,
                 ("norikv_admission_wait_seconds", Value::Histogram(times)) => {
                     sums.queue_delay = Timer::of(times);
                 }
@@ -66,6 +70,8 @@ impl Metered {
         load.rejected_for_locks = self.rejected_for_locks - last.rejected_for_locks;
         load.busy_percent = busy_ms.min(INTERVAL_MS) * 100 / INTERVAL_MS;
         load.log_sync_ms = self.log_sync.mean_ms_since(last.log_sync);
+        load.paced = self.paced - last.paced;
+        load.storage_behind = self.is_storage_behind.into();
         load
     }
 

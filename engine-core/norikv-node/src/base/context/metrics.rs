@@ -33,6 +33,8 @@ pub(crate) struct NodeMetrics {
     pub(crate) admission_wait: Histogram,
     pub(crate) admission_rejected: Counter,
     pub(crate) lock_queue_rejected: Counter,
+    pub(crate) writes_paced: Counter,
+    pub(crate) storage_behind: Gauge,
     pub(crate) forwarded: Counter,
     pub(crate) proposals: Counter,
     pub(crate) applied: Counter,
@@ -123,6 +125,14 @@ impl NodeMetrics {
             lock_queue_rejected: counter(
                 "norikv_lock_queue_rejected",
                 "Transactions that were rejected because too many others waited for their keys.",
+            )?,
+            writes_paced: counter(
+                "norikv_writes_paced",
+                "Large writes that waited here because a replica's storage was behind.",
+            )?,
+            storage_behind: gauge(
+                "norikv_storage_behind",
+                "1 while this node's flushes or compactions are behind its writes.",
             )?,
             forwarded: counter("norikv_forwarded", "Requests forwarded to another node.")?,
             proposals: counter("norikv_proposals", "Writes proposed to Raft on this node.")?,

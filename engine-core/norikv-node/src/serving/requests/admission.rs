@@ -15,9 +15,9 @@
 //! own requests, and small requests never queue behind large ones.
 //!
 //! ```text
-//! Needed ── the gate is open ───────────► Admitted ── it ends, or is blocked ──► NotNeeded
-//!    └────► Queued ── its turn has come ─────┘
-//!              └───── it has waited too long ──► rejected
+//! Needed ── the gate is open ──► Entered ────────────────────────► Admitted ── it ends, or is blocked ──► NotNeeded
+//!    └────► Queued ── its turn ────┘ └─ a storage is behind ──► Paced ─┘
+//!              └───── it has waited too long ──► rejected ◄───────┘
 //! ```
 //!
 //! **Invariant: a request is admitted at most once, and only before that can a gate reject it.** So
@@ -84,6 +84,9 @@ pub(super) enum Ticket {
         since: Mono,
         until: Mono,
     },
+    /// This and the following states hold a slot.
+    Entered(GateId, Slot),
+    Paced(GateId, Slot),
     Admitted(GateId, Slot),
 }
 
@@ -128,13 +131,16 @@ impl Requests {
     ) -> ControlFlow<Action> {
         // In this order, a slow leader ties up no more memory than its window allows.
         self.pass_gate(cx, id, leader)?;
+        self.pace(cx, id)?;
         self.reserve_response(cx, id)
     }
 
     fn pass_gate(&mut self, cx: &Context, id: PendingId, leader: NodeId) -> ControlFlow<Action> {
         let pending = &mut self.table[id];
         match pending.ticket {
-            Ticket::NotNeeded | Ticket::Admitted(..) => Continue(()),
+            Ticket::NotNeeded | Ticket::Entered(..) | Ticket::Paced(..) | Ticket::Admitted(..) => {
+                Continue(())
+            }
             Ticket::Needed(source) => {
                 if let Some(failure) = self.admission.rejections.find(cx.now, pending) {
                     cx.metrics.lock_queue_rejected.add(1);
@@ -149,7 +155,7 @@ impl Requests {
                 else {
                     return Break(self.join_gate_queue(cx, id, source, gate));
                 };
-                pending.ticket = Ticket::Admitted(gate, slot);
+                pending.ticket = Ticket::Entered(gate, slot);
                 Continue(())
             }
             Ticket::Queued { gate, .. } if gate.leader != leader => {
@@ -186,7 +192,7 @@ impl Requests {
         match self.table[id].ticket {
             Ticket::Needed(_) => {}
             Ticket::Queued { .. } => self.leave_gate_queue(cx, id),
-            Ticket::NotNeeded | Ticket::Admitted(..) => {
+            Ticket::NotNeeded | Ticket::Entered(..) | Ticket::Paced(..) | Ticket::Admitted(..) => {
                 if let Err(failure) = result {
                     (self.admission.rejections).note(cx.now, &self.table[id], failure);
                 }
@@ -205,7 +211,10 @@ impl Requests {
         response_bytes: Option<u64>,
     ) {
         let ticket = &mut self.table[id].ticket;
-        let Ticket::Admitted(gate, slot) = *ticket else {
+        let (Ticket::Entered(gate, slot)
+        | Ticket::Paced(gate, slot)
+        | Ticket::Admitted(gate, slot)) = *ticket
+        else {
             return;
         };
         *ticket = Ticket::NotNeeded;
@@ -216,7 +225,7 @@ impl Requests {
             // Otherwise its group has lost its leader. It comes back to a gate when there is one.
             if pending.stage == Stage::AwaitsAdmission {
                 let slot = self.admission.gate(gate).enter(cx, tenant, &pending.work);
-                pending.ticket = Ticket::Admitted(gate, slot);
+                pending.ticket = Ticket::Entered(gate, slot);
                 self.defer(next, Action::Resume);
             }
         }

@@ -143,10 +143,7 @@ impl Requests {
         let command = match &pending.work {
             Work::Write { command, .. } => command,
             // Each participant checks its space when it is prepared.
-            Work::Coordinate { .. } => {
-                let waits = self.pace_large_write(cx, replicas, id).break_value();
-                return waits.unwrap_or(Action::Coordinate);
-            }
+            Work::Coordinate { .. } => return Action::Coordinate,
             _ => unreachable!("no other work is a write"),
         };
         let replica = replicas.get(pending.group).expect("it leads");

@@ -16,7 +16,8 @@ struct NodeLoad {
 pub(super) fn check(reports: &[ReportBody]) -> Vec<Finding> {
     let nodes = Vec::from_iter(reports.iter().filter_map(NodeLoad::of));
     let hot_keys = nodes.iter().filter_map(check_locks);
-    check_admission(&nodes)
+    check_pacing(&nodes)
+        .or_else(|| check_admission(&nodes))
         .into_iter()
         .chain(hot_keys)
         .collect()
@@ -36,6 +37,20 @@ impl NodeLoad {
                 .sum(),
         })
     }
+}
+
+/// Pacing leaves CPUs and queues idle, so nothing else would show its cause.
+fn check_pacing(nodes: &[NodeLoad]) -> Option<Finding> {
+    let paced: u64 = nodes.iter().map(|node| node.load.paced).sum();
+    let behind = nodes.iter().find(|node| node.load.storage_behind > 0)?;
+    (paced > 0).then(|| {
+        let found = format!(
+            "{paced} large writes were delayed in 5 s; the bottleneck is the storage of node {}, whose flushes or compactions are behind",
+            behind.node
+        );
+        let remedy = "reduce the load, or use faster disks";
+        Finding::problem("load", "cluster", found, remedy)
+    })
 }
 
 fn check_admission(nodes: &[NodeLoad]) -> Option<Finding> {
@@ -125,4 +140,17 @@ fn overload_is_blamed_on_the_saturated_resource() {
     assert!(both.contains("disk of node 2"));
     assert!(found(1, |node| node.unapplied = 500).contains("storage of node 2"));
     assert!(found(1, |node| node.uncommitted = 500).contains("network"));
+}
+
+#[test]
+fn pacing_is_blamed_on_the_node_that_is_behind() {
+    let mut nodes = [1, 2].map(|node| NodeLoad {
+        node,
+        ..NodeLoad::default()
+    });
+    nodes[1].load.storage_behind = 1;
+    assert!(check_pacing(&nodes).is_none());
+    nodes[0].load.paced = 3;
+    let found = check_pacing(&nodes).unwrap().found;
+    assert!(found.contains("storage of node 2"), "{found}");
 }

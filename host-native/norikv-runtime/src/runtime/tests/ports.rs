@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
 
 use bytes::Bytes;
 use nori_raft::{Configuration, Entry, IndexRange, Payload};
@@ -67,6 +67,8 @@ pub(super) struct FakePorts {
     pub(super) reads_awaited: AtomicU32,
     /// Calls of `maintain`.
     pub(super) maintained: AtomicU32,
+    /// Makes the storage stall for the applier, but never for the job thread.
+    pub(super) stalls_after_apply: AtomicBool,
     /// The data directory, which holds only the identity and the map.
     pub(super) folder: OnceLock<TempDir>,
     groups: Mutex<BTreeMap<GroupId, Group>>,
@@ -268,7 +270,12 @@ impl Storage for FakePorts {
     }
 
     fn pressure(&self) -> Pressure {
-        Pressure::None
+        let is_applier = thread::current().name() != Some("norikv-jobs");
+        if is_applier && self.stalls_after_apply.load(Ordering::SeqCst) {
+            Pressure::Stop
+        } else {
+            Pressure::None
+        }
     }
 
     fn export(&self, _group: GroupId) -> Result<Box<dyn Export>, PortError> {

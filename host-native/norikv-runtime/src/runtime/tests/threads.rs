@@ -155,3 +155,24 @@ async fn many_cold_keys_are_read_at_once_for_gets_and_for_writes() {
     }
     runtime.shutdown().await.expect("clean");
 }
+
+#[tokio::test]
+async fn stall_that_only_the_applier_has_seen_ends_without_another_apply() {
+    let (runtime, ports) = settled().await;
+    let handle = runtime.handle();
+    ports.stalls_after_apply.store(true, Ordering::SeqCst);
+    put(handle, "warm").await.expect("written");
+    // The node has handled the applier's report by now.
+    handle.node_status().await.expect("it runs");
+    let behind = &nori_observe::Value::Gauge(1);
+    let is_behind = || {
+        (handle.metrics().snapshot().iter())
+            .any(|sample| sample.name() == "norikv_storage_behind" && sample.value() == behind)
+    };
+    let begun = Instant::now();
+    while is_behind() {
+        assert!(begun.elapsed() < TIMEOUT, "the stall is never forgotten");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    runtime.shutdown().await.expect("clean");
+}

@@ -67,7 +67,7 @@ struct Share {
 /// A request's place in the window.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::serving::requests) struct Slot {
-    tenant: Tenant,
+    pub(super) tenant: Tenant,
     request_bytes: u64,
 }
 

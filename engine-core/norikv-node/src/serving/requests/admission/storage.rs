@@ -8,11 +8,12 @@
 //!
 //! A node applies all groups in one queue, so a stalled storage delays every request. Large writes
 //! cause such stalls, so they slow down first, and before they are in a log. They are paced and not
-//! stopped, because small writes alone may keep the storage behind.
+//! stopped, because small writes alone may keep the storage behind. The node that has received a write
+//! paces it: only that node knows its tenant, and a transaction holds no lock yet.
 //!
-//! A follower acknowledges an entry before it applies it, so its leader cannot see that it is behind. It
-//! therefore tells its peers. **Invariant: it slows them down for at most [`REPORTED_FOR_MAX`] at a
-//! time.** A node that is behind for longer has a full or broken disk, and a majority does not need it.
+//! A follower acknowledges an entry before it applies it, so no peer can see that it is behind. It
+//! therefore tells them. **Invariant: it slows them down for at most [`REPORTED_FOR_MAX`] without catching
+//! up.** A node that is behind for longer has a full or broken disk, and a majority does not need it.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -20,17 +21,19 @@ use alloc::vec::Vec;
 use core::ops::ControlFlow::{self, Break, Continue};
 use core::time::Duration;
 
+use norikv_placement::Tenant;
 use norikv_protocol::cluster_version;
-use norikv_types::{ErrorKind, Mono, NodeId};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
+use super::Ticket;
 use super::gate::{Class, request_bytes};
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
-use crate::command::Purpose;
+use crate::command::Command;
 use crate::membership::map::MapCopy;
 use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::serving::requests::{Action, Requests};
-use crate::wire::Item;
+use crate::wire::{Item, Work};
 use crate::{Lane, Pressure};
 
 #[derive(Debug, Default)]
@@ -41,10 +44,17 @@ pub(super) struct StorageLoad {
     stalled_since: Option<Mono>,
     /// The peers that were last told that it is behind.
     told: Vec<NodeId>,
-    /// The peers whose storage is behind, and when their reports expire.
-    behind_peers: BTreeMap<NodeId, Mono>,
-    /// When the large writes that were paced are paid for.
-    paced_until: Mono,
+    /// The nodes whose storage is behind, this one included.
+    reports: BTreeMap<NodeId, Report>,
+    /// When each tenant's paced writes are paid for.
+    paced_until: BTreeMap<Tenant, Mono>,
+}
+
+#[derive(Debug)]
+struct Report {
+    /// The groups that the map places on the node.
+    groups: Vec<GroupId>,
+    expires: Mono,
 }
 
 impl StorageLoad {
@@ -54,41 +64,71 @@ impl StorageLoad {
             .is_some_and(|since| now.since(since) >= STALL_MAX)
     }
 
-    /// Whether a large write of `bytes` to the group that `leader` leads may go on now.
-    fn try_pass(&mut self, now: Mono, leader: &LocalReplica, bytes: u64) -> bool {
-        self.behind_peers.retain(|_, expires| now < *expires);
-        let is_behind = self.behind_since.is_some()
-            || (self.behind_peers.keys()).any(|peer| leader.has_member(*peer));
-        if !is_behind {
-            return true;
+    fn note_behind(&mut self, cx: &Context, map: &MapCopy, node: NodeId) {
+        let is_on_node = |group: &GroupId| map.plan_of(cx, *group).contains(&node);
+        let report = Report {
+            groups: cx.all_groups().filter(is_on_node).collect(),
+            expires: cx.now + REPORT_LIFETIME,
+        };
+        self.reports.insert(node, report);
+    }
+
+    /// A node that is behind, and has a replica of a group to which `work` writes.
+    fn node_behind(&mut self, cx: &Context, group: GroupId, work: &Work) -> Option<NodeId> {
+        self.reports.retain(|_, report| cx.now < report.expires);
+        if self.reports.is_empty() || work.is_essential(group) {
+            return None;
         }
-        if now + PACE_BURST < self.paced_until {
+        let mut groups = Vec::from([group]);
+        if let Work::Coordinate { command, .. } = work {
+            let command = Command::decode(command).expect("this node has encoded it");
+            groups.extend(command.operation.keys().map(|key| cx.group_of(key)));
+        }
+        let mut reports = self.reports.iter();
+        reports
+            .find(|(_, report)| groups.iter().any(|group| report.groups.contains(group)))
+            .map(|(node, _)| *node)
+    }
+
+    /// Whether `tenant` may write `bytes` now. The tenants that are writing share the rate equally.
+    fn try_pay(&mut self, now: Mono, tenant: Tenant, bytes: u64) -> bool {
+        let paid_at = self.paced_until.get(&tenant).map_or(now, |at| now.max(*at));
+        if paid_at > now + PACE_BURST {
             return false;
         }
-        let cost = Duration::from_micros(bytes * 1_000_000 / PACED_BYTES_PER_SECOND);
-        self.paced_until = self.paced_until.max(now) + cost;
+        (self.paced_until).retain(|other, until| *other != tenant && now < *until);
+        let tenants = self.paced_until.len() as u64 + 1;
+        let cost = Duration::from_micros(bytes * tenants * 1_000_000 / PACED_BYTES_PER_SECOND);
+        self.paced_until.insert(tenant, paid_at + cost);
         true
     }
 }
 
 impl Requests {
-    pub(crate) fn set_pressure(&mut self, cx: &mut Context, pressure: Pressure) {
+    pub(crate) fn set_pressure(&mut self, cx: &mut Context, map: &MapCopy, pressure: Pressure) {
         let storage = &mut self.admission.storage;
         let since = |known: Option<Mono>, holds: bool| holds.then(|| known.unwrap_or(cx.now));
-        storage.behind_since = since(storage.behind_since, pressure != Pressure::None);
+        let is_behind = pressure != Pressure::None;
+        storage.behind_since = since(storage.behind_since, is_behind);
         storage.stalled_since = since(storage.stalled_since, pressure == Pressure::Stop);
-        if pressure == Pressure::None {
-            for peer in storage.told.drain(..) {
-                cx.frames.push(peer, Lane::Control, &Item::Behind(false));
-            }
+        cx.metrics.storage_behind.set(is_behind.into());
+        if is_behind {
+            return storage.note_behind(cx, map, cx.config.id);
+        }
+        storage.reports.remove(&cx.config.id);
+        for peer in storage.told.drain(..) {
+            cx.frames.push(peer, Lane::Control, &Item::Behind(false));
         }
     }
 
-    /// Tells the peers if the storage is behind. Call it with each sample of the disk, twice per second.
+    /// Renews the report that the storage is behind. Call it with each sample of the disk, twice per second.
     pub(crate) fn report_pressure(&mut self, cx: &mut Context, map: &MapCopy) {
         let storage = &mut self.admission.storage;
-        let is_recent = |since| cx.now.since(since) < REPORTED_FOR_MAX;
-        if storage.behind_since.is_some_and(is_recent)
+        let Some(behind_since) = storage.behind_since else {
+            return;
+        };
+        storage.note_behind(cx, map, cx.config.id);
+        if cx.now.since(behind_since) < REPORTED_FOR_MAX
             && map.version() >= cluster_version::PRESSURE_REPORTS
         {
             let peers = map.nodes().iter().filter(|node| **node != cx.config.id);
@@ -100,18 +140,24 @@ impl Requests {
     }
 
     /// Handles a peer's [`Item::Behind`].
-    pub(crate) fn handle_behind(&mut self, now: Mono, peer: NodeId, is_behind: bool) {
-        let behind_peers = &mut self.admission.storage.behind_peers;
+    pub(crate) fn handle_behind(
+        &mut self,
+        cx: &Context,
+        map: &MapCopy,
+        peer: NodeId,
+        is_behind: bool,
+    ) {
+        let storage = &mut self.admission.storage;
         if is_behind {
-            behind_peers.insert(peer, now + REPORT_LIFETIME);
+            storage.note_behind(cx, map, peer);
         } else {
-            behind_peers.remove(&peer);
+            storage.reports.remove(&peer);
         }
     }
 
     /// Continues if the leader may propose a write.
     pub(in crate::serving::requests) fn admit_to_log(
-        &mut self,
+        &self,
         cx: &Context,
         replicas: &LocalReplicas,
         id: PendingId,
@@ -127,7 +173,7 @@ impl Requests {
                 unapplied >> 20
             )
         } else {
-            return self.pace_large_write(cx, replicas, id);
+            return Continue(());
         };
         if pending.work.is_essential(group) {
             return Continue(());
@@ -135,36 +181,32 @@ impl Requests {
         Break(Action::reject(ErrorKind::Overloaded, message))
     }
 
-    /// Continues unless the request is a large write that must wait for the storage. Such a write keeps
-    /// its slot, so the gates hold back those behind it.
-    pub(in crate::serving::requests) fn pace_large_write(
-        &mut self,
-        cx: &Context,
-        replicas: &LocalReplicas,
-        id: PendingId,
-    ) -> ControlFlow<Action> {
-        let pending = &self.table[id];
-        let work = &pending.work;
-        let leader = || replicas.get(pending.group).expect("it leads");
-        // A transaction across groups is paced before it begins. Its prepares would wait with locks held.
-        if Class::of(work) != Class::LargeWrite
-            || work.is_essential(pending.group)
-            || matches!(work.purpose(), Some(Purpose::Lock { .. }))
-            || self
-                .admission
-                .storage
-                .try_pass(cx.now, leader(), request_bytes(work))
-        {
+    /// Admits a request that has a slot, unless it is a large write that must wait for a storage. Such a write
+    /// keeps its slot, so the gate holds back those behind it.
+    pub(super) fn pace(&mut self, cx: &Context, id: PendingId) -> ControlFlow<Action> {
+        let pending = &mut self.table[id];
+        let (Ticket::Entered(gate, slot) | Ticket::Paced(gate, slot)) = pending.ticket else {
             return Continue(());
+        };
+        let (storage, work) = (&mut self.admission.storage, &pending.work);
+        let behind = (gate.class == Class::LargeWrite)
+            .then(|| storage.node_behind(cx, pending.group, work))
+            .flatten();
+        let Some(node) =
+            behind.filter(|_| !storage.try_pay(cx.now, slot.tenant, request_bytes(work)))
+        else {
+            pending.ticket = Ticket::Admitted(gate, slot);
+            return Continue(());
+        };
+        if matches!(pending.ticket, Ticket::Entered(..)) {
+            pending.ticket = Ticket::Paced(gate, slot);
+            cx.metrics.writes_paced.add(1);
         }
         // The last quarter of the timeout is left for replication, or for the rejection to arrive.
         let until = pending.started + pending.deadline.since(pending.started) / 4 * 3;
         if cx.now >= until {
             cx.metrics.admission_rejected.add(1);
-            let message = format!(
-                "compaction is behind on a replica of {}; send fewer large writes",
-                pending.group
-            );
+            let message = format!("compaction is behind on {node}; send fewer large writes");
             return Break(Action::reject(ErrorKind::Overloaded, message));
         }
         // The interval grows with the wait, so thousands of waiters cost little.
@@ -175,7 +217,7 @@ impl Requests {
 
 /// How long the storage may stall before writes are rejected.
 const STALL_MAX: Duration = Duration::from_secs(2);
-/// For each leader. On three nodes, level 0 then takes 40 s from the onset of pressure to its limit.
+/// For each node that receives writes. On three nodes, level 0 then takes 40 s from the onset of pressure to its limit.
 const PACED_BYTES_PER_SECOND: u64 = 2 << 20;
 const REPORTED_FOR_MAX: Duration = Duration::from_secs(40);
 /// Outlasts a few late reports.
