@@ -238,7 +238,7 @@ pub(super) fn is_transient(error: &Error) -> bool {
     }
 }
 
-/// A page of large values has 4 MiB.
+/// A page of large values has about 5 MiB.
 pub(super) const PAGE_ITEMS: u32 = 64;
 /// Well below the ten minutes for which a group keeps an idempotency key.
 pub(super) const GIVE_UP: Duration = Duration::from_secs(180);

@@ -45,8 +45,10 @@ impl Values {
     }
 }
 
-/// The size of a cold or bulk value.
-pub(super) const LARGE_BYTES: usize = 64 << 10;
+/// The size of a cold or bulk value. Its table block nearly fills the allocator's size class of
+/// 80 KiB. The unused end of an allocation becomes resident only gradually, and across a full cache
+/// that would look like a leak, or hide one.
+pub(super) const LARGE_BYTES: usize = 79 << 10;
 /// So many that the values of one table block practically never overlap.
 const OFFSETS: usize = 16 << 20;
 

@@ -187,6 +187,6 @@ const QUEUE_LENGTH: u64 = 20;
 /// A range delete visits every group, so small ranges would make the load much heavier.
 const BULK_KEYS_MIN: u64 = 128;
 const HOT_KEYS: u64 = 32;
-/// 8 MiB per second.
+/// About 10 MiB per second.
 const COLD_PUTS_PER_SECOND: u32 = 128;
 const COLD_WRITERS: usize = 4;
