@@ -1,43 +1,44 @@
-//! Why a metric is refused.
+//! Errors from registering a metric.
 
 use alloc::boxed::Box;
 
 use crate::Kind;
 
-/// A refused registration. The meter is unchanged.
+/// The reason why a metric could not be registered. The meter is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A metric name is `[a-zA-Z_:][a-zA-Z0-9_:]*`.
+    /// The metric name does not match `[a-zA-Z_:][a-zA-Z0-9_:]*`.
     #[error("`{0}` is not a valid metric name")]
     InvalidName(Box<str>),
-    /// Encoders add the suffix `_total` to counters themselves.
+    /// A counter's name ends in `_total`. Encoders add that suffix themselves.
     #[error("the counter `{0}` must not end in `_total`, which encoders add")]
     TotalSuffix(Box<str>),
-    /// The name of a timer states its unit.
+    /// A timer's name does not end in `_seconds`, the unit in which it is exported.
     #[error("the timer `{0}` must end in `_seconds`")]
     SecondsSuffix(Box<str>),
-    /// A label name is `[a-zA-Z_][a-zA-Z0-9_]*`, does not begin with `__`, and is not `le`.
+    /// A label name does not match `[a-zA-Z_][a-zA-Z0-9_]*`, begins with `__`, or is `le`.
     #[error("`{0}` is not a valid label name")]
     InvalidLabel(Box<str>),
-    /// One metric names a label twice.
+    /// The same label name appears twice in one metric.
     #[error("the label `{0}` is given twice")]
     DuplicateLabel(Box<str>),
-    /// The same name with the same labels is registered already.
+    /// A series with the same name and labels is already registered.
     #[error("`{0}` is already registered with these labels")]
     Duplicate(Box<str>),
-    /// The name is registered as another kind of metric.
+    /// The name is already registered as a different kind of metric.
     #[error("`{name}` is already registered as a {registered}")]
     KindMismatch {
-        /// The name asked for.
+        /// The requested name.
         name: Box<str>,
-        /// What it is already.
+        /// The kind that is already registered under this name.
         registered: Kind,
     },
-    /// The name is registered with another help text or unit.
+    /// The name is already registered with a different help text or unit.
     #[error("`{0}` is already registered with a different help text or unit")]
     DescriptionMismatch(Box<str>),
-    /// A sample that an encoder would write for this metric belongs to another one.
-    #[error("`{0}` would write a sample that another metric already writes")]
+    /// One of the metric's exported sample names already belongs to another metric. For example, a
+    /// gauge named `x_count` conflicts with a histogram named `x`.
+    #[error("`{0}` conflicts with the exported sample names of another metric")]
     Clash(Box<str>),
 }

@@ -10,13 +10,14 @@ use alloc::vec::Vec;
 use norikv_types::Mono;
 use spin::Mutex;
 
-/// Receives events of one type.
+/// A receiver of events of type `E`.
 pub trait EventSink<E>: Send + Sync {
-    /// Takes `event`, which happened at `at`.
+    /// Receives `event`, which occurred at time `at`.
     fn emit(&self, at: Mono, event: E);
 }
 
-/// Keeps the latest events up to a fixed number, and counts those that it drops. Clones share it.
+/// An [`EventSink`] that keeps a fixed number of the most recent events, and counts the events that
+/// it drops. Clones share the same buffer.
 #[derive(Debug)]
 pub struct Ring<E>(Arc<Mutex<Kept<E>>>);
 
@@ -30,17 +31,17 @@ struct Kept<E> {
 /// The result of [`Ring::drain`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Drained<E> {
-    /// Oldest first.
+    /// The events and their timestamps, oldest first.
     pub events: Vec<(Mono, E)>,
-    /// Events lost before the first of these, since the ring was last emptied.
+    /// The number of older events that were dropped since the ring was last drained.
     pub dropped: u64,
 }
 
 impl<E> Ring<E> {
-    /// A ring for `capacity` events, allocated at once.
+    /// Creates a ring for `capacity` events, and allocates its buffer up front.
     ///
     /// # Panics
-    /// When `capacity` is 0.
+    /// Panics if `capacity` is 0.
     #[must_use]
     pub fn new(capacity: usize) -> Self {
         assert!(capacity > 0, "a ring holds at least one event");

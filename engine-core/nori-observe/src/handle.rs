@@ -4,21 +4,21 @@ use alloc::sync::Arc;
 
 use portable_atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// A number that only grows. Clones share it.
+/// A metric whose value only increases. Clones share the same value.
 #[derive(Debug, Clone, Default)]
 pub struct Counter(Arc<AtomicU64>);
 
-/// A number that goes up and down. Clones share it.
+/// A metric whose value can increase and decrease. Clones share the same value.
 #[derive(Debug, Clone, Default)]
 pub struct Gauge(Arc<AtomicI64>);
 
 impl Counter {
-    /// Adds `count`; one relaxed atomic addition. Wraps after 2⁶⁴.
+    /// Adds `count`, with one relaxed atomic addition. The value wraps around at 2⁶⁴.
     pub fn add(&self, count: u64) {
         self.0.fetch_add(count, Ordering::Relaxed);
     }
 
-    /// The count so far.
+    /// Returns the current count.
     #[must_use]
     pub fn value(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
@@ -31,12 +31,12 @@ impl Gauge {
         self.0.store(value, Ordering::Relaxed);
     }
 
-    /// Adds `delta`, which may be negative. Wraps outside of 64 bits.
+    /// Adds `delta`, which may be negative. The value wraps around on overflow.
     pub fn add(&self, delta: i64) {
         self.0.fetch_add(delta, Ordering::Relaxed);
     }
 
-    /// The value now.
+    /// Returns the current value.
     #[must_use]
     pub fn value(&self) -> i64 {
         self.0.load(Ordering::Relaxed)

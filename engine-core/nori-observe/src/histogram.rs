@@ -9,7 +9,9 @@ use alloc::vec::Vec;
 
 use portable_atomic::{AtomicU64, Ordering};
 
-/// A distribution of values. Clones share it.
+/// A metric that records a distribution of values. Clones share the same buckets.
+///
+/// The buckets are fixed and logarithmic, with four for each power of two.
 #[derive(Debug, Clone)]
 pub struct Histogram(Arc<Cells>);
 
@@ -36,7 +38,7 @@ impl Histogram {
         }))
     }
 
-    /// Records `value`; two relaxed atomic additions.
+    /// Records `value`, with two relaxed atomic additions.
     pub fn record(&self, value: u64) {
         if let Some(bucket) = self.0.buckets.get(bucket_of(value)) {
             bucket.fetch_add(1, Ordering::Relaxed);
@@ -44,8 +46,10 @@ impl Histogram {
         self.0.sum.fetch_add(value, Ordering::Relaxed);
     }
 
-    /// A snapshot of the recorded values. The count always matches the buckets. During concurrent
-    /// recording the sum may include more or fewer values.
+    /// Returns a snapshot of the recorded values.
+    ///
+    /// The count always matches the buckets. If values are recorded concurrently, the sum may
+    /// include more or fewer values than the count.
     #[must_use]
     pub fn distribution(&self) -> Distribution {
         let mut read = Distribution {
@@ -64,33 +68,36 @@ impl Histogram {
 }
 
 impl Distribution {
-    /// Number of values.
+    /// Returns the number of recorded values.
     #[must_use]
     pub const fn count(&self) -> u64 {
         self.count
     }
 
-    /// Sum of the values, modulo 2⁶⁴.
+    /// Returns the sum of the recorded values, modulo 2⁶⁴.
     #[must_use]
     pub const fn sum(&self) -> u64 {
         self.sum
     }
 
-    /// (greatest value that the bucket takes, number of values in it), ascending, empty ones left out.
+    /// Returns the non-empty buckets in ascending order, each as its inclusive upper bound and the
+    /// number of values in it.
     #[must_use]
     pub fn buckets(&self) -> &[(u64, u64)] {
         &self.buckets
     }
 
-    /// Number of values in buckets that lie wholly at or below `bound`.
+    /// Returns the number of values in the buckets whose upper bound is at most `bound`.
     #[must_use]
     pub fn count_up_to(&self, bound: u64) -> u64 {
         let below = self.buckets.iter().take_while(|(upper, _)| *upper <= bound);
         below.map(|(_, held)| held).sum()
     }
 
-    /// An upper bound of the `per_mille`/1,000 quantile, at most a quarter above the true value; 0
-    /// for an empty distribution.
+    /// Returns an upper bound for the quantile `per_mille / 1000`. For example, 990 selects the
+    /// 99th percentile.
+    ///
+    /// The result is at most 25% above the true value. It is 0 for an empty distribution.
     #[must_use]
     pub fn quantile(&self, per_mille: u32) -> u64 {
         let rank = (u128::from(self.count) * u128::from(per_mille.min(1_000))).div_ceil(1_000);

@@ -13,7 +13,7 @@ use spin::Mutex;
 use crate::name::{Labels, check_labels, check_name, sample_names};
 use crate::{Counter, Error, Gauge, Histogram, Kind, Sample, Unit, Value};
 
-/// A registry of metrics. Clones share it.
+/// A registry of metrics. Clones share the same registry.
 #[derive(Debug, Clone, Default)]
 pub struct Meter(Arc<Mutex<Registry>>);
 
@@ -41,16 +41,17 @@ enum Handle {
 }
 
 impl Meter {
-    /// A meter without metrics.
+    /// Creates an empty meter.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A new counter. Its name has no `_total` suffix; encoders add it.
+    /// Registers a counter. `name` must not end in `_total`, because encoders add that suffix.
     ///
     /// # Errors
-    /// Any [`Error`] but [`Error::SecondsSuffix`]; the meter is as it was.
+    /// Returns an [`Error`] if the name or a label is invalid, or if the metric conflicts with a
+    /// registered one. The meter is unchanged.
     pub fn counter(
         &self,
         name: &str,
@@ -63,10 +64,11 @@ impl Meter {
         Ok(counter)
     }
 
-    /// A new gauge, at 0.
+    /// Registers a gauge with an initial value of 0.
     ///
     /// # Errors
-    /// Any [`Error`] but the two about suffixes; the meter is as it was.
+    /// Returns an [`Error`] if the name or a label is invalid, or if the metric conflicts with a
+    /// registered one. No suffix is required or forbidden. The meter is unchanged.
     pub fn gauge(&self, name: &str, help: &str, labels: &[(&str, &str)]) -> Result<Gauge, Error> {
         let gauge = Gauge::default();
         let handle = Handle::Gauge(gauge.clone());
@@ -74,10 +76,12 @@ impl Meter {
         Ok(gauge)
     }
 
-    /// A new histogram of plain numbers, such as bytes; 2 KiB each.
+    /// Registers a histogram whose values are exported as recorded, such as sizes in bytes. Each
+    /// histogram uses 2 KiB of memory.
     ///
     /// # Errors
-    /// Any [`Error`] but the two about suffixes; the meter is as it was.
+    /// Returns an [`Error`] if the name or a label is invalid, or if the metric conflicts with a
+    /// registered one. No suffix is required or forbidden. The meter is unchanged.
     pub fn histogram(
         &self,
         name: &str,
@@ -90,10 +94,12 @@ impl Meter {
         Ok(histogram)
     }
 
-    /// A new histogram of durations: recorded in nanoseconds, shown in seconds, named `…_seconds`.
+    /// Registers a histogram of durations, which are recorded in nanoseconds and exported in
+    /// seconds. `name` must end in `_seconds`.
     ///
     /// # Errors
-    /// Any [`Error`] but [`Error::TotalSuffix`]; the meter is as it was.
+    /// Returns an [`Error`] if the name or a label is invalid, or if the metric conflicts with a
+    /// registered one. The meter is unchanged.
     pub fn timer(
         &self,
         name: &str,
@@ -106,7 +112,7 @@ impl Meter {
         Ok(histogram)
     }
 
-    /// Reads every series, ordered by name, then labels.
+    /// Returns the current value of every series, ordered by name and then by labels.
     #[must_use]
     pub fn snapshot(&self) -> Vec<Sample> {
         let registry = self.0.lock();

@@ -7,7 +7,7 @@ use core::fmt;
 use crate::Distribution;
 use crate::name::Labels;
 
-/// One metric with one set of labels, read at one moment.
+/// One series in a snapshot: a metric with one set of labels, and its value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Sample {
     pub(crate) name: Arc<str>,
@@ -20,15 +20,15 @@ pub struct Sample {
 /// The value of a series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Value {
-    /// Of a counter.
+    /// The value of a counter.
     Counter(u64),
-    /// Of a gauge.
+    /// The value of a gauge.
     Gauge(i64),
-    /// Of a histogram or timer.
+    /// The distribution of a histogram or timer.
     Histogram(Distribution),
 }
 
-/// The three kinds of metric.
+/// The kind of a metric. Each variant corresponds to the handle type of the same name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "each is the handle of the same name")]
 pub enum Kind {
@@ -37,41 +37,41 @@ pub enum Kind {
     Histogram,
 }
 
-/// What the recorded numbers mean.
+/// The unit of a metric's recorded values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unit {
-    /// The unit that the metric's name states; shown as recorded.
+    /// Values have the unit that the metric's name states, and are exported as recorded.
     AsNamed,
-    /// Recorded in nanoseconds, to be shown in seconds.
+    /// Values are recorded in nanoseconds and exported in seconds.
     NanosecondsAsSeconds,
 }
 
 impl Sample {
-    /// The metric's name, without the suffixes that an encoder adds.
+    /// Returns the metric's name, without the suffixes that an encoder adds.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// What the metric measures.
+    /// Returns the help text, which describes what the metric measures.
     #[must_use]
     pub fn help(&self) -> &str {
         &self.help
     }
 
-    /// How to show the numbers.
+    /// Returns the unit, which determines how the values are exported.
     #[must_use]
     pub const fn unit(&self) -> Unit {
         self.unit
     }
 
-    /// Labels as (name, value), ascending by name.
+    /// Returns the labels as `(name, value)` pairs, sorted by name.
     #[must_use]
     pub fn labels(&self) -> &[(String, String)] {
         &self.labels
     }
 
-    /// Its value when the snapshot was taken.
+    /// Returns the value at the time of the snapshot.
     #[must_use]
     pub const fn value(&self) -> &Value {
         &self.value
@@ -79,7 +79,7 @@ impl Sample {
 }
 
 impl Value {
-    /// Which kind of metric holds such a value.
+    /// Returns the kind of metric that this value belongs to.
     #[must_use]
     pub const fn kind(&self) -> Kind {
         match self {

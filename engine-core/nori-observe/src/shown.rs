@@ -1,4 +1,4 @@
-//! A histogram as encoders show it: with fixed bounds, in the unit that its name says.
+//! A histogram as encoders export it: with fixed bounds, in the unit that its name states.
 //!
 //! **Invariant: the bounds depend on the unit alone**, so that no series appears or disappears.
 
@@ -6,20 +6,24 @@ use alloc::vec::Vec;
 
 use crate::{Distribution, Unit};
 
-/// A distribution in the unit that is shown.
+/// A [`Distribution`] converted for export, returned by [`Distribution::shown`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Shown {
-    /// Number of values.
+    /// The number of recorded values.
     pub count: u64,
-    /// Their sum.
+    /// The sum of the values, in the exported unit.
     pub sum: f64,
-    /// (bound, values above the previous bound and up to it); the last bound is infinite.
+    /// The buckets, each as its inclusive upper bound and the number of values in it. The counts
+    /// are not cumulative. The last bound is infinite.
     pub buckets: Vec<(f64, u64)>,
 }
 
 impl Distribution {
-    /// The distribution in the unit that is shown, with fixed bounds: for timers every power of two
-    /// from about a microsecond to about a minute, for others every power of four up to 2⁴⁰.
+    /// Converts the distribution to the exported unit, with fixed bucket bounds.
+    ///
+    /// Each finite bound is one less than a power of two, in the recorded unit. Timers use every
+    /// power of two from about a microsecond to about a minute. Other histograms use every power of
+    /// four up to 2⁴⁰.
     #[must_use]
     pub fn shown(&self, unit: Unit) -> Shown {
         // Bounds are 2ᵉ − 1 for these exponents e, because those are exact bucket boundaries.
