@@ -6,24 +6,27 @@ use nori_env::{FailedOpen, IoError, ObjectId};
 
 use crate::{Lsn, LsnRange};
 
-/// A refused or failed operation of a log.
+/// An error returned by a log operation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The store failed. With `NoSpace` the log stays usable: staged batches stay staged, and
-    /// `commit` can be repeated once there is space. After any other failure of an append the log
-    /// is poisoned.
+    /// An I/O operation on the store failed.
+    ///
+    /// If the kind is `NoSpace`, the log remains usable: staged batches stay staged, and
+    /// [`Wal::commit`](crate::Wal::commit) can be retried once there is free space. Any other
+    /// failure of an append poisons the log.
     #[error("{0}{path}", path = FailedOpen(self))]
     Io(#[from] IoError),
-    /// Bytes that were once synced fail verification. The log was not opened and nothing changed.
+    /// Bytes that had been synced fail verification. Nothing was modified. If the error comes from
+    /// opening, the log was not opened.
     #[error("the log is corrupt: {0}{path}", path = FailedOpen(self))]
     Corrupt(CorruptRange),
-    /// The batch or table is over a limit. Nothing was staged.
+    /// The batch or segment table exceeds a size limit. Nothing was staged.
     #[error("{limit} is {got} bytes, the limit is {max}")]
     TooLarge {
-        /// Which limit.
+        /// The limit that was exceeded.
         limit: Limit,
-        /// Its value in bytes.
+        /// The value of the limit in bytes.
         max: u64,
         /// The size of the batch or table in bytes.
         got: u64,
@@ -35,67 +38,70 @@ pub enum Error {
     /// The log was closed. Nothing was staged.
     #[error("the log is closed")]
     Closed,
-    /// No record can be read at this position: it is not durable yet, was released, or is not the
-    /// start of a record.
-    #[error("no record at {lsn}; the log holds {held}")]
+    /// No record can be read at this position: it is not durable yet, has been released, or is not
+    /// the start of a record.
+    #[error("no record at LSN {lsn}; the readable LSN range is {held}")]
     NoRecord {
-        /// The position asked for.
+        /// The requested position.
         lsn: Lsn,
-        /// The range that can be read.
+        /// The range of positions that can be read.
         held: LsnRange,
     },
-    /// The segment was written by a later version of this crate. Nothing changed.
-    #[error("{object} has format version {version}; this program knows versions 1 and 2{path}", path = FailedOpen(self))]
+    /// The segment was written by a later version of this crate. Nothing was modified.
+    #[error("{object} has format version {version}; this program supports versions 1 and 2{path}", path = FailedOpen(self))]
     Version {
         /// The segment.
         object: ObjectId,
-        /// Its format version.
+        /// The segment's format version.
         version: u16,
     },
-    /// [`Wal::append`](crate::Wal::append) staged its batch, and found no space to write it. The
-    /// next commit of any caller writes the batch. A second `append` would write it twice.
+    /// [`Wal::append`](crate::Wal::append) staged its batch, but there was no free space to write
+    /// it.
+    ///
+    /// The batch stays staged, and the next commit by any caller writes it. Do not retry the
+    /// `append`, which would write the batch twice.
     #[error(
-        "no space left to write the batch, which stays staged; free some and call `commit`, not `append`"
+        "no space left to write the batch, which stays staged; free some space and call `commit`, not `append`"
     )]
     #[non_exhaustive]
     Uncommitted {
-        /// The end of the batch.
+        /// The end position of the staged batch.
         end: Lsn,
-        /// The failure of the store.
+        /// The underlying I/O error.
         source: IoError,
     },
 }
 
-/// A named limit.
+/// The size limit that an [`Error::TooLarge`] refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Limit {
-    /// [`Options::batch_bytes_max`](crate::Options::batch_bytes_max), for a batch.
+    /// [`Options::batch_bytes_max`](crate::Options::batch_bytes_max), applied to a batch.
     BatchBytesMax,
-    /// The same, for the table of a segment.
+    /// The same limit, applied to a segment's table.
     TableBytesMax,
 }
 
-/// A range of bytes that was once synced and now fails verification.
+/// A range of bytes that had been synced and now fails verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CorruptRange {
     /// The segment.
     pub object: ObjectId,
-    /// First byte in the segment.
+    /// The offset of the range's first byte in the segment.
     pub start: u64,
-    /// First byte after the range, as far as it is known.
+    /// The exclusive end offset of the range, as far as it is known.
     pub end: u64,
-    /// The positions in the log that the range held.
+    /// The log positions that the range covered.
     pub lsns: LsnRange,
-    /// What is wrong there.
+    /// The kind of corruption.
     pub damage: Damage,
 }
 
-/// What is wrong with a range.
+/// The kind of corruption in a [`CorruptRange`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Damage {
-    /// The segment's header does not verify.
+    /// The segment's header fails verification.
     Header,
-    /// One or more frames do not verify.
+    /// One or more frames fail verification.
     Frame,
     /// The segment is missing.
     Missing,
@@ -105,7 +111,7 @@ impl fmt::Display for Limit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::BatchBytesMax => "the batch",
-            Self::TableBytesMax => "the table of the segment",
+            Self::TableBytesMax => "the segment's table",
         })
     }
 }
@@ -123,15 +129,21 @@ impl fmt::Display for CorruptRange {
             Damage::Header if lsns.start == lsns.end => {
                 write!(f, "the header of {object} does not verify")
             }
-            Damage::Header => write!(f, "the header of {object} does not verify, before {lsns}"),
-            Damage::Frame => write!(f, "bytes {start}..{end} of {object} ({lsns}) do not verify"),
+            Damage::Header => write!(
+                f,
+                "the header of {object} does not verify (LSN range {lsns})"
+            ),
+            Damage::Frame => write!(
+                f,
+                "bytes {start}..{end} of {object} (LSN range {lsns}) do not verify"
+            ),
             // Segment numbers begin at 1; 0 stands for an unknown segment.
             Damage::Missing if object.number == 0 => write!(
                 f,
-                "the segment that held {} is missing; put the *.log files back, or restore a backup",
+                "the segment containing LSN {} is missing; put the *.log files back, or restore a backup",
                 lsns.start
             ),
-            Damage::Missing => write!(f, "{object}, which held {lsns}, is missing"),
+            Damage::Missing => write!(f, "{object} (LSN range {lsns}) is missing"),
         }
     }
 }

@@ -10,48 +10,49 @@ use nori_env::{IoError, IoErrorKind, ObjectId};
 
 use crate::{CorruptRange, Lsn, LsnRange};
 
-/// An event of a log, as [`Wal::drain_events`](crate::Wal::drain_events) returns it.
+/// An event in the life of a log, returned by [`Wal::drain_events`](crate::Wal::drain_events).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Event {
-    /// Opening cut a torn tail.
+    /// Recovery truncated a torn tail with this range.
     Torn(LsnRange),
-    /// Recovery found bytes that were once synced and now fail verification. Only in salvage mode.
+    /// Recovery found bytes that had been synced and now fail verification. Reported only in
+    /// salvage mode.
     Corrupt(CorruptRange),
-    /// Everything below a position became durable.
+    /// The log was synced. Consecutive syncs are merged into one event.
     Synced {
-        /// The position.
+        /// The position below which all records are now durable.
         end: Lsn,
         /// The number of syncs since the previous event.
         syncs: u64,
     },
-    /// A segment was ended and the next one begun.
+    /// The log rotated to a new segment.
     Rotated {
-        /// The one that ended.
+        /// The previous active segment.
         from: ObjectId,
-        /// The one that is written to now.
+        /// The new active segment.
         to: ObjectId,
-        /// Its first position.
+        /// The first position of the new segment.
         base: Lsn,
-        /// Whether the new segment uses recycled or preallocated space.
+        /// Whether a recycled or preallocated spare was available for the new segment.
         ready: bool,
     },
     /// Space for the next segment was preallocated.
     Prepared(ObjectId),
-    /// No space could be preallocated for the next segment; the rotation will try again.
+    /// Preallocating the next segment failed. The rotation will try to create it again.
     Unprepared(IoError),
     /// A released segment was kept for reuse.
     Recycled {
-        /// The segment.
+        /// The released segment.
         from: ObjectId,
-        /// Its name until it is used.
+        /// The object's name while it is a spare.
         to: ObjectId,
     },
     /// A released segment or a spare was deleted.
     Deleted(ObjectId),
-    /// There was no space; the log continues once there is some.
+    /// The store ran out of space. The log can continue once there is free space.
     NoSpace(IoError),
-    /// An append or a sync failed; nothing is accepted any more.
+    /// An append or a sync failed, and the log accepts no more writes.
     Poisoned(IoError),
     /// The log was closed.
     Closed,

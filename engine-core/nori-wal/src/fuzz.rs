@@ -1,4 +1,4 @@
-//! Bodies for a fuzzer: untrusted bytes in every place where the log reads any.
+//! Fuzz targets that feed untrusted bytes to every part of the log that reads stored data.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -11,7 +11,7 @@ use crate::format::{FRAME_HEADER_LEN, HEADER_LEN, checksum, copy_at, u32_at, u64
 use crate::record::Records;
 use crate::{Error, LogId, Lsn, OpenMode, Options, Replayed, SyncPolicy, Wal};
 
-/// The bodies, by name.
+/// The fuzz targets, with their names.
 pub const BODIES: &[Body] = &[("log", log), ("forged", forged), ("records", records)];
 
 const UNIT: u32 = 64;

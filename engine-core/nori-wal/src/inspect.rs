@@ -1,7 +1,7 @@
-//! Inspects segments, including damaged ones, without opening the log.
+//! Inspects segments, including corrupt ones, without opening the log.
 //!
 //! **Invariant: nothing is written, no lock is taken, and only verified bytes are trusted**: a
-//! damaged segment is reported frame by frame, with the bad ranges between them.
+//! corrupt segment is reported frame by frame, with the bad ranges between them.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -15,45 +15,47 @@ use crate::recovery::{Recovery, logs, read_all, read_header, read_header_at};
 use crate::walker::Walker;
 use crate::{Error, LogId, Lsn, OpenMode, Wal};
 
-/// One part of a segment, as [`Wal::inspect`] reports it.
+/// One part of a segment, reported by [`Wal::inspect`].
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Inspected<'a> {
-    /// The header or its copy verified. This is the first part. If only one of the two verified,
-    /// `Bad` follows for the other; if neither did, `Bad` is the first part.
+    /// The segment's header, reported first if the header or its copy is valid.
+    ///
+    /// If only one of the two is valid, a `Bad` part follows for the other. If neither is valid,
+    /// the first part is `Bad` instead.
     Header(HeaderInfo),
-    /// A frame verified.
+    /// A valid frame.
     Frame(FrameInfo),
-    /// A record of the frame before.
+    /// A record of the most recently reported frame.
     Record {
-        /// Its offset in the segment.
+        /// The record's offset in the segment.
         offset: u64,
-        /// Its position in the log.
+        /// The record's position in the log.
         lsn: Lsn,
-        /// The log that it belongs to.
+        /// The logical log that the record belongs to.
         log: LogId,
-        /// Its bytes.
+        /// The record's payload.
         payload: &'a [u8],
         /// Whether the record's own checksum matches. A mismatch inside a valid frame means that
-        /// the record was already wrong when it was written.
+        /// the record was already corrupt when it was written.
         verifies: bool,
     },
-    /// Bytes that should be a header or frames, and do not verify.
+    /// Bytes that should be a header or frames, but fail verification.
     Bad {
-        /// First byte.
+        /// The offset of the first byte.
         start: u64,
-        /// First byte after it.
+        /// The exclusive end offset.
         end: u64,
-        /// What they should have been.
+        /// The part of the segment that the bytes belong to.
         part: BadPart,
     },
     /// The bytes after the last frame. This is always the last part.
     Rest {
-        /// First byte.
+        /// The offset of the first byte.
         start: u64,
-        /// Where the object ends.
+        /// The offset at which the object ends.
         end: u64,
-        /// What it is.
+        /// What the bytes contain.
         rest: Rest,
     },
 }
@@ -66,125 +68,127 @@ pub struct HeaderInfo {
     pub uid: u64,
     /// The number in the object's name.
     pub number: u64,
-    /// Position of the first frame.
+    /// The log position of the first frame.
     pub base: Lsn,
-    /// Everything below was synced when this was written.
+    /// The position up to which the log had been synced when this was written.
     pub watermark: Lsn,
-    /// Number and uid of the segment before.
+    /// The number and uid of the previous segment.
     pub predecessor: Option<(u64, u64)>,
-    /// Where the predecessor's frames ended.
+    /// The position at which the previous segment's frames ended.
     pub predecessor_end: Lsn,
-    /// Where the predecessor's torn tail ended. Equals `predecessor_end` if there was no torn tail.
+    /// The position at which the previous segment's torn tail ended. Equals `predecessor_end` if
+    /// there was no torn tail.
     pub torn_end: Lsn,
-    /// Offset of the first frame.
+    /// The offset of the first frame in the segment.
     pub data_start: u32,
-    /// Alignment of frames.
+    /// The alignment of frames in bytes.
     pub align: u32,
-    /// Preallocated bytes; 0: the object grows.
+    /// The number of preallocated bytes, or 0 if the object grows as it is written.
     pub reserve: u64,
-    /// Written by opening.
+    /// Whether the segment is a bridge: one that recovery wrote, with copies of the log's last
+    /// frames.
     pub bridge: bool,
-    /// Old bytes may follow the frames.
+    /// Whether the object was recycled, in which case stale bytes may follow the frames.
     pub recycled: bool,
 }
 
-/// A frame that verifies.
+/// A description of a valid frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FrameInfo {
-    /// Where it starts in the segment.
+    /// The frame's offset in the segment.
     pub offset: u64,
-    /// Its length with padding, in bytes.
+    /// The frame's length in bytes, including padding.
     pub len: u32,
-    /// What it holds.
+    /// The kind of frame.
     pub kind: FrameKind,
-    /// Its position.
+    /// The frame's position in the log.
     pub lsn: Lsn,
-    /// Everything below was synced when this was written.
+    /// The position up to which the log had been synced when this was written.
     pub watermark: Lsn,
-    /// Records in it.
+    /// The number of records in the frame.
     pub records: u32,
 }
 
-/// What a frame holds.
+/// The kind of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FrameKind {
     /// Records that were committed together.
     Group,
-    /// The table of the segment.
+    /// The segment's table.
     Table,
-    /// No body. It proves that all earlier frames are durable.
+    /// A frame without content, which proves that the records before it are durable.
     Seal,
-    /// The next segment's number and uid.
+    /// A link to the next segment.
     Link {
-        /// Its number.
+        /// The next segment's number.
         number: u64,
-        /// Its uid.
+        /// The next segment's uid.
         uid: u64,
     },
-    /// Nothing; the log was closed.
+    /// A frame without content, which marks the log as cleanly closed.
     Close,
 }
 
-/// The part of a segment that does not verify.
+/// The part of a segment that fails verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BadPart {
     /// The header of the segment, or its copy.
     Header,
-    /// The body of a frame whose head verifies.
+    /// The body of a frame whose header is valid.
     Body,
     /// One or more frames that are followed by valid frames.
     Frames,
 }
 
-/// What follows the last frame that verifies.
+/// What follows the last valid frame of a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Rest {
-    /// Nothing: zeros, or the object ends there.
+    /// Only zeros, or the end of the object.
     Zeros,
-    /// Old bytes of a recycled object, or a torn tail.
+    /// Stale bytes of a recycled object, or a torn tail.
     Stale,
-    /// Neither zeros nor stale bytes: a torn tail, or damaged frames.
+    /// Neither zeros nor stale bytes: a torn tail, or corrupt frames.
     Torn,
 }
 
-/// What [`Wal::verify`] found.
+/// The result of [`Wal::verify`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Verified {
-    /// What opening in salvage mode would find.
+    /// What recovery would report if the log were opened in salvage mode.
     pub recovery: Recovery,
-    /// Every log object in the store, by number.
+    /// Every log object in the store, ordered by number.
     pub segments: Vec<VerifiedSegment>,
 }
 
-/// One log object: a segment or a spare.
+/// The verification result for one log object, which is a segment or a spare.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct VerifiedSegment {
-    /// Its name.
+    /// The object's name.
     pub object: ObjectId,
-    /// Bytes that were read.
+    /// The number of bytes that were read.
     pub bytes: u64,
-    /// Its header or the copy verifies. A spare has neither.
+    /// Whether the header or its copy is valid. A spare has neither.
     pub has_header: bool,
-    /// The header or the copy that was synced and does not verify now.
+    /// The byte range of the header or its copy, if it had been synced and now fails verification.
     pub bad_header: Option<Range<u64>>,
-    /// Records in the frames that verify.
+    /// The number of records in valid frames.
     pub records: u64,
-    /// Records whose own checksum does not match.
+    /// The number of records whose own checksum does not match.
     pub bad_records: u64,
-    /// Ranges between frames that do not verify. A torn tail is not among them.
+    /// The corrupt byte ranges between valid frames. A torn tail is not included.
     pub bad: Vec<Range<u64>>,
-    /// Units that the device cannot read.
+    /// The byte ranges that the device cannot read.
     pub unreadable: Vec<Range<u64>>,
 }
 
 impl Verified {
-    /// Whether the log is undamaged. A torn tail does not count as damage.
+    /// Returns whether the log is intact. A torn tail does not count as corruption.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         self.recovery.corrupt.is_empty()
@@ -197,11 +201,12 @@ impl Verified {
 }
 
 impl Wal {
-    /// Reads the segment `object` from front to back and calls `see` for each part. This also works
-    /// for damaged logs, and for logs that do not open.
+    /// Reads the segment `object` from start to end, and calls `see` for each part. This also works
+    /// for logs that are corrupt or fail to open.
     ///
     /// # Errors
-    /// `Io` where the object is not there or cannot be read at all, `Version`.
+    /// - [`Error::Io`] if the object does not exist or cannot be read at all.
+    /// - [`Error::Version`] if the segment has an unsupported format version.
     pub fn inspect(
         store: &dyn BlockStore,
         object: ObjectId,
@@ -276,15 +281,20 @@ impl Wal {
         Ok(())
     }
 
-    /// Reads and checks every byte of every segment of the log in `store`. Takes no lock and
-    /// changes nothing. If the log is written concurrently, segments may appear torn or missing.
+    /// Reads and verifies every byte of every segment of the log in `store`.
+    ///
+    /// Takes no lock and modifies nothing. If the log is written concurrently, segments may appear
+    /// torn or missing.
     ///
     /// # Errors
-    /// `Io` other than `Media`, `Version`. Damage is reported in the result, not as an error.
+    /// Corruption is reported in the result, not as an error.
+    ///
+    /// - [`Error::Io`] for I/O errors of any kind but `Media`.
+    /// - [`Error::Version`] if a segment has an unsupported format version.
     pub fn verify(store: &dyn BlockStore) -> Result<Verified, Error> {
         let recovery = match read_all(store, OpenMode::Salvage, &mut |_| {}) {
             Ok(recovery) => Ok(recovery),
-            // The log is too damaged to find its beginning, but each segment can still be checked.
+            // The log is too corrupt to find its beginning, but each segment can still be checked.
             Err(Error::Corrupt(range)) => Ok(Recovery::unrecoverable(range)),
             Err(error) => Err(error),
         }?;

@@ -17,11 +17,13 @@ use crate::segment::Segment;
 use crate::walker::Walker;
 use crate::{CorruptRange, Damage, Error, Lsn, LsnRange, Wal};
 
-/// Iterates over the records in order, starting at a given position. Returns `None` at the durable
-/// end, but a later call to `next` returns newer records, so a reader can tail the log.
+/// An iterator over the durable records of a log, in order, starting at a given position.
 ///
-/// Each error is returned once. After `Corrupt` the iterator continues behind the damaged range.
-/// Any other error ends it for good.
+/// It returns `None` when it reaches the durable end of the log. A later call to `next` returns any
+/// records that have become durable since, so a reader can tail the log.
+///
+/// Each error is returned once. After [`Error::Corrupt`], the iterator continues after the corrupt
+/// range. Any other error ends the iteration permanently.
 #[derive(Debug)]
 pub struct Iter<'a> {
     wal: &'a Wal,
@@ -38,10 +40,13 @@ pub struct Iter<'a> {
 }
 
 impl Wal {
-    /// The record that starts at `lsn`.
+    /// Reads the payload of the record that starts at `lsn`.
     ///
     /// # Errors
-    /// `NoRecord` when none starts there, or it is not durable yet or released; `Corrupt`; `Io`.
+    /// - [`Error::NoRecord`] if no record starts at `lsn`, or if the record is not durable yet or
+    ///   has been released.
+    /// - [`Error::Corrupt`] if the record fails verification.
+    /// - [`Error::Io`] if the store fails.
     pub fn read(&self, lsn: Lsn) -> Result<Vec<u8>, Error> {
         let (held, segments) = self.readable();
         let none = Error::NoRecord { lsn, held };
@@ -73,23 +78,25 @@ impl Wal {
         self.diagnose_read(segment, lsn.0, none)
     }
 
-    /// All durable records, oldest first, each with its position.
+    /// Returns an iterator over all durable records, oldest first. Each item is a record's start
+    /// position and its payload.
     pub fn iter(&self) -> Iter<'_> {
         Iter::new(self, None, self.first_lsn())
     }
 
-    /// The records at and above `lsn`, of every log.
+    /// Returns an iterator over the records of all logical logs that start at or after `lsn`.
     ///
     /// # Errors
-    /// `NoRecord` when `lsn` was released or lies above the durable end.
+    /// Returns [`Error::NoRecord`] if `lsn` has been released or is beyond the durable end of the
+    /// log.
     pub fn iter_from(&self, lsn: Lsn) -> Result<Iter<'_>, Error> {
         self.iter_of(None, lsn)
     }
 
-    /// The records of `log` at and above `lsn`.
+    /// Returns an iterator over the records of the logical log `log` that start at or after `lsn`.
     ///
     /// # Errors
-    /// As [`iter_from`](Self::iter_from).
+    /// The same as [`iter_from`](Self::iter_from).
     pub fn iter_log(&self, log: LogId, lsn: Lsn) -> Result<Iter<'_>, Error> {
         self.iter_of(Some(log), lsn)
     }
@@ -108,7 +115,7 @@ impl Wal {
     }
 
     /// Determines why the bytes at `lsn` did not verify: the segment was released concurrently, no
-    /// record starts there, or the enclosing frame is damaged.
+    /// record starts there, or the enclosing frame is corrupt.
     fn diagnose_read(&self, segment: &Segment, lsn: u64, none: Error) -> Result<Vec<u8>, Error> {
         let mut walker = segment.walk_near(lsn, self.store.geometry().unit)?;
         while let Some(frame) = walker.next()? {
@@ -127,7 +134,7 @@ impl Wal {
         Err(self.damaged(segment, lsn, segment.end()))
     }
 
-    /// Builds the error for the damaged positions `lsn..end`.
+    /// Builds the error for the corrupt positions `lsn..end`.
     fn damaged(&self, segment: &Segment, lsn: u64, end: u64) -> Error {
         let (held, segments) = self.readable();
         if !segments.iter().any(|live| live.number == segment.number) {
@@ -159,10 +166,12 @@ impl<'a> Iter<'a> {
         }
     }
 
-    /// Waits up to `timeout` for the log to change. Returns at once if there are durable records to
-    /// read. To tail the log, call this whenever the iterator ends. Returns `Idle` if the log
-    /// accepts no more records, if no other thread could append any, or if an error has ended the
-    /// iterator.
+    /// Waits up to `timeout` for the log to change. To tail the log, call this whenever the
+    /// iterator returns `None`.
+    ///
+    /// Returns immediately if there are durable records to read. Returns [`Waited::Idle`] if the
+    /// log accepts no more records, if no other thread could append any, or if an error has ended
+    /// the iteration.
     pub fn wait(&self, timeout: Option<Duration>) -> Waited {
         if self.failed {
             return Waited::Idle;
@@ -240,7 +249,7 @@ impl<'a> Iter<'a> {
                 self.walk = Some((Arc::clone(segment), end, walker));
                 Ok(true)
             }
-            // The records here were lost to damage before the log was opened.
+            // The records here were lost to corruption before the log was opened.
             Some(successor) if self.next >= held.start.0 => Err(Error::Corrupt(CorruptRange {
                 object: ObjectId::log(successor.number),
                 start: 0,

@@ -1,21 +1,23 @@
 //! Positions in the log.
 //!
-//! **Invariant: positions grow for ever and a record's position never changes**, not even when
+//! **Invariant: positions grow forever and a record's position never changes**, not even when
 //! recovery rewrites it into another segment.
 
 use core::fmt;
 
-/// A byte position in the endless log: the base of a segment plus the distance from its first
-/// frame. Segment headers are not counted.
+/// A log sequence number (LSN): a byte position in the log, across all segments.
+///
+/// It is the base position of a segment plus the offset from that segment's first frame. Segment
+/// headers are not counted. A record's position never changes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Lsn(pub u64);
 
-/// The positions from `start` up to, not including, `end`.
+/// The half-open range of log positions `start..end`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LsnRange {
-    /// First position.
+    /// The first position in the range.
     pub start: Lsn,
-    /// First position after it.
+    /// The exclusive end of the range.
     pub end: Lsn,
 }
 

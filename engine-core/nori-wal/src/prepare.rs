@@ -21,8 +21,8 @@ pub(crate) struct Spare {
 }
 
 impl Wal {
-    /// The position at which to call [`wants_segment`](Self::wants_segment) again; `None` if
-    /// segments are not preallocated.
+    /// Returns the written position at which to call [`wants_segment`](Self::wants_segment) again,
+    /// or `None` if segments are not preallocated.
     pub fn wants_segment_at(&self) -> Option<Lsn> {
         let state = self.state.lock();
         self.should_preallocate().then(|| {
@@ -33,8 +33,11 @@ impl Wal {
         })
     }
 
-    /// Whether the active segment is half full and no spare is ready. If so, call
-    /// [`prepare`](Self::prepare), so that the next rotation need not wait for a new segment.
+    /// Returns whether the next segment should be preallocated now, because the active segment is
+    /// half full and no spare is ready.
+    ///
+    /// If so, call [`prepare`](Self::prepare), so that the next rotation does not have to wait for
+    /// a new segment.
     pub fn wants_segment(&self) -> bool {
         let state = self.state.lock();
         let active = state.active();
@@ -42,9 +45,10 @@ impl Wal {
         self.should_preallocate() && is_half_full && !state.is_ready() && state.check().is_ok()
     }
 
-    /// The bytes that the log will soon take from its store in one piece: the size of the next
-    /// segment, once the active one is a quarter full. 0 if segments are not preallocated, or if a
-    /// spare exists.
+    /// Returns the number of bytes that the log will soon allocate from its store in one step.
+    ///
+    /// This is the size of the next segment, once the active segment is a quarter full. It is 0
+    /// before that, if segments are not preallocated, or if a spare exists.
     pub fn upcoming_bytes(&self) -> u64 {
         let state = self.state.lock();
         let active = state.active();
@@ -56,11 +60,14 @@ impl Wal {
         }
     }
 
-    /// Preallocates the next segment and fills it with zeros, if one is wanted; returns whether it
-    /// did. This takes long; appends continue meanwhile.
+    /// Preallocates and zero-fills the next segment if [`wants_segment`](Self::wants_segment) is
+    /// true, and returns whether it did.
+    ///
+    /// This is slow, but appends can continue in the meantime.
     ///
     /// # Errors
-    /// `Io`: the log is as it was, and asks for a segment again after the next rotation.
+    /// Returns [`Error::Io`] if the store fails. The log is unchanged, and does not ask for a
+    /// segment again until after the next rotation.
     pub fn prepare(&self) -> Result<bool, Error> {
         if !self.wants_segment() {
             return Ok(false);

@@ -1,6 +1,6 @@
-//! Opening: finds the log's segments, its end, and any damage.
+//! Opening: finds the log's segments, its end, and any corruption.
 //!
-//! **Invariant: bytes below the highest verified watermark were once synced, so damage to them is
+//! **Invariant: bytes below the highest verified watermark were once synced, so their corruption is
 //! reported and never truncated. Bytes at or above the watermark were never proven durable, so the
 //! log ends at the first bad byte among them.** Valid frames above the watermark may not be synced,
 //! so they are rewritten and synced before opening returns.
@@ -39,24 +39,26 @@ use inventory::Inventory;
 pub(crate) use inventory::{read_header, read_header_at};
 use replay::Replay;
 
-/// What opening found.
+/// A report of what recovery found in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recovery {
-    /// The torn tail that was cut: nothing in it had been proven durable. It holds an acknowledged
-    /// record in one case only: the record was damaged after its sync and before a later frame
-    /// proved it durable. That looks like a crash.
+    /// The torn tail that was truncated, if any. Nothing in it had been proven durable.
+    ///
+    /// It can contain an acknowledged record in only one case: the record was corrupted after its
+    /// sync, but before a later frame proved it durable. Recovery cannot distinguish that from a
+    /// crash during the write.
     pub uncertain: Option<LsnRange>,
-    /// Ranges that were synced once and do not verify now; only in salvage mode.
+    /// The ranges that had been synced and now fail verification. Always empty in strict mode.
     pub corrupt: Vec<CorruptRange>,
-    /// The log was closed, or never written to.
+    /// Whether the log was closed cleanly, or has never been written to.
     pub clean: bool,
-    /// Records that were replayed.
+    /// The number of records that were replayed.
     pub records: u64,
-    /// Bytes of frames that were rewritten because nothing proved them durable.
+    /// The size in bytes of the frames that were rewritten because they were not proven durable.
     pub rewritten: u64,
-    /// The oldest position that is held.
+    /// The oldest position that the log contains.
     pub first: Lsn,
-    /// Where the log continues.
+    /// The position at which the log continues.
     pub end: Lsn,
 }
 
@@ -74,10 +76,11 @@ impl Recovery {
         }
     }
 
-    /// Checks that the log holds all records from `from` on. A `from` of 0 disables the check.
+    /// Checks that the log contains all records from `from` on. A `from` of 0 disables the check.
     ///
     /// # Errors
-    /// `Corrupt`: segments are missing at its beginning, or all of it.
+    /// Returns [`Error::Corrupt`] if the log begins after `from` or ends before it, which means
+    /// that some or all of its segments are missing.
     pub fn holds_from(&self, from: Lsn) -> Result<(), Error> {
         match missing_range(self.first.0, self.end.0, from) {
             Some(range) => Err(Error::Corrupt(range)),
@@ -98,26 +101,27 @@ fn missing_range(first: u64, end: u64, from: Lsn) -> Option<CorruptRange> {
     })
 }
 
-/// An item that opening passes to the replay callback.
+/// An item that [`Wal::open`](crate::Wal::open) passes to the replay callback.
 #[derive(Debug)]
 pub enum Replayed<'a> {
-    /// The table at the head of a segment. It describes the state at its position in the log.
+    /// The table at the start of a segment. It describes the application's state at that position
+    /// in the log.
     Table(&'a [u8]),
     /// One record.
     Record {
-        /// Its position.
+        /// The record's start position.
         lsn: Lsn,
-        /// The log that it belongs to.
+        /// The logical log that the record belongs to.
         log: LogId,
-        /// Its bytes.
+        /// The record's payload.
         payload: &'a [u8],
     },
-    /// Bytes that were synced once do not verify; only in salvage mode. Their content is unknown;
-    /// the next item follows them in the log.
+    /// A range that had been synced and now fails verification. Reported only in salvage mode. Its
+    /// content is unknown, and replay continues after it.
     Corrupt(CorruptRange),
     /// Replay is complete. The callback may fill in the table of the new segment.
     End {
-        /// Empty: no table.
+        /// The table for the new segment. Leave it empty to write no table.
         table: &'a mut Vec<u8>,
     },
 }

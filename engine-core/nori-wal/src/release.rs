@@ -14,21 +14,26 @@ use crate::segment::Segment;
 use crate::{Error, LogId, Lsn, Wal};
 
 impl Wal {
-    /// Frees the segments that are entirely below `lsn`, oldest first. They are kept for reuse or
-    /// deleted. The active segment is never freed. The release is durable when this returns.
+    /// Frees the segments that are entirely below `lsn`, oldest first.
+    ///
+    /// Freed segments are kept for reuse or deleted. The active segment is never freed. The release
+    /// is durable when this returns.
     ///
     /// # Errors
-    /// As [`commit`](Self::commit); those freed before the failure stay freed.
+    /// The same as [`commit`](Self::commit). Segments that were freed before the failure stay
+    /// freed.
     pub fn release_before(&self, lsn: Lsn) -> Result<(), Error> {
         self.release(|oldest| oldest.end() <= lsn.0)
     }
 
-    /// Releases the records of `log` below `lsn`. A segment is freed, oldest first, once all logs
-    /// have released their records in it. These positions are not stored: after reopening, release
-    /// the records of each log again.
+    /// Releases the records of the logical log `log` below `lsn`.
+    ///
+    /// Segments are freed oldest first, each once all logical logs have released their records in
+    /// it. The released positions are not persisted, so call this again for each log after
+    /// reopening.
     ///
     /// # Errors
-    /// As [`release_before`](Self::release_before).
+    /// The same as [`release_before`](Self::release_before).
     pub fn release_log(&self, log: LogId, lsn: Lsn) -> Result<(), Error> {
         let released = {
             let mut released = self.released.lock();
@@ -46,7 +51,8 @@ impl Wal {
     /// Frees segments as long as `is_free` holds, oldest first.
     fn release(&self, is_free: impl Fn(&Segment) -> bool) -> Result<(), Error> {
         if self.state.lock().pending.is_some() {
-            // The oldest segments make room for the bridge, which the newest ones wait for.
+            // Freeing the oldest segments makes space for the bridge. The newest segments can be
+            // freed only after the bridge is written.
             self.free_oldest(&is_free)?;
             self.resume()?;
         }

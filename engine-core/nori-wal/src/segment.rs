@@ -32,14 +32,14 @@ pub(crate) struct Segment {
     marks: Mutex<Vec<u64>>,
 }
 
-/// A segment of the log, as [`Wal::segments`](crate::Wal::segments) lists it.
+/// A description of a segment, returned by [`Wal::segments`](crate::Wal::segments).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SegmentInfo {
-    /// The number in its object's name.
+    /// The number in the name of the segment's object.
     pub number: u64,
-    /// Its first position.
+    /// The first position in the segment.
     pub base: Lsn,
-    /// The first position after it.
+    /// The exclusive end of the segment's durable frames.
     pub end: Lsn,
 }
 

@@ -1,4 +1,4 @@
-//! Gives back the space that a log holds for writes that do not come.
+//! Frees the space that an idle log has reserved for future writes.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -9,24 +9,27 @@ use crate::rotate::Cause;
 use crate::{Error, Wal};
 
 impl Wal {
-    /// Frees the space that is set aside for new records. Call it when the log has gone quiet.
+    /// Frees the space that is reserved for new records. Call this when the log has become idle.
     ///
-    /// It deletes the spares. If the active segment takes more than 1 MiB, the log continues in a
-    /// small one, so that [`release_before`](Self::release_before) can delete the large one. Later
-    /// segments double in size, as after opening. Writes nothing if there is nothing to gain.
+    /// It deletes the spares. If the active segment occupies more than 1 MiB, the log also rotates
+    /// to a small segment, so that [`release_before`](Self::release_before) can delete the large
+    /// one. Later segments double in size, as they do after opening. Nothing is written if no space
+    /// would be saved.
     ///
     /// # Errors
-    /// As [`rotate`](Self::rotate).
+    /// The same as [`rotate`](Self::rotate).
     pub fn shrink(&self) -> Result<(), Error> {
         self.shrink_with(&[]).map(drop)
     }
 
-    /// As [`shrink`](Self::shrink), for a log whose segments start with a table. Returns whether it
-    /// began a new segment with `table`. Unlike after [`rotate`](Self::rotate), a large batch may
-    /// not fit: see [`segment_remaining`](Self::segment_remaining).
+    /// Like [`shrink`](Self::shrink), but for a log whose segments start with a table. Returns
+    /// whether it started a new segment with `table`.
+    ///
+    /// Unlike [`rotate`](Self::rotate), this does not guarantee that a large batch fits into the
+    /// new segment: see [`segment_remaining`](Self::segment_remaining).
     ///
     /// # Errors
-    /// As [`rotate`](Self::rotate).
+    /// The same as [`rotate`](Self::rotate).
     pub fn shrink_with(&self, table: &[u8]) -> Result<bool, Error> {
         self.check_table(table)?;
         self.resume()?;
@@ -41,7 +44,8 @@ impl Wal {
         Ok(is_large)
     }
 
-    /// Bytes that the log takes in its store, including preallocated space and spares.
+    /// Returns the number of bytes that the log occupies in its store, including preallocated space
+    /// and spares.
     pub fn stored_bytes(&self) -> u64 {
         let state = self.state.lock();
         let segments = state.segments.iter().map(|segment| &segment.object);
@@ -52,10 +56,10 @@ impl Wal {
         objects.iter().filter_map(|object| object.len().ok()).sum()
     }
 
-    /// Deletes the spares. Unlike [`shrink`](Self::shrink), it needs no free space.
+    /// Deletes the spares. Unlike [`shrink`](Self::shrink), this needs no free space.
     ///
     /// # Errors
-    /// As [`release_before`](Self::release_before).
+    /// The same as [`release_before`](Self::release_before).
     pub fn delete_spares(&self) -> Result<(), Error> {
         // No release may overtake these deletes. Otherwise a crash could bring back a spare below
         // the oldest segment, and the released segments between the two would look lost.

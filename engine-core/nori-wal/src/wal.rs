@@ -24,7 +24,10 @@ use crate::segment::{Segment, SegmentInfo};
 use crate::state::{Health, State};
 use crate::{Error, Limit, Lsn, LsnRange, OpenMode, Options, SyncPolicy};
 
-/// A write-ahead log. All methods take `&self`, so threads can share it.
+/// A write-ahead log.
+///
+/// All methods take `&self`, so threads can share it. See the [crate documentation](crate) for
+/// examples, and for terms such as batch, segment and table.
 #[derive(Debug)]
 pub struct Wal {
     pub(crate) store: Arc<dyn BlockStore>,
@@ -40,18 +43,20 @@ pub struct Wal {
     pub(crate) park: Park,
     /// For each log, the position below which its records were released.
     pub(crate) released: Mutex<BTreeMap<LogId, u64>>,
-    /// Serialises releases, and all else that deletes objects.
+    /// Serialises releases, and every other operation that deletes objects.
     pub(crate) releasing: Mutex<()>,
 }
 
 impl Wal {
-    /// Opens the log in the directory `path`, which is created if it is missing.
-    /// [`iter`](Self::iter) reads what it holds. [`drain_events`](Self::drain_events) reports a torn
-    /// tail that was cut, and in salvage mode the damaged ranges.
+    /// Opens the log in the directory `path`, creating the directory if it does not exist.
+    ///
+    /// Use [`iter`](Self::iter) to read the existing records. [`drain_events`](Self::drain_events)
+    /// reports whether a torn tail was truncated and, in salvage mode, which ranges are corrupt.
     ///
     /// # Errors
-    /// As [`open`](Self::open). `Io` with `Fenced` when the log is open already. On the calling
-    /// thread, the error's message names `path`.
+    /// The same as [`open`](Self::open), and [`Error::Io`] with the kind `Fenced` if the log is
+    /// already open. The error's message includes `path` when it is formatted on the calling
+    /// thread.
     #[cfg(any(unix, windows))]
     pub fn open_dir(path: impl AsRef<std::path::Path>, config: Options) -> Result<Self, Error> {
         let open = || {
@@ -62,21 +67,31 @@ impl Wal {
         open().inspect_err(|error| nori_env::FailedOpen(error).note(path.as_ref()))
     }
 
-    /// Opens the log in `store`, replays what it holds, and begins a new segment.
+    /// Opens the log in `store`, replays its records, and starts a new segment.
     ///
-    /// `replay` is called, in order, for each segment's table (if it has one) and for every record.
-    /// The last call is [`Replayed::End`], where the callback may supply a table for the new
-    /// segment. Corruption may be found after some calls, so use the replayed state only if opening
-    /// succeeds. When this returns, everything replayed is durable.
+    /// `replay` is called in log order for each segment's table (if it has one) and for every
+    /// record. The last call passes [`Replayed::End`], which lets the callback supply a table for
+    /// the new segment. Corruption may be found after some records have been replayed, so use the
+    /// replayed state only if opening succeeds. When this returns, everything that was replayed is
+    /// durable.
     ///
-    /// A log also opens if the disk has no room for a new segment, unless it is new or the callback
-    /// supplies a table. It reports [`Event::NoSpace`], and can be read and released. Writes fail
-    /// with `NoSpace` until there is room. Until then its last records are synced in place but not
-    /// rewritten. That does not undo an earlier failed sync, so [`durable_lsn`](Self::durable_lsn)
-    /// does not cover them.
+    /// # Opening on a full disk
+    /// The log opens even if there is no free space for a new segment, unless the log is new or the
+    /// callback supplies a table. It then reports [`Event::NoSpace`]. Records can be read and
+    /// released, but writes fail with `NoSpace` until there is free space.
+    ///
+    /// Until then, the last records are synced in place instead of being rewritten. Syncing in
+    /// place does not make up for an earlier failed sync, so [`durable_lsn`](Self::durable_lsn)
+    /// does not cover these records.
     ///
     /// # Errors
-    /// `Corrupt` (strict mode only), `Version`, `Io`; the log is as it was.
+    /// The log is unchanged after any of these errors:
+    ///
+    /// - [`Error::Corrupt`] if synced data fails verification in strict mode. Salvage mode returns
+    ///   it only for a log that cannot be salvaged, such as one that has data but no valid segment
+    ///   header.
+    /// - [`Error::Version`] if a segment has an unsupported format version.
+    /// - [`Error::Io`] if the store fails.
     pub fn open(
         store: Arc<dyn BlockStore>,
         entropy: Arc<dyn Entropy>,
@@ -86,12 +101,14 @@ impl Wal {
         Self::open_checked(store, entropy, options, replay, &mut |_| Ok(()))
     }
 
-    /// Replays the log in `store`, as [`open`](Self::open) does, without opening it: takes no lock
-    /// and changes nothing. [`Replayed::End`] is not handed out. Records that are not proven
-    /// durable are replayed too, although a power cut may still lose them.
+    /// Replays the log in `store` like [`open`](Self::open), but takes no lock and modifies
+    /// nothing.
+    ///
+    /// The callback does not receive [`Replayed::End`]. Records that are not proven durable are
+    /// also replayed, although a power failure may still lose them.
     ///
     /// # Errors
-    /// As [`open`](Self::open).
+    /// The same as [`open`](Self::open).
     pub fn replay(
         store: &dyn BlockStore,
         mode: OpenMode,
@@ -123,25 +140,30 @@ impl Wal {
         }
     }
 
-    /// Copies `batch` into the open group. The batch is atomic: after a crash either all of its
-    /// records exist or none do. Returns the end position of the batch. The batch is durable once
-    /// [`durable_lsn`](Self::durable_lsn) reaches that position. Without compression, record `i`
-    /// starts at that position minus the sizes of the records from `i` on. The size of a record is
-    /// its payload plus [`RECORD_OVERHEAD`](Self::RECORD_OVERHEAD).
+    /// Copies `batch` into the current commit group, and returns the end position of the batch.
     ///
-    /// Does no I/O unless the group or the segment is full; then it commits or rotates first.
+    /// The batch is atomic: after a crash, either all of its records exist or none do. It is
+    /// durable once [`durable_lsn`](Self::durable_lsn) reaches the returned position.
+    ///
+    /// Without compression, record `i` starts at the returned position minus the total size of
+    /// records `i..`. The size of a record is the length of its payload plus
+    /// [`RECORD_OVERHEAD`](Self::RECORD_OVERHEAD).
+    ///
+    /// This method performs no I/O unless the group or the segment is full, in which case it first
+    /// commits or rotates.
     ///
     /// # Errors
-    /// `TooLarge`, `Closed`, `Poisoned`, `Io`: nothing was staged.
+    /// Returns [`Error::TooLarge`], [`Error::Closed`], [`Error::Poisoned`] or [`Error::Io`]. In
+    /// each case, nothing was staged.
     pub fn stage(&self, batch: &[&[u8]]) -> Result<Lsn, Error> {
         self.stage_to(LogId::MAIN, batch)
     }
 
-    /// As [`stage`](Self::stage), for `log`. Each record takes four more bytes than a record of
-    /// [`LogId::MAIN`].
+    /// Like [`stage`](Self::stage), but for the logical log `log`. Records of logs other than
+    /// [`LogId::MAIN`] take four more bytes each.
     ///
     /// # Errors
-    /// As [`stage`](Self::stage).
+    /// The same as [`stage`](Self::stage).
     pub fn stage_to(&self, log: LogId, batch: &[&[u8]]) -> Result<Lsn, Error> {
         self.check_batch(log, batch)?;
         if self.options.compress_min.is_none() {
@@ -193,33 +215,39 @@ impl Wal {
         }
     }
 
-    /// Writes all batches that were staged before the call in one append, and syncs them if the
-    /// [`SyncPolicy`](crate::SyncPolicy) requires it. Concurrent callers share the append and the
-    /// sync. Returns the committed position: everything below is as safe as the policy promises.
+    /// Writes all previously staged batches in one append, and syncs them if the [`SyncPolicy`]
+    /// requires it.
+    ///
+    /// Concurrent callers share the append and the sync. Returns the committed position: all
+    /// records below it have the durability that the policy guarantees.
     ///
     /// # Errors
-    /// `Io` with `NoSpace`: nothing of the group is durable; it stays staged. Any other `Io` and
-    /// `Poisoned`: whether the group survives is unknown, and the log accepts nothing more.
+    /// - [`Error::Io`] with the kind `NoSpace`: no part of the group is durable. The group stays
+    ///   staged, so the commit can be retried.
+    /// - Any other [`Error::Io`], or [`Error::Poisoned`]: the group may or may not survive, and the
+    ///   log accepts no more writes.
     pub fn commit(&self) -> Result<Lsn, Error> {
         let state = self.state.lock();
         let target = state.staged_end();
         self.wait_written(state, target)
     }
 
-    /// [`stage`](Self::stage) and [`commit`](Self::commit); returns the end of the batch.
+    /// Stages and commits `batch`, and returns its end position.
     ///
     /// # Errors
-    /// As those two. On a full disk the error says which of them failed. `Io` with `NoSpace`:
-    /// nothing was staged, so repeat the `append`. `Uncommitted`: the batch stays staged, so call
-    /// `commit`.
+    /// The same as [`stage`](Self::stage) and [`commit`](Self::commit). On a full disk, the error
+    /// shows which step failed:
+    ///
+    /// - [`Error::Io`] with the kind `NoSpace`: nothing was staged, so retry the `append`.
+    /// - [`Error::Uncommitted`]: the batch stays staged, so call `commit` instead.
     pub fn append(&self, batch: &[&[u8]]) -> Result<Lsn, Error> {
         self.append_to(LogId::MAIN, batch)
     }
 
-    /// As [`append`](Self::append), for `log`.
+    /// Like [`append`](Self::append), but for the logical log `log`.
     ///
     /// # Errors
-    /// As [`append`](Self::append).
+    /// The same as [`append`](Self::append).
     pub fn append_to(&self, log: LogId, batch: &[&[u8]]) -> Result<Lsn, Error> {
         let end = self.stage_to(log, batch)?;
         match self.wait_written(self.state.lock(), end.0) {
@@ -230,10 +258,11 @@ impl Wal {
         }
     }
 
-    /// Commits, and makes everything durable under any policy. Returns the durable position.
+    /// Commits all staged batches and makes them durable, regardless of the sync policy. Returns
+    /// the durable position.
     ///
     /// # Errors
-    /// As [`commit`](Self::commit).
+    /// The same as [`commit`](Self::commit).
     pub fn sync(&self) -> Result<Lsn, Error> {
         self.resume()?;
         let target = self.commit()?;
@@ -241,14 +270,18 @@ impl Wal {
         Ok(Lsn(state.durable))
     }
 
-    /// When to call [`sync_due`](Self::sync_due). If the time is in the past, call it at once.
-    /// `None` while there is nothing to sync, or a sync is running.
+    /// Returns the time at which to call [`sync_due`](Self::sync_due). If that time has passed,
+    /// call it immediately.
+    ///
+    /// Returns `None` if there is nothing to sync, a sync is in progress, or the log is poisoned.
+    /// Under policies other than [`SyncPolicy::Interval`], it also returns `None` until the written
+    /// data reaches [`next_sync_lsn`](Self::next_sync_lsn).
     pub fn next_sync(&self) -> Option<Mono> {
         self.state.lock().next_sync(self.options.sync)
     }
 
-    /// The position at which so much is unsynced that a sync is due under every policy. During a
-    /// sync, it is the position for the next one.
+    /// Returns the written position at which the amount of unsynced data makes a sync due, under
+    /// every policy. While a sync is in progress, this is the position for the following sync.
     pub fn next_sync_lsn(&self) -> Lsn {
         let state = self.state.lock();
         let synced = if state.syncing {
@@ -259,12 +292,16 @@ impl Wal {
         Lsn(synced + state.unsynced_bytes_max(synced))
     }
 
-    /// Syncs the written frames if a sync is due; returns whether it did. Appends continue
-    /// meanwhile. With [`SyncPolicy::Interval`](crate::SyncPolicy::Interval) the host must call
-    /// this at [`next_sync`](Self::next_sync), or the tail of a burst is never synced.
+    /// Syncs the written frames if a sync is due, and returns whether it synced.
+    ///
+    /// Appends can continue during the sync. With [`SyncPolicy::Interval`], the application must
+    /// call this at the time that [`next_sync`](Self::next_sync) returns. Otherwise the last writes
+    /// of a burst are never synced.
     ///
     /// # Errors
-    /// `Io`: the log is poisoned, and time counts from the last successful sync. `Poisoned`.
+    /// - [`Error::Io`] if the sync fails. The log is then poisoned, and records written since the
+    ///   last successful sync may be lost.
+    /// - [`Error::Poisoned`] if an earlier append or sync failed.
     pub fn sync_due(&self, now: Mono) -> Result<bool, Error> {
         let state = self.state.lock();
         state.check_not_poisoned()?;
@@ -276,37 +313,44 @@ impl Wal {
         Ok(true)
     }
 
-    /// Makes all staged batches durable, ends the active segment and begins a new one. The new
-    /// segment starts with `table`, unless that is empty. The table is durable when this returns,
-    /// and the largest batch fits after it.
+    /// Makes all staged batches durable, and rotates to a new segment.
+    ///
+    /// The new segment starts with `table`, unless `table` is empty. When this returns, the table
+    /// is durable, and the segment has enough space left for a batch of the maximum size.
     ///
     /// # Errors
-    /// `TooLarge`, `Closed`. `Io` with `NoSpace`: the active segment stays. Else as
-    /// [`commit`](Self::commit).
+    /// - [`Error::TooLarge`] if `table` exceeds [`Options::batch_bytes_max`].
+    /// - [`Error::Closed`] if the log is closed.
+    /// - [`Error::Io`] with the kind `NoSpace`: the current segment remains active.
+    /// - Otherwise the same as [`commit`](Self::commit).
     pub fn rotate(&self, table: &[u8]) -> Result<(), Error> {
         self.check_table(table)?;
         self.roll(table, Cause::Rotate)
     }
 
-    /// Commits, then writes a frame that proves that the last group is durable. Call this when the
-    /// log becomes idle: until then, corruption of the log's last sector looks like a torn tail. The
-    /// frame goes into the next sector, so a seal takes up to a sector of space. Does nothing if
-    /// nothing was committed since the last seal.
+    /// Commits, and then writes a frame that proves that the last group is durable.
+    ///
+    /// Call this when the log becomes idle. Without such a frame, recovery cannot distinguish
+    /// corruption of the log's last sector from a torn tail. The frame is written to the next
+    /// sector, so a seal uses up to one sector of space. Does nothing if nothing has been committed
+    /// since the last seal.
     ///
     /// # Errors
-    /// As [`commit`](Self::commit).
+    /// The same as [`commit`](Self::commit).
     pub fn seal(&self) -> Result<(), Error> {
         self.write_durability_proof()
     }
 
-    /// Commits, marks the log as cleanly closed, and accepts nothing more. Ends the store's lock,
-    /// unless [`Options::owner`] is set.
+    /// Commits, and marks the log as cleanly closed. The log accepts no more writes afterwards.
+    ///
+    /// Also releases the store's lock, unless [`Options::owner`] is set.
     ///
     /// # Errors
-    /// As [`commit`](Self::commit); `Closed` when it was closed before.
+    /// The same as [`commit`](Self::commit), and [`Error::Closed`] if the log is already closed.
     pub fn close(&self) -> Result<(), Error> {
         self.mark_closed()?;
-        // A release or a preallocation that began earlier must not run beside the next owner.
+        // A release or a preallocation that began earlier must finish before the lock changes
+        // owner.
         let _one = self.releasing.lock();
         let mut state = self.state.lock();
         while state.preparing {
@@ -322,7 +366,7 @@ impl Wal {
     pub(crate) fn mark_closed(&self) -> Result<(), Error> {
         let mut state = self.state.lock();
         if state.pending.is_some() {
-            // Nothing was written since opening, and there may be no room for the mark.
+            // Nothing was written since opening, and there may be no space for the mark.
             state.check()?;
             state.health = Health::Closed;
             state.events.push(Event::Closed);
@@ -334,7 +378,7 @@ impl Wal {
         self.mark_and_reopen(state, Kind::Close)
     }
 
-    /// The position below which all records are durable.
+    /// Returns the position below which all records are durable.
     pub fn durable_lsn(&self) -> Lsn {
         let state = self.state.lock();
         Lsn(state
@@ -343,17 +387,18 @@ impl Wal {
             .map_or(state.durable, |bridge| bridge.watermark))
     }
 
-    /// The position below which all records were written to the store. They may be unsynced.
+    /// Returns the position below which all records have been written to the store, but not
+    /// necessarily synced.
     pub fn written_lsn(&self) -> Lsn {
         Lsn(self.state.lock().written)
     }
 
-    /// The end of the last staged batch.
+    /// Returns the end position of the last staged batch.
     pub fn end_lsn(&self) -> Lsn {
         Lsn(self.state.lock().staged_end())
     }
 
-    /// The oldest position that the log still holds.
+    /// Returns the oldest position that the log still contains.
     pub fn first_lsn(&self) -> Lsn {
         let state = self.state.lock();
         Lsn(state
@@ -362,24 +407,24 @@ impl Wal {
             .map_or(state.durable, |oldest| oldest.base))
     }
 
-    /// The events since the last call, oldest first. The log keeps the last 256 events.
+    /// Returns the events since the last call, oldest first. The log keeps at most the latest 256.
     pub fn drain_events(&self) -> Vec<Event> {
         self.state.lock().events.drain()
     }
 
-    /// Bytes that can be staged before the active segment is full.
+    /// Returns the number of bytes that can be staged before the active segment is full.
     pub fn segment_remaining(&self) -> u64 {
         let state = self.state.lock();
         let used = self.frame_end(&state, 0) + self.tail_reserve;
         state.active().capacity.saturating_sub(used)
     }
 
-    /// The segment that is being written.
+    /// Returns the active segment, to which the log appends.
     pub fn active_segment(&self) -> SegmentInfo {
         self.state.lock().active().info()
     }
 
-    /// The segments, oldest first; the last one is being written.
+    /// Returns all segments, oldest first. The last one is the active segment.
     pub fn segments(&self) -> Vec<SegmentInfo> {
         let state = self.state.lock();
         state
@@ -389,12 +434,13 @@ impl Wal {
             .collect()
     }
 
-    /// The number of unsynced bytes at which a sync is due under every policy. The limit exists
-    /// because a rotation has to wait until these bytes are synced. Near the end of a segment a sync
-    /// is due earlier: see [`next_sync_lsn`](Self::next_sync_lsn).
+    /// The number of unsynced bytes at which a sync is due under every policy.
+    ///
+    /// The limit exists because a rotation has to wait until these bytes are synced. Near the end
+    /// of a segment, a sync is due earlier: see [`next_sync_lsn`](Self::next_sync_lsn).
     pub const UNSYNCED_BYTES_MAX: u64 = 8 << 20;
 
-    /// Bytes that each record takes besides its payload.
+    /// The number of bytes that each record occupies in addition to its payload.
     pub const RECORD_OVERHEAD: u64 = RECORD_HEADER_LEN as u64;
 
     /// The range that can be read now, and the segments that hold it.

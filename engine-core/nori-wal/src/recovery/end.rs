@@ -14,7 +14,7 @@ use crate::{Error, Lsn, OpenMode, Options, Recovery, Replayed, Wal};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LogEnd {
-    /// The store has no valid segment: the log is new, or all of it was removed.
+    /// The store has no valid segment: either the log is new, or all of its segments were removed.
     Absent,
     /// The log ends in this segment, possibly with a torn tail or corrupt frames.
     #[non_exhaustive]
@@ -34,11 +34,15 @@ pub enum LogEnd {
 }
 
 impl Wal {
-    /// As [`open`](Self::open), but calls `check` after the replay and before the first write.
+    /// Like [`open`](Self::open), but calls `check` with the end of the log after the replay and
+    /// before the first write.
+    ///
+    /// A log whose newest segments were removed can look like a complete, older log. An application
+    /// that records the active segment's number elsewhere can detect this in `check`.
     ///
     /// # Errors
-    /// As [`open`](Self::open), or the error of `check`. The log is then unchanged, so missing
-    /// segments can still be put back.
+    /// The same as [`open`](Self::open), or the error that `check` returns. The log is then
+    /// unchanged, so missing segments can still be restored.
     pub fn open_checked<E: From<Error>>(
         store: Arc<dyn BlockStore>,
         entropy: Arc<dyn Entropy>,
@@ -56,10 +60,12 @@ impl Wal {
         Ok((wal, recovery))
     }
 
-    /// As [`replay`](Self::replay) in salvage mode, but returns where the log ends.
+    /// Like [`replay`](Self::replay) in salvage mode, but returns where the log ends.
     ///
     /// # Errors
-    /// `Corrupt` if the store has data but no valid header, `Version`, `Io`.
+    /// - [`Error::Corrupt`] if the store has data but no valid segment header.
+    /// - [`Error::Version`] if a segment has an unsupported format version.
+    /// - [`Error::Io`] if the store fails.
     pub fn find_end(
         store: &dyn BlockStore,
         replay: &mut dyn FnMut(Replayed<'_>),
