@@ -25,8 +25,10 @@ use crate::{
 
 mod index;
 
-/// Builds one table into an empty object. If it is dropped before [`finish`](Self::finish), it
-/// leaves an incomplete object that no manifest names.
+/// Writes one table to an empty object.
+///
+/// Dropping the builder before [`finish`](Self::finish) leaves an incomplete object, which no
+/// manifest refers to.
 #[derive(Debug)]
 pub struct TableBuilder {
     object: Arc<dyn BlockObject>,
@@ -59,8 +61,10 @@ pub struct TableBuilder {
 const APPEND_BYTES: Threshold<usize> = Threshold::new("table_append_bytes", 256 << 10);
 
 impl TableBuilder {
-    /// A builder into `object`, which has to be empty. Draw `uid` at random for each table: it
-    /// salts the checksums, so that a block of another table fails them.
+    /// Creates a builder that writes to `object`, which must be empty.
+    ///
+    /// Choose `uid` at random for each table. It salts the checksums, so that a block from another
+    /// table fails verification.
     #[must_use]
     pub fn new(object: Arc<dyn BlockObject>, uid: u64, options: TableOptions) -> Self {
         Self {
@@ -89,16 +93,23 @@ impl TableBuilder {
         }
     }
 
-    /// Appends an entry. The value of a tombstone is kept as given, usually empty.
+    /// Appends an entry.
+    ///
+    /// Entries must be added in ascending order of user key, with the newest version of each key
+    /// first. A tombstone's value is stored as given, and is usually empty.
     ///
     /// # Errors
-    /// `OutOfOrder`, `KeyTooLarge`, `ValueTooLarge`: the entry was not added and the builder goes
-    /// on. `Io`: the table cannot be finished; drop it.
+    /// - [`Error::OutOfOrder`], [`Error::KeyTooLarge`] or [`Error::ValueTooLarge`]: the entry was
+    ///   not added, and the builder remains usable.
+    /// - [`Error::Io`]: the table cannot be finished. Drop the builder.
     ///
     /// # Panics
-    /// When the sequence number is above [`SeqNo::MAX`].
+    /// Panics if the sequence number exceeds [`SeqNo::MAX`].
     pub fn add(&mut self, key: &InternalKeyRef<'_>, value: &[u8]) -> Result<(), Error> {
-        assert!(key.seqno <= SeqNo::MAX, "a sequence number has 56 bits");
+        assert!(
+            key.seqno <= SeqNo::MAX,
+            "the sequence number exceeds 56 bits"
+        );
         if key.user.len() > KEY_BYTES_MAX as usize {
             return Err(Error::KeyTooLarge {
                 bytes: key.user.len() as u64,
@@ -149,19 +160,22 @@ impl TableBuilder {
         Ok(())
     }
 
-    /// Adds a range tombstone, in any order, at any time before the end. An empty range is left
-    /// out. The builder keeps the deleted entries: readers apply the tombstone to this table and to
-    /// older ones.
+    /// Adds a range tombstone. An empty range is ignored.
+    ///
+    /// Range tombstones can be added in any order, at any time before [`finish`](Self::finish). The
+    /// builder does not remove the entries that a tombstone covers: readers apply the tombstone to
+    /// this table and to older ones.
     ///
     /// # Errors
-    /// `KeyTooLarge`: it was not added and the builder goes on.
+    /// Returns [`Error::KeyTooLarge`] if either bound is too long. The tombstone was not added, and
+    /// the builder remains usable.
     ///
     /// # Panics
-    /// When the sequence number is above [`SeqNo::MAX`].
+    /// Panics if the sequence number exceeds [`SeqNo::MAX`].
     pub fn add_range_tombstone(&mut self, tombstone: &RangeTombstone) -> Result<(), Error> {
         assert!(
             tombstone.seqno <= SeqNo::MAX,
-            "a sequence number has 56 bits"
+            "the sequence number exceeds 56 bits"
         );
         let bytes = tombstone.start.len().max(tombstone.end.len()) as u64;
         if bytes > u64::from(KEY_BYTES_MAX) {
@@ -176,10 +190,12 @@ impl TableBuilder {
         Ok(())
     }
 
-    /// Adds a pair to the table's [`Properties::user`], or replaces the value of its name.
+    /// Sets a user-defined property in [`Properties::user`], replacing any previous value of
+    /// `name`.
     ///
     /// # Errors
-    /// `ValueTooLarge` when name or value is over 64 KiB: it was not added and the builder goes on.
+    /// Returns [`Error::ValueTooLarge`] if the name or the value is longer than 65,535 bytes. The
+    /// property was not set, and the builder remains usable.
     pub fn set_property(&mut self, name: &[u8], value: &[u8]) -> Result<(), Error> {
         let bytes = name.len().max(value.len()) as u64;
         if bytes > u64::from(KEY_BYTES_MAX) {
@@ -199,7 +215,8 @@ impl TableBuilder {
         Ok(())
     }
 
-    /// Bytes the table would have if it were finished now; open blocks count uncompressed.
+    /// Estimates the size in bytes that the table would have if it were finished now. Unfinished
+    /// blocks count with their uncompressed size.
     #[must_use]
     pub fn size_estimate(&self) -> u64 {
         let open = if self.data.is_empty() {
@@ -213,16 +230,18 @@ impl TableBuilder {
             + self.range_bytes
     }
 
-    /// Entries so far, without range tombstones.
+    /// Returns the number of entries added so far, excluding range tombstones.
     #[must_use]
     pub fn entries(&self) -> u64 {
         self.properties.entries
     }
 
-    /// Writes the rest and syncs the object.
+    /// Writes the rest of the table, syncs the object, and returns the metadata that
+    /// [`Table::open`](crate::Table::open) needs.
     ///
     /// # Errors
-    /// `Empty`: nothing was added and nothing written. `Io`: the object is incomplete; delete it.
+    /// - [`Error::Empty`] if no entry or range tombstone was added. Nothing was written.
+    /// - [`Error::Io`]: the object is incomplete. Delete it.
     pub fn finish(mut self) -> Result<TableMeta, Error> {
         if self.properties.entries == 0 && self.range_tombstones.is_empty() {
             return Err(Error::Empty);

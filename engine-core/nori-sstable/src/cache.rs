@@ -20,8 +20,10 @@ mod shard;
 
 pub(crate) use links::Links;
 
-/// A sharded S3-FIFO cache weighted by bytes. A block that is read only once never displaces blocks
-/// that were read again, so a scan uses only a tenth of the space.
+/// A block cache with a budget in bytes, which any number of tables and value files can share.
+///
+/// The cache is sharded and uses S3-FIFO eviction. A block that is read only once never displaces
+/// blocks that have been read repeatedly, so a scan uses only a tenth of the space.
 pub struct BlockCache {
     shards: Box<[RwLock<Shard>]>,
     capacity: u64,
@@ -30,20 +32,20 @@ pub struct BlockCache {
     linked_hits: AtomicU64,
 }
 
-/// The counters of a cache.
+/// Statistics of a [`BlockCache`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CacheStats {
-    /// Look-ups that found their block.
+    /// The number of lookups that found their block.
     pub hits: u64,
-    /// Look-ups that did not.
+    /// The number of lookups that did not find their block.
     pub misses: u64,
-    /// Blocks that were evicted.
+    /// The number of blocks that have been evicted.
     pub evicted: u64,
-    /// Blocks held now.
+    /// The number of blocks currently in the cache.
     pub blocks: u64,
-    /// Bytes held now, overhead included.
+    /// The number of bytes currently in the cache, including overhead.
     pub bytes: u64,
-    /// Bytes that open tables hold outside the cache, which are taken off its budget.
+    /// The number of bytes that open tables keep outside the cache. They count towards its budget.
     pub pinned: u64,
 }
 
@@ -73,7 +75,7 @@ const SHARD_BYTES_MIN: Threshold<u64> = Threshold::new("table_cache_shard_bytes"
 const SHARDS_MAX: u64 = 64;
 
 impl BlockCache {
-    /// A cache of at most `bytes`; with 0 every look-up misses.
+    /// Creates a cache with a budget of `bytes`. With a budget of 0, every lookup misses.
     #[must_use]
     pub fn new(bytes: u64) -> Arc<Self> {
         let count = (bytes / SHARD_BYTES_MIN.get()).clamp(1, SHARDS_MAX);
@@ -90,13 +92,13 @@ impl BlockCache {
         })
     }
 
-    /// The budget in bytes.
+    /// Returns the budget in bytes.
     #[must_use]
     pub fn capacity(&self) -> u64 {
         self.capacity
     }
 
-    /// Its counters.
+    /// Returns the cache's current statistics.
     #[must_use]
     pub fn stats(&self) -> CacheStats {
         let mut sum = CacheStats {

@@ -2,65 +2,66 @@
 
 use nori_env::{IoError, IoErrorKind, ObjectId};
 
-/// A failed operation on a table.
+/// An error returned by an operation on a table or a value file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// Stored bytes fail their checks. The table is unchanged; its other blocks may be fine.
+    /// Stored data failed verification. The table is unchanged, and its other blocks may be intact.
     #[error("{object} is corrupt at byte {offset}: {what}")]
     Corrupt {
-        /// The table.
+        /// The object that stores the table or value file.
         object: ObjectId,
-        /// First byte of the block that fails.
+        /// The offset of the corrupt block.
         offset: u64,
-        /// Which check it fails.
+        /// The check that failed.
         what: Damage,
     },
     /// An I/O operation failed. A failed read changes nothing. A failure while building leaves an
     /// incomplete object, which the caller should delete.
     #[error(transparent)]
     Io(#[from] IoError),
-    /// The table was written by another version of this crate. Nothing changed.
+    /// The table has a format version that this crate does not support. Nothing was modified.
     #[error("{object} has format version {version}, this program reads version {known}", known = crate::FORMAT_VERSION)]
     Unsupported {
-        /// The table.
+        /// The object that stores the table or value file.
         object: ObjectId,
-        /// Its format version.
+        /// The format version of the object.
         version: u32,
     },
     /// A user key is too long. It was not added.
     #[error("a key of {bytes} bytes is over the limit of {max}")]
     KeyTooLarge {
-        /// Its length.
+        /// The length in bytes.
         bytes: u64,
-        /// The limit.
+        /// The maximum length in bytes.
         max: u32,
     },
     /// A value is too long. It was not added.
     #[error("a value of {bytes} bytes is over the limit of {max}")]
     ValueTooLarge {
-        /// Its length.
+        /// The length in bytes.
         bytes: u64,
-        /// The limit.
+        /// The maximum length in bytes.
         max: u32,
     },
     /// An entry does not sort after the previous entry. It was not added.
-    #[error("entry {index} is not greater than the one before it")]
+    #[error("entry {index} does not sort after the previous entry")]
     OutOfOrder {
-        /// Its number, from 0.
+        /// The zero-based index of the entry.
         index: u64,
     },
-    /// A table without entries and range tombstones was finished. Nothing was written.
+    /// `finish` was called on a builder to which no entry, range tombstone or value had been added.
+    /// Nothing was written.
     #[error("a table needs at least one entry or range tombstone")]
     Empty,
 }
 
-/// The check that the stored bytes failed.
+/// The kind of corruption that an [`Error::Corrupt`] reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Damage {
-    /// The object ends before the block does.
-    #[error("the object ends before the block does")]
+    /// The block extends past the end of the object.
+    #[error("the block extends past the end of the object")]
     Truncated,
     /// The device cannot read the block.
     #[error("the device cannot read the block (input/output error)")]
@@ -68,54 +69,54 @@ pub enum Damage {
     /// The block's own checksum does not match its bytes.
     #[error("checksum {got:#010x}, but the block stores {expected:#010x}")]
     Checksum {
-        /// As stored in the block.
+        /// The checksum stored in the block.
         expected: u32,
-        /// As computed over its bytes.
+        /// The checksum computed from the block's bytes.
         got: u32,
     },
     /// The block passes its own checksum, but its parent stores a different checksum. The block is
     /// stale or misdirected.
     #[error("checksum {got:#010x}, but the parent stores {expected:#010x}")]
     NotTheChild {
-        /// As stored in the parent.
+        /// The checksum stored in the parent.
         expected: u32,
-        /// As stored in the block.
+        /// The checksum stored in the block.
         got: u32,
     },
-    /// The footer does not end in the magic of a table.
+    /// The footer does not end with the expected magic number.
     #[error("bad table magic")]
     Magic,
     /// The footer does not belong to the table that the manifest describes.
     #[error("the footer describes another table")]
     NotTheTable,
-    /// A handle points outside the table.
-    #[error("a handle points outside the table")]
+    /// A block handle (the offset and length of a block) points outside the table.
+    #[error("a block handle points outside the table")]
     Handle,
     /// The block is not of the kind that its parent expects.
     #[error("block kind {got}, expected {expected}")]
     Kind {
-        /// What the parent needs.
+        /// The kind that the parent expects.
         expected: u8,
-        /// What is there.
+        /// The kind stored in the block.
         got: u8,
     },
-    /// The block's compression is unknown.
+    /// The block's compression type is unknown.
     #[error("unknown compression {0}")]
     Compression(u8),
-    /// The uncompressed length is over the bound, or not what decompression gives.
+    /// The uncompressed length exceeds the limit, or does not match the decompressed data.
     #[error("invalid uncompressed length {0}")]
     Length(u32),
-    /// The compressed bytes do not decompress.
-    #[error("the block does not decompress")]
+    /// The block's payload cannot be decompressed.
+    #[error("the block cannot be decompressed")]
     Decompress,
-    /// The restart points are impossible.
+    /// The block's restart points are invalid.
     #[error("invalid restart points")]
     Restarts,
     /// An entry is malformed.
-    #[error("a malformed entry")]
+    #[error("malformed entry")]
     Entry,
-    /// The index is empty or leads to an empty block.
-    #[error("the index is empty or leads to an empty block")]
+    /// The index is empty or points to an empty block.
+    #[error("the index is empty or points to an empty block")]
     Index,
     /// The properties are malformed.
     #[error("malformed properties")]
@@ -126,22 +127,22 @@ pub enum Damage {
     /// A key does not sort after the previous key, or is on the wrong side of a separator.
     #[error("keys out of order")]
     Order,
-    /// The hash index of a block does not find a key of the block.
-    #[error("the hash index misses a key")]
+    /// A key in a block is missing from the block's hash index.
+    #[error("a key is missing from the hash index")]
     HashIndex,
     /// A filter rejects a key that is in the table.
     #[error("the filter rejects a stored key")]
     FilterDenies,
-    /// The counted values differ from those in the properties or the parent.
+    /// The actual counts differ from those stored in the properties or the parent.
     #[error("the table's stored counts are wrong")]
     Counts,
-    /// Bytes between blocks, or a block in the wrong place.
+    /// There is a gap between blocks, or a block is at the wrong offset.
     #[error("the table's blocks are not contiguous")]
     Gap,
     /// The filter is of an unknown kind.
     #[error("unknown filter kind {0}")]
     FilterKind(u8),
-    /// The filter's size is impossible.
+    /// The filter's size is invalid.
     #[error("invalid filter size")]
     Filter,
 }

@@ -34,26 +34,26 @@ const LZ4_EXPANSION_MAX: u64 = 255;
 const COMPRESSION_NONE: u8 = 0;
 const COMPRESSION_LZ4: u8 = 1;
 
-/// What a block holds.
+/// The kind of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 #[non_exhaustive]
 pub enum BlockKind {
-    /// Entries.
+    /// A data block, which contains entries.
     Data = 1,
-    /// Separators and handles of data blocks.
+    /// An index partition, which contains the separator keys and locations of data blocks.
     Index = 2,
-    /// Separators and handles of index partitions.
+    /// The top-level index, which contains the separator keys and locations of index partitions.
     TopIndex = 3,
     /// A filter over the keys of the table or of an index partition.
     Filter = 4,
-    /// Facts about the table.
+    /// The table's [`Properties`](crate::Properties).
     Properties = 5,
-    /// Deletions of ranges of keys.
+    /// The table's range tombstones.
     RangeTombstones = 6,
     /// One value of a value file.
     Value = 7,
-    /// Lengths and checksums of the values of a value file.
+    /// The index of a value file, which contains the length and checksum of each value.
     ValueIndex = 8,
 }
 

@@ -1,4 +1,4 @@
-//! Fuzz bodies: arbitrary bytes in every place where a table reads any.
+//! Fuzz targets that feed arbitrary bytes to every part of a table that reads stored data.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -25,7 +25,7 @@ use crate::{
     ValueFileMeta, ValueKind, ValuePointer, inspect,
 };
 
-/// The bodies, by name.
+/// The fuzz targets, with their names.
 pub const BODIES: &[Body] = &[
     ("table", table),
     ("block", block),

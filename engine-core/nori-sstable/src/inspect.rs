@@ -1,7 +1,7 @@
-//! Shows the blocks of a table as they are stored, for people and tools.
+//! Block-level inspection of tables, for debugging and tools.
 //!
-//! [`meta_of`] derives the [`TableMeta`] from the table itself, so that a single file can be
-//! opened; [`blocks`] walks over everything in it.
+//! [`meta_of`] derives the [`TableMeta`] from the table itself, so that a file can be opened
+//! without its manifest. [`blocks`] iterates over all blocks of a table.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -17,20 +17,20 @@ use crate::{
 
 pub use crate::frame::BlockKind;
 
-/// A block of a table.
+/// A description of one block of a table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BlockInfo {
-    /// What it holds.
+    /// The kind of block.
     pub kind: BlockKind,
-    /// Its first byte.
+    /// The block's offset in the object.
     pub offset: u64,
-    /// Bytes as stored, header included.
+    /// The stored size in bytes, including the header.
     pub stored_bytes: u32,
-    /// Bytes of the payload, uncompressed.
+    /// The uncompressed size of the payload in bytes.
     pub payload_bytes: u64,
     /// Whether the payload is stored compressed.
     pub is_compressed: bool,
-    /// Its checksum, which its parent has too.
+    /// The block's checksum, which is also stored in its parent.
     pub checksum: u32,
     /// For data blocks and index partitions: the user key of their entry in the parent. No key in
     /// the block is greater.
@@ -43,11 +43,11 @@ pub struct BlockInfo {
 pub struct Entry {
     /// The key.
     pub key: InternalKey,
-    /// The value, sharing the memory of its block.
+    /// The value. It shares the memory of its block.
     pub value: Bytes,
 }
 
-/// The blocks of a table in file order.
+/// An iterator over the blocks of a table in file order, returned by [`blocks`].
 #[derive(Debug)]
 pub struct Blocks {
     table: Arc<Table>,
@@ -65,13 +65,14 @@ enum Pass {
     Done,
 }
 
-/// Derives the metadata that a manifest would store for the table in `object`, from its footer and
-/// its entries. The table is checked only against itself, so it may not be the table that a
-/// manifest names. If the first or the last data block is damaged, that end of the key range is
-/// empty.
+/// Reconstructs the [`TableMeta`] of the table in `object` from its footer and its entries.
+///
+/// The table is checked only against itself, so it may not be the table that a manifest refers to.
+/// If the first or the last data block is corrupt, the corresponding end of the key range is empty.
 ///
 /// # Errors
-/// `Corrupt`, `Unsupported` or `Io` when the table cannot be read.
+/// Returns [`Error::Corrupt`], [`Error::Unsupported`] or [`Error::Io`] if the table cannot be
+/// opened.
 pub fn meta_of(object: &Arc<dyn BlockObject>) -> Result<TableMeta, Error> {
     let size = object.len()?;
     let mut meta = TableMeta {
@@ -97,7 +98,7 @@ pub fn meta_of(object: &Arc<dyn BlockObject>) -> Result<TableMeta, Error> {
     meta.range_tombstones = properties.range_tombstones;
     (meta.seqno_min, meta.seqno_max) = (properties.seqno_min, properties.seqno_max);
     let mut iter = table.iter();
-    // Ignore damage here: the walk over the blocks reports it.
+    // Ignore corruption here: the walk over the blocks reports it.
     let first = iter.seek_to_first().is_ok() && iter.is_valid();
     let first = first.then(|| iter.key().to_owned().user);
     let last = iter.seek_to_last().is_ok() && iter.is_valid();
@@ -117,7 +118,7 @@ pub fn meta_of(object: &Arc<dyn BlockObject>) -> Result<TableMeta, Error> {
     Ok(meta)
 }
 
-/// Walks over all blocks of `table`, each read from the object and verified.
+/// Returns an iterator over all blocks of `table`. Each block is read from the object and verified.
 #[must_use]
 pub fn blocks(table: &Arc<Table>) -> Blocks {
     Blocks {
@@ -128,10 +129,10 @@ pub fn blocks(table: &Arc<Table>) -> Blocks {
     }
 }
 
-/// The entries of a data block, in order; empty for other kinds of block.
+/// Returns the entries of a data block in order, or an empty list for any other kind of block.
 ///
 /// # Errors
-/// `Corrupt` or `Io`.
+/// Returns [`Error::Corrupt`] or [`Error::Io`] if the block cannot be read.
 pub fn entries(table: &Table, info: &BlockInfo) -> Result<Vec<Entry>, Error> {
     let mut entries = Vec::new();
     if info.kind != BlockKind::Data {
@@ -234,7 +235,8 @@ impl Blocks {
 impl Iterator for Blocks {
     type Item = Result<BlockInfo, Error>;
 
-    /// Continues after a damaged block, and skips the data blocks of a damaged index partition.
+    /// Returns the next block. Iteration continues after a corrupt block, but skips the data blocks
+    /// of a corrupt index partition.
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             if let Some((handle, kind, separator)) = self.queue.next() {

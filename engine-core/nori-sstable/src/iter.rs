@@ -16,16 +16,19 @@ use crate::{
     handle::BlockHandle, table::top::Partition,
 };
 
-/// How an iterator treats the cache and the device.
+/// Caching and read-ahead options for a [`TableIter`] or a [`ValueReader`](crate::ValueReader).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IterOptions {
-    /// Whether blocks that were read go into the cache; false for compactions.
+    /// Whether to insert the blocks that are read into the cache. Use `false` for compactions.
     pub fill_cache: bool,
-    /// The longest read-ahead in bytes, once the iteration proves to be sequential.
+    /// The maximum read-ahead in bytes. Read-ahead starts once the reads are found to be
+    /// sequential.
     pub read_ahead_bytes: u32,
 }
 
-/// A position in a table. It keeps the table open, so it may outlive every other handle.
+/// A bidirectional cursor over the entries of a table.
+///
+/// It keeps the table open, so it may outlive every other handle to the table.
 #[derive(Debug)]
 pub struct TableIter {
     table: Arc<Table>,
@@ -78,11 +81,13 @@ impl TableIter {
         }
     }
 
-    /// Moves to the first entry that is not before (`user_key`, `at`): the newest version of
-    /// `user_key` visible at `at`, or else the newest of the next user key.
+    /// Moves to the first entry at or after (`user_key`, `at`).
+    ///
+    /// That is the newest version of `user_key` that is visible at `at` or, if there is none, the
+    /// newest version of the next user key.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; the iterator is invalid.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`], and leaves the iterator invalid.
     pub fn seek(&mut self, user_key: &[u8], at: SeqNo) -> Result<(), Error> {
         let result = self.seek_inner(user_key, at.bound());
         self.settle(result)
@@ -91,7 +96,7 @@ impl TableIter {
     /// Moves to the last entry before (`user_key`, `at`).
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; the iterator is invalid.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`], and leaves the iterator invalid.
     pub fn seek_before(&mut self, user_key: &[u8], at: SeqNo) -> Result<(), Error> {
         self.seek(user_key, at)?;
         if self.is_valid() {
@@ -104,7 +109,7 @@ impl TableIter {
     /// Moves to the first entry.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; the iterator is invalid.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`], and leaves the iterator invalid.
     pub fn seek_to_first(&mut self) -> Result<(), Error> {
         let result = self.seek_to_first_inner();
         self.settle(result)
@@ -113,58 +118,58 @@ impl TableIter {
     /// Moves to the last entry.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; the iterator is invalid.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`], and leaves the iterator invalid.
     pub fn seek_to_last(&mut self) -> Result<(), Error> {
         let result = self.seek_to_last_inner();
         self.settle(result)
     }
 
-    /// Moves to the next entry. After the last entry the iterator is invalid.
+    /// Moves to the next entry. The iterator becomes invalid if there is none.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; the iterator is invalid.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`], and leaves the iterator invalid.
     ///
     /// # Panics
-    /// When the iterator is invalid.
+    /// Panics if the iterator is invalid.
     #[expect(
         clippy::should_implement_trait,
         reason = "a cursor that moves both ways and can fail is no Iterator"
     )]
     #[inline]
     pub fn next(&mut self) -> Result<(), Error> {
-        assert!(self.is_valid(), "next of an iterator that stands nowhere");
+        assert!(self.is_valid(), "`next` called on an invalid iterator");
         let result = self.next_inner();
         self.settle(result)
     }
 
-    /// Moves to the previous entry. Before the first entry the iterator is invalid.
+    /// Moves to the previous entry. The iterator becomes invalid if there is none.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; the iterator is invalid.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`], and leaves the iterator invalid.
     ///
     /// # Panics
-    /// When the iterator is invalid.
+    /// Panics if the iterator is invalid.
     pub fn prev(&mut self) -> Result<(), Error> {
-        assert!(self.is_valid(), "prev of an iterator that stands nowhere");
+        assert!(self.is_valid(), "`prev` called on an invalid iterator");
         let result = self.prev_inner();
         self.settle(result)
     }
 
-    /// Whether the iterator points to an entry.
+    /// Returns whether the iterator points to an entry.
     #[must_use]
     #[inline]
     pub fn is_valid(&self) -> bool {
         self.data.is_valid()
     }
 
-    /// The key of the entry.
+    /// Returns the key of the current entry.
     ///
     /// # Panics
-    /// When the iterator is invalid.
+    /// Panics if the iterator is invalid.
     #[must_use]
     #[inline]
     pub fn key(&self) -> InternalKeyRef<'_> {
-        assert!(self.is_valid(), "key of an iterator that stands nowhere");
+        assert!(self.is_valid(), "`key` called on an invalid iterator");
         InternalKeyRef {
             user: self.data.key(),
             seqno: SeqNo(self.data.trailer() >> 8),
@@ -172,29 +177,29 @@ impl TableIter {
         }
     }
 
-    /// The value of the entry, sharing the memory of its block.
+    /// Returns the value of the current entry. The result shares the memory of its block.
     ///
     /// # Panics
-    /// When the iterator is invalid.
+    /// Panics if the iterator is invalid.
     #[must_use]
     #[inline]
     pub fn value(&self) -> Bytes {
-        assert!(self.is_valid(), "value of an iterator that stands nowhere");
+        assert!(self.is_valid(), "value read from an invalid iterator");
         self.data.value_bytes()
     }
 
-    /// The value of the entry, borrowed.
+    /// Returns the value of the current entry as a borrowed slice.
     ///
     /// # Panics
-    /// When the iterator is invalid.
+    /// Panics if the iterator is invalid.
     #[must_use]
     #[inline]
     pub fn value_ref(&self) -> &[u8] {
-        assert!(self.is_valid(), "value of an iterator that stands nowhere");
+        assert!(self.is_valid(), "value read from an invalid iterator");
         self.data.value()
     }
 
-    /// The table it iterates over.
+    /// Returns the table that this iterator reads.
     #[must_use]
     pub fn table(&self) -> &Arc<Table> {
         &self.table

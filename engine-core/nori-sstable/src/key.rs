@@ -10,34 +10,39 @@ use core::cmp::Ordering;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// A sequence number, which orders the writes of a store; at most [`SeqNo::MAX`] (56 bits).
+/// A sequence number, which orders the writes of a store. It must not exceed [`SeqNo::MAX`] (56
+/// bits).
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct SeqNo(pub u64);
 
-/// The kind of write that made a version.
+/// The kind of write that created a version of a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum ValueKind {
     /// The key is deleted as of this version.
     Tombstone = 0,
-    /// The key has the value that follows.
+    /// The key is set to the entry's value.
     Put = 1,
     /// A merge operand, to be applied to the older versions.
     Merge = 2,
-    /// The key has a value that expires. Stored: the expiry in milliseconds (u64, little-endian),
-    /// then the value.
+    /// The key is set to a value that expires. The entry stores the expiry time in milliseconds (a
+    /// little-endian `u64`), followed by the value.
     Expiring = 3,
-    /// The key has a value that lies in a value file: a [`ValuePointer`](crate::ValuePointer).
+    /// The key is set to a value in a value file. The entry stores a
+    /// [`ValuePointer`](crate::ValuePointer).
     Pointer = 4,
-    /// The key has a value that expires and lies in a value file. Stored: the expiry in
-    /// milliseconds (u64, little-endian), then the pointer.
+    /// The key is set to a value in a value file, and the value expires. The entry stores the
+    /// expiry time in milliseconds (a little-endian `u64`), followed by the pointer.
     ExpiringPointer = 5,
 }
 
-/// One version of one user key, owned. Encoded: user key ‖ 8-byte trailer (little-endian
-/// `seqno << 8 | kind`).
+/// An owned key that identifies one version of a user key.
+///
+/// Keys sort by user key in ascending order, and then from the newest version to the oldest. The
+/// encoding is the user key followed by an 8-byte trailer, `seqno << 8 | kind` in little-endian
+/// order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InternalKey {
     /// The user key.
@@ -48,7 +53,7 @@ pub struct InternalKey {
     pub kind: ValueKind,
 }
 
-/// One version of one user key, borrowed.
+/// The borrowed form of an [`InternalKey`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InternalKeyRef<'a> {
     /// The user key.
@@ -60,7 +65,7 @@ pub struct InternalKeyRef<'a> {
 }
 
 impl SeqNo {
-    /// The largest sequence number, 2⁵⁶ − 1. A read at this position sees everything.
+    /// The largest sequence number, 2⁵⁶ − 1. A read at this sequence number sees every version.
     pub const MAX: Self = Self((1 << 56) - 1);
 
     /// The largest trailer that a version visible at `self` can have.
@@ -74,7 +79,7 @@ impl SeqNo {
 }
 
 impl ValueKind {
-    /// The kind with this number.
+    /// Returns the kind with the discriminant `number`, or `None` if there is none.
     #[must_use]
     pub const fn from_u8(number: u8) -> Option<Self> {
         match number {
@@ -88,7 +93,7 @@ impl ValueKind {
         }
     }
 
-    /// Whether the value lies in a value file.
+    /// Returns whether the value is stored in a value file.
     #[must_use]
     pub const fn is_pointer(self) -> bool {
         matches!(self, Self::Pointer | Self::ExpiringPointer)
@@ -96,7 +101,7 @@ impl ValueKind {
 }
 
 impl InternalKey {
-    /// The same key, borrowed.
+    /// Borrows the key as an [`InternalKeyRef`].
     #[must_use]
     pub fn as_ref(&self) -> InternalKeyRef<'_> {
         InternalKeyRef {
@@ -108,22 +113,22 @@ impl InternalKey {
 }
 
 impl<'a> InternalKeyRef<'a> {
-    /// Bytes of the trailer.
+    /// The size of the encoded trailer in bytes.
     pub const TRAILER_BYTES: usize = 8;
 
-    /// A version of `user`.
+    /// Creates a key for one version of the user key `user`.
     #[must_use]
     pub const fn new(user: &'a [u8], seqno: SeqNo, kind: ValueKind) -> Self {
         Self { user, seqno, kind }
     }
 
-    /// `seqno << 8 | kind`.
+    /// Returns the trailer, `seqno << 8 | kind`.
     #[must_use]
     pub const fn trailer(self) -> u64 {
         self.seqno.0 << 8 | self.kind as u64
     }
 
-    /// Takes a trailer apart; `None` when its kind is unknown.
+    /// Splits a trailer into its sequence number and kind. Returns `None` if the kind is unknown.
     #[must_use]
     #[inline]
     pub fn split_trailer(trailer: u64) -> Option<(SeqNo, ValueKind)> {
@@ -131,13 +136,14 @@ impl<'a> InternalKeyRef<'a> {
         ValueKind::from_u8(kind).map(|kind| (SeqNo(trailer >> 8), kind))
     }
 
-    /// Appends user key ‖ trailer to `out`.
+    /// Appends the user key and then the trailer to `out`.
     pub fn encode_into(self, out: &mut Vec<u8>) {
         out.extend_from_slice(self.user);
         out.extend_from_slice(&self.trailer().to_le_bytes());
     }
 
-    /// Reads user key ‖ trailer; `None` when it is too short or of an unknown kind.
+    /// Decodes a key that [`encode_into`](Self::encode_into) wrote. Returns `None` if `encoded` is
+    /// too short or the kind is unknown.
     #[must_use]
     pub fn decode(encoded: &'a [u8]) -> Option<Self> {
         let (user, trailer) = encoded.split_last_chunk::<8>()?;
@@ -145,7 +151,7 @@ impl<'a> InternalKeyRef<'a> {
         Some(Self { user, seqno, kind })
     }
 
-    /// The same key, owned.
+    /// Copies the key into an [`InternalKey`].
     #[must_use]
     pub fn to_owned(self) -> InternalKey {
         InternalKey {

@@ -5,42 +5,45 @@ use serde::{Deserialize, Serialize};
 
 use crate::SeqNo;
 
-/// What the manifest stores about a table: enough to choose it for a read and to verify its footer.
+/// The metadata of a table, which the caller stores in its manifest.
+///
+/// It contains enough information to select the table for a read and to verify the table's footer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TableMeta {
     /// The random number that salts every checksum of the table.
     pub uid: u64,
-    /// Bytes of the whole object.
+    /// The size of the whole object in bytes.
     pub size: u64,
-    /// Entries, tombstones of single keys included.
+    /// The number of entries, including point tombstones.
     pub entries: u64,
-    /// Entries that are tombstones.
+    /// The number of entries that are point tombstones.
     pub tombstones: u64,
-    /// Its range tombstones; they are not among the entries.
+    /// The number of range tombstones, as counted by
+    /// [`RangeTombstones::len`](crate::RangeTombstones::len). They are not included in `entries`.
     pub range_tombstones: u64,
     /// The smallest user key among the entries and the deleted ranges.
     pub smallest: Bytes,
-    /// The largest such key, or the exclusive end of a deleted range if
+    /// The largest user key among the entries, or the exclusive end of a deleted range if
     /// [`largest_is_exclusive`](Self::largest_is_exclusive).
     pub largest: Bytes,
     /// Whether `largest` is the end of a range tombstone, and so is not in the table.
     pub largest_is_exclusive: bool,
-    /// The oldest write in it.
+    /// The lowest sequence number in the table.
     pub seqno_min: SeqNo,
-    /// The newest write in it.
+    /// The highest sequence number in the table.
     pub seqno_max: SeqNo,
-    /// The checksum that its footer has to carry.
+    /// The expected checksum of the table's footer.
     pub footer_checksum: u32,
 }
 
 impl TableMeta {
-    /// Whether `user_key` lies in the table's range.
+    /// Returns whether `user_key` is within the table's key range.
     #[must_use]
     pub fn covers(&self, user_key: &[u8]) -> bool {
         *self.smallest <= *user_key && !self.ends_before(user_key)
     }
 
-    /// Whether all of the table lies before `user_key`.
+    /// Returns whether the table's entire key range is before `user_key`.
     #[must_use]
     pub fn ends_before(&self, user_key: &[u8]) -> bool {
         if self.largest_is_exclusive {
@@ -50,7 +53,7 @@ impl TableMeta {
         }
     }
 
-    /// Whether any key of the closed range `from..=to` may lie in the table.
+    /// Returns whether the inclusive range `from..=to` overlaps the table's key range.
     #[must_use]
     pub fn overlaps(&self, from: &[u8], to: &[u8]) -> bool {
         *self.smallest <= *to && !self.ends_before(from)

@@ -3,18 +3,18 @@
 //! **Invariant: if the extractor finds a prefix in some bytes, it finds the same prefix in every
 //! key that begins with them.** So if a filter lacks that prefix, it lacks all those keys.
 
-/// The rule that finds the prefix of a user key.
+/// A rule for extracting the prefix of a user key, for prefix filters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PrefixExtractor {
-    /// This many leading bytes; shorter keys have no prefix.
+    /// The prefix is this many leading bytes. Shorter keys have no prefix.
     Fixed(u16),
-    /// Everything up to and including the first `byte` after the first `skip` bytes; keys without
-    /// one have no prefix.
+    /// The prefix extends up to and including the first occurrence of `byte` after the first `skip`
+    /// bytes. Keys without such an occurrence have no prefix.
     Separator {
         /// The byte that ends a prefix.
         byte: u8,
-        /// Leading bytes of a key that are not searched for `byte`.
+        /// The number of leading bytes that are not searched for `byte`.
         skip: u16,
     },
 }
@@ -23,7 +23,7 @@ const FIXED: u8 = 1;
 const SEPARATOR: u8 = 2;
 
 impl PrefixExtractor {
-    /// The prefix of `key`, if it has one.
+    /// Returns the prefix of `key`, if it has one.
     #[must_use]
     pub fn extract(self, key: &[u8]) -> Option<&[u8]> {
         let length = match self {
@@ -36,8 +36,8 @@ impl PrefixExtractor {
         key.get(..length)
     }
 
-    /// The extractor for the same keys with `bytes` more bytes in front of them. Those bytes become
-    /// part of the prefix.
+    /// Returns the equivalent extractor for keys that have `bytes` additional leading bytes. Those
+    /// bytes become part of the prefix.
     #[must_use]
     pub const fn with_offset(self, bytes: u16) -> Self {
         match self {

@@ -1,4 +1,4 @@
-//! Facts about a table that a reader may want.
+//! The statistics and settings that are stored in a table.
 //!
 //! ```text
 //! (varint id  varint length  value)*      ids ascend; readers skip ids that they do not know
@@ -13,54 +13,57 @@ use norikv_types::varint;
 
 use crate::{Compression, Damage, InternalKeyRef, PrefixExtractor, SeqNo, TableOptions, ValueKind};
 
-/// Facts about a table, counted while it was built.
+/// Statistics and settings of a table, collected while it was built.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Properties {
-    /// Entries, tombstones of single keys included.
+    /// The number of entries, including point tombstones.
     pub entries: u64,
-    /// Entries that are tombstones.
+    /// The number of entries that are point tombstones.
     pub tombstones: u64,
-    /// Distinct user keys.
+    /// The number of distinct user keys.
     pub user_keys: u64,
-    /// Bytes of all user keys, each version counted.
+    /// The total size of the user keys in bytes, counting a key once per version.
     pub key_bytes: u64,
-    /// Bytes of all values.
+    /// The total size of the entries' values in bytes.
     pub value_bytes: u64,
-    /// Data blocks.
+    /// The number of data blocks.
     pub data_blocks: u64,
-    /// Bytes of the data blocks as stored.
+    /// The stored size of the data blocks in bytes.
     pub data_bytes: u64,
-    /// Partitions of the index.
+    /// The number of index partitions.
     pub index_partitions: u64,
-    /// The oldest write, range tombstones included.
+    /// The lowest sequence number, including those of range tombstones.
     pub seqno_min: SeqNo,
-    /// The newest write, range tombstones included.
+    /// The highest sequence number, including those of range tombstones.
     pub seqno_max: SeqNo,
-    /// Entries that are merge operands (kind 2).
+    /// The number of merge operands ([`ValueKind::Merge`]).
     pub merges: u64,
-    /// Entries that expire (kinds 3 and 5).
+    /// The number of entries that expire ([`ValueKind::Expiring`] and
+    /// [`ValueKind::ExpiringPointer`]).
     pub expiring: u64,
-    /// Entries whose value lies in a value file (kinds 4 and 5).
+    /// The number of entries whose value is in a value file ([`ValueKind::Pointer`] and
+    /// [`ValueKind::ExpiringPointer`]).
     pub pointers: u64,
-    /// The earliest expiry of those that expire, in wall-clock milliseconds.
+    /// The earliest expiry time of any entry in wall-clock milliseconds, or 0 if no entry expires.
     pub oldest_expiry_ms: u64,
-    /// Range tombstones.
+    /// The number of range tombstones, as counted by
+    /// [`RangeTombstones::len`](crate::RangeTombstones::len).
     pub range_tombstones: u64,
-    /// Bytes of the data blocks' payloads before compression.
+    /// The size of the data blocks' payloads in bytes, before compression.
     pub raw_bytes: u64,
-    /// Bytes of the filters as stored.
+    /// The stored size of the filters in bytes.
     pub filter_bytes: u64,
-    /// Bytes of the index partitions and the top index as stored.
+    /// The stored size of the index partitions and the top-level index in bytes.
     pub index_bytes: u64,
-    /// The kind of filter: 0 none, 1 blocked Bloom, 2 binary fuse.
+    /// The kind of filter: 0 for none, 1 for blocked Bloom, 2 for binary fuse.
     pub filter_kind: u64,
-    /// The compression of data blocks: 0 none, 1 LZ4. Blocks that do not shrink are stored
+    /// The compression of data blocks: 0 for none, 1 for LZ4. Blocks that do not shrink are stored
     /// uncompressed.
     pub compression: u64,
-    /// Selects the prefixes that the filters contain besides whole keys.
+    /// The extractor for the prefixes that the filters contain in addition to whole keys.
     pub prefix_extractor: Option<PrefixExtractor>,
-    /// User-defined properties as (name, value), sorted by name.
+    /// User-defined properties as `(name, value)` pairs, sorted by name.
     pub user: Vec<(Bytes, Bytes)>,
 }
 

@@ -15,10 +15,10 @@ use crate::SeqNo;
 
 pub(crate) mod codec;
 
-/// Deletes every version of the user keys in `start..end` that is older than `seqno`.
+/// A deletion of all versions older than `seqno` of the user keys in `start..end`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeTombstone {
-    /// The first user key that it deletes.
+    /// The inclusive start of the range.
     pub start: Bytes,
     /// The exclusive end of the range.
     pub end: Bytes,
@@ -26,7 +26,8 @@ pub struct RangeTombstone {
     pub seqno: SeqNo,
 }
 
-/// An immutable set of range tombstones; clones share its memory.
+/// An immutable set of range tombstones, split into non-overlapping fragments. Clones share the
+/// same memory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RangeTombstones {
     fragments: Arc<[RangeFragment]>,
@@ -34,7 +35,7 @@ pub struct RangeTombstones {
     count: u64,
 }
 
-/// A range whose keys are all deleted by the same tombstones.
+/// A key range in which every key is covered by the same range tombstones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeFragment {
     start: Bytes,
@@ -43,12 +44,12 @@ pub struct RangeFragment {
 }
 
 impl RangeTombstones {
-    /// The set of all tombstones in `list`, in any order; empty ranges delete nothing and are left
-    /// out.
+    /// Builds a set from the tombstones in `list`, which may be in any order. Empty ranges delete
+    /// nothing and are ignored.
     ///
-    /// Costs n log n comparisons, and stores one sequence number for each tombstone in each
-    /// fragment that it covers. That is n² numbers if all ranges overlap. [`newest`](Self::newest)
-    /// has no such worst case.
+    /// This takes O(n log n) comparisons, and stores a tombstone's sequence number once for each
+    /// fragment that it covers. If all ranges overlap, that is O(n²) numbers.
+    /// [`newest`](Self::newest) avoids this worst case.
     #[must_use]
     pub fn new(list: impl IntoIterator<Item = RangeTombstone>) -> Self {
         sweep(list, |active| {
@@ -56,8 +57,8 @@ impl RangeTombstones {
         })
     }
 
-    /// As [`new`](Self::new), but keeps only the newest tombstone over each key. Use it only where
-    /// no reader needs an earlier position.
+    /// Like [`new`](Self::new), but keeps only the newest tombstone that covers each key. Use this
+    /// only if no reader needs to read at an earlier sequence number.
     #[must_use]
     pub fn newest(list: impl IntoIterator<Item = RangeTombstone>) -> Self {
         sweep(list, |active| {
@@ -66,7 +67,7 @@ impl RangeTombstones {
         })
     }
 
-    /// The set of all tombstones of several sets.
+    /// Returns the union of several sets.
     #[must_use]
     pub fn merge<'a>(sets: impl IntoIterator<Item = &'a Self>) -> Self {
         let mut sets = sets.into_iter().filter(|set| !set.is_empty());
@@ -82,17 +83,18 @@ impl RangeTombstones {
         }
     }
 
-    /// The newest tombstone over `user_key` at or below `at`. It deletes the versions of the key
-    /// that are older than it.
+    /// Returns the sequence number of the newest tombstone that covers `user_key` and is visible at
+    /// `at`. All older versions of the key are deleted.
     #[must_use]
     #[inline]
     pub fn covering(&self, user_key: &[u8], at: SeqNo) -> Option<SeqNo> {
         self.fragment_of(user_key)?.newest(at)
     }
 
-    /// The lowest result of [`covering`](Self::covering) over all keys of the closed range
-    /// `from..=to`; `None` if one of them has no tombstone. Every version in the range that is
-    /// older is deleted.
+    /// Returns the lowest result of [`covering`](Self::covering) for any key in the inclusive range
+    /// `from..=to`. All older versions in the range are deleted.
+    ///
+    /// Returns `None` if any key in the range is not covered.
     #[must_use]
     pub fn covering_range(&self, from: &[u8], to: &[u8], at: SeqNo) -> Option<SeqNo> {
         let mut reached = from;
@@ -111,7 +113,7 @@ impl RangeTombstones {
         None
     }
 
-    /// The fragment over `user_key`.
+    /// Returns the fragment that contains `user_key`, if any.
     #[must_use]
     #[inline]
     pub fn fragment_of(&self, user_key: &[u8]) -> Option<&RangeFragment> {
@@ -122,14 +124,14 @@ impl RangeTombstones {
         (*fragment.start <= *user_key).then_some(fragment)
     }
 
-    /// All fragments, ascending.
+    /// Returns all fragments in ascending key order.
     #[must_use]
     pub fn fragments(&self) -> &[RangeFragment] {
         &self.fragments
     }
 
-    /// One tombstone for each sequence number of each fragment: by start ascending, then the
-    /// newest first.
+    /// Returns an iterator that yields one tombstone for each sequence number of each fragment, in
+    /// ascending order of start key and then newest first.
     pub fn iter(&self) -> impl Iterator<Item = RangeTombstone> + '_ {
         self.fragments.iter().flat_map(|fragment| {
             fragment.seqnos.iter().map(|seqno| RangeTombstone {
@@ -140,7 +142,7 @@ impl RangeTombstones {
         })
     }
 
-    /// The part of the set at or after `from` and before `to`; `None` is no bound.
+    /// Returns the part of the set within `from..to`. A bound of `None` leaves that side unbounded.
     #[must_use]
     pub fn clip(&self, from: Option<&[u8]>, to: Option<&[u8]>) -> Self {
         let first = from.map_or(0, |from| self.locate(from));
@@ -161,26 +163,27 @@ impl RangeTombstones {
         Self::from_fragments(kept)
     }
 
-    /// Whether it deletes nothing.
+    /// Returns whether the set contains no tombstones.
     #[must_use]
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.fragments.is_empty()
     }
 
-    /// The number of tombstones that [`iter`](Self::iter) gives.
+    /// Returns the number of tombstones that [`iter`](Self::iter) yields.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.count
     }
 
-    /// The start of the first fragment and the exclusive end of the last.
+    /// Returns the start of the first fragment and the exclusive end of the last, or `None` if the
+    /// set is empty.
     #[must_use]
     pub fn bounds(&self) -> Option<(&Bytes, &Bytes)> {
         Some((&self.fragments.first()?.start, &self.fragments.last()?.end))
     }
 
-    /// Bytes of keys and sequence numbers, for accounting.
+    /// Returns the size in bytes of the keys and sequence numbers, for memory accounting.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         let bytes = |fragment: &RangeFragment| {
@@ -214,25 +217,25 @@ impl RangeTombstones {
 }
 
 impl RangeFragment {
-    /// The first user key in it.
+    /// Returns the inclusive start of the fragment.
     #[must_use]
     pub fn start(&self) -> &Bytes {
         &self.start
     }
 
-    /// Its exclusive end.
+    /// Returns the exclusive end of the fragment.
     #[must_use]
     pub fn end(&self) -> &Bytes {
         &self.end
     }
 
-    /// Its tombstones, the newest first.
+    /// Returns the sequence numbers of the tombstones that cover the fragment, newest first.
     #[must_use]
     pub fn seqnos(&self) -> &[SeqNo] {
         &self.seqnos
     }
 
-    /// Its newest tombstone at or below `at`.
+    /// Returns the highest of the fragment's sequence numbers that is at most `at`.
     #[must_use]
     #[inline]
     pub fn newest(&self, at: SeqNo) -> Option<SeqNo> {

@@ -31,7 +31,7 @@ pub(crate) mod remains;
 mod sample;
 pub(crate) mod top;
 
-/// An open table. Shared by any number of readers; dropping the last handle closes it.
+/// An open table. Any number of readers can share it, and dropping the last handle closes it.
 pub struct Table {
     object: Arc<dyn BlockObject>,
     cache: Arc<BlockCache>,
@@ -49,7 +49,7 @@ pub struct Table {
     open_error: Option<Box<Error>>,
 }
 
-/// A version that a read found.
+/// A version of a key, returned by [`Table::get`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Found {
     /// The sequence number of the write.
@@ -61,12 +61,17 @@ pub struct Found {
 }
 
 impl Table {
-    /// Opens the table that `meta` describes. Reads and verifies footer, top index, filter and
-    /// properties, which stay in memory ([`resident_bytes`](Self::resident_bytes)).
+    /// Opens the table that `meta` describes.
+    ///
+    /// Reads and verifies the footer, the top-level index, the filter, the range tombstones and the
+    /// properties. These stay in memory: see [`resident_bytes`](Self::resident_bytes).
     ///
     /// # Errors
-    /// `Corrupt` when any of them is not what `meta` says; `Unsupported` for another format
-    /// version; `Io`. Nothing is kept.
+    /// Nothing stays in memory after an error.
+    ///
+    /// - [`Error::Corrupt`] if any of these parts fails verification or does not match `meta`.
+    /// - [`Error::Unsupported`] if the table has a different format version.
+    /// - [`Error::Io`] if a read fails.
     pub fn open(
         object: Arc<dyn BlockObject>,
         meta: &TableMeta,
@@ -134,14 +139,18 @@ impl Table {
         }))
     }
 
-    /// The newest version of `user_key` that was written at or before `at`, tombstones included.
-    /// Range tombstones are not applied: ask [`range_tombstones`](Self::range_tombstones).
+    /// Returns the newest version of `user_key` whose sequence number is at most `at`. That version
+    /// may be a tombstone.
     ///
-    /// Cost with everything cached: one filter look-up, two searches in memory, one data block,
-    /// and no allocation.
+    /// Range tombstones are not applied, so the caller must also check
+    /// [`range_tombstones`](Self::range_tombstones).
+    ///
+    /// When everything is cached, a call costs one filter lookup, two index searches and one data
+    /// block access, and does not allocate.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; nothing changed, and other keys may still be read.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`] if a block cannot be read. The table is
+    /// unchanged, and other keys may still be readable.
     pub fn get(&self, user_key: &[u8], at: SeqNo) -> Result<Option<Found>, Error> {
         let hash = filter::hash(user_key);
         if let Some(filter) = &self.filter
@@ -199,8 +208,8 @@ impl Table {
         }))
     }
 
-    /// Whether `user_key` may be in the table, by the filter alone. True if the filter cannot be
-    /// read.
+    /// Returns whether the table may contain `user_key`, according to its filter. Returns `true` if
+    /// the filter cannot be read.
     #[must_use]
     pub fn may_contain(&self, user_key: &[u8]) -> bool {
         let hash = filter::hash(user_key);
@@ -211,10 +220,12 @@ impl Table {
                 .unwrap_or(true)
     }
 
-    /// Whether a user key that begins with `prefix` may be in the table, by the filter alone. False
-    /// means that there is no such key. Also returns true if the table has no
-    /// [`prefix_extractor`](crate::TableOptions::prefix_extractor), if the extractor finds nothing
-    /// in `prefix`, or if the filter cannot be read.
+    /// Returns whether the table may contain a user key that begins with `prefix`, according to its
+    /// filter.
+    ///
+    /// `false` means that there is no such key. The result is always `true` if the table has no
+    /// [`prefix_extractor`](crate::TableOptions::prefix_extractor), if the extractor finds no
+    /// prefix in `prefix`, or if the filter cannot be read.
     #[must_use]
     pub fn may_contain_prefix(&self, prefix: &[u8]) -> bool {
         let extractor = self.properties.prefix_extractor;
@@ -258,11 +269,14 @@ impl Table {
         Ok(false)
     }
 
-    /// The approximate number of stored data bytes before `user_key`: the start of the block that
-    /// holds or would hold it. Reads one index partition at most.
+    /// Returns the approximate number of stored data bytes before `user_key`.
+    ///
+    /// This is the offset of the block that contains or would contain the key. Reads at most one
+    /// index partition.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; nothing changed.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`] if the index cannot be read. The table is
+    /// unchanged.
     pub fn offset_of(&self, user_key: &[u8]) -> Result<u64, Error> {
         let Some(top) = &self.top else {
             return Ok(0);
@@ -281,44 +295,45 @@ impl Table {
         Ok(handle.map_or_else(|| top.data_end(), |handle| handle.offset))
     }
 
-    /// An iterator that keeps the table open; not yet positioned.
+    /// Returns an iterator, which keeps the table open. It is invalid until one of its seek methods
+    /// is called.
     #[must_use]
     pub fn iter(self: &Arc<Self>) -> TableIter {
         self.iter_with(IterOptions::default())
     }
 
-    /// As [`iter`](Self::iter), with other caching and read-ahead.
+    /// Like [`iter`](Self::iter), but with the given options for caching and read-ahead.
     #[must_use]
     pub fn iter_with(self: &Arc<Self>, options: IterOptions) -> TableIter {
         TableIter::new(Arc::clone(self), options)
     }
 
-    /// What the manifest stores about the table.
+    /// Returns the metadata with which the table was opened.
     #[must_use]
     pub fn meta(&self) -> &TableMeta {
         &self.meta
     }
 
-    /// Its range tombstones, which stay in memory.
+    /// Returns the table's range tombstones, which are kept in memory.
     #[must_use]
     pub fn range_tombstones(&self) -> &RangeTombstones {
         &self.range_tombstones
     }
 
-    /// The properties that were counted while the table was built.
+    /// Returns the properties that were collected while the table was built.
     #[must_use]
     pub fn properties(&self) -> &Properties {
         &self.properties
     }
 
-    /// The object that holds the table.
+    /// Returns the ID of the object that stores the table.
     #[must_use]
     pub fn object_id(&self) -> ObjectId {
         self.object.id()
     }
 
-    /// Bytes that the open table holds outside the cache now. They are taken off the cache's
-    /// budget.
+    /// Returns the number of bytes that the table currently keeps in memory outside the cache. They
+    /// count towards the cache's budget.
     #[must_use]
     pub fn resident_bytes(&self) -> u64 {
         self.pinned.load(Ordering::Relaxed)

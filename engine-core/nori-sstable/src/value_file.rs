@@ -37,46 +37,52 @@ mod pointer;
 mod reader;
 mod verify;
 
-/// An open value file. Shared by any number of readers; dropping the last handle closes it.
+/// An open value file, which stores values outside the tables that contain their keys.
+///
+/// Any number of readers can share it, and dropping the last handle closes it.
 pub struct ValueFile {
     object: Arc<dyn BlockObject>,
     cache: Arc<BlockCache>,
     meta: ValueFileMeta,
 }
 
-/// What the manifest stores of a value file: enough to verify its footer.
+/// The metadata of a value file, which the caller stores in its manifest. It contains enough
+/// information to verify the file's footer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ValueFileMeta {
-    /// The random number that salts every checksum of the file. Pointers name the file by it.
+    /// The random number that salts every checksum of the file. Pointers use it to identify the
+    /// file.
     pub uid: u64,
-    /// Bytes of the whole object.
+    /// The size of the whole object in bytes.
     pub size: u64,
-    /// Bytes of its values as stored.
+    /// The stored size of the values in bytes.
     pub data_bytes: u64,
-    /// Its values.
+    /// The number of values.
     pub values: u64,
-    /// The checksum that its footer has to carry.
+    /// The expected checksum of the file's footer.
     pub footer_checksum: u32,
 }
 
-/// A value as it lies on disk.
+/// The location and checksum of a stored value, returned by [`ValueFile::index`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ValueInfo {
-    /// Its first byte.
+    /// The value's offset in the file.
     pub offset: u64,
-    /// Bytes as stored, header included.
+    /// The stored size in bytes, including the header.
     pub stored_bytes: u32,
-    /// Its checksum, as its pointer has it.
+    /// The value's checksum, which is also stored in its pointer.
     pub checksum: u32,
 }
 
 impl ValueFileMeta {
-    /// Derives the metadata that a manifest would store for the value file in `object`, from its
-    /// footer. The file is checked only against itself, so it may not be the file that a manifest
-    /// names.
+    /// Reconstructs the metadata of the value file in `object` from its footer.
+    ///
+    /// The file is checked only against itself, so it may not be the file that a manifest refers
+    /// to.
     ///
     /// # Errors
-    /// `Corrupt`, `Unsupported` or `Io` when the footer cannot be read.
+    /// Returns [`Error::Corrupt`], [`Error::Unsupported`] or [`Error::Io`] if the footer cannot be
+    /// read.
     pub fn of(object: &dyn BlockObject) -> Result<Self, Error> {
         let size = object.len()?;
         let claimed = Self {
@@ -89,10 +95,12 @@ impl ValueFileMeta {
 }
 
 impl ValueFile {
-    /// Opens the value file that `meta` describes. Reads and verifies its footer.
+    /// Opens the value file that `meta` describes, and verifies its footer.
     ///
     /// # Errors
-    /// `Corrupt` when it is not what `meta` says; `Unsupported` for another format version; `Io`.
+    /// - [`Error::Corrupt`] if the footer fails verification or does not match `meta`.
+    /// - [`Error::Unsupported`] if the file has a different format version.
+    /// - [`Error::Io`] if the read fails.
     pub fn open(
         object: Arc<dyn BlockObject>,
         meta: &ValueFileMeta,
@@ -102,8 +110,10 @@ impl ValueFile {
         Ok(Self::unverified(object, meta, cache))
     }
 
-    /// Stands in for a file that [`open`](Self::open) has rejected. Each value has its own checksum, so
-    /// the intact ones can still be read.
+    /// Opens a value file without verifying its footer.
+    ///
+    /// Use this for a file that [`open`](Self::open) rejected. Each value has its own checksum, so
+    /// the intact values can still be read.
     #[must_use]
     pub fn unverified(
         object: Arc<dyn BlockObject>,
@@ -121,7 +131,8 @@ impl ValueFile {
     /// cached if `fill_cache` is set. The result shares the memory of the cache.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; nothing changed, and other values may still be read.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`] if the value cannot be read. The file is
+    /// unchanged, and other values may still be readable.
     pub fn read(&self, pointer: &ValuePointer, fill_cache: bool) -> Result<Bytes, Error> {
         let handle = self.check(pointer)?;
         if let Some(value) = self.cached(pointer) {
@@ -134,28 +145,28 @@ impl ValueFile {
         Ok(value)
     }
 
-    /// A reader for values in the order of the file, with the read-ahead of `options`.
+    /// Returns a reader that reads ahead according to `options`, for reading values in file order.
     #[must_use]
     pub fn reader(self: &Arc<Self>, options: IterOptions) -> ValueReader {
         ValueReader::new(Arc::clone(self), options)
     }
 
-    /// What the manifest stores about the file.
+    /// Returns the metadata with which the file was opened.
     #[must_use]
     pub fn meta(&self) -> &ValueFileMeta {
         &self.meta
     }
 
-    /// The object that holds the file.
+    /// Returns the ID of the object that stores the file.
     #[must_use]
     pub fn object_id(&self) -> ObjectId {
         self.object.id()
     }
 
-    /// All values in the order of the file, from its index.
+    /// Reads the file's index, and returns the location of every value in file order.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`] if the footer or the index cannot be read.
     pub fn index(&self) -> Result<Vec<ValueInfo>, Error> {
         let handle = read_footer(&*self.object, &self.meta)?.index;
         let corrupt = |what| self.corrupt(handle.offset, what);
@@ -170,7 +181,7 @@ impl ValueFile {
         }
     }
 
-    /// A check of the whole file, in steps.
+    /// Returns a verifier that checks the whole file incrementally.
     #[must_use]
     pub fn verifier(self: &Arc<Self>) -> ValueFileVerifier {
         ValueFileVerifier::new(Arc::clone(self))

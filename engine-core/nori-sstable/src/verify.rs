@@ -1,6 +1,6 @@
 //! Checks a whole table.
 //!
-//! **Invariant: a table that passes is undamaged.** Every byte lies in a block that matches the
+//! **Invariant: a table that passes is intact.** Every byte lies in a block that matches the
 //! checksum in its parent. Keys ascend across all blocks. The index, the hash index and the filter
 //! find every key. The counts match the properties and the [`TableMeta`](crate::TableMeta). The
 //! cache is neither read nor filled.
@@ -22,18 +22,18 @@ use crate::{
     table::top::TopIndex,
 };
 
-/// How much was read and found undamaged.
+/// The totals of a table verification.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Verified {
-    /// Bytes of the table, each of which was read.
+    /// The number of bytes that were read. For an intact table, this is its full size.
     pub bytes: u64,
-    /// Blocks.
+    /// The number of blocks that were verified.
     pub blocks: u64,
-    /// Entries.
+    /// The number of entries that were verified.
     pub entries: u64,
 }
 
-/// A check of a table in steps, for a scrub in the background.
+/// Verifies a table incrementally, for background scrubbing.
 #[derive(Debug)]
 pub struct Verifier {
     table: Arc<Table>,
@@ -51,9 +51,9 @@ pub struct Verifier {
     counted: Properties,
     seqnos: Option<(SeqNo, SeqNo)>,
     smallest: Vec<u8>,
-    /// A block is damaged, so the counts are incomplete and not checked.
+    /// A block is corrupt, so the counts are incomplete and not checked.
     is_damaged: bool,
-    /// The check is complete, or damage makes the remaining blocks unreachable.
+    /// The check is complete, or corruption makes the remaining blocks unreachable.
     is_over: bool,
 }
 
@@ -66,10 +66,13 @@ struct PartitionCheck {
 }
 
 impl Table {
-    /// Reads every byte and checks everything that can be checked.
+    /// Reads and verifies every byte of the table.
+    ///
+    /// This checks the checksums, the key order, the indexes, the filters and the stored counts. It
+    /// neither reads from the cache nor fills it.
     ///
     /// # Errors
-    /// `Corrupt` with the first damage that is met, or `Io`.
+    /// Returns [`Error::Corrupt`] for the first corruption found, or [`Error::Io`].
     pub fn verify(self: &Arc<Self>) -> Result<Verified, Error> {
         let mut verifier = self.verifier();
         loop {
@@ -79,7 +82,7 @@ impl Table {
         }
     }
 
-    /// As [`verify`](Self::verify), in steps.
+    /// Returns a verifier that performs the checks of [`verify`](Self::verify) incrementally.
     #[must_use]
     pub fn verifier(self: &Arc<Self>) -> Verifier {
         Verifier {
@@ -102,12 +105,13 @@ impl Table {
 }
 
 impl Verifier {
-    /// Checks about `budget` bytes of blocks, at least one block. Returns the totals when the whole
-    /// table is checked.
+    /// Verifies about `budget` bytes of blocks, and at least one block. Returns the totals once the
+    /// whole table has been verified, and `None` until then.
     ///
     /// # Errors
-    /// `Corrupt` with the damage that is met, or `Io`. After a damaged data block, the next call
-    /// continues with the next block. Any other damage ends the check.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`]. After an error in a data block, the next call
+    /// continues with the next block. Any other error ends the verification, and later calls return
+    /// the totals up to that point.
     pub fn step(&mut self, budget: u64) -> Result<Option<Verified>, Error> {
         if self.is_over {
             return Ok(Some(self.verified));

@@ -7,15 +7,17 @@ use crate::handle::BlockHandle;
 use crate::{SeqNo, Table, filter};
 
 impl Table {
-    /// Whether [`get`](Self::get) finds all that it needs in memory now. Reads nothing from the
-    /// object. The answer is a hint: another thread may evict a block at any time.
+    /// Returns whether [`get`](Self::get) could currently complete without I/O.
+    ///
+    /// This method reads nothing from the object. The result is only a hint, because another thread
+    /// may evict a block at any time.
     #[must_use]
     pub fn is_cached(&self, user_key: &[u8], at: SeqNo) -> bool {
         self.walk_cached(user_key, at).is_some()
     }
 
     /// Visits the blocks that `get` would read; `None` at the first block that is not in memory or
-    /// is damaged.
+    /// is corrupt.
     fn walk_cached(&self, user_key: &[u8], at: SeqNo) -> Option<()> {
         let hash = filter::hash(user_key);
         let may_contain = (self.filter.as_ref()).is_none_or(|filter| filter.may_contain(hash));

@@ -23,18 +23,20 @@ use crate::{
     ValueKind,
 };
 
-/// The result of [`Table::remains`].
+/// The readable part of a corrupt table and the key ranges that were lost, returned by
+/// [`Table::remains`].
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Remains {
-    /// The readable entries. **A lost key looks absent here.**
+    /// A table that contains only the readable entries. **In this table, a lost key appears to be
+    /// absent.**
     pub table: Arc<Table>,
-    /// The ranges whose keys may be missing from `table`, ascending.
+    /// The key ranges that may be missing from `table`, in ascending order.
     pub lost: Vec<Range<Bytes>>,
-    /// What reading the original table returns for the unreadable blocks.
+    /// The errors that the original table returns for its unreadable blocks.
     pub errors: Vec<Error>,
-    /// Whether the filter is unreadable too. Otherwise the original table still tells for most absent keys
-    /// in a lost range that they are absent.
+    /// Whether the filter is also unreadable. If it is readable, the original table can still rule
+    /// out most absent keys in a lost range.
     pub is_filter_lost: bool,
 }
 
@@ -48,8 +50,9 @@ struct Survey {
 }
 
 impl Table {
-    /// Stands in for a table that [`open`](Self::open) has rejected. Reading any key of its range fails with
-    /// that `error`, and its range tombstones are unknown.
+    /// Creates a placeholder for a table that [`open`](Self::open) rejected.
+    ///
+    /// Reading any key in the table's range fails with `error`. Its range tombstones are unknown.
     #[must_use]
     pub fn unreadable(
         object: Arc<dyn BlockObject>,
@@ -79,10 +82,12 @@ impl Table {
         })
     }
 
-    /// Reads every data block from the disk, and finds the unreadable ones.
+    /// Reads every data block from the object, and separates the readable entries from the lost key
+    /// ranges.
     ///
     /// # Errors
-    /// An I/O error that says nothing about the block. Corruption is not an error.
+    /// Returns [`Error::Io`] for an I/O error that does not indicate a corrupt block. Corruption is
+    /// reported in the result, not as an error.
     pub fn remains(&self) -> Result<Remains, Error> {
         let mut survey = Survey {
             index: BlockBuilder::new(1),
@@ -127,7 +132,9 @@ impl Table {
         })
     }
 
-    /// The remains of a table none of whose entries can be kept, because of `errors` outside it.
+    /// Returns [`Remains`] that have no entries and report the table's entire key range as lost.
+    ///
+    /// Use this when `errors` outside the table make all of its entries unusable.
     #[must_use]
     pub fn empty_remains(&self, errors: Vec<Error>) -> Remains {
         let end = if self.meta.largest_is_exclusive {

@@ -1,4 +1,4 @@
-//! Draws entries of a table in proportion to their size.
+//! Samples the entries of a table in proportion to their size.
 //!
 //! **Invariant: a table always gives the same sample, and sampling puts nothing into the cache.**
 //! The data blocks are cut into strata of equal size, and one byte is drawn in each.
@@ -11,12 +11,16 @@ use crate::{
 };
 
 impl Table {
-    /// Calls `visit` with up to `count` entries in key order: the key, the stored value, and the
-    /// bytes that the entry stands for. These add up to about the size of the data blocks and of
-    /// the values that they point to. Reads the index and at most `count` data blocks.
+    /// Samples up to `count` entries in proportion to their size, and calls `visit` for each in key
+    /// order.
+    ///
+    /// `visit` receives the key, the stored value, and the number of bytes that the entry
+    /// represents. These numbers add up to approximately the size of the data blocks plus the
+    /// values that they point to. Reads the index and at most `count` data blocks.
     ///
     /// # Errors
-    /// `Corrupt` or `Io`; nothing changed.
+    /// Returns [`Error::Corrupt`] or [`Error::Io`] if a block cannot be read. The table is
+    /// unchanged.
     pub fn sample(
         &self,
         count: u32,

@@ -14,8 +14,10 @@ use super::footer::{FOOTER_BYTES, Footer};
 use crate::frame::{BlockKind, Framer};
 use crate::{Compression, Error, VALUE_BYTES_MAX, ValueFileMeta, ValuePointer};
 
-/// Builds one value file into an empty object. If it is dropped before [`finish`](Self::finish), it
-/// leaves an incomplete object that no manifest names.
+/// Writes one value file to an empty object.
+///
+/// Dropping the builder before [`finish`](Self::finish) leaves an incomplete object, which no
+/// manifest refers to.
 pub struct ValueFileBuilder {
     object: Arc<dyn BlockObject>,
     uid: u64,
@@ -33,7 +35,8 @@ pub struct ValueFileBuilder {
 const APPEND_BYTES: Threshold<usize> = Threshold::new("table_value_append_bytes", 256 << 10);
 
 impl ValueFileBuilder {
-    /// A builder into `object`, which has to be empty. `uid` is drawn at random for each file.
+    /// Creates a builder that writes to `object`, which must be empty. Choose `uid` at random for
+    /// each file.
     #[must_use]
     pub fn new(object: Arc<dyn BlockObject>, uid: u64, compression: Compression) -> Self {
         Self {
@@ -50,8 +53,8 @@ impl ValueFileBuilder {
     /// Appends a value and returns its pointer.
     ///
     /// # Errors
-    /// `ValueTooLarge`: it was not added and the builder goes on. `Io`: the file cannot be finished;
-    /// drop it.
+    /// - [`Error::ValueTooLarge`]: the value was not added, and the builder remains usable.
+    /// - [`Error::Io`]: the file cannot be finished. Drop the builder.
     pub fn add(&mut self, value: &[u8]) -> Result<ValuePointer, Error> {
         if value.len() > VALUE_BYTES_MAX as usize {
             return Err(Error::ValueTooLarge {
@@ -72,16 +75,18 @@ impl ValueFileBuilder {
         Ok(ValuePointer::new(self.uid, handle))
     }
 
-    /// Bytes of the values so far, as stored.
+    /// Returns the stored size in bytes of the values added so far.
     #[must_use]
     pub fn data_bytes(&self) -> u64 {
         self.appended + self.pending.len() as u64
     }
 
-    /// Writes the rest and syncs the object.
+    /// Writes the rest of the file, syncs the object, and returns the metadata that
+    /// [`ValueFile::open`](crate::ValueFile::open) needs.
     ///
     /// # Errors
-    /// `Empty`: nothing was added and nothing written. `Io`: the object is incomplete; delete it.
+    /// - [`Error::Empty`] if no value was added. Nothing was written.
+    /// - [`Error::Io`]: the object is incomplete. Delete it.
     pub fn finish(mut self) -> Result<ValueFileMeta, Error> {
         if self.values == 0 {
             return Err(Error::Empty);

@@ -1,4 +1,4 @@
-//! What a table stores for a value that lies in a value file.
+//! What a table stores for a value that is in a value file.
 //!
 //! **Invariant: a pointer holds the checksum of its value**, just as an index entry holds the
 //! checksum of its block.
@@ -9,22 +9,25 @@ use norikv_types::varint;
 
 use crate::handle::BlockHandle;
 
-/// Where a value lies. Encoded: `u64 uid ‖ varint offset ‖ varint length ‖ u32 checksum`.
+/// The location of a value in a value file.
+///
+/// The encoding is the uid (`u64`), the offset (varint), the length (varint) and the checksum
+/// (`u32`), in that order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ValuePointer {
     /// The uid of the value file. It does not depend on the object's name, which may differ in a
     /// backup.
     pub uid: u64,
-    /// Its first byte.
+    /// The value's offset in the file.
     pub offset: u64,
-    /// Bytes as stored, header included.
+    /// The stored size of the value in bytes, including its header.
     pub length: u32,
-    /// Its checksum.
+    /// The value's checksum.
     pub checksum: u32,
 }
 
 impl ValuePointer {
-    /// Bytes of a pointer at most.
+    /// The maximum size of an encoded pointer in bytes.
     pub const BYTES_MAX: usize = 8 + 10 + 5 + 4;
 
     pub(crate) const fn new(uid: u64, handle: BlockHandle) -> Self {
@@ -44,7 +47,7 @@ impl ValuePointer {
         }
     }
 
-    /// Appends the pointer to `out`.
+    /// Appends the encoded pointer to `out`.
     pub fn encode_into(self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.uid.to_le_bytes());
         varint::put(out, self.offset);
@@ -52,7 +55,7 @@ impl ValuePointer {
         out.extend_from_slice(&self.checksum.to_le_bytes());
     }
 
-    /// `None` when the bytes are not exactly one pointer.
+    /// Decodes a pointer. Returns `None` unless `bytes` is exactly one encoded pointer.
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let (uid, handle) = bytes.split_first_chunk()?;

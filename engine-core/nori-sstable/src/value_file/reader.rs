@@ -13,7 +13,7 @@ use norikv_types::Threshold;
 use super::{ValueFile, ValuePointer};
 use crate::{Error, IterOptions, error};
 
-/// A position in a value file.
+/// A reader for a value file, which reads ahead when values are requested roughly in file order.
 #[derive(Debug)]
 pub struct ValueReader {
     file: Arc<ValueFile>,
@@ -39,16 +39,16 @@ impl ValueReader {
         }
     }
 
-    /// The file that it reads.
+    /// Returns the file that this reader reads.
     #[must_use]
     pub fn file(&self) -> &Arc<ValueFile> {
         &self.file
     }
 
-    /// The value under `pointer`.
+    /// Returns the value that `pointer` refers to.
     ///
     /// # Errors
-    /// As [`ValueFile::read`].
+    /// The same as [`ValueFile::read`].
     pub fn read(&mut self, pointer: &ValuePointer) -> Result<Bytes, Error> {
         let handle = self.file.check(pointer)?;
         if let Some(value) = self.file.cached(pointer) {

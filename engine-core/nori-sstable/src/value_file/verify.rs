@@ -13,7 +13,7 @@ use super::{ValueFile, ValueInfo};
 use crate::frame::{self, BlockKind};
 use crate::{Error, error};
 
-/// A check of a value file in steps, for a scrub in the background.
+/// Verifies a value file incrementally, for background scrubbing.
 #[derive(Debug)]
 pub struct ValueFileVerifier {
     file: Arc<ValueFile>,
@@ -26,11 +26,12 @@ impl ValueFileVerifier {
         Self { file, left: None }
     }
 
-    /// Checks about `budget` bytes of values, at least one value. Returns true when the whole file
-    /// is checked.
+    /// Verifies about `budget` bytes of values, and at least one value unless `budget` is 0.
+    /// Returns `true` once the whole file has been verified.
     ///
     /// # Errors
-    /// `Corrupt` with the first damage that is met, or `Io`; then the check is over.
+    /// Returns [`Error::Corrupt`] for the first corruption found, or [`Error::Io`]. Verification
+    /// does not advance past the error.
     pub fn step(&mut self, budget: u64) -> Result<bool, Error> {
         let left = match &mut self.left {
             Some(left) => left,
