@@ -35,7 +35,7 @@ pub(crate) struct Footer {
     pub(crate) entries: u64,
 }
 
-/// Why a footer is refused.
+/// Why a footer is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Refused {
     Damaged(Damage),

@@ -35,7 +35,7 @@ pub const BODIES: &[Body] = &[
 
 type Entries = BTreeMap<Vec<u8>, (u64, ValueKind, Vec<u8>)>;
 
-/// A damaged table: a get returns the written entry or an error.
+/// A corrupt table: a get returns the written entry or an error.
 fn table(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let (mut bytes, meta, entries) = built(tape);
@@ -64,7 +64,7 @@ fn table(bytes: &[u8]) {
     }
 }
 
-/// A damaged value file and arbitrary pointers: a read returns the written value or an error.
+/// A corrupt value file and arbitrary pointers: a read returns the written value or an error.
 fn values(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let compression = match tape.byte() % 2 {
@@ -153,7 +153,7 @@ fn walk(table: &Arc<Table>) {
     let _ = table.range_tombstones().covering(b"k3", SeqNo::MAX);
 }
 
-/// Searches an arbitrary block payload with a valid checksum. No search may panic or loop for ever.
+/// Searches an arbitrary block payload with a valid checksum. No search may panic or loop forever.
 fn block(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let interval = 1 + u32::from(tape.byte() % 4);

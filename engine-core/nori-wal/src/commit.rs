@@ -16,7 +16,7 @@ use crate::state::{Health, State};
 use crate::{Error, Lsn, Wal};
 
 /// The exclusive right to write, or to sync concurrently with the writer. If a panic drops this
-/// guard, it poisons the log, so other callers do not wait for ever.
+/// guard, it poisons the log, so other callers do not wait forever.
 #[derive(Debug)]
 pub(crate) struct Leader<'a> {
     wal: &'a Wal,

@@ -19,7 +19,7 @@ use crate::record::{self, Outgoing, Records};
 ///  8  8  uid                       64  8  end of its torn tail; equal to the former: none
 /// 16  8  number                    72  4  offset of the first frame
 /// 24  8  base: lsn of that frame   76  4  alignment of frames
-/// 32  8  watermark                 80  8  bytes set aside, 0: the object grows
+/// 32  8  watermark                 80  8  preallocated bytes, 0: the object grows
 ///                                  88  4  offset of the copy; version 1: zero
 ///                                  92  4  CRC-32 of bytes 0..92, salted (uid, offset)
 /// ```
@@ -101,7 +101,7 @@ pub(crate) enum Kind {
     Close = b'C',
 }
 
-/// A frame under construction: room for the head, then the body.
+/// A frame under construction: space for the header, then the body.
 #[derive(Debug, Clone)]
 pub(crate) struct FrameBuf {
     pub kind: Kind,
@@ -150,7 +150,7 @@ impl SegmentHeader {
         out
     }
 
-    /// Returns the uid from a damaged header of segment `number`, if the uid can still be read.
+    /// Returns the uid from a corrupt header of segment `number`, if the uid can still be read.
     pub(crate) fn unverified_uid(bytes: &[u8; HEADER_LEN], number: u64) -> Option<u64> {
         (u64_at(bytes, 16) == number).then(|| u64_at(bytes, 8))
     }

@@ -16,7 +16,7 @@ pub const BODIES: &[Body] = &[("log", log), ("forged", forged), ("records", reco
 
 const UNIT: u32 = 64;
 
-/// A damaged log replays only records that were written, in order, and stays usable.
+/// A corrupt log replays only records that were written, in order, and stays usable.
 fn log(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let (mut image, geometry, options, written) = written(tape);
@@ -31,8 +31,8 @@ fn log(bytes: &[u8]) {
     read(&image, geometry, &options, &known, true);
 }
 
-/// As `log`, but recomputes the checksums after the damage. Any records may be replayed, but
-/// nothing may panic.
+/// As `log`, but recomputes the checksums after corrupting the log. Any records may be replayed,
+/// but nothing may panic.
 fn forged(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let (mut image, geometry, options, _) = written(tape);
@@ -155,7 +155,7 @@ fn read(
         if recovery.corrupt.is_empty() && only_rot {
             assert_eq!(again, seen);
         } else {
-            // With damaged headers, segments were found by links, and may not be found again.
+            // With corrupt headers, segments were found by links, and may not be found again.
             check(&again);
         }
     }

@@ -101,8 +101,8 @@ impl Wal {
         padding_len: u64,
         kind: Kind,
     ) -> Result<u64, IoError> {
-        // The mark must not prove the padding: a power cut may keep the mark and lose the padding,
-        // and that is a torn tail.
+        // The mark must not prove the padding: a power failure may keep the mark and lose the
+        // padding, and that is a torn tail.
         let watermark = lsn;
         #[cfg(feature = "mutants")]
         let watermark = crate::mutants::stale_watermark(segment).unwrap_or(watermark);

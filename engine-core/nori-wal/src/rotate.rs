@@ -50,12 +50,13 @@ pub(crate) enum Cause {
     Full(u64),
     /// The host asked for it. A batch of any size may follow.
     Rotate,
-    /// The log has gone quiet.
+    /// The log has become idle.
     Shrink,
 }
 
 impl Wal {
-    /// Ends the active segment and begins the next, unless another caller has made room meanwhile.
+    /// Ends the active segment and begins the next, unless another caller has already rotated and
+    /// the batch now fits.
     pub(crate) fn roll(&self, table: &[u8], cause: Cause) -> Result<(), Error> {
         let mut state = self.stop_staging()?;
         if matches!(cause, Cause::Full(add) if self.fits(&state, add)) {

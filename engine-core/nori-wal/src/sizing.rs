@@ -1,6 +1,7 @@
 //! The size of the next segment.
 //!
-//! **Invariant: a segment has room for its table and for the batch that caused the rotation.**
+//! **Invariant: a segment is large enough for its table and for the batch that caused the
+//! rotation.**
 //!
 //! Preallocation costs space and time in proportion to the size. So a preallocated segment has as
 //! many bytes as were written since opening, until segments have their full size. Bytes that were
@@ -71,7 +72,8 @@ impl Sizing {
     /// is `None` if the host asked for the rotation; a batch of any size may then follow.
     pub(crate) fn rotated(&mut self, lsn: u64, table: &[u8], add: Option<u64>) -> Size {
         let size = self.size(self.bytes_at(lsn), table, add);
-        // Batches and tables of this size are likely to recur, so later spares need room for them.
+        // Batches and tables of this size are likely to recur, so later spares must be large enough
+        // for them.
         self.floor_bytes = self.floor_bytes.max(2 * size.bytes_min);
         size
     }
@@ -132,6 +134,6 @@ pub(crate) fn preallocates(store: &dyn BlockStore, options: &Options) -> bool {
 
 /// The maximum size of the preallocated segment that is created when the log is opened.
 const FIRST_BYTES_MAX: u64 = 1 << 20;
-/// A segment of the full size has room for a batch of this size. Larger ones are rare, and get a
-/// larger segment when they come.
+/// A segment of the full size is large enough for a batch of this size. Larger ones are rare, and
+/// get a larger segment when they come.
 const USUAL_BATCH_BYTES_MAX: u64 = 8 << 20;

@@ -40,7 +40,7 @@ pub(crate) fn encode(set: &RangeTombstones) -> Vec<u8> {
     out
 }
 
-/// Reads what [`encode`] wrote; refuses anything that breaks the set's invariant.
+/// Reads what [`encode`] wrote; rejects anything that breaks the set's invariant.
 pub(crate) fn decode(data: &[u8]) -> Result<RangeTombstones, Damage> {
     let mut fragments: Vec<RangeFragment> = Vec::new();
     let mut before = Bytes::new();

@@ -144,7 +144,7 @@ fn pointer_round_trips_and_wrong_lengths_are_refused() {
     assert_eq!(ValuePointer::decode(&bytes), None);
 }
 
-/// Reads every value and verifies the file; returns whether that found damage.
+/// Reads every value and verifies the file; returns whether that found corruption.
 fn read_all(bytes: &[u8], meta: &ValueFileMeta, pointers: &[ValuePointer]) -> bool {
     let file = match open(bytes, meta) {
         Ok(file) => file,

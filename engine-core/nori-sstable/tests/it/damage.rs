@@ -1,4 +1,4 @@
-//! Damaged tables: every truncation and every flipped bit gives the right value or a typed error.
+//! Corrupt tables: every truncation and every flipped bit gives the right value or a typed error.
 
 use nori_env::MemStore;
 use nori_sstable::{Compression, Error, SeqNo, TableMeta, TableOptions, ValueKind};
@@ -29,8 +29,8 @@ fn small_table(compression: Compression) -> (Vec<u8>, TableMeta) {
     (common::bytes_of(&store), meta)
 }
 
-/// Reads a damaged table in every way. Each read gives the right result or an error that names
-/// damage. Returns whether any read failed.
+/// Reads a corrupt table in every way. Each read returns the right result or a corruption error.
+/// Returns whether any read failed.
 fn read_all(bytes: &[u8], meta: &TableMeta, expected: &[Version]) -> bool {
     let table = match common::open_bytes(bytes, meta) {
         Ok(table) => table,

@@ -65,7 +65,7 @@ fn record_lengths_are_checked_against_the_buffer() {
     let body = [vec![0xFF; 8], vec![1; 4]].concat();
     assert_eq!(Records::new(0, &body).count(), 0);
     assert_eq!(Records::new(0, &[]).count(), 0);
-    // Flags that promise fields for which there is no room.
+    // Flags that promise fields for which there is no space.
     for word in [OTHER_LOG | 3, LZ4 | 3, OTHER_LOG | LZ4 | 7] {
         let body = [&[0; 4], &word.to_le_bytes()[..], &[0; 8]].concat();
         assert_eq!(Record::parse(0, &body), None);

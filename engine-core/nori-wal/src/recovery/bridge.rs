@@ -77,7 +77,7 @@ impl Bridge {
         let mut first_leftover = None;
         for item in inventory.items() {
             objects.push((item.id.number, item.object.len()?));
-            // In a damaged log, an object without a header may be a segment.
+            // In a corrupt log, an object without a header may be a segment.
             if item.header.is_none() && found.corrupt.is_empty() {
                 spares.push(item.id.number);
             } else if found.pieces.iter().all(|it| it.number != item.id.number) {
@@ -272,7 +272,7 @@ impl Bridge {
     }
 }
 
-/// Writes a seal into the new segment, which proves the bridge durable. Without it, one damaged
+/// Writes a seal into the new segment, which proves the bridge durable. Without it, one corrupt
 /// frame would void the whole bridge, and salvage would lose all merged records. Returns whether
 /// there was space for it.
 fn seal(store: &dyn BlockStore, active: &Segment) -> Result<bool, IoError> {

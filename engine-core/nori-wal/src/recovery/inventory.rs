@@ -115,7 +115,7 @@ impl Inventory {
             }
         }
         // No segment is part of the log, which is normal if the first open was interrupted. But if
-        // no header verifies and there may be frames, the log is damaged in several places.
+        // no header verifies and there may be frames, the log is corrupt in several places.
         if self.is_headless() {
             for item in &self.items {
                 let mut walker = Walker::new(&item.object, 0, None, 0, self.unit)?;
@@ -236,7 +236,7 @@ impl Inventory {
                 named = link;
             }
         }
-        // A successor of the newest segment has a damaged header; otherwise it would be the newest.
+        // A successor of the newest segment has a corrupt header; otherwise it would be the newest.
         // Read the watermarks of its frames.
         while let Some((name, item)) = named.and_then(|name| Some((name, self.find(name.number)?)))
         {
@@ -248,7 +248,7 @@ impl Inventory {
         Ok(watermark)
     }
 
-    /// The segments above `number` that have damaged headers, each with its highest watermark. They
+    /// The segments above `number` that have corrupt headers, each with its highest watermark. They
     /// are outside the chain, because no verified segment links to them.
     ///
     /// Preallocated objects, and recycled objects with their old header, are excluded. Unverified
@@ -318,7 +318,7 @@ impl Inventory {
 
     /// Whether all older segments were released. They are released only after a frame in this
     /// segment proves that it was linked. So their absence proves the link even if that frame is
-    /// damaged. An interrupted first opening also leaves no predecessor, but then the watermark is
+    /// corrupt. An interrupted first opening also leaves no predecessor, but then the watermark is
     /// 0.
     fn is_oldest_left(&self, item: &Item, header: &SegmentHeader) -> bool {
         let oldest = self.items.first().map(|oldest| oldest.id);

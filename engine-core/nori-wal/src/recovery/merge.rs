@@ -3,8 +3,8 @@
 //! Opening never appends to an old segment, so each opening adds two. To keep their number and
 //! their unused space bounded, the bridge also copies the newest segments, if they hold little.
 //!
-//! **Invariant: only whole, undamaged segments are merged.** Damage stays where it is, so that each
-//! opening reports it.
+//! **Invariant: only whole, intact segments are merged.** Corruption stays where it is, so that
+//! each opening reports it.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -76,7 +76,7 @@ impl Merge {
     }
 }
 
-/// The segments between the last damage and the watermark, newest first, each with its end.
+/// The segments between the last corrupt range and the watermark, newest first, each with its end.
 fn undamaged_tail<'a>(found: &'a Replay<'_>) -> Vec<(&'a Arc<Segment>, u64)> {
     let (mut tail, mut end) = (Vec::new(), found.watermark);
     for segment in found

@@ -1,4 +1,4 @@
-//! Walks the chain: hands out records, reports damage and finds the end.
+//! Walks the chain: replays records, reports corruption and finds the end.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -116,7 +116,7 @@ impl<'a> Replay<'a> {
                 replay,
             )?;
         }
-        // A successor of the newest segment has a damaged header; otherwise it would be the newest.
+        // A successor of the newest segment has a corrupt header; otherwise it would be the newest.
         while let Some(name) = self.link.take().filter(|_| !self.ended) {
             let item = self.inventory.find(name.number);
             self.piece(&Piece { name, item }, None, true, replay)?;
@@ -125,7 +125,7 @@ impl<'a> Replay<'a> {
     }
 
     /// No segment links to a bridge, and only the bridge links to the segment after it. If the
-    /// headers of both are damaged, the chain ends before them as if they had never been written.
+    /// headers of both are corrupt, the chain ends before them as if they had never been written.
     /// Their frame headers still show how far the log was synced.
     fn orphans(&mut self) -> Result<(), Error> {
         let last = self.last.map_or(0, |name| name.number);
@@ -142,7 +142,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Checks that every frame below the watermark was replayed or reported, and that every frame
-    /// above it was copied for the bridge. A gap is damage that no single segment shows, for
+    /// above it was copied for the bridge. A gap is corruption that no single segment shows, for
     /// example after a disk lied about a sync.
     fn check_coverage(&mut self) -> Result<(), Error> {
         self.orphans()?;

@@ -114,7 +114,7 @@ fn check(history: &History, seen: &Seen, context: &str) {
     assert!(seen.records.is_sorted_by_key(|(lsn, _)| *lsn), "{context}");
 }
 
-/// Calls `each` with every outcome of a power cut, or with `most` of them drawn by `prng`.
+/// Calls `each` with every outcome of a power failure, or with `most` of them drawn by `prng`.
 fn outcomes(disk: &CrashDisk, most: u64, prng: &mut Prng, mut each: impl FnMut(CrashDisk)) {
     let count = disk.outcomes();
     if count <= most {

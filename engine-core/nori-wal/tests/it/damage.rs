@@ -129,7 +129,7 @@ fn only_reported_records_are_missing(intact: &Seen, seen: &Seen, recovery: &Reco
     assert!(seen.records.is_sorted_by_key(|(lsn, _)| *lsn), "{what}");
 }
 
-/// Opens a damaged log in both modes; returns whether strict mode refused it.
+/// Opens a corrupt log in both modes; returns whether strict mode rejected it.
 fn check_damaged_log(
     image: &Image,
     psow: bool,

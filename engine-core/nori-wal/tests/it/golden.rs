@@ -1,4 +1,4 @@
-//! Files of each format version that were written once and must be read for ever.
+//! Files of each format version that were written once and must stay readable forever.
 //!
 //! `NORI_WAL_GOLDEN=write` in the environment writes the sets of files that do not exist yet.
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]

@@ -1,4 +1,4 @@
-//! Inspecting whole and damaged logs without opening them.
+//! Inspecting intact and corrupt logs without opening them.
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
 use std::sync::Arc;

@@ -34,7 +34,7 @@ fn log(disk: &CrashDisk, sync: SyncPolicy) -> Wal {
         .0
 }
 
-/// The records after a power cut that loses everything that is not durable.
+/// The records after a power failure that loses everything that is not durable.
 fn after_power_cut(disk: &CrashDisk) -> Vec<Vec<u8>> {
     let disk = disk.crash(|_| 0);
     let opened = open(Arc::new(disk), &Seeded::new(4), &options(SyncPolicy::Group));

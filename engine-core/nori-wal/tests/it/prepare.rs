@@ -1,4 +1,4 @@
-//! Segments that are set aside before a rotation needs them.
+//! Segments that are preallocated before a rotation needs them.
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
 use std::sync::{Arc, Mutex, Weak};

@@ -255,7 +255,7 @@ fn failed_release_barrier_is_not_mistaken_for_data_loss() {
 }
 
 /// Found by the storage world, seed 331: the only frame that proved that the segment counts was
-/// damaged. Opening took the log for new, and failed an assertion.
+/// corrupt. Opening treated the log as new, and failed an assertion.
 #[test]
 fn bit_flip_in_a_released_log_is_not_mistaken_for_a_new_log() {
     for more in 0..3 {

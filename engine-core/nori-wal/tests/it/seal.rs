@@ -1,4 +1,4 @@
-//! One bad sector at the end of a sealed log is never mistaken for a torn tail, and a power cut
+//! One bad sector at the end of a sealed log is never mistaken for a torn tail, and a power failure
 //! during the seal is never mistaken for corruption.
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
