@@ -48,7 +48,10 @@ pub enum Error {
         held: LsnRange,
     },
     /// The segment was written by a later version of this crate. Nothing was modified.
-    #[error("{object} has format version {version}; this program supports versions 1 and 2{path}", path = FailedOpen(self))]
+    #[error(
+        "{object} has format version {version}; this program supports versions 1 and 2{path}",
+        path = FailedOpen(self)
+    )]
     Version {
         /// The segment.
         object: ObjectId,
@@ -61,7 +64,8 @@ pub enum Error {
     /// The batch stays staged, and the next commit by any caller writes it. Do not retry the
     /// `append`, which would write the batch twice.
     #[error(
-        "no space left to write the batch, which stays staged; free some space and call `commit`, not `append`"
+        "no space left to write the batch, which stays staged; free some space and call \
+         `commit`, not `append`"
     )]
     #[non_exhaustive]
     Uncommitted {
@@ -140,7 +144,7 @@ impl fmt::Display for CorruptRange {
             // Segment numbers begin at 1; 0 stands for an unknown segment.
             Damage::Missing if object.number == 0 => write!(
                 f,
-                "the segment containing LSN {} is missing; put the *.log files back, or restore a backup",
+                "the segment with LSN {} is missing; put the *.log files back, or restore a backup",
                 lsns.start
             ),
             Damage::Missing => write!(f, "{object} (LSN range {lsns}) is missing"),
