@@ -17,7 +17,7 @@ use crate::{
     Error, JobState, Log, Lsm, OpenMode, Options, SeqNo, WriteBatch, inspect_manifest, verify_store,
 };
 
-/// The bodies, by name.
+/// The fuzz targets, each with its name.
 pub const BODIES: &[Body] = &[
     ("store", store),
     ("batch", batch),

@@ -5,9 +5,9 @@ use core::ops::{
 };
 
 /// A range of keys: `..`, `"user:"..`, `b"a"..b"b"`, `..=key`, or a pair of [`Bound`]s. The keys
-/// are of any type that is bytes.
+/// can be of any type that implements `AsRef<[u8]>`.
 pub trait KeyBounds {
-    /// The lower and the upper bound.
+    /// Returns the lower and upper bounds.
     fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>);
 }
 

@@ -5,37 +5,42 @@ use core::fmt;
 
 use norikv_types::WallMs;
 
-/// Decides about each value that a compaction would keep. The first compaction of a value may come
-/// at any time; until then reads return it unchanged.
+/// Lets compactions remove or change the values that they would otherwise keep.
+///
+/// There is no guarantee of when a value is first compacted. Until then, reads return it unchanged.
 pub trait CompactionFilter: Send + Sync + fmt::Debug {
-    /// Decides whether to keep, remove or change `value`. The decision must be the same in every
-    /// run of the program.
+    /// Decides whether to keep, remove or change `value`. The decision must be deterministic,
+    /// including across restarts.
     fn filter(&self, key: &[u8], value: &[u8]) -> FilterDecision;
 
-    /// When `value` expires, if the filter removes values by time. The store asks for a sample of
-    /// each table, and rewrites the table once much of it has expired by
-    /// [`expired_until`](Self::expired_until).
+    /// Returns the time at which `value` expires, if the filter removes values by time.
+    ///
+    /// The store calls this on a sample of each table's entries. It rewrites a table once a large
+    /// share of it has expired according to [`expired_until`](Self::expired_until). The default
+    /// implementation returns `None`.
     fn expires_at(&self, key: &[u8], value: &[u8]) -> Option<WallMs> {
         let _ = (key, value);
         None
     }
 
-    /// The filter's time: it removes every value with a key in `first..=last` that
-    /// [expires](Self::expires_at) at or before this time. It may grow without notice. The store
-    /// polls it under a lock, so it must be quick and must not call the store.
+    /// Returns the filter's expiry cutoff for the keys in `first..=last`. The filter removes every
+    /// value in that range that [expires](Self::expires_at) at or before the cutoff.
+    ///
+    /// The cutoff may advance without the store being notified. The store polls this method while
+    /// it holds a lock, so the method must return quickly and must not call into the store.
     fn expired_until(&self, first: &[u8], last: &[u8]) -> WallMs {
         let _ = (first, last);
         WallMs(0)
     }
 }
 
-/// The decision of a compaction filter about one value.
+/// What a [`CompactionFilter`] does with a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FilterDecision {
-    /// It stays.
+    /// Keep the value unchanged.
     Keep,
-    /// The key is deleted; no older value comes back.
+    /// Delete the key. Older values of the key do not reappear.
     Remove,
-    /// The key has this value from now on.
+    /// Replace the value with this one.
     Change(Vec<u8>),
 }

@@ -2,154 +2,164 @@
 
 use nori_env::{FailedOpen, IoError, IoErrorKind, ObjectId};
 
-/// A failed operation of an [`Lsm`](crate::Lsm).
+/// An error from a store operation. Each variant documents the state that it leaves behind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// I/O of the host failed. Nothing acknowledged is lost. The operation had no effect, unless
-    /// the kind is `SyncFailed`: then it may or may not survive.
+    /// An I/O operation failed. No acknowledged write is lost.
+    ///
+    /// The operation had no effect, unless the kind is [`IoErrorKind::SyncFailed`]. In that case it
+    /// may or may not have been persisted.
     #[error("{0}{at}", at = FailedOpen(self))]
     Io(IoError),
-    /// The log failed. Nothing acknowledged is lost.
+    /// An operation on the write-ahead log failed. No acknowledged write is lost.
     #[error("the log: {0}{at}", at = FailedOpen(self))]
     Log(#[from] nori_wal::Error),
-    /// A table failed. Other tables can still be read.
+    /// An operation on a table or value file failed. Other tables can still be read.
     #[error("a table: {0}{at}", at = FailedOpen(self))]
     Table(#[from] nori_sstable::Error),
-    /// Stored bytes fail their checks. Opening refuses and changes nothing.
+    /// Stored data failed an integrity check. If this happens during an open, the open fails and
+    /// leaves the store unchanged.
     #[error("{object} is corrupt at byte {offset}: {what}{at}", at = FailedOpen(self))]
     Corrupt {
-        /// The object.
+        /// The corrupt object.
         object: ObjectId,
-        /// First byte of the part that fails.
+        /// The byte offset at which the corrupt region starts.
         offset: u64,
-        /// Which check it fails.
+        /// The check that failed.
         what: Damage,
     },
-    /// The manifest was written by another version of this crate. Nothing changed.
+    /// The manifest was written in a format version that this version of the crate does not
+    /// support. Nothing was changed.
     #[error("{object} has format version {version}, this program reads version {known}{at}", at = FailedOpen(self), known = crate::FORMAT_VERSION)]
     Unsupported {
-        /// The object.
+        /// The manifest.
         object: ObjectId,
-        /// Its format version.
+        /// The manifest's format version.
         version: u32,
     },
-    /// A key is too long. The batch was not written.
+    /// A key exceeds the size limit. The batch was not written.
     #[error("a key of {bytes} bytes is over the limit of {max}")]
     KeyTooLarge {
-        /// Its length.
+        /// The size of the key in bytes.
         bytes: u64,
-        /// The limit.
+        /// The limit in bytes.
         max: u32,
     },
-    /// A value is too long. The batch was not written.
+    /// A value exceeds the size limit. The batch was not written.
     #[error("a value of {bytes} bytes is over the limit of {max}")]
     ValueTooLarge {
-        /// Its length.
+        /// The size of the value in bytes.
         bytes: u64,
-        /// The limit.
+        /// The limit in bytes.
         max: u32,
     },
-    /// A batch is too long. It was not written.
+    /// A batch exceeds the size limit. It was not written.
     #[error("a batch of {bytes} bytes is over the limit of {max}; split it, or ingest it")]
     BatchTooLarge {
-        /// Its length.
+        /// The size of the batch in bytes.
         bytes: u64,
-        /// The limit.
+        /// The limit in bytes.
         max: u32,
     },
-    /// The store is behind with its background work, or an [`update`](crate::Lsm::update) has
-    /// reserved a key. The batch was not written; step jobs and try again.
+    /// The write would have to wait, because background work has fallen behind or an
+    /// [`update`](crate::Lsm::update) has reserved one of its keys. The batch was not written. Run
+    /// the pending jobs and retry.
     #[error(
         "the store is behind with flushes or compactions, or a key is reserved; nothing was written"
     )]
     Stalled,
-    /// An earlier sync failed, so nothing more can be made durable. Reads still work; reopen the
-    /// store to write. The operation had no effect.
+    /// An earlier sync failed, so the store can no longer make data durable. The operation had no
+    /// effect. Reads still work. Reopen the store to write again.
     #[error("an earlier sync failed; open the store again to write")]
     Failed,
-    /// A key has operands, but its keyspace was opened without a merge operator. Nothing changed.
+    /// A key has merge operands, but its keyspace was opened without a merge operator. Nothing was
+    /// changed.
     #[error("keyspace {keyspace} has operands to merge, but no merge operator was given")]
     NoMergeOperator {
-        /// Its number.
+        /// The ID of the keyspace.
         keyspace: u16,
     },
-    /// The merge operator refused the stored value or operands of a key. Nothing changed. A put or
-    /// a delete of the key clears the error.
+    /// The merge operator rejected a key's stored value or operands. Nothing was changed.
+    /// Overwriting or deleting the key clears the error.
     #[error("the merge operator of keyspace {keyspace} failed with code {code}")]
     Merge {
-        /// Its number.
+        /// The ID of the keyspace.
         keyspace: u16,
         /// The error code that the operator returned.
         code: u32,
     },
-    /// The store was opened to be read only. Nothing was done.
+    /// The store was opened read-only. The operation had no effect.
     #[error("the store is read-only")]
     ReadOnly,
-    /// The target of a checkpoint, a backup or a restore holds objects already. Nothing was done.
+    /// The target of a checkpoint or a restore is not empty. The operation had no effect.
     #[error("the target is not empty")]
     NotEmpty,
-    /// There is no backup of that number. Nothing was done.
+    /// The requested backup generation does not exist. The operation had no effect.
     #[error("there is no backup {number}")]
     NoBackup {
-        /// The number asked for.
+        /// The requested generation number.
         number: u64,
     },
-    /// Other writes to the keys of an ingestion overtook every attempt to install it. Nothing was
-    /// ingested.
+    /// Every attempt to install an ingestion lost a race with concurrent writes to the same keys.
+    /// Nothing was ingested.
     #[error("concurrent writes changed the same keys; nothing was ingested")]
     Overtaken,
-    /// The location holds no store to read.
+    /// There is no store at the given location.
     #[error("there is no store{at}", at = FailedOpen(self))]
     NoStore,
-    /// Something that the write depends on has changed since it was read. Nothing was written: read
-    /// again and try again.
+    /// Data that the write depends on changed after it was read. Nothing was written. Read the data
+    /// again and retry.
     #[error("the data changed after it was read; nothing was written")]
     Conflict,
-    /// A batch writes to a keyspace that was dropped. Nothing of it was written.
+    /// The batch writes to a keyspace that has been dropped. No part of the batch was written.
     #[error("keyspace {keyspace} was dropped")]
     KeyspaceDropped {
-        /// Its number.
+        /// The ID of the keyspace.
         keyspace: u16,
     },
-    /// A keyspace handle or a snapshot belongs to another store, or to an earlier opening of this
-    /// one. Nothing was read or written.
+    /// A keyspace handle or a snapshot belongs to another store, or a keyspace handle was obtained
+    /// before this store was reopened. Nothing was read or written.
     #[error(
         "the keyspace handle or snapshot belongs to another store, or predates a reopen; get a new one from this store"
     )]
     WrongStore,
-    /// A keyspace cannot have this name, or the default keyspace cannot be dropped.
+    /// The keyspace name is invalid, or the caller tried to drop the default keyspace.
     #[error("the keyspace name ({bytes} bytes) is not allowed for this operation")]
     KeyspaceName {
-        /// Its length.
+        /// The length of the name in bytes.
         bytes: u64,
     },
-    /// No more keyspaces can be made. Nothing changed.
+    /// The store has reached the maximum number of keyspaces. Nothing was changed.
     #[error(
         "a store has at most 65,534 keyspaces; a dropped one counts until its handles and older snapshots are gone"
     )]
     KeyspacesFull,
-    /// An entry is out of order or out of range. An ingestion rejects only the entry that is out of
-    /// order. `replace_ranges` replaces nothing if an entry is out of order or outside the ranges.
+    /// An entry is out of order or out of range.
+    ///
+    /// An [`Ingestion`](crate::Ingestion) rejects only the entry that is out of order.
+    /// [`Lsm::replace_ranges`](crate::Lsm::replace_ranges) replaces nothing if any entry is out of
+    /// order or outside the ranges.
     #[error("entry {index} is out of order or outside the ranges")]
     BadEntry {
-        /// Its number, from 0.
+        /// The zero-based index of the entry.
         index: u64,
     },
-    /// The write would use the room that the store keeps for deletes, a flush and a compaction.
-    /// Nothing was written. [`is_no_space`](Self::is_no_space) is true.
+    /// The write would use disk space that the store reserves for deletes, a flush and a
+    /// compaction. Nothing was written. [`is_no_space`](Self::is_no_space) returns `true` for this
+    /// error.
     #[error(
         "the disk is full: the write and the store's reserve need {needed} bytes, and {available} are free; delete keys, or free space"
     )]
     #[non_exhaustive]
     Reserve {
-        /// The free bytes of the volume.
+        /// The free space on the volume, in bytes.
         available: u64,
-        /// The free bytes with which the write would pass.
+        /// The free space that the write needs to succeed, in bytes.
         needed: u64,
     },
     /// The store was opened for writing with [`Log::External`](crate::Log::External), but its own
-    /// log may hold writes that are in no table. Nothing changed.
+    /// log may contain writes that have not been flushed to tables. Nothing was changed.
     #[error(
         "the store's own log may hold unflushed writes{at}; open it with `Log::Inside` and flush it before using `Log::External`, or move its *.log files aside to discard those writes",
         at = FailedOpen(self)
@@ -157,38 +167,39 @@ pub enum Error {
     UnflushedLog,
 }
 
-/// Which check stored bytes fail.
+/// The kind of corruption: the integrity check that stored data failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Damage {
-    /// The manifest names an object that is not there.
+    /// The manifest references an object that does not exist.
     #[error("it is missing")]
     Missing,
-    /// The device cannot read it.
+    /// The device cannot read the object.
     #[error("the device cannot read it (input/output error)")]
     Unreadable,
-    /// The head of a manifest fails its checksum.
+    /// The header of a manifest has an invalid checksum.
     #[error("its header is corrupt")]
     Head,
-    /// A record fails its checks although it was durable.
+    /// A record that is known to have been durable fails its integrity checks.
     #[error("a durable record is corrupt")]
     Record,
-    /// A record passes its checksum, but its content is impossible.
+    /// A record has a valid checksum but invalid contents.
     #[error("a record is malformed")]
     Malformed,
-    /// An edit removes a table that is not there, or adds one that is.
+    /// A manifest edit removes a table that is not live, or adds one that already is.
     #[error("an edit conflicts with the live tables")]
     Edit,
-    /// Two tables of one level overlap.
+    /// Two tables in the same sorted run overlap.
     #[error("tables of one level overlap")]
     Overlap,
-    /// A table crosses a guard of its level, or a lane is empty under another.
+    /// A table crosses a guard (a slot boundary) of its level, or a level has an empty sorted run
+    /// below a non-empty one.
     #[error("a table is in the wrong place")]
     Misplaced,
-    /// It is not the manifest that its predecessor names.
+    /// The manifest is not the one that the previous manifest references as its successor.
     #[error("it is not the manifest that its predecessor names")]
     NotTheSuccessor,
-    /// It has edits, yet no predecessor names it.
+    /// The manifest contains edits, but no previous manifest references it.
     #[error("it has edits although no predecessor names it")]
     Unnamed,
     /// The store has tables or a log, but no manifest.
@@ -203,13 +214,17 @@ pub enum Damage {
 }
 
 impl Error {
-    /// Whether the disk is full. Reads still work, and writes resume once there is room.
+    /// Returns `true` if the error was caused by a full disk. Reads still work, and writes resume
+    /// once there is enough free space.
     #[must_use]
     pub const fn is_no_space(&self) -> bool {
         matches!(self.kind(), Some(IoErrorKind::NoSpace))
     }
 
-    /// The table or other object whose stored bytes fail their checks, if that is the error.
+    /// Returns the corrupt table or other object, or `None` if the error does not identify one.
+    ///
+    /// An object also counts as corrupt if the device cannot read it, or if it is a table with an
+    /// unsupported format version.
     #[must_use]
     pub fn damaged_object(&self) -> Option<ObjectId> {
         match self {

@@ -12,63 +12,67 @@ use nori_env::sync::Mutex;
 
 use crate::Error;
 
-/// Something that happened to a store; returned by [`Lsm::drain_events`](crate::Lsm::drain_events).
+/// An event in a store, as returned by [`Lsm::drain_events`](crate::Lsm::drain_events).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Event {
-    /// A memtable was full and waits for its flush from now on.
+    /// The active memtable was rotated and is now waiting to be flushed.
     Rotated {
-        /// Its size in bytes: keys, values and a fixed overhead per entry.
+        /// The size of the memtable in bytes: keys, values and a fixed overhead per entry.
         bytes: u64,
     },
-    /// The oldest waiting memtable was flushed to tables of level 0.
+    /// The oldest waiting memtable was flushed to level 0.
     Flushed {
-        /// Bytes of the tables.
+        /// The total size of the new tables in bytes.
         bytes: u64,
-        /// Number of tables.
+        /// The number of new tables.
         tables: u32,
     },
-    /// A compaction merged tables of two levels, or the lanes of one, into the lower level.
+    /// A compaction merged tables into a lower level, or merged sorted runs within one level.
     Compacted {
-        /// The level above.
+        /// The source level.
         from: u8,
-        /// The level that was written.
+        /// The target level.
         to: u8,
-        /// Bytes of the removed tables; 0 where tables only changed their level.
+        /// The total size of the removed tables in bytes, or 0 if tables were only moved.
         read_bytes: u64,
-        /// Bytes of the new tables; 0 where tables only changed their level.
+        /// The total size of the new tables in bytes, or 0 if tables were only moved.
         written_bytes: u64,
     },
     /// A table or value file that was no longer needed was deleted.
     Deleted(ObjectId),
-    /// A job failed; the same work is handed out again after a pause.
+    /// A job failed. The store schedules the same work again after a backoff.
     Failed {
         /// The kind of job.
         kind: JobKind,
         /// The cause of the failure.
         error: Error,
     },
-    /// A writer stalls: background work has to be done before its write.
+    /// A writer stalled: its write cannot proceed until background work catches up.
     Stalled,
     /// The stalled writer resumed.
     Resumed,
-    /// This many events before the next one were dropped, because they were not drained in time.
+    /// This many events were dropped before the next one, because they were not drained in time.
+    /// The store buffers the latest 256 events.
     Forgotten(u64),
 }
 
-/// What a job does.
+/// The kind of work that a [`Job`](crate::Job) does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobKind {
-    /// Writes a memtable to level 0, or to a table for the snapshots that hold it.
+    /// Flushes a memtable to level 0, or spills a flushed memtable that snapshots still pin to a
+    /// table on disk.
     Flush,
-    /// Merges tables into the level below, or rewrites them in place without their dead data.
+    /// Merges tables into a lower level, or rewrites them in place to drop obsolete data.
     Compaction,
-    /// Deletes tables and value files that are no longer needed, or samples tables for dead data.
+    /// Deletes tables and value files that are no longer needed, or samples tables to estimate
+    /// their obsolete data.
     Collect,
-    /// Syncs the log, as the timer of [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), seals
-    /// it when it is idle, or prepares its next segment.
+    /// Maintains the write-ahead log: performs the periodic sync of
+    /// [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), seals the log when it is idle, or
+    /// prepares the next segment.
     Sync,
-    /// Reads a piece of a table or value file to find damage.
+    /// Reads part of a table or value file to check it for corruption.
     Scrub,
 }
 

@@ -8,14 +8,15 @@ use core::time::Duration;
 use nori_env::sync::{AtomicU64, Ordering};
 use norikv_types::WallMs;
 
-/// Which clock decides whether a value has expired.
+/// The clock that determines whether a value has expired.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Expiry {
     /// The wall clock.
     #[default]
     Wall,
-    /// The time that the host last gave to [`Lsm::advance_expiry`](crate::Lsm::advance_expiry); 0
-    /// after an open.
+    /// The latest timestamp that the host has passed to
+    /// [`Lsm::advance_expiry`](crate::Lsm::advance_expiry). It starts at 0 each time the store is
+    /// opened.
     Stamp,
 }
 

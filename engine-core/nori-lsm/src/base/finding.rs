@@ -7,17 +7,17 @@ use nori_env::{IoErrorKind, ObjectId};
 
 use crate::Error;
 
-/// Damage: bytes that are not what was written.
+/// A corrupt region that a verification or a scrub found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Finding {
-    /// The object.
+    /// The corrupt object.
     pub object: ObjectId,
-    /// The first byte of the part that fails a check.
+    /// The byte offset at which the region starts.
     pub start: u64,
-    /// The end of that part (exclusive), if known.
+    /// The byte offset at which the region ends (exclusive), if known.
     pub end: Option<u64>,
-    /// What is wrong.
+    /// The error that describes the corruption.
     pub error: Error,
 }
 
@@ -49,7 +49,7 @@ impl Finding {
         })
     }
 
-    /// Describes the damage, without its location.
+    /// Returns a description of the corruption, without its location.
     #[must_use]
     pub fn reason(&self) -> String {
         match &self.error {

@@ -9,96 +9,102 @@ use nori_sstable::SeqNo;
 use crate::Error;
 use crate::base::keys;
 
-/// The memtables, tables and slots of a store at one moment; see [`Lsm::layout`](crate::Lsm::layout).
+/// A point-in-time description of a store's memtables, tables and slots, as returned by
+/// [`Lsm::layout`](crate::Lsm::layout).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Layout {
-    /// The active memtable, then those that wait for their flush, the newest first.
+    /// The active memtable, followed by the memtables that are waiting to be flushed, newest first.
     pub memtables: Vec<MemtableLayout>,
     /// The live tables, level 0 first.
     pub tables: Vec<TableLayout>,
-    /// The slots of the last level, ascending.
+    /// The slots of the last level, in key order.
     pub slots: Vec<SlotLayout>,
 }
 
-/// A memtable.
+/// A memtable in a [`Layout`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct MemtableLayout {
-    /// Keys, values and a fixed overhead per entry.
+    /// The size in bytes: keys, values and a fixed overhead per entry.
     pub bytes: u64,
-    /// Its writes; `None` if it is empty.
+    /// The sequence numbers of the memtable's writes, or `None` if it is empty.
     pub seqnos: Option<RangeInclusive<SeqNo>>,
 }
 
-/// A live table.
+/// A live table in a [`Layout`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TableLayout {
-    /// The number in its object's name.
+    /// The table number, which is part of its object name.
     pub number: u64,
-    /// Its level.
+    /// The level that contains the table.
     pub level: u8,
-    /// How many runs of its level are older than its own.
+    /// The index of the table's sorted run within the level, where 0 is the oldest run.
     pub lane: u32,
-    /// Its size.
+    /// The size of the table in bytes.
     pub bytes: u64,
-    /// Its entries, tombstones included.
+    /// The number of entries, including tombstones.
     pub entries: u64,
-    /// Its first key.
+    /// The smallest key.
     pub smallest: TreeKey,
-    /// Its last key, or the end of a deleted range.
+    /// The largest key, or the end of a range deletion.
     pub largest: TreeKey,
-    /// Its newest write.
+    /// The sequence number of the newest write in the table.
     pub newest: SeqNo,
 }
 
-/// The keys from one guard to the next, and their heat. The counts are halved as they age.
+/// A slot in a [`Layout`], with its access counters.
+///
+/// A slot is the key range between two adjacent boundary keys, called guards. The counters are
+/// halved as they age.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SlotLayout {
-    /// Its guard; the empty key for the first slot.
+    /// The guard at which the slot starts. For the first slot, this is the empty key.
     pub from: TreeKey,
-    /// The guard cuts this level and all below it.
+    /// The topmost level that the guard divides. It also divides all lower levels.
     pub level: u8,
-    /// Bytes flushed into it.
+    /// The number of bytes flushed into the slot.
     pub written_bytes: u64,
-    /// Look-ups that reached its tables, estimated from a sample.
+    /// The number of lookups that reached the slot's tables, estimated by sampling.
     pub gets: u64,
 }
 
-/// A key and its keyspace, in the order of the tree.
+/// A key together with its keyspace. Keys sort as they do in the LSM tree: by keyspace, then by
+/// key.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct TreeKey {
-    /// The number of the keyspace; 0 is the default one.
+    /// The ID of the keyspace. The default keyspace has ID 0.
     pub keyspace: u16,
-    /// The key as its writer named it.
+    /// The user key.
     pub key: Bytes,
 }
 
-/// How far a flush or a compaction has come; see [`Job::progress`](crate::Job::progress).
+/// The progress of a flush or a compaction, as returned by [`Job::progress`](crate::Job::progress).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct JobProgress {
-    /// The numbers of the tables that it replaces. A flush has none.
+    /// The numbers of the tables that the job replaces. Empty for a flush.
     pub inputs: Vec<u64>,
-    /// The level that it writes.
+    /// The level that the job writes to.
     pub level: u8,
-    /// The key that it reads next. A compaction has none before its first step.
+    /// The next key that the job will read. For a compaction, this is `None` before the first step.
     pub next: Option<TreeKey>,
 }
 
-/// One place in which a read looks; see [`Lsm::explain`](crate::Lsm::explain).
+/// A memtable or table that a lookup searches, as returned by
+/// [`Lsm::explain`](crate::Lsm::explain).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Probe {
-    /// The number of the table; `None` for a memtable.
+    /// The table number, or `None` for a memtable.
     pub table: Option<u64>,
-    /// The offset of the block for the key. `None` for a memtable, if the table's filter rules the
-    /// key out, and if its index cannot be read.
+    /// The offset of the block that may contain the key. `None` for a memtable, or if the table's
+    /// filter excludes the key or its index cannot be read.
     pub block: Option<u64>,
-    /// The newest entry for the key in this place.
+    /// The sequence number of the key's newest entry in this memtable or table, if it has one.
     pub found: Result<Option<SeqNo>, Error>,
 }
 

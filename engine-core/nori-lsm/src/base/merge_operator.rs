@@ -8,18 +8,24 @@ use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use core::fmt;
 
-/// Merges an operand onto an older value or operand. One function does both, since operands and
-/// values have one form (numbers that are added, sets that are united, texts that are appended).
+/// Merges an operand onto an older value or an older operand.
 ///
-/// It has to be associative: merging `c` onto (`b` merged onto `a`) gives the same as merging
-/// (`c` merged onto `b`) onto `a`. It has to give the same in every run of the program.
+/// One function handles both cases, so operands and values must have the same representation.
+/// Examples are numbers that are added, sets that are combined by union, and strings that are
+/// appended.
+///
+/// The operator must be associative: `merge(merge(a, b), c)` must equal `merge(a, merge(b, c))`,
+/// where `a` is the oldest and `c` the newest. It must also be deterministic, including across
+/// restarts.
 pub trait MergeOperator: Send + Sync + fmt::Debug {
-    /// `newer` merged onto `older`, which is `None` only when the key has no value. Operands that
-    /// the store merges before it knows the value are merged onto each other.
+    /// Merges `newer` onto `older` and returns the result.
+    ///
+    /// `older` is `None` only if the key has no value. If the store merges operands before it knows
+    /// the value, `older` is the older operand.
     ///
     /// # Errors
-    /// `MergeRefused` when the operator cannot merge them. Reads of the key then fail until it is
-    /// put or deleted; compactions keep everything as it is.
+    /// Return [`MergeRefused`] if the inputs cannot be merged. Reads of the key then fail until it
+    /// is overwritten or deleted, and compactions keep its value and operands unchanged.
     fn merge(
         &self,
         key: &[u8],
@@ -29,11 +35,12 @@ pub trait MergeOperator: Send + Sync + fmt::Debug {
 
     /// Merges all operands in `newer`, which are ordered oldest first, onto `older`.
     ///
-    /// The default merges neighbours first, so that a long list is copied a few times, not once for
-    /// each operand. Override it if the operator can merge many operands at once.
+    /// The default implementation merges adjacent operands pairwise, so the data in a long list is
+    /// copied a logarithmic number of times instead of once per operand. Override it if the
+    /// operator can merge many operands at once.
     ///
     /// # Errors
-    /// As [`merge`](Self::merge).
+    /// Same as [`merge`](Self::merge).
     fn merge_all(
         &self,
         key: &[u8],
@@ -63,10 +70,11 @@ fn together<'a>(
     }
 }
 
-/// The operator cannot merge what it was given.
+/// The error that a [`MergeOperator`] returns if it cannot merge its inputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the merge operator failed with code {0}")]
 pub struct MergeRefused(
-    /// The operator's own number for the reason.
+    /// An error code defined by the operator. Reads report it in
+    /// [`Error::Merge`](crate::Error::Merge).
     pub u32,
 );

@@ -13,147 +13,173 @@ use crate::BATCH_BYTES_MAX;
 use crate::base::expiry::Expiry;
 use crate::base::rules::KeyspaceOptions;
 
-/// The options for opening a store. With `Options::default()` a write is durable when it returns.
-/// Every numeric option may change from one open to the next.
+/// Options for opening a store.
+///
+/// With the defaults, a write is durable when it returns. Any numeric option can be changed between
+/// opens.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// Whether the store is opened for writing.
+    /// Whether to open the store read-write or read-only.
     pub mode: OpenMode,
-    /// The log that holds writes until they are flushed to tables.
+    /// The write-ahead log, which holds writes until they are flushed to tables.
     pub log: Log,
-    /// Bytes at which a memtable is rotated. One batch may exceed it.
+    /// The size in bytes at which the active memtable is rotated. A single batch may take a
+    /// memtable over this size.
     pub memtable_bytes: u64,
-    /// Rotated memtables that may wait for their flush before writes stall; at least 1.
+    /// The number of memtables waiting to be flushed at which writes stall. Must be at least 1.
     pub memtables_waiting_max: u32,
-    /// Runs of level 0 at which they are compacted into a lower level; at least 1.
+    /// The number of sorted runs in level 0 at which they are compacted into a lower level. Must be
+    /// at least 1, or at least 2 with [`Compaction::Fifo`].
     pub fresh_runs_min: u32,
-    /// Runs of level 0 at which writes stall; above `fresh_runs_min`.
+    /// The number of sorted runs in level 0 at which writes stall. Must be greater than
+    /// `fresh_runs_min`.
     pub fresh_runs_max: u32,
-    /// Levels above the last stay empty as long as they would hold fewer bytes than this.
+    /// The minimum target size of a level, in bytes. A level above the last one stays empty while
+    /// its target size is smaller than this. Must be at least 1.
     pub level_base_bytes: u64,
-    /// How many times larger each further level may be; at least 2.
+    /// The ratio between the target sizes of adjacent levels. Must be at least 2.
     pub level_ratio: u32,
-    /// Size in bytes at which a compaction finishes a table or a value file. This is also the
-    /// target size of a slot, a key range of a level that is compacted independently. A store
-    /// with its own log lowers it to a 32nd of its volume when it opens, but not below 1 MiB.
+    /// The size in bytes at which a compaction finishes a table or a value file.
+    ///
+    /// This is also the target size of a slot, a key range of a level that is compacted
+    /// independently. When a store with its own log opens, it caps the value at 1/32 of the space
+    /// that it can use: the free space plus its tables and value files. The cap is never below 1
+    /// MiB.
     pub table_bytes: u64,
-    /// Bytes of the block cache that all tables share.
+    /// The capacity in bytes of the block cache, which all tables share.
     pub cache_bytes: u64,
-    /// How tables are merged as they age.
+    /// The compaction strategy.
     pub compaction: Compaction,
-    /// How tables are built. A prefix extractor gets keys without the number of their keyspace;
-    /// iterators over a prefix then skip tables whose filters do not contain it.
+    /// Options for building tables.
+    ///
+    /// A prefix extractor receives user keys, without the keyspace ID. If one is set, prefix
+    /// iterators skip tables whose filters do not contain the prefix.
     pub table: TableOptions,
-    /// Values of at least this many bytes go to value files, and tables only point to them, so that
-    /// compactions do not rewrite them; `None`: all values stay in tables. Applies to what flushes
-    /// and compactions write from now on. Operands of merges always stay in tables.
+    /// The minimum size in bytes of a value that is stored in a separate value file. `None` keeps
+    /// all values in tables.
+    ///
+    /// Tables hold only pointers to these values, so compactions do not have to rewrite them. The
+    /// option applies to data that flushes and compactions write from now on. Merge operands always
+    /// stay in tables.
     pub value_separation: Option<u32>,
-    /// Bytes at which the manifest is rewritten.
+    /// The size in bytes at which the manifest is rewritten.
     pub manifest_bytes: u64,
-    /// The sync policy of the store's own log. With `Interval` and `Never`, a write that returned
-    /// survives a process exit, but a power cut may lose writes above
-    /// [`Lsm::durable_seqno`](crate::Lsm::durable_seqno). The surviving writes are a prefix without
-    /// gaps.
+    /// The sync policy of the store's own log.
+    ///
+    /// With `Interval` and `Never`, a write that has returned survives a process exit, but a power
+    /// failure may lose the writes above [`Lsm::durable_seqno`](crate::Lsm::durable_seqno). The
+    /// surviving writes always form a prefix of the write order, without gaps.
     pub sync: SyncPolicy,
-    /// Bytes of a segment of the store's own log; a longer batch gets a longer segment.
+    /// The segment size of the store's own log, in bytes. A batch that is larger than this gets a
+    /// larger segment.
     pub log_segment_bytes: u64,
-    /// Batches of at least this many bytes are compressed in the store's own log, if that makes
-    /// them shorter by an eighth. `None` disables compression.
+    /// The minimum size in bytes of a batch that is compressed in the store's own log. The
+    /// compressed form is used only if it saves an eighth of the size. `None` disables compression.
     pub log_compress_min: Option<u32>,
-    /// Longest batch in bytes: its keys and values and a few bytes for each; at most
-    /// [`BATCH_BYTES_MAX`].
+    /// The maximum size of a batch in bytes, counting its keys, its values and a few bytes of
+    /// overhead for each. Must not exceed [`BATCH_BYTES_MAX`].
     pub batch_bytes_max: u32,
-    /// Pause before a failed job is tried again. Doubles with each failure in a row, up to 64 times
-    /// this value.
+    /// The initial backoff before a failed job is retried. It doubles with each consecutive
+    /// failure, up to 64 times this value.
     pub retry: Duration,
-    /// Options of keyspaces, by name; the default keyspace is
+    /// Options for each keyspace, by name. The default keyspace is named
     /// [`DEFAULT_KEYSPACE`](crate::DEFAULT_KEYSPACE).
     pub keyspaces: BTreeMap<String, KeyspaceOptions>,
-    /// Which clock decides whether a value has expired.
+    /// The clock that determines whether a value has expired.
     pub expiry: Expiry,
-    /// The owner that locks the store; `None` draws a new one. A host that has acquired the store
-    /// itself gives its own owner here.
+    /// The owner ID with which the store is locked. `None` generates a random one. A host that has
+    /// already acquired the block store passes its own ID here.
     pub owner: Option<Owner>,
-    /// Threads for background work that `Lsm::open` and `Lsm::open_on` start. With 0, writers do
-    /// the work when they have to.
+    /// The number of background threads that `Lsm::open` and `Lsm::open_on` start. With 0, writers
+    /// do the background work themselves when they would otherwise stall.
     pub threads: u32,
-    /// Maximum number of files that `Lsm::open` keeps open for reading. Other files are reopened
-    /// when they are read. With `None`, all stores of the process share a part of the process's
-    /// limit on open files.
+    /// The maximum number of files that `Lsm::open` keeps open for reading. Other files are
+    /// reopened on demand. With `None`, all stores in the process share a fraction of the process's
+    /// open file limit.
     pub open_files_max: Option<usize>,
     /// Limits the bytes that compactions read per second, to leave disk bandwidth for other work. 0
     /// means no limit. The limit delays neither flushes nor a writer that would otherwise stall.
     pub compaction_bytes_per_second: u64,
-    /// Bytes of live tables that a lowest-priority job checks for damage each second. 0 disables
-    /// scrubbing.
+    /// The rate, in bytes per second, at which a lowest-priority job checks live tables and value
+    /// files for corruption. 0 disables scrubbing.
     pub scrub_bytes_per_second: u64,
 }
 
-/// What a store is opened for.
+/// Whether a store is opened read-write or read-only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OpenMode {
-    /// Reading and writing. The store is created if it does not exist.
+    /// Opens the store for reading and writing, and creates it if it does not exist.
     ReadWrite,
-    /// Reading only. Takes no lock and writes nothing, so it works on a read-only file system. The
-    /// log is replayed in memory. The store must not be written meanwhile. To read while a writer
-    /// is active, open a checkpoint.
+    /// Opens the store for reading only.
+    ///
+    /// This takes no lock and writes nothing, so it works on a read-only file system. The log is
+    /// replayed in memory. Nothing may write to the store while it is open in this mode. To read
+    /// while a writer is active, open a checkpoint instead.
     ReadOnly,
 }
 
-/// The log that holds writes until they are flushed to tables.
+/// The location of the write-ahead log, which holds writes until they are flushed to tables.
 #[derive(Debug, Clone)]
 pub enum Log {
-    /// The store keeps its own log next to its tables. [`Options::sync`] determines the durability
-    /// of a write that returned.
+    /// The store keeps its own log next to its tables. [`Options::sync`] determines whether a write
+    /// is durable when it returns.
     Inside,
     /// The store keeps its own log in a separate block store.
     Own(Arc<dyn BlockStore>),
-    /// In the caller's log: after a crash, writes above
-    /// [`Lsm::flushed_seqno`](crate::Lsm::flushed_seqno) are gone, and the caller writes them
-    /// again.
+    /// The store keeps no log, and relies on the caller's. A crash loses the writes above
+    /// [`Lsm::flushed_seqno`](crate::Lsm::flushed_seqno), and the caller must replay them.
     ///
-    /// Flush a store before you change to this from another kind of log. Opening it for writing
-    /// fails with [`Error::UnflushedLog`](crate::Error::UnflushedLog) while a log inside it has
-    /// unflushed writes. **A log that was given as [`Own`](Self::Own) cannot be checked**: its
-    /// unflushed writes are lost, and it must be emptied before it is used again.
+    /// Flush the store before you switch to this variant from another one. If a log inside the
+    /// store has unflushed writes, opening the store for writing fails with
+    /// [`Error::UnflushedLog`](crate::Error::UnflushedLog). **The store cannot check a log that was
+    /// passed as [`Own`](Self::Own).** The unflushed writes in such a log are lost, and you must
+    /// empty the log before you use it again.
     External,
 }
 
-/// How tables are merged as they age. Lower write amplification costs read or space amplification.
+/// The compaction strategy. Lower write amplification comes at the cost of higher read or space
+/// amplification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Compaction {
-    /// A cost model decides for each part of the key space. Read-heavy parts are kept in one run
-    /// per level, write-heavy parts in several.
+    /// A cost model chooses the number of sorted runs for each key range. Read-heavy ranges are
+    /// kept in one run per level, and write-heavy ranges in several.
     Adaptive,
-    /// One run per level: the lowest read and space amplification, the highest write amplification.
+    /// One sorted run per level. This has the lowest read and space amplification, and the highest
+    /// write amplification.
     Leveled,
-    /// As many runs per level as allowed: the lowest write amplification, the highest read
-    /// amplification.
+    /// As many sorted runs per level as allowed. This has the lowest write amplification and the
+    /// highest read amplification.
     Tiered {
-        /// Whether the last level is tiered too. It may then take several times the space.
+        /// Whether the last level is also tiered. If so, it may use several times as much space.
         last: bool,
     },
-    /// Tables do not move to lower levels. The oldest are dropped whole, and their keys read as not
-    /// found. Operands stay when the value below them is dropped. When level 0 has more than
-    /// `fresh_runs_min` runs (here at least 2), the smallest pair of adjacent runs is merged.
-    /// Tables that another style moved to lower levels count as older than all later writes.
+    /// Drops the oldest tables instead of moving tables to lower levels.
+    ///
+    /// Tables are dropped whole, and their keys then read as not found. Merge operands are kept
+    /// even if the value that they apply to is dropped. When level 0 has more than `fresh_runs_min`
+    /// sorted runs, the smallest pair of adjacent runs is merged. `fresh_runs_min` must be at least
+    /// 2. Tables that another strategy moved to lower levels count as older than all later writes.
     Fifo {
-        /// Maximum total size of the tables in bytes. A running job may exceed it by one run.
+        /// The maximum total size of the tables in bytes. While a job is running, the total may
+        /// exceed this by one sorted run.
         bytes_max: u64,
-        /// A table is also dropped once everything in it was written this long ago, by the wall
-        /// clock. For tables flushed without a ttl, the time counts from the first open with one.
+        /// If set, a table is also dropped once all of its writes are this old, by the wall clock.
+        /// For a table that was flushed without a TTL, the age counts from the first time that the
+        /// store is opened with one.
         ttl: Option<Duration>,
     },
 }
 
 impl Options {
-    /// These options with memtables and cache that take about `bytes` together: half for the active
-    /// memtable and up to three that wait for their flush, half for the cache, which includes
-    /// filters and indexes. Running jobs and one batch take memory on top.
+    /// Sizes the memtables and the cache so that together they use about `bytes` of memory.
+    ///
+    /// Half of the budget goes to the active memtable and up to three that are waiting to be
+    /// flushed. The other half goes to the cache, which includes filters and indexes. Running jobs
+    /// and one batch use additional memory.
     ///
     /// # Panics
-    /// With less than [`MEMORY_BYTES_MIN`](Self::MEMORY_BYTES_MIN).
+    /// Panics if `bytes` is less than [`MEMORY_BYTES_MIN`](Self::MEMORY_BYTES_MIN).
     #[must_use]
     pub fn with_memory(self, bytes: u64) -> Self {
         assert!(
@@ -213,9 +239,14 @@ impl Options {
 }
 
 impl Default for Options {
-    /// A log of its own; memtables of 64 MiB, up to four of them waiting; level 0 compacted at 4
-    /// runs, stalled at 20; levels above the last from 256 MiB on, ratio 10; tables of 64 MiB; 64
-    /// MiB of cache; two threads; group sync.
+    /// Returns the default options:
+    ///
+    /// - The store keeps its own log, with [`SyncPolicy::Group`].
+    /// - Memtables are 64 MiB, and up to four can wait to be flushed.
+    /// - Level 0 is compacted at 4 sorted runs, and stalls writes at 20.
+    /// - Levels above the last are used from a target size of 256 MiB, and the level ratio is 10.
+    /// - Tables are 64 MiB, and so is the cache.
+    /// - There are two background threads.
     fn default() -> Self {
         Self {
             mode: OpenMode::ReadWrite,

@@ -11,15 +11,16 @@ use crate::base::keys::{self, DEFAULT};
 use crate::base::merge_operator::MergeOperator;
 use crate::{DEFAULT_KEYSPACE, Error, MergeRefused};
 
-/// How one keyspace is treated. The default has no merge operator, no filter and no ttl.
+/// Options for a keyspace. By default, it has no merge operator, compaction filter or time to live.
 #[derive(Debug, Clone, Default)]
 pub struct KeyspaceOptions {
-    /// Merges operands; without one, reads of a key that has operands fail.
+    /// The operator that combines merge operands. Without one, reading a key that has operands
+    /// fails with [`Error::NoMergeOperator`].
     pub merge_operator: Option<Arc<dyn MergeOperator>>,
-    /// Called by compactions for each value.
+    /// The filter that compactions call for each value.
     pub compaction_filter: Option<Arc<dyn CompactionFilter>>,
-    /// The time to live of values that are put without an expiry time. Applies only to later
-    /// writes.
+    /// The time to live of values that are written without an explicit expiry time. It does not
+    /// affect existing values.
     pub ttl: Option<Duration>,
 }
 

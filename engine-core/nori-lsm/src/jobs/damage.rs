@@ -17,21 +17,22 @@ use crate::jobs::mutants;
 use crate::read::salvage::{Surveyed, surveyed};
 use crate::tree::levels::Levels;
 
-/// A live table that was [set aside](crate::Lsm::set_aside).
+/// A live table that has been [quarantined](crate::Lsm::set_aside).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DamagedTable {
     /// The table.
     pub object: ObjectId,
-    /// The damage: in the table, or in a value file that it points into.
+    /// The corruption, which is either in the table or in a value file that the table references.
     pub error: Error,
-    /// None of its keys is lower.
+    /// A lower bound on the table's keys (inclusive).
     pub smallest: TreeKey,
-    /// None of its keys is higher.
+    /// An upper bound on the table's keys (inclusive).
     pub largest: TreeKey,
-    /// Its newest write.
+    /// The sequence number of the newest write in the table.
     pub seqno_max: SeqNo,
-    /// Whether it was repaired or [discarded](crate::Lsm::discard), and only waits for the job that removes it.
+    /// Whether the table has been repaired or [discarded](crate::Lsm::discard), and is only waiting
+    /// for a job to remove it.
     pub is_discarded: bool,
 }
 

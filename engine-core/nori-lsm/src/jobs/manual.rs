@@ -15,8 +15,10 @@ use crate::tree::guards::KeyRange;
 use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
 
-/// How far a [requested compaction](crate::Lsm::request_compaction) has come. Dropping this does
-/// not cancel the compaction, and holding it does not keep the store open.
+/// Tracks the progress of a [requested compaction](crate::Lsm::request_compaction).
+///
+/// Dropping this handle does not cancel the compaction, and holding it does not keep the store
+/// open.
 #[derive(Debug, Clone)]
 pub struct CompactionProgress {
     manual: Arc<ManualCompaction>,
@@ -47,19 +49,22 @@ impl CompactionProgress {
         }
     }
 
-    /// Whether everything is compacted. It stays false if the store was closed before that.
+    /// Returns `true` once the compaction has finished. If the store is closed before then, the
+    /// result stays `false`.
     #[must_use]
     pub fn is_done(&self) -> bool {
         self.remaining_bytes() == 0
     }
 
-    /// Bytes of the memtables, the tables and their values at the time of the request.
+    /// Returns the total size in bytes of the memtables, the tables and their values at the time of
+    /// the request.
     #[must_use]
     pub const fn total_bytes(&self) -> u64 {
         self.total_bytes
     }
 
-    /// Of these, the bytes that are still to be compacted. The figure never grows.
+    /// Returns how many of the [`total_bytes`](Self::total_bytes) remain to be compacted. The
+    /// result never increases.
     #[must_use]
     pub fn remaining_bytes(&self) -> u64 {
         match self.current.upgrade() {

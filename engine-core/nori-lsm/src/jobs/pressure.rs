@@ -21,22 +21,24 @@ use crate::jobs::wait::Waiting;
 use crate::memory::batch::Batch;
 use crate::read::view::View;
 
-/// How far the store is behind with its background work.
+/// The back-pressure on writes, which shows how far background work has fallen behind. Returned by
+/// [`Lsm::pressure`](crate::Lsm::pressure).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Pressure {
     /// The effect on writes.
     pub level: PressureLevel,
-    /// Bytes that wait to be flushed, or to be compacted out of level 0.
+    /// The number of bytes that are waiting to be flushed or to be compacted out of level 0.
     pub debt_bytes: u64,
-    /// How long a write has to wait for each KiB.
+    /// The delay per KiB written.
     pub delay: Duration,
-    /// Rotated memtables that wait for their flush.
+    /// The number of rotated memtables that are waiting to be flushed.
     pub memtables_waiting: u32,
-    /// The maximum number of level 0 runs that overlap one slot (key range) of the last level.
+    /// The maximum number of sorted runs in level 0 that overlap any one slot (key range) of the
+    /// last level.
     pub fresh_runs: u32,
 }
 
-/// How background work that is behind affects writes.
+/// How the backlog of background work affects writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PressureLevel {
     /// Writes are not delayed.

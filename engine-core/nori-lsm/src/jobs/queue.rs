@@ -34,20 +34,23 @@ use crate::jobs::survey::Survey;
 use crate::read::view::View;
 use crate::tree::guards::KeyRange;
 
-/// A piece of background work: a flush, a compaction or the deletion of tables. Step it until
-/// it is done. Dropping it gives it up; the store will hand it out again.
+/// A unit of background work, such as a flush, a compaction or the deletion of obsolete files.
+///
+/// Get a job from [`Lsm::next_job`](crate::Lsm::next_job), and call [`step`](Self::step) until it
+/// returns [`JobState::Done`]. Dropping an unfinished job abandons it, and the store schedules the
+/// work again.
 #[derive(Debug)]
 pub struct Job {
     scheduler: Arc<Scheduler>,
     task: Arc<Task>,
 }
 
-/// Whether a job has more to do.
+/// The state of a [`Job`] after a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobState {
-    /// There is more to do.
+    /// The job needs more steps.
     More,
-    /// It is done and installed.
+    /// The job has finished, and its result has been installed.
     Done,
 }
 
@@ -126,14 +129,16 @@ pub(crate) enum StepOutcome {
 }
 
 impl Job {
-    /// What it does.
+    /// Returns the kind of work that the job does.
     #[must_use]
     pub fn kind(&self) -> JobKind {
         self.task.kind
     }
 
-    /// How far a flush to level 0 or a compaction has come. `None` for other jobs, and once the job
-    /// has ended. Waits if another thread is stepping it.
+    /// Returns the progress of a flush to level 0 or of a compaction. Returns `None` for other
+    /// jobs, and after the job has ended.
+    ///
+    /// Blocks while another thread is running a step of this job.
     #[must_use]
     pub fn progress(&self) -> Option<JobProgress> {
         let TaskState::Working(work) = &*self.task.state.lock() else {
@@ -146,9 +151,11 @@ impl Job {
         }
     }
 
-    /// When the next step is due, if
+    /// Returns the time at which the next step is due, if
     /// [`compaction_bytes_per_second`](crate::Options::compaction_bytes_per_second) delays it.
-    /// `None` means now. A step that is called early still runs, and delays the next one.
+    /// `None` means that it is due now.
+    ///
+    /// A step that is called early still runs, and delays the following one.
     #[must_use]
     pub fn due(&self) -> Option<Mono> {
         let is_rate_limited = self.task.kind == JobKind::Compaction;
@@ -156,12 +163,12 @@ impl Job {
         is_rate_limited.then(due).flatten()
     }
 
-    /// Does a piece of about `budget_bytes` (at least one entry). The last piece syncs the new
+    /// Processes about `budget_bytes` of data, and at least one entry. The final step syncs the new
     /// tables and installs them.
     ///
     /// # Errors
-    /// Any error of the job. The job has then ended without changing any data. The store hands the
-    /// same work out again after a pause.
+    /// Any error of the job. The job then ends without changing any data, and the store schedules
+    /// the same work again after a backoff.
     pub fn step(&mut self, budget_bytes: u64) -> Result<JobState, Error> {
         self.task.step(&self.scheduler, budget_bytes)
     }

@@ -23,36 +23,38 @@ use crate::base::finding::Finding;
 use crate::jobs::Scheduler;
 use crate::tree::levels::Levels;
 
-/// What the background scrub has done since the store was opened.
+/// The progress and findings of the background scrub since the store was opened.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Scrubbed {
-    /// How often all live tables and value files were read whole.
+    /// The number of complete passes over all live tables and value files.
     pub passes: u64,
-    /// Tables that were read.
+    /// The number of tables that were read.
     pub tables: u64,
-    /// Value files that were read.
+    /// The number of value files that were read.
     pub values: u64,
-    /// The known damage, one finding per object. Objects that are no longer live are omitted.
+    /// The known corruption, with one finding per object. Objects that are no longer live are
+    /// omitted.
     pub findings: Vec<Finding>,
-    /// The pass under way, for [`Lsm::resume_scrub`](crate::Lsm::resume_scrub).
+    /// The position of the pass in progress, which can be passed to
+    /// [`Lsm::resume_scrub`](crate::Lsm::resume_scrub).
     pub position: Option<ScrubPosition>,
 }
 
-/// How far a pass of the scrub has come.
+/// The position of a scrub pass, which reads files in the order of their numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ScrubPosition {
-    /// When the pass began.
+    /// The time at which the pass began.
     pub began: WallMs,
-    /// The files with lower numbers are done.
+    /// The pass has finished all files with numbers below this one.
     pub next: u64,
-    /// The number of the last file of the pass.
+    /// The number of the last file in the pass.
     pub last: u64,
 }
 
 impl ScrubPosition {
-    /// A position that the caller has stored.
+    /// Recreates a position from fields that the caller has saved.
     #[must_use]
     pub const fn new(began: WallMs, next: u64, last: u64) -> Self {
         Self { began, next, last }

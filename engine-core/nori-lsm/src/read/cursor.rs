@@ -30,10 +30,12 @@ use crate::read::source::PrefixBounds;
 use crate::read::view::View;
 use crate::tree::value_file::{Stored, ValueReaders};
 
-/// Moves through a range of a keyspace in a snapshot, in both directions. The cursor is invalid
-/// until it is positioned, and again once it has left the range at either end.
+/// A seekable, bidirectional cursor over a range of a keyspace in a snapshot.
 ///
-/// After an error it is invalid until it is positioned again.
+/// A new cursor is invalid until it is positioned with [`first`](Self::first),
+/// [`last`](Self::last), [`seek`](Self::seek) or [`seek_back`](Self::seek_back). It becomes invalid
+/// again when it moves past either end of the range or when a move fails, and stays invalid until
+/// it is repositioned.
 pub struct Cursor {
     view: Arc<View>,
     /// The store of the snapshot.
@@ -146,18 +148,19 @@ impl Cursor {
         self.keyspace_store = store;
     }
 
-    /// Moves to the first key; returns whether there is one.
+    /// Moves to the first key, and returns whether there is one.
     ///
     /// # Errors
-    /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`, `WrongStore`.
+    /// [`Error::Table`] if a block cannot be read, [`Error::Merge`] or [`Error::NoMergeOperator`]
+    /// if operands cannot be merged, or [`Error::WrongStore`].
     pub fn first(&mut self) -> Result<bool, Error> {
         self.seek(&[])
     }
 
-    /// Moves to the last key; returns whether there is one.
+    /// Moves to the last key, and returns whether there is one.
     ///
     /// # Errors
-    /// As [`first`](Self::first).
+    /// Same as [`first`](Self::first).
     pub fn last(&mut self) -> Result<bool, Error> {
         self.key.clear();
         self.key.extend_from_slice(&self.upper);
@@ -165,11 +168,13 @@ impl Cursor {
         self.move_with(Self::find_prev)
     }
 
-    /// Moves to the first key at or after `key`; returns whether there is one. Seeks in ascending
-    /// order are cheaper: memtables and runs that are past `key` already are not searched.
+    /// Moves to the first key at or after `key`, and returns whether there is one.
+    ///
+    /// Seeking in ascending key order is cheaper, because memtables and sorted runs that are
+    /// already positioned past `key` are not searched again.
     ///
     /// # Errors
-    /// As [`first`](Self::first).
+    /// Same as [`first`](Self::first).
     pub fn seek(&mut self, key: &[u8]) -> Result<bool, Error> {
         let is_ahead = self.is_valid() && self.direction == Direction::Forward && self.key() < key;
         let (id, lowest) = self.lower.split_at(ID_BYTES.min(self.lower.len()));
@@ -190,10 +195,10 @@ impl Cursor {
         self.move_with(Self::find_next)
     }
 
-    /// Moves to the last key at or before `key`; returns whether there is one.
+    /// Moves to the last key at or before `key`, and returns whether there is one.
     ///
     /// # Errors
-    /// As [`first`](Self::first).
+    /// Same as [`first`](Self::first).
     pub fn seek_back(&mut self, key: &[u8]) -> Result<bool, Error> {
         let id = keys::id_of(&self.lower).to_be_bytes();
         let successor = [&id, key, &[0]].concat();
@@ -205,10 +210,10 @@ impl Cursor {
         self.move_with(Self::find_prev)
     }
 
-    /// Moves to the next key; returns whether there is one. An invalid cursor stays invalid.
+    /// Moves to the next key, and returns whether there is one. An invalid cursor stays invalid.
     ///
     /// # Errors
-    /// As [`first`](Self::first).
+    /// Same as [`first`](Self::first).
     #[expect(
         clippy::should_implement_trait,
         reason = "moves both ways and can fail; it gives places, not items"
@@ -225,10 +230,11 @@ impl Cursor {
         self.move_with(Self::find_next)
     }
 
-    /// Moves to the previous key; returns whether there is one. An invalid cursor stays invalid.
+    /// Moves to the previous key, and returns whether there is one. An invalid cursor stays
+    /// invalid.
     ///
     /// # Errors
-    /// As [`first`](Self::first).
+    /// Same as [`first`](Self::first).
     pub fn prev(&mut self) -> Result<bool, Error> {
         if !self.is_valid() {
             return Ok(false);
@@ -239,40 +245,41 @@ impl Cursor {
         self.move_with(Self::find_prev)
     }
 
-    /// Whether the cursor is positioned on a key.
+    /// Returns `true` if the cursor is positioned on a key.
     #[must_use]
     pub const fn is_valid(&self) -> bool {
         !matches!(self.value, Value::None)
     }
 
-    /// The current key.
+    /// Returns the current key.
     ///
     /// # Panics
-    /// When the cursor is invalid.
+    /// Panics if the cursor is invalid.
     #[must_use]
     #[inline]
     pub fn key(&self) -> &[u8] {
         keys::user_key(self.tree_key())
     }
 
-    /// The value of the key. A value that is in a value file is read only now.
+    /// Returns the current value. A value in a value file is read by this call, not when the cursor
+    /// moves.
     ///
     /// # Errors
-    /// `Table` when it cannot be read; the cursor stays where it is.
+    /// [`Error::Table`] if the value cannot be read. The cursor keeps its position.
     ///
     /// # Panics
-    /// When the cursor is invalid.
+    /// Panics if the cursor is invalid.
     pub fn value(&mut self) -> Result<&[u8], Error> {
         Ok(self.entry()?.1)
     }
 
-    /// The key and its value at once, without a copy.
+    /// Returns the current key and value without copying them.
     ///
     /// # Errors
-    /// As [`value`](Self::value).
+    /// Same as [`value`](Self::value).
     ///
     /// # Panics
-    /// When the cursor is invalid.
+    /// Panics if the cursor is invalid.
     #[inline]
     pub fn entry(&mut self) -> Result<(&[u8], &[u8]), Error> {
         self.fetch()?;
@@ -287,13 +294,14 @@ impl Cursor {
         Ok((self.key(), value))
     }
 
-    /// The value of the key as owned bytes, which share memory where that is worth it.
+    /// Returns the current value as owned [`Bytes`]. The result shares memory with the store if
+    /// that is worthwhile, and is a copy otherwise.
     ///
     /// # Errors
-    /// As [`value`](Self::value).
+    /// Same as [`value`](Self::value).
     ///
     /// # Panics
-    /// When the cursor is invalid.
+    /// Panics if the cursor is invalid.
     pub fn value_bytes(&mut self) -> Result<Bytes, Error> {
         self.fetch()?;
         Ok(self.fetched_bytes())

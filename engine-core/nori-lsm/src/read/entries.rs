@@ -7,8 +7,9 @@ use bytes::Bytes;
 use crate::Error;
 use crate::read::iter::Iter;
 
-/// The keys and values of a range in a snapshot, in order; `rev` gives them backward. An error is
-/// the last item.
+/// An [`Iterator`] over the keys and values in a range of a snapshot, in key order.
+///
+/// Use `rev` to iterate backward. After it yields an error, the iterator ends.
 #[derive(Debug)]
 pub struct Entries(Option<Iter>);
 

@@ -13,8 +13,11 @@ use crate::base::store_id::StoreId;
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
 
-/// Goes through a range of a snapshot: [`next`](Self::next) from its front, [`prev`](Self::prev)
-/// from its back. Calls may be mixed; the ends stop where they meet.
+/// A fallible, double-ended iterator over a range of a snapshot.
+///
+/// [`next`](Self::next) advances from the front and [`prev`](Self::prev) from the back. The calls
+/// can be interleaved, and iteration ends when the two ends meet. `into_iter` converts this type to
+/// a standard [`Iterator`].
 pub struct Iter {
     /// Each end is on the key that it returned last.
     front: Cursor,
@@ -60,11 +63,12 @@ impl Iter {
         self
     }
 
-    /// The next key and value from the front; `None` when all were given.
+    /// Returns the next key and value from the front, or `None` if no entries remain.
     ///
     /// # Errors
-    /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`, `WrongStore`. Nothing is
-    /// skipped: every later call fails the same way.
+    /// [`Error::Table`] if a block cannot be read, [`Error::Merge`] or [`Error::NoMergeOperator`]
+    /// if operands cannot be merged, or [`Error::WrongStore`]. The iterator never skips an entry:
+    /// after an error, every later call returns the same error.
     #[expect(
         clippy::should_implement_trait,
         reason = "moves from both ends and can fail; a caller must not mistake an error for the end"
@@ -88,10 +92,10 @@ impl Iter {
         Ok(Some((key, self.front.fetched_bytes())))
     }
 
-    /// The next key and value from the back; `None` when all were given.
+    /// Returns the next key and value from the back, or `None` if no entries remain.
     ///
     /// # Errors
-    /// As [`next`](Self::next).
+    /// Same as [`next`](Self::next).
     pub fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, Error> {
         if !self.state.is_active()? {
             return Ok(None);
@@ -113,10 +117,15 @@ impl Iter {
         )))
     }
 
-    /// The first key after the range that has a record in the store, even a tombstone; `None`:
-    /// there is none. So nothing lies between the range and this key. Finding it costs nothing. For
-    /// a prefix it is the first key after the prefix, whether it exists or not. Call this once
-    /// [`next`](Self::next) has returned `None`, for a range that does not end before it begins.
+    /// Returns the first key after the range for which the store has a record, even a tombstone, or
+    /// `None` if there is no such key. No key exists between the range and the returned key.
+    ///
+    /// For a prefix iterator, this returns the first possible key after the prefix, whether or not
+    /// it exists.
+    ///
+    /// Call this only after [`next`](Self::next) has returned `None`, and only for a range whose
+    /// end is not before its start. The iterator has then already found the key, so the call does
+    /// no further work.
     #[must_use]
     pub fn key_after_range(&self) -> Option<Bytes> {
         self.front.key_after_range()

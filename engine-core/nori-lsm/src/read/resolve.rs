@@ -18,7 +18,7 @@ use crate::tree::value_file::{Stored, ValueFileHandle, time_bytes};
 /// A value and its version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Versioned {
-    /// The seqno of the write that set the value, or of the last operand merged onto it.
+    /// The sequence number of the write that set the value, or of the last operand merged onto it.
     pub version: SeqNo,
     /// The value.
     pub value: Bytes,

@@ -22,33 +22,38 @@ use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
 use crate::tree::table_file::quarantine::explains;
 
-/// One keyspace of a snapshot with corrupt tables, divided into what is readable and what is not.
+/// The readable data and the lost key ranges of one keyspace, in a snapshot that contains corrupt
+/// tables. Returned by [`Lsm::salvage`](crate::Lsm::salvage).
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Salvage {
-    /// The snapshot without the unreadable blocks. **It is wrong inside the holes.** In other keyspaces
-    /// it reads like the original snapshot, and fails where that does.
+    /// The snapshot without the unreadable blocks.
+    ///
+    /// **Reads inside the holes give incorrect results:** they may miss a key or return an outdated
+    /// value. In other keyspaces, this behaves like the original snapshot, including its errors.
     pub readable: Snapshot,
-    /// The holes of the keyspace, by their start. Those of different tables may overlap.
+    /// The holes in the keyspace, sorted by start key. Holes from different tables may overlap.
     pub holes: Vec<Hole>,
     surveys: Vec<Arc<Remains>>,
 }
 
-/// A range whose keys cannot be listed. Looking one up still returns its right value, or fails.
+/// A key range that cannot be scanned because of corruption. A point lookup in the range still
+/// either returns the correct value or fails.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Hole {
-    /// The keys. If they reach the end of the keyspace, `end` is above every possible key. A range deletion
-    /// accepts it, although it is too long for a key.
+    /// The affected keys. If the hole extends to the end of the keyspace, `end` is greater than
+    /// every possible key. That bound is too long to be a key, but a range deletion accepts it.
     pub range: Range<Bytes>,
-    /// Why the table was set aside.
+    /// The error for which the table was quarantined.
     pub error: Error,
-    /// A key whose lookup fails here was neither written nor deleted after this.
+    /// If the lookup of a key in this hole fails, the key has not been written or deleted after
+    /// this sequence number.
     ///
-    /// With `None`, the key is only known to be unchanged since the hole was found. That is the case for
-    /// a table that was ingested, replaced a range, or was written by a release up to 0.1.2. It is also
-    /// the case if the table's filter is lost, since a compaction may have trusted that filter and
-    /// dropped a later tombstone.
+    /// `None` means that the key is only known to be unchanged since the hole was found. This
+    /// applies to a table that was created by an ingestion, by a range replacement, or by release
+    /// 0.1.2 or earlier. It also applies if the table's filter is lost, because a compaction may
+    /// have relied on that filter and dropped a later tombstone.
     pub unchanged_since: Option<SeqNo>,
 }
 
@@ -108,7 +113,8 @@ impl Salvage {
         })
     }
 
-    /// Whether the holes account for the `error` of a lookup. If not, more of the store is corrupt.
+    /// Returns `true` if the known holes account for `error`, which a lookup returned. If they do
+    /// not, the store has additional corruption.
     #[must_use]
     pub fn explains(&self, error: &Error) -> bool {
         self.surveys.iter().any(|remains| explains(remains, error))

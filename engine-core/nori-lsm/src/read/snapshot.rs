@@ -11,11 +11,14 @@ use crate::read::pins::Pin;
 use crate::read::view::View;
 use crate::{Error, Versioned};
 
-/// The store as it was at one moment, in all keyspaces. Values that had not expired then do not
-/// expire in it. A snapshot holds its tables: their space is freed only after it is dropped.
-/// Snapshots together hold about two flushed memtables at most; older ones move to the disk.
+/// A point-in-time view of all keyspaces in a store.
 ///
-/// Reading it through another store fails with [`Error::WrongStore`].
+/// A value that had not expired when the snapshot was taken never expires in the snapshot.
+///
+/// A snapshot pins its tables, so their disk space is not freed until it is dropped. All snapshots
+/// together keep at most about two flushed memtables in memory. Older ones are spilled to disk.
+///
+/// Using a snapshot with another store fails with [`Error::WrongStore`].
 #[derive(Debug, Clone)]
 pub struct Snapshot {
     pub(crate) store: StoreId,
@@ -53,7 +56,7 @@ impl Snapshot {
         Ok(found.map(|(version, _)| version))
     }
 
-    /// The last write that it shows.
+    /// Returns the sequence number of the last write that is visible in the snapshot.
     #[must_use]
     pub const fn seqno(&self) -> SeqNo {
         self.seqno

@@ -31,22 +31,24 @@ impl Lsm {
 
     keyspace_methods!();
 
-    /// Whether [`get`](Self::get) of `key` needs no disk now. An event loop can read such keys
-    /// itself and pass the others to a thread. The answer is a hint: a block may be evicted at any
-    /// time. It is false for a key with merge operands, and for a value in a value file.
+    /// Returns `true` if [`get`](Self::get) can currently read `key` without disk I/O.
+    ///
+    /// An event loop can read such keys inline and send the others to a blocking thread. The result
+    /// is only a hint, because a block may be evicted at any time. It is `false` for a key that has
+    /// merge operands or whose value is in a value file.
     #[must_use]
     pub fn is_cached(&self, key: &[u8]) -> bool {
         let view = self.engine.current.view();
         keys::with_tree_key(keys::DEFAULT, key, |key| view.is_cached(key))
     }
 
-    /// A snapshot of all keyspaces as they are now.
+    /// Takes a snapshot of all keyspaces.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
         self.engine.current.snapshot()
     }
 
-    /// Begins a transaction, which may read and write all keyspaces.
+    /// Begins a transaction, which can read and write any keyspace.
     #[must_use]
     pub fn transaction(&self) -> Transaction {
         Transaction::new(self.clone())
@@ -55,47 +57,53 @@ impl Lsm {
     /// Returns the keyspace `name`, and creates it if it does not exist.
     ///
     /// # Errors
-    /// `KeyspaceName` when the name is empty or longer than 255 bytes, `KeyspacesFull` when
-    /// 65,534 exist, or a failed write: no keyspace was made. A dropped keyspace counts until its
-    /// handles and the snapshots that show it are gone.
+    /// - [`Error::KeyspaceName`] if the name is empty or longer than 255 bytes.
+    /// - [`Error::KeyspacesFull`] if 65,534 keyspaces exist. A dropped keyspace counts towards the
+    ///   limit until its handles and all snapshots that include it have been dropped.
+    /// - The error of a failed write.
+    ///
+    /// In each case, no keyspace was created.
     pub fn keyspace(&self, name: &str) -> Result<Keyspace, Error> {
         let lease = self.engine.keyspace(name, None)?;
         Ok(Keyspace::new(self.clone(), lease, name.into()))
     }
 
-    /// As [`keyspace`](Self::keyspace), and gives it `options` until the store is closed, in place
-    /// of those in [`Options::keyspaces`](crate::Options::keyspaces). Earlier snapshots keep the
-    /// earlier options.
+    /// Like [`keyspace`](Self::keyspace), but also sets the keyspace's options.
+    ///
+    /// Until the store is closed, `options` overrides the entry in
+    /// [`Options::keyspaces`](crate::Options::keyspaces). Existing snapshots keep the previous
+    /// options.
     ///
     /// # Errors
-    /// As [`keyspace`](Self::keyspace).
+    /// Same as [`keyspace`](Self::keyspace).
     pub fn keyspace_with(&self, name: &str, options: KeyspaceOptions) -> Result<Keyspace, Error> {
         let lease = self.engine.keyspace(name, Some(options))?;
         Ok(Keyspace::new(self.clone(), lease, name.into()))
     }
 
-    /// The names of all keyspaces, in the order of their numbers.
+    /// Returns the names of all keyspaces, ordered by ID.
     #[must_use]
     pub fn keyspaces(&self) -> Vec<Arc<str>> {
         self.engine.keyspaces()
     }
 
-    /// Removes the keyspace `name` and all that is in it; returns whether it existed. Existing
-    /// handles read it as empty and refuse writes. A keyspace made later under the same name is a
-    /// new one.
+    /// Drops the keyspace `name` and all of its data. Returns whether it existed.
+    ///
+    /// Through existing handles, the keyspace reads as empty and writes are rejected. A keyspace
+    /// that is later created with the same name is a different keyspace.
     ///
     /// # Errors
-    /// `KeyspaceName` for the default keyspace. After a failed write the keyspace still exists, but
-    /// may be empty.
+    /// [`Error::KeyspaceName`] for the default keyspace. If a write fails, the keyspace still
+    /// exists but may be empty.
     pub fn drop_keyspace(&self, name: &str) -> Result<bool, Error> {
         self.engine.drop_keyspace(name)
     }
 
-    /// Sets the time by which values expire, with [`Expiry::Stamp`]. A time before the last one
-    /// changes nothing.
+    /// Advances the expiry clock to `now`, for a store opened with [`Expiry::Stamp`]. The clock
+    /// never moves backward, so an earlier time has no effect.
     ///
     /// # Panics
-    /// With [`Expiry::Wall`].
+    /// Panics if the store was opened with [`Expiry::Wall`].
     pub fn advance_expiry(&self, now: WallMs) {
         let engine = &self.engine;
         assert_eq!(

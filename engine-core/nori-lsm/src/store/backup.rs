@@ -24,7 +24,11 @@ use crate::tree::manifest::{self, Manifest, Recovered};
 use crate::tree::version_edit::{LiveSet, LiveTable};
 use crate::{Error, Lsm};
 
-/// A store of backups. Taking or pruning a backup locks it for this owner from then on.
+/// A backup repository. It holds several backups of a store, called generations, which share
+/// tables.
+///
+/// [`Lsm::backup`] adds a generation. The first backup or prune locks the repository, and this
+/// handle owns the lock from then on.
 #[derive(Debug, Clone)]
 pub struct Backups {
     store: Arc<dyn BlockStore>,
@@ -32,33 +36,34 @@ pub struct Backups {
     owner: Owner,
 }
 
-/// One backup.
+/// A description of one backup in a [`Backups`] repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Generation {
-    /// Counts up from 1.
+    /// The generation number. Numbers start at 1 and increase.
     pub number: u64,
-    /// When it was taken.
+    /// The time at which the backup was taken.
     pub taken: WallMs,
-    /// The last write that is in it.
+    /// The sequence number of the last write in the backup.
     pub seqno: SeqNo,
-    /// Its tables.
+    /// The number of tables.
     pub tables: u64,
-    /// Bytes of its tables and value files.
+    /// The total size of the tables and value files in bytes.
     pub bytes: u64,
-    /// Bytes of the tables and value files that no earlier generation has.
+    /// The size in bytes of the tables and value files that are not shared with an earlier
+    /// generation.
     pub added_bytes: u64,
 }
 
-/// What pruning deleted.
+/// What [`Backups::prune`] deleted.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Pruned {
-    /// Generations, those that cannot be read included.
+    /// The numbers of the deleted generations, including unreadable ones.
     pub generations: Vec<u64>,
-    /// Tables.
+    /// The number of deleted tables.
     pub tables: u64,
-    /// Value files.
+    /// The number of deleted value files.
     pub values: u64,
 }
 
@@ -73,12 +78,15 @@ struct Inventory {
 }
 
 impl Lsm {
-    /// Takes a backup of everything written before the call: copies the tables and value
-    /// files that `backups` lacks.
+    /// Backs up all writes made before the call as a new generation. Only the tables and value
+    /// files that `backups` does not already have are copied.
     ///
     /// # Errors
-    /// `Io` with `Fenced` when another owner writes to `backups`; `Table` when a table of this
-    /// store or its copy is damaged; or any other error. Earlier generations stay as they are.
+    /// - [`Error::Io`] with the kind `Fenced` if another owner has locked `backups`.
+    /// - [`Error::Table`] if a table in this store, or its copy, is corrupt.
+    /// - Any other error from flushing or copying.
+    ///
+    /// Earlier generations are not affected.
     pub fn backup(
         &self,
         backups: &Backups,
@@ -171,17 +179,18 @@ impl Lsm {
 }
 
 impl Backups {
-    /// Opens the backups in the directory `path`, which is created if it does not exist.
+    /// Opens the backup repository in the directory `path`, and creates the directory if it does
+    /// not exist.
     ///
     /// # Errors
-    /// `Io`
+    /// [`Error::Io`] if the directory cannot be created or opened.
     #[cfg(any(unix, windows))]
     pub fn open(path: impl AsRef<std::path::Path>) -> Result<Self, Error> {
         let store = Arc::new(nori_env::DirStore::open(path)?);
         Ok(Self::open_in(store, Arc::new(nori_env::OsEntropy)))
     }
 
-    /// The backups in `store`.
+    /// Opens the backup repository in the block store `store`.
     pub fn open_in(store: Arc<dyn BlockStore>, entropy: Arc<dyn Entropy>) -> Self {
         let owner = Owner(entropy.draw());
         Self {
@@ -191,11 +200,14 @@ impl Backups {
         }
     }
 
-    /// The generations that can be read, the oldest first. A generation whose manifest is damaged,
-    /// or was cut off by a crash, is left out; [`verify`](Self::verify) says why.
+    /// Lists the readable generations, oldest first.
+    ///
+    /// A generation is omitted if its manifest is corrupt or was truncated by a crash.
+    /// [`verify`](Self::verify) reports the reason.
     ///
     /// # Errors
-    /// `Io`; `Unsupported` when a generation was written by a later version of this crate.
+    /// [`Error::Io`] if an I/O operation fails, or [`Error::Unsupported`] if a generation was
+    /// written by a newer version of this crate.
     pub fn generations(&self) -> Result<Vec<Generation>, Error> {
         let mut seen = BTreeSet::new();
         let mut generations = Vec::new();
@@ -220,10 +232,11 @@ impl Backups {
         Ok(generations)
     }
 
-    /// Reads every byte of generation `number`.
+    /// Reads and verifies every byte of generation `number`.
     ///
     /// # Errors
-    /// `NoBackup`; `Corrupt` or `Table` for the first damage.
+    /// [`Error::NoBackup`] if the generation does not exist. [`Error::Corrupt`] or [`Error::Table`]
+    /// for the first corruption found.
     pub fn verify(&self, number: u64, progress: &mut dyn FnMut(Progress)) -> Result<(), Error> {
         let live = self.read(number)?;
         let total = live.bytes();
@@ -249,13 +262,16 @@ impl Backups {
         Ok(())
     }
 
-    /// Makes a store in `target`, which must be empty, as it was when generation `number` was
-    /// taken. When this returns, every byte of it was verified.
+    /// Restores generation `number` as a new store in `target`, which must be empty. On success,
+    /// every byte of the new store has been verified.
     ///
     /// # Errors
-    /// `NoBackup`; `NotEmpty` when `target` holds anything, `Io` with `Fenced` when another owner
-    /// has it open; `Corrupt` or `Table` when the backup is damaged. No store that opens is left
-    /// behind.
+    /// - [`Error::NoBackup`] if the generation does not exist.
+    /// - [`Error::NotEmpty`] if `target` is not empty.
+    /// - [`Error::Io`] with the kind `Fenced` if another owner has `target` open.
+    /// - [`Error::Corrupt`] or [`Error::Table`] if the backup is corrupt.
+    ///
+    /// A failed restore does not leave behind a partial store that can be opened.
     pub fn restore(
         &self,
         number: u64,
@@ -289,10 +305,10 @@ impl Backups {
         restored
     }
 
-    /// As [`restore`](Self::restore), into the directory `path`.
+    /// Like [`restore`](Self::restore), but restores into the directory `path`.
     ///
     /// # Errors
-    /// As [`restore`](Self::restore).
+    /// Same as [`restore`](Self::restore).
     #[cfg(any(unix, windows))]
     pub fn restore_to(
         &self,
@@ -305,12 +321,14 @@ impl Backups {
     }
 
     /// Deletes all but the newest `keep` readable generations. Also deletes unreadable generations,
-    /// and the tables and value files that no manifest names any more.
+    /// and all tables and value files that are no longer referenced.
     ///
     /// # Errors
-    /// `Io` with `Fenced` when another owner writes here. `Unsupported` when a generation was
-    /// written by a later version of this crate; nothing is deleted then. After any other error,
-    /// the generations to keep still exist.
+    /// - [`Error::Io`] with the kind `Fenced` if another owner has locked the repository.
+    /// - [`Error::Unsupported`] if a generation was written by a newer version of this crate.
+    ///   Nothing is deleted in that case.
+    ///
+    /// After any other error, the generations to keep still exist.
     pub fn prune(&self, keep: u32) -> Result<Pruned, Error> {
         self.store.acquire(self.owner)?;
         let mut kept = self.readable()?;

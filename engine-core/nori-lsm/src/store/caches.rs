@@ -3,11 +3,11 @@
 use crate::Lsm;
 
 impl Lsm {
-    /// Empties the block cache, and forgets the ranges of deleted keys that iterators have found.
-    /// Later reads return the same results, and rebuild both.
+    /// Clears the block cache, and the cache of deleted key ranges that iterators have found. Later
+    /// reads return the same results and refill both caches.
     ///
-    /// Call this after catching a panic in a read, which may have left them inconsistent. It takes
-    /// time in proportion to the size of the cache.
+    /// Call this after catching a panic in a read, which may have left the caches inconsistent. It
+    /// takes time proportional to the size of the block cache.
     pub fn clear_caches(&self) {
         self.engine.tree.cache.clear();
         self.engine.current.view().levels.gaps.clear();

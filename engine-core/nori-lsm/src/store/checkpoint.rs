@@ -19,14 +19,16 @@ use crate::tree::version_edit::LiveSet;
 use crate::{Error, Lsm};
 
 impl Lsm {
-    /// Makes a store in the directory `path`, which must be missing or empty, with everything
-    /// written before the call. Tables are linked where both directories lie in one file system,
-    /// and take no more space then; else they are copied and verified.
+    /// Creates a checkpoint in the directory `path`, which must be missing or empty. A checkpoint
+    /// is a separate store that contains all writes made before the call.
     ///
-    /// Returns the last write that is in it.
+    /// If both directories are on the same file system, tables are hard-linked and use no
+    /// additional space. Otherwise they are copied and verified.
+    ///
+    /// Returns the sequence number of the last write in the checkpoint.
     ///
     /// # Errors
-    /// As [`checkpoint_in`](Self::checkpoint_in).
+    /// Same as [`checkpoint_in`](Self::checkpoint_in).
     #[cfg(any(unix, windows))]
     pub fn checkpoint(&self, path: impl AsRef<std::path::Path>) -> Result<SeqNo, Error> {
         let target = nori_env::DirStore::open(path)?;
@@ -43,14 +45,18 @@ impl Lsm {
         self.engine.checkpoint(&target, &link, &mut |_| ())
     }
 
-    /// Makes a store in `target`, which must be empty, with everything written before the call.
-    /// Every table is copied and the copy verified.
+    /// Creates a checkpoint in the block store `target`, which must be empty. A checkpoint is a
+    /// separate store that contains all writes made before the call. Every table is copied, and
+    /// each copy is verified.
     ///
-    /// Returns the last write that is in it.
+    /// Returns the sequence number of the last write in the checkpoint.
     ///
     /// # Errors
-    /// `NotEmpty` when `target` holds anything, `Io` with `Fenced` when another owner has it open;
-    /// `Table` when a table is damaged. No store that opens is left behind then.
+    /// - [`Error::NotEmpty`] if `target` is not empty.
+    /// - [`Error::Io`] with the kind `Fenced` if another owner has `target` open.
+    /// - [`Error::Table`] if a table is corrupt.
+    ///
+    /// A failed checkpoint does not leave behind a partial store that can be opened.
     pub fn checkpoint_in(
         &self,
         target: &Arc<dyn BlockStore>,

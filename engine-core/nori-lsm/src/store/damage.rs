@@ -10,24 +10,29 @@ use crate::jobs::damage::DamagedTable;
 use crate::{Error, Lsm, Salvage, ScrubPosition, Snapshot};
 
 impl Lsm {
-    /// Keeps the tables that need the [damaged object](Error::damaged_object) of `error` out of all
-    /// compactions, until the store is closed. Returns whether there are any.
+    /// Quarantines the tables that depend on the [corrupt object](Error::damaged_object) in
+    /// `error`. Returns whether there are any such tables.
     ///
-    /// The other jobs go on, and level 0 no longer delays or stalls writes, however deep it grows.
-    /// Reads that need a damaged block still fail. [`survey_damage`](Self::survey_damage) begins the repair.
+    /// A quarantined table is excluded from all compactions until the store is closed. Other jobs
+    /// continue, and level 0 no longer delays or stalls writes, no matter how many sorted runs it
+    /// accumulates. Reads that need a corrupt block still fail. Call
+    /// [`survey_damage`](Self::survey_damage) to start the repair.
     pub fn set_aside(&self, error: &Error) -> bool {
         self.engine.scheduler.set_aside(error)
     }
 
-    /// Finds the unreadable blocks of the tables that are newly set aside, which reads those tables in full.
-    /// [`salvage`](Self::salvage) then names the holes of each keyspace. A table that points into a corrupt
-    /// value file is one hole. Holes in dropped keyspaces are filled by this call.
+    /// Scans newly quarantined tables in full to find their unreadable blocks.
     ///
-    /// To fill a hole, write one batch that deletes its range and puts the right content. Keep calling this:
-    /// once a table has no holes left, it has a job rewrite the table without those blocks.
+    /// Afterwards, [`salvage`](Self::salvage) reports the lost key ranges, called
+    /// [holes](crate::Hole), of each keyspace. A table that references a corrupt value file forms a
+    /// single hole. This call itself fills the holes in dropped keyspaces.
+    ///
+    /// To fill a hole, write a single batch that deletes its range and puts the correct entries.
+    /// Call this method repeatedly during the repair. Once a table has no holes left, the call
+    /// schedules a job that rewrites the table without the unreadable blocks.
     ///
     /// # Errors
-    /// I/O. The next call tries again.
+    /// An I/O error. The next call retries.
     pub fn survey_damage(&self) -> Result<(), Error> {
         let engine = &self.engine;
         if !engine.scheduler.had_damage() {
@@ -44,21 +49,22 @@ impl Lsm {
         Ok(())
     }
 
-    /// Reads every table that may have keys of the default keyspace from `from` to `to`, sets the corrupt ones
-    /// aside, and surveys them.
+    /// Verifies every table that may contain keys of the default keyspace in `from..=to`. Corrupt
+    /// tables are [quarantined](Self::set_aside) and [surveyed](Self::survey_damage).
     ///
     /// # Errors
-    /// I/O.
+    /// An I/O error.
     pub fn find_damage(&self, from: &[u8], to: &[u8]) -> Result<(), Error> {
         let [from, to] = [from, to].map(|key| keys::tree_key(keys::DEFAULT, key));
         self.engine.scheduler.find_damage(&from, &to)?;
         self.survey_damage()
     }
 
-    /// As [`find_damage`](Self::find_damage), for all tables and value files of all keyspaces.
+    /// Like [`find_damage`](Self::find_damage), but verifies all tables and value files in all
+    /// keyspaces.
     ///
     /// # Errors
-    /// I/O.
+    /// An I/O error.
     pub fn find_all_damage(&self) -> Result<(), Error> {
         let scheduler = &self.engine.scheduler;
         scheduler.find_damage(&[], &keys::end_of(keys::ID_MAX))?;
@@ -66,8 +72,10 @@ impl Lsm {
         self.survey_damage()
     }
 
-    /// What is readable of the default keyspace in `snapshot`; `None` unless the snapshot has a
-    /// [surveyed](Self::survey_damage) table. See [`Keyspace::salvage`](crate::Keyspace::salvage) for the others.
+    /// Returns the readable data and the holes of the default keyspace in `snapshot`, or `None` if
+    /// the snapshot contains no [surveyed](Self::survey_damage) table.
+    ///
+    /// For other keyspaces, use [`Keyspace::salvage`](crate::Keyspace::salvage).
     #[must_use]
     pub fn salvage(&self, snapshot: &Snapshot) -> Option<Salvage> {
         self.salvage_keyspace(keys::DEFAULT, snapshot)
@@ -80,39 +88,44 @@ impl Lsm {
             .then(|| Salvage::of(snapshot, keyspace))?
     }
 
-    /// Reads the manifest from the disk. If it is corrupt, writes a new one from memory, and returns what was
-    /// wrong.
+    /// Verifies the manifest on disk. If it is corrupt, writes a new one from the state in memory
+    /// and returns the error that describes the corruption.
     ///
     /// # Errors
-    /// I/O. After a failed sync the store accepts no more flushes.
+    /// An I/O error. After a failed sync, the store can no longer flush.
     pub fn repair_manifest(&self) -> Result<Option<Error>, Error> {
         self.engine.tree.manifest().repair()
     }
 
-    /// Continues the scrub from a [`position`](crate::Scrubbed::position) of an earlier opening. From now on
-    /// it also exceeds its configured rate if a pass would otherwise take longer than `period`.
+    /// Resumes the background scrub from a [`position`](crate::Scrubbed::position) that was saved
+    /// before the store was reopened.
+    ///
+    /// From then on, the scrub also exceeds its configured rate if a pass would otherwise take
+    /// longer than `period`.
     pub fn resume_scrub(&self, position: Option<ScrubPosition>, period: Duration) {
         self.engine.scheduler.resume_scrub(position, period);
     }
 
-    /// The live tables that are set aside.
+    /// Returns the live tables that are [quarantined](Self::set_aside).
     #[must_use]
     pub fn damaged_tables(&self) -> Vec<DamagedTable> {
         self.engine.scheduler.damaged_tables()
     }
 
-    /// Has a job remove a `table` that is set aside, without reading it. Its range deletions stay.
+    /// Schedules a job that removes the [quarantined](Self::set_aside) `table` without reading it.
+    /// The table's range deletions are kept.
     ///
-    /// **Newer, flushed writes must have replaced all of its keys.** Any other key is lost, or shows an
-    /// older value.
+    /// **Every key in the table must already have been replaced by a newer, flushed write.** Any
+    /// other key is lost or reverts to an older value.
     pub fn discard(&self, table: ObjectId) {
         self.engine.scheduler.discard(table);
     }
 
-    /// Reads a whole table or value file from the disk. One that is not live passes.
+    /// Reads a whole table or value file from disk and verifies it. If the object is not live, this
+    /// succeeds without reading it.
     ///
     /// # Errors
-    /// The first damage, or the error of the host.
+    /// The first corruption found, or an I/O error.
     pub fn verify_object(&self, object: ObjectId) -> Result<(), Error> {
         self.engine.scheduler.verify_object(object)
     }

@@ -25,8 +25,10 @@ use crate::write::read_set::ReadSet;
 use crate::write::rotation::Place;
 use crate::{Error, KEY_BYTES_MAX, Lsm};
 
-/// Writes sorted entries to tables, which [`finish`](Self::finish) installs. Dropping an unfinished
-/// ingestion discards its tables.
+/// A bulk load, which writes sorted entries directly to tables.
+///
+/// [`Lsm::ingest`] begins an ingestion, and [`finish`](Self::finish) installs its tables. Dropping
+/// an unfinished ingestion discards them.
 #[derive(Debug)]
 pub struct Ingestion {
     lsm: Lsm,
@@ -79,17 +81,18 @@ impl Ingestion {
     /// time to live, it counts from this call.
     ///
     /// # Errors
-    /// `BadEntry`, `KeyTooLarge`, `ValueTooLarge`: the entry is rejected, and the ingestion can
-    /// continue. `Io`, `Table`: drop the ingestion; nothing is ingested.
+    /// - [`Error::BadEntry`], [`Error::KeyTooLarge`] or [`Error::ValueTooLarge`]: the entry was
+    ///   rejected, and the ingestion can continue.
+    /// - [`Error::Io`] or [`Error::Table`]: drop the ingestion. Nothing is ingested.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), Error> {
         let (kind, stored) = self.lsm.engine.stored_put(value, self.ttl);
         self.add(key, kind, &stored)
     }
 
-    /// Removes `key`, which must be greater than the previous key.
+    /// Deletes `key`, which must be greater than the previous key.
     ///
     /// # Errors
-    /// As [`put`](Self::put).
+    /// Same as [`put`](Self::put).
     pub fn delete(&mut self, key: &[u8]) -> Result<(), Error> {
         self.add(key, ValueKind::Tombstone, &[])
     }
@@ -109,12 +112,15 @@ impl Ingestion {
         Ok(())
     }
 
-    /// Makes all entries durable and visible at once. Returns their seqno.
+    /// Atomically makes all entries durable and visible. Returns the sequence number that they
+    /// share.
     ///
     /// # Errors
-    /// `Overtaken` when other writes to the same keys overtook every attempt; `KeyspaceDropped`;
-    /// or any other error. Nothing is ingested, unless the kind is `SyncFailed`; then the next open
-    /// shows whether it was.
+    /// [`Error::Overtaken`] if every attempt lost a race with concurrent writes to the same keys,
+    /// [`Error::KeyspaceDropped`] if the keyspace was dropped, or any other error of the store.
+    ///
+    /// Nothing was ingested, unless the error is an I/O error of the kind `SyncFailed`. In that
+    /// case the outcome is unknown until the store is reopened.
     pub fn finish(mut self) -> Result<SeqNo, Error> {
         let engine = Arc::clone(&self.lsm.engine);
         engine.scheduler.make_room(0)?;

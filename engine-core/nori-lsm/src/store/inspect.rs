@@ -14,7 +14,8 @@ use crate::store::lsm::Lsm;
 use crate::tree::levels::Levels;
 
 impl Lsm {
-    /// The memtables, tables, guards and heat as they are now. Reads nothing from the disk.
+    /// Returns the store's current memtables, tables and slots, with the access counters of each
+    /// slot. This method does no disk I/O.
     #[must_use]
     pub fn layout(&self) -> Layout {
         let view = self.engine.current.view();
@@ -29,9 +30,11 @@ impl Lsm {
         }
     }
 
-    /// Looks for `key` in the same order as [`get`](Self::get), and returns each place up to the
-    /// first that has an entry or fails. Deleted ranges are not applied, and merge operands are not
-    /// followed.
+    /// Traces a lookup of `key` in the default keyspace.
+    ///
+    /// Returns the memtables and tables that [`get`](Self::get) searches, in the same order, up to
+    /// and including the first one that contains an entry for the key or fails. The trace ignores
+    /// range deletions and does not continue past a merge operand.
     #[must_use]
     pub fn explain(&self, key: &[u8]) -> Vec<Probe> {
         let key = &keys::tree_key(keys::DEFAULT, key);

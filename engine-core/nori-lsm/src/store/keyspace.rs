@@ -24,9 +24,11 @@ use crate::store::keyspace_ref::KeyspaceRef;
 use crate::store::lsm::Lsm;
 use crate::{Error, Salvage, Versioned};
 
-/// A handle on a keyspace. Clones are handles on the same one; any thread may use any. A keyspace
-/// that was dropped reads as empty and refuses writes. Another store refuses the handle with
-/// [`Error::WrongStore`].
+/// A handle to a keyspace, which is a named, separate set of keys within a store.
+///
+/// Get one from [`Lsm::keyspace`]. Clones are handles to the same keyspace, and every handle can be
+/// used from any thread. After [`Lsm::drop_keyspace`], the keyspace reads as empty and rejects
+/// writes. Using the handle with another store fails with [`Error::WrongStore`].
 #[derive(Clone)]
 pub struct Keyspace {
     lsm: Lsm,
@@ -54,19 +56,19 @@ impl Keyspace {
         self.lsm.id()
     }
 
-    /// Its name.
+    /// Returns the name of the keyspace.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Its number, which no other keyspace of the store has while this handle exists.
+    /// Returns the ID of the keyspace. The store does not reuse the ID while this handle exists.
     #[must_use]
     pub const fn id(&self) -> u16 {
         self.id
     }
 
-    /// As [`Lsm::salvage`], for this keyspace.
+    /// Like [`Lsm::salvage`], but for this keyspace.
     #[must_use]
     pub fn salvage(&self, snapshot: &Snapshot) -> Option<Salvage> {
         self.lsm.salvage_keyspace(self.id, snapshot)

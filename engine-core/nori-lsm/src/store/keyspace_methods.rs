@@ -7,26 +7,26 @@
 /// The methods of a type that has `space`.
 macro_rules! keyspace_methods {
     () => {
-        /// Sets `key` to `value`: a batch of one.
+        /// Sets `key` to `value`, and returns the sequence number of the write.
         ///
         /// # Errors
-        /// As [`Lsm::write`].
+        /// Same as [`Lsm::write`].
         pub fn put(&self, key: &[u8], value: &[u8]) -> Result<SeqNo, Error> {
             self.space().put(key, value)
         }
 
-        /// Sets `key` to `value` until `at`; from then on it reads as deleted. A batch of one.
+        /// Sets `key` to a value that expires at `at`. From then on, the key reads as deleted.
         ///
         /// # Errors
-        /// As [`Lsm::write`].
+        /// Same as [`Lsm::write`].
         pub fn put_expiring(&self, key: &[u8], value: &[u8], at: WallMs) -> Result<SeqNo, Error> {
             self.space().put_expiring(key, value, at)
         }
 
-        /// Sets `key` to `value` for `ttl` from now; then it reads as deleted. A batch of one.
+        /// Sets `key` to a value that expires after `ttl`. From then on, the key reads as deleted.
         ///
         /// # Errors
-        /// As [`Lsm::write`].
+        /// Same as [`Lsm::write`].
         pub fn put_with_ttl(
             &self,
             key: &[u8],
@@ -40,50 +40,56 @@ macro_rules! keyspace_methods {
             )
         }
 
-        /// Merges `operand` onto the value of `key`, by the keyspace's [merge
-        /// operator](crate::MergeOperator): a batch of one. Nothing is read. Operands do not
-        /// expire, even in a keyspace with a time to live.
+        /// Writes a merge operand for `key` without reading the current value. The keyspace's
+        /// [merge operator](crate::MergeOperator) combines the two later.
+        ///
+        /// Operands do not expire, even in a keyspace with a time to live.
         ///
         /// # Errors
-        /// As [`Lsm::write`].
+        /// Same as [`Lsm::write`].
         pub fn merge(&self, key: &[u8], operand: &[u8]) -> Result<SeqNo, Error> {
             self.space().merge(key, operand)
         }
 
-        /// Removes `key`: a batch of one.
+        /// Deletes `key`.
         ///
         /// # Errors
-        /// As [`Lsm::write`].
+        /// Same as [`Lsm::write`].
         pub fn delete(&self, key: &[u8]) -> Result<SeqNo, Error> {
             self.space().delete(key)
         }
 
-        /// Removes the keys at or after `start` and before `end`: a batch of one, at the same cost
-        /// for any number of keys. An empty range removes nothing.
+        /// Deletes the keys from `start` (inclusive) to `end` (exclusive).
+        ///
+        /// This is a single write, whose cost does not depend on the number of keys. An empty range
+        /// deletes nothing.
         ///
         /// # Errors
-        /// As [`Lsm::write`].
+        /// Same as [`Lsm::write`].
         pub fn delete_range(&self, start: &[u8], end: &[u8]) -> Result<SeqNo, Error> {
             self.clear(start..end)
         }
 
-        /// As [`delete_range`](Self::delete_range), with any bounds: `clear("job:"..)` removes the
-        /// keys from there to the end, `clear(..)` all.
+        /// Like [`delete_range`](Self::delete_range), but accepts any bounds. For example,
+        /// `clear("job:"..)` deletes all keys from `job:` onward, and `clear(..)` deletes all keys.
         ///
         /// # Errors
-        /// As [`Lsm::write`].
+        /// Same as [`Lsm::write`].
         pub fn clear(&self, range: impl KeyBounds) -> Result<SeqNo, Error> {
             self.space().clear(&range)
         }
 
-        /// Sets `key` to `value`, or removes the key if `value` is `None`, provided that its
-        /// version is `expected`: the version that [`get_versioned`](Self::get_versioned) returned,
-        /// or `None` for an absent key. Of several threads that expect the same version, one
-        /// succeeds. Returns the new version.
+        /// Sets `key` to `value` if its current version is `expected`, and returns the new version.
+        /// A `value` of `None` deletes the key.
+        ///
+        /// `expected` is the version that [`get_versioned`](Self::get_versioned) returned, or
+        /// `None` if the key must not exist. If several threads expect the same version, only one
+        /// succeeds.
         ///
         /// # Errors
-        /// `Conflict`: the key has another version, or another write to it is under way; nothing
-        /// was written. Otherwise as [`Lsm::write`] and [`get`](Self::get).
+        /// [`Error::Conflict`] if the key has a different version, or if another write to it is in
+        /// progress. Nothing was written in that case. Other errors are the same as for
+        /// [`Lsm::write`] and [`get`](Self::get).
         pub fn compare_and_set(
             &self,
             key: &[u8],
@@ -93,28 +99,32 @@ macro_rules! keyspace_methods {
             self.space().compare_and_set(key, expected, value)
         }
 
-        /// The value of `key` now. It may share the memory of a memtable or a block, and then keeps
-        /// all of that alive. Copy a value that you keep for long.
+        /// Returns the current value of `key`, or `None` if the key does not exist.
+        ///
+        /// The value may share memory with a memtable or a block, and then keeps all of that memory
+        /// alive. Copy the value if you keep it for a long time.
         ///
         /// # Errors
-        /// `Table` when a block that may hold the key cannot be read: whether the key exists is
-        /// unknown. `Merge` or `NoMergeOperator` when the key has operands that cannot be merged.
+        /// - [`Error::Table`] if a block that may contain the key cannot be read. It is then
+        ///   unknown whether the key exists.
+        /// - [`Error::Merge`] or [`Error::NoMergeOperator`] if the key has operands that cannot be
+        ///   merged.
         pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
             self.space().get(key)
         }
 
-        /// Whether `key` exists now. A value in a value file is not read.
+        /// Returns `true` if `key` exists. If the value is in a value file, it is not read.
         ///
         /// # Errors
-        /// As [`get`](Self::get).
+        /// Same as [`get`](Self::get).
         pub fn contains_key(&self, key: &[u8]) -> Result<bool, Error> {
             self.space().contains_key(key)
         }
 
-        /// The values of `keys` in their order, all as of one moment.
+        /// Returns the values of `keys`, in the same order. All values are read from one snapshot.
         ///
         /// # Errors
-        /// As [`get`](Self::get).
+        /// Same as [`get`](Self::get).
         pub fn multi_get(
             &self,
             keys: impl IntoIterator<Item = impl AsRef<[u8]>>,
@@ -124,91 +134,101 @@ macro_rules! keyspace_methods {
             keys.into_iter().map(|key| get(key.as_ref())).collect()
         }
 
-        /// The value of `key` now, and its version.
+        /// Returns the current value of `key` together with its version.
         ///
         /// # Errors
-        /// As [`get`](Self::get).
+        /// Same as [`get`](Self::get).
         pub fn get_versioned(&self, key: &[u8]) -> Result<Option<Versioned>, Error> {
             self.space().get_versioned(key)
         }
 
-        /// The value of `key` in `snapshot`.
+        /// Returns the value of `key` in `snapshot`.
         ///
         /// # Errors
-        /// As [`get`](Self::get). `WrongStore` for a snapshot of another store.
+        /// The errors of [`get`](Self::get), and [`Error::WrongStore`] if the snapshot belongs to
+        /// another store.
         pub fn get_at(&self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
             self.space().get_at(key, snapshot)
         }
 
-        /// The keys and values of `range` as they are now, in order.
+        /// Returns an iterator over the entries in `range`, in key order. It reads from a snapshot
+        /// that this call takes.
         #[must_use]
         pub fn range(&self, range: impl KeyBounds) -> Entries {
             self.range_at(range, &self.space().lsm.snapshot())
         }
 
-        /// As [`range`](Self::range), in `snapshot`.
+        /// Like [`range`](Self::range), but reads from `snapshot`.
         #[must_use]
         pub fn range_at(&self, range: impl KeyBounds, snapshot: &Snapshot) -> Entries {
             self.space().iter(&range, snapshot).into_iter()
         }
 
-        /// The keys that begin with `prefix` and their values as they are now, in order.
+        /// Returns an iterator over the entries whose keys start with `prefix`, in key order. It
+        /// reads from a snapshot that this call takes.
         #[must_use]
         pub fn prefix(&self, prefix: impl AsRef<[u8]>) -> Entries {
             let snapshot = self.space().lsm.snapshot();
             self.iter_prefix(prefix.as_ref(), &snapshot).into_iter()
         }
 
-        /// The keys of `range` in `snapshot`, in order.
+        /// Returns an [`Iter`] over the entries of `snapshot` in `range`, in key order.
         #[must_use]
         pub fn iter(&self, range: impl RangeBounds<Bytes>, snapshot: &Snapshot) -> Iter {
             self.space().iter(&bounds::of(&range), snapshot)
         }
 
-        /// The keys of `snapshot` that begin with `prefix`, in order.
+        /// Returns an [`Iter`] over the entries of `snapshot` whose keys start with `prefix`, in
+        /// key order.
         #[must_use]
         pub fn iter_prefix(&self, prefix: &[u8], snapshot: &Snapshot) -> Iter {
             self.space().iter_prefix(prefix, snapshot)
         }
 
-        /// A cursor over `snapshot`.
+        /// Returns a cursor over this keyspace in `snapshot`.
         #[must_use]
         pub fn cursor(&self, snapshot: &Snapshot) -> Cursor {
             self.space().cursor(snapshot)
         }
 
-        /// Compacts the keys from `from` (included) to `to` (excluded) into the last level. This
-        /// covers the writes made before the call. Afterwards deleted and expired entries are gone,
-        /// and each key is in a single run. With [`Compaction::Fifo`](crate::Compaction::Fifo) no
-        /// table changes its level. The call does the work itself, or waits for the threads that
-        /// do.
+        /// Compacts the keys from `from` (inclusive) to `to` (exclusive) into the last level. If
+        /// `to` is `None`, the range extends to the end of the keyspace.
+        ///
+        /// The compaction covers all writes made before the call. It removes deleted and expired
+        /// entries, and leaves each key in a single sorted run. The calling thread either does the
+        /// work or waits for the threads that are doing it.
+        ///
+        /// With [`Compaction::Fifo`](crate::Compaction::Fifo), no table changes its level. The call
+        /// only flushes the memtables and finishes pending background work.
         ///
         /// # Errors
-        /// Any failure; nothing is lost.
+        /// Any error from a flush or a compaction. No data is lost.
         pub fn compact_range(&self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
             self.space().compact_range(from, to)
         }
 
-        /// Begins an ingestion of sorted entries, which is far cheaper than writing them.
+        /// Begins a bulk load of sorted entries, which is much cheaper than writing them in
+        /// batches.
         ///
-        /// Other writes may continue meanwhile. Writes to the same keys are ordered either before
-        /// or after the whole ingestion. Writes that depend on reads, by a transaction or
-        /// [`compare_and_set`](Self::compare_and_set), are ordered before it.
+        /// Other writes can continue during the ingestion. A write to the same keys is ordered
+        /// either before or after the whole ingestion. Writes that depend on reads, from a
+        /// transaction or [`compare_and_set`](Self::compare_and_set), are ordered before it.
         ///
-        /// If the keyspace is dropped meanwhile, [`Ingestion::finish`] fails.
+        /// If the keyspace is dropped in the meantime, [`Ingestion::finish`] fails.
         ///
         /// # Errors
-        /// `Log`, `ReadOnly`; nothing happened.
+        /// [`Error::Log`] or [`Error::ReadOnly`]. The call had no effect.
         pub fn ingest(&self) -> Result<Ingestion, Error> {
             self.space().ingest()
         }
 
-        /// About how many bytes of tables and value files the keys of `range` take. Deleted and
-        /// overwritten entries count, memtables do not. Reads two index blocks of each table on a
-        /// border of the range.
+        /// Estimates the number of bytes that the keys in `range` occupy in tables and value files.
+        ///
+        /// The estimate includes deleted and overwritten entries, and excludes memtables. It reads
+        /// two index blocks from each table that straddles a bound of the range.
         ///
         /// # Errors
-        /// `Table`
+        /// [`Error::Table`] if an index block cannot be read.
         pub fn approximate_size(&self, range: impl RangeBounds<Bytes>) -> Result<u64, Error> {
             self.space().approximate_size(&range)
         }

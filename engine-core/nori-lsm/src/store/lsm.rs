@@ -38,7 +38,11 @@ use crate::write::read_set::ReadSet;
 use crate::write::reservation::Reservation;
 use crate::{Error, LEVEL_MAX};
 
-/// An ordered key-value store. Clones are handles on the same store; any thread may use any.
+/// An ordered key-value store.
+///
+/// Clones are handles to the same store, and every handle can be used from any thread. Methods such
+/// as [`get`](Self::get) and [`put`](Self::put) operate on the default keyspace. Use
+/// [`keyspace`](Self::keyspace) to access other keyspaces.
 #[derive(Debug, Clone)]
 pub struct Lsm {
     pub(super) engine: Arc<Engine>,
@@ -48,25 +52,28 @@ pub struct Lsm {
 }
 
 impl Lsm {
-    /// Opens the store in the directory `path`, or makes a new one if that is empty, and starts
-    /// [`Options::threads`] threads for its background work. Dropping the last handle ends them and
+    /// Opens the store in the directory `path`, or creates one if the directory is missing or
+    /// empty.
+    ///
+    /// This starts [`Options::threads`] background threads. Dropping the last handle stops them and
     /// closes the store.
     ///
     /// # Errors
-    /// As [`open_in`](Self::open_in). On the calling thread, the error's message names `path`.
+    /// Same as [`open_in`](Self::open_in). The error's message includes `path` if it is formatted
+    /// on the calling thread.
     ///
     /// # Panics
-    /// As [`open_in`](Self::open_in).
+    /// Panics if an option is outside its documented range.
     #[cfg(any(unix, windows))]
     pub fn open(path: impl AsRef<Path>, options: Options) -> Result<Self, Error> {
         Self::open_path(path.as_ref(), options, CorruptFiles::Fail)
     }
 
-    /// As [`open`](Self::open), and accepts the same corruption as
+    /// Like [`open`](Self::open), but tolerates the same corruption as
     /// [`open_for_repair`](Self::open_for_repair).
     ///
     /// # Errors
-    /// The other errors of `open`.
+    /// Same as `open`, except for the corruption that is tolerated.
     #[cfg(any(unix, windows))]
     pub fn open_dir_for_repair(path: impl AsRef<Path>, options: Options) -> Result<Self, Error> {
         Self::open_path(path.as_ref(), options, CorruptFiles::SetAside)
@@ -91,13 +98,14 @@ impl Lsm {
         Self::start(Arc::new(store), Some(path), options, corrupt)
     }
 
-    /// As [`open`](Self::open), in `store` instead of a directory: on a raw device, for example.
+    /// Like [`open`](Self::open), but uses the block store `store` instead of a directory. Use this
+    /// for a raw device, for example.
     ///
     /// # Errors
-    /// As [`open_in`](Self::open_in).
+    /// Same as [`open_in`](Self::open_in).
     ///
     /// # Panics
-    /// As [`open_in`](Self::open_in).
+    /// Panics if an option is outside its documented range.
     #[cfg(any(unix, windows))]
     pub fn open_on(store: Arc<dyn BlockStore>, options: Options) -> Result<Self, Error> {
         Self::start(store, None, options, CorruptFiles::Fail)
@@ -122,21 +130,26 @@ impl Lsm {
         Ok(Self { engine, pool })
     }
 
-    /// Opens the store in `store`, or creates a new one if `store` is empty. Every acknowledged
-    /// write is recovered.
+    /// Opens the store in the block store `store`, or creates one if `store` is empty. Every
+    /// acknowledged write is recovered.
     ///
-    /// An existing store also opens on a full disk; see [`Error::is_no_space`]. It needs room only
-    /// with `Log::External`, after an interrupted edit of its manifest.
-    /// Even then it can be opened read-only.
+    /// This starts no threads. The host runs background work through [`next_job`](Self::next_job).
+    ///
+    /// An existing store can be opened on a full disk; see [`Error::is_no_space`]. The one
+    /// exception is a store with [`Log::External`](crate::Log::External) whose last manifest edit
+    /// was interrupted. Such a store needs free space, unless it is opened read-only.
     ///
     /// # Errors
-    /// `Io` with `Fenced` when another owner has the store open; `NoStore` when there is nothing to
-    /// be opened read-only. `Corrupt`, `Log` or `Table` when anything that was durable is damaged
-    /// or missing; `UnflushedLog`, see [`Log::External`](crate::Log::External). Nothing that was
-    /// stored is changed.
+    /// - [`Error::Io`] with the kind `Fenced` if another owner has the store open.
+    /// - [`Error::NoStore`] if the mode is read-only and there is no store.
+    /// - [`Error::Corrupt`], [`Error::Log`] or [`Error::Table`] if data that was durable is corrupt
+    ///   or missing.
+    /// - [`Error::UnflushedLog`] as described for [`Log::External`](crate::Log::External).
+    ///
+    /// A failed open does not change stored data.
     ///
     /// # Panics
-    /// When an option is outside its documented range.
+    /// Panics if an option is outside its documented range.
     pub fn open_in(
         store: Arc<dyn BlockStore>,
         clock: Arc<dyn Clock>,
@@ -147,13 +160,15 @@ impl Lsm {
             .map(Self::without_threads)
     }
 
-    /// As [`open_in`](Self::open_in), for a caller that has another copy of the data. A table that is
-    /// missing, or whose footer, index or filter is corrupt, is [set aside](Self::set_aside), and its whole key
-    /// range is unreadable. The tables that point into a value file which is missing or has a corrupt footer
-    /// are set aside too.
+    /// Like [`open_in`](Self::open_in), but tolerates corrupt tables, so that a caller with another
+    /// copy of the data can repair the store.
+    ///
+    /// A table that is missing, or whose footer, index or filter is corrupt, is
+    /// [quarantined](Self::set_aside), and its whole key range is unreadable. If a value file is
+    /// missing or has a corrupt footer, the tables that reference it are also quarantined.
     ///
     /// # Errors
-    /// The other errors of `open_in`.
+    /// Same as `open_in`, except for the corruption that is tolerated.
     pub fn open_for_repair(
         store: Arc<dyn BlockStore>,
         clock: Arc<dyn Clock>,
@@ -172,44 +187,53 @@ impl Lsm {
         }
     }
 
-    /// Writes `batch`, whole or not at all, and returns the seqno of its last write. Readers see
-    /// the batch when this returns; with a log of the store's own it is as durable as
-    /// [`Options::sync`] says. Threads that write at the same time share syncs.
+    /// Writes `batch` atomically and returns the sequence number of its last write.
     ///
-    /// While the store is behind with its background work, this call does some of it, or waits for
-    /// the threads that do.
+    /// When this returns, the batch is visible to readers. If the store has its own log,
+    /// [`Options::sync`] determines whether the batch is also durable. Concurrent writers share
+    /// syncs.
+    ///
+    /// If background work has fallen behind, this call either does some of that work or waits for
+    /// the threads that are doing it.
     ///
     /// # Errors
-    /// `KeyTooLarge`, `ValueTooLarge`, `BatchTooLarge`, `KeyspaceDropped`, `WrongStore`, `Reserve`:
-    /// nothing was written.
-    /// `Log`: the batch may or may not be written; after `NoSpace` the store resumes once there is
-    /// room. Any other: background work that had to come first failed, and nothing was written.
+    /// - [`Error::KeyTooLarge`], [`Error::ValueTooLarge`], [`Error::BatchTooLarge`],
+    ///   [`Error::KeyspaceDropped`], [`Error::WrongStore`], [`Error::Reserve`] or
+    ///   [`Error::ReadOnly`]: nothing was written.
+    /// - [`Error::Log`]: the batch may or may not have been written. If the cause is `NoSpace`, the
+    ///   store resumes once there is free space.
+    /// - Any other error: background work that the write had to wait for failed, and nothing was
+    ///   written.
     pub fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         self.engine.scheduler.write_throttled(batch.0)
     }
 
-    /// As [`write`](Self::write), but this write and all earlier ones are durable when it returns,
-    /// regardless of [`Options::sync`]. To choose for each write, open the store with `Interval` or
-    /// `Never`.
-    /// Without a log of the store's own this flushes.
+    /// Like [`write`](Self::write), but this write and all earlier ones are durable when it
+    /// returns, regardless of [`Options::sync`].
+    ///
+    /// To choose durability per write, open the store with `SyncPolicy::Interval` or
+    /// `SyncPolicy::Never`. If the store has no log of its own, this method flushes the memtables.
     ///
     /// # Errors
-    /// Also those of [`sync`](Self::sync): the batch is visible, and may or may not be durable.
+    /// The errors of [`write`](Self::write) and [`sync`](Self::sync). After an error from the sync,
+    /// the batch is visible but may or may not be durable.
     pub fn write_synced(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         let last = self.write(batch)?;
         self.engine.make_durable(last)?;
         Ok(last)
     }
 
-    /// As [`write`](Self::write), but never does background work nor waits for it or for an
-    /// [`update`](Self::update).
+    /// Like [`write`](Self::write), but never does background work, and never waits for background
+    /// work or for an [`update`](Self::update).
     ///
-    /// **It still blocks on the log.** It appends, and waits for a sync if [`Options::sync`] asks
-    /// for one, as the default does. Under every policy it waits for a sync when a segment is full.
-    /// Only with [`Log::External`](crate::Log::External) does it never touch the disk.
+    /// **This method still blocks on the log.** It appends to the log, and waits for a sync if
+    /// [`Options::sync`] requires one, as the default does. Under every policy, it waits for a sync
+    /// when a segment is full. It avoids disk I/O entirely only with
+    /// [`Log::External`](crate::Log::External).
     ///
     /// # Errors
-    /// Also `Stalled`, where `write` would wait for jobs or an `update`; nothing was written.
+    /// The errors of `write`, and [`Error::Stalled`] if `write` would wait for jobs or an `update`.
+    /// In that case nothing was written.
     pub fn try_write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         self.engine.context.check_writable()?;
         let admitted = self.engine.scheduler.keep_reserve(&batch.0, Mode::NoWait)?;
@@ -219,8 +243,10 @@ impl Lsm {
         self.engine.writer.try_write(batch.0)
     }
 
-    /// The most urgent job that no thread has taken; `None` when there is none, or during the pause
-    /// after a failure. On a full disk, files are deleted during that pause too.
+    /// Returns the most urgent job that no thread has taken.
+    ///
+    /// Returns `None` if there is no such job, or during the backoff after a failed job. Log
+    /// maintenance is exempt from the backoff, and on a full disk so is the deletion of files.
     #[must_use]
     pub fn next_job(&self) -> Option<Job> {
         if self.engine.context.is_closed() {
@@ -229,8 +255,10 @@ impl Lsm {
         self.engine.scheduler.next_job()
     }
 
-    /// The next time at which [`next_job`](Self::next_job) may return a job without any other call
-    /// in between: the end of a pause, or a deadline. `None` when only other calls can create work.
+    /// Returns the next time at which [`next_job`](Self::next_job) may return a job even if the
+    /// store is otherwise idle, such as the end of a backoff or a deadline.
+    ///
+    /// Returns `None` if only other calls to the store can create work.
     #[must_use]
     pub fn next_due(&self) -> Option<Mono> {
         if self.engine.context.is_closed() {
@@ -239,83 +267,94 @@ impl Lsm {
         self.engine.scheduler.next_due()
     }
 
-    /// Does background work, or waits for the threads that do, until none is left.
+    /// Blocks until no background work is left. The calling thread either does the work or waits
+    /// for the threads that are doing it.
     ///
     /// # Errors
-    /// The error of a job that this call stepped; the store is as it was before the job. `Failed`
-    /// when jobs cannot be installed any more.
+    /// The error of a job that this call ran. The failed job leaves the store unchanged.
+    /// [`Error::Failed`] if the results of jobs can no longer be installed.
     pub fn settle(&self) -> Result<(), Error> {
         self.engine.scheduler.settle()
     }
 
-    /// Queues the active memtable for a flush job, unless it is empty.
+    /// Queues the active memtable for a flush, unless it is empty. Does not wait for the flush.
     pub fn rotate(&self) {
         if self.engine.context.check_writable().is_ok() {
             self.engine.writer.rotate_unless_empty();
         }
     }
 
-    /// Flushes everything written before the call: does the work, or waits for the threads that do.
+    /// Flushes all writes made before the call to tables. The calling thread either does the work
+    /// or waits for the threads that are doing it.
     ///
     /// # Errors
-    /// Any error of the flush. Unflushed writes stay in memory and in the log.
+    /// Any error from the flush. Unflushed writes remain in memory and in the log.
     pub fn flush(&self) -> Result<(), Error> {
         self.engine.scheduler.flush_all()
     }
 
-    /// The seqno of the last write that the store has accepted. It stays above
-    /// [`visible_seqno`](Self::visible_seqno) after a write has found no room in the log. Once there is
-    /// room, the next write or [`sync`](Self::sync) completes that write.
+    /// Returns the sequence number of the last write that the store has accepted.
+    ///
+    /// If a write could not be logged for lack of space, this stays above
+    /// [`visible_seqno`](Self::visible_seqno). Once there is free space, the next write or
+    /// [`sync`](Self::sync) completes that write.
     #[must_use]
     pub fn staged_seqno(&self) -> SeqNo {
         self.engine.writer.staged_seqno()
     }
 
-    /// Every write at or below this seqno is in tables and survives a crash without any log.
+    /// Returns the sequence number up to which (inclusive) all writes are in tables. These writes
+    /// survive a crash without a log.
     #[must_use]
     pub fn flushed_seqno(&self) -> SeqNo {
         self.engine.current.flushed_seqno()
     }
 
-    /// Every write at or below this seqno survives any crash. It is below
-    /// [`visible_seqno`](Self::visible_seqno) only without a log of the store's own, or where
-    /// [`Options::sync`] does not wait for syncs.
+    /// Returns the sequence number up to which (inclusive) all writes survive any crash.
+    ///
+    /// This is below [`visible_seqno`](Self::visible_seqno) only if the store has no log of its
+    /// own, or if [`Options::sync`] does not wait for syncs.
     #[must_use]
     pub fn durable_seqno(&self) -> SeqNo {
         self.engine.writer.durable_seqno()
     }
 
-    /// Syncs the log, so that every visible write is durable, regardless of [`Options::sync`];
-    /// returns [`durable_seqno`](Self::durable_seqno). Without a log of the store's own this does
-    /// nothing: [`flush`](Self::flush) makes writes durable.
+    /// Syncs the log so that every visible write is durable, regardless of [`Options::sync`].
+    /// Returns the new [`durable_seqno`](Self::durable_seqno).
+    ///
+    /// If the store has no log of its own, this does nothing. Use [`flush`](Self::flush) to make
+    /// writes durable in that case.
     ///
     /// # Errors
-    /// `Log`: writes that were not durable before may or may not be lost, and the log accepts no
-    /// more.
+    /// [`Error::Log`]: writes that were not yet durable may or may not be lost. After a failed
+    /// sync, the log accepts no more writes.
     pub fn sync(&self) -> Result<SeqNo, Error> {
         self.engine.writer.sync_all()
     }
 
-    /// The last write that readers see.
+    /// Returns the sequence number of the last write that is visible to readers.
     #[must_use]
     pub fn visible_seqno(&self) -> SeqNo {
         self.engine.current.visible()
     }
 
-    /// Replaces the content of `ranges`: afterwards they hold exactly `entries`, which ascend and
-    /// lie in the ranges. The change is atomic for readers and after a crash. Flushes earlier
-    /// writes first. The new content is durable when this returns, although
-    /// [`flushed_seqno`](Self::flushed_seqno) may be below the returned seqno.
+    /// Replaces the contents of `ranges` in the default keyspace with the entries that `entries`
+    /// yields. The entries must be in ascending key order and inside the ranges.
     ///
-    /// The caller makes sure that nothing else writes in the ranges meanwhile; other keys may be
-    /// written.
+    /// The replacement is atomic, both for readers and across a crash. Earlier writes are flushed
+    /// first. The new contents are durable when this returns, even though
+    /// [`flushed_seqno`](Self::flushed_seqno) may be below the returned sequence number.
+    ///
+    /// The caller must ensure that nothing else writes to the ranges during the call. Concurrent
+    /// writes to other keys are allowed.
     ///
     /// # Errors
-    /// `BadEntry`, an error of `entries`, or any other error. Nothing was replaced, unless the kind
-    /// is `SyncFailed`; then the next open shows whether it was.
+    /// [`Error::BadEntry`], an error from `entries`, or any other error of the store. Nothing was
+    /// replaced, unless the error is an I/O error of the kind `SyncFailed`. In that case the
+    /// outcome is unknown until the store is reopened.
     ///
     /// # Panics
-    /// When the ranges are empty, overlap or do not ascend.
+    /// Panics if a range is empty, or if the ranges overlap or are not in ascending order.
     pub fn replace_ranges(
         &self,
         ranges: &[Range<Bytes>],
@@ -324,7 +363,7 @@ impl Lsm {
         self.engine.replace_ranges(ranges, entries)
     }
 
-    /// How far the store is behind with its background work.
+    /// Returns the current back-pressure, which shows how far background work has fallen behind.
     #[must_use]
     pub fn pressure(&self) -> Pressure {
         self.engine
@@ -332,21 +371,20 @@ impl Lsm {
             .pressure_of(&self.engine.current.view())
     }
 
-    /// What happened since the last call, oldest first; see [`Event`].
+    /// Removes and returns the [`Event`]s recorded since the last call, oldest first.
     #[must_use]
     pub fn drain_events(&self) -> Vec<Event> {
         self.engine.context.events.drain()
     }
 
-    /// What the background scrub has done so far; see [`Options::scrub_bytes_per_second`].
-    ///
-    /// [`Options::scrub_bytes_per_second`]: crate::Options::scrub_bytes_per_second
+    /// Returns the progress and findings of the background scrub. See
+    /// [`Options::scrub_bytes_per_second`].
     #[must_use]
     pub fn scrubbed(&self) -> Scrubbed {
         self.engine.scheduler.scrubbed()
     }
 
-    /// Statistics of the store.
+    /// Returns the store's current statistics.
     #[must_use]
     pub fn stats(&self) -> Stats {
         let flushed_seqno = self.flushed_seqno();
@@ -398,16 +436,20 @@ impl Lsm {
         }
     }
 
-    /// Closes the store for all handles: marks the log as cleanly closed, stops the background
-    /// work and ends the lock, so that the store can be opened again. A host that gave its own
-    /// block store and [`Options::owner`] keeps its lock.
+    /// Closes the store for all handles.
     ///
-    /// Afterwards no handle, job or ingestion changes a file. Writes, flushes and checkpoints fail
-    /// with `Log`. Reads still work, but may fail once the next owner has deleted a table. Without a
-    /// log of the store's own, call [`flush`](Self::flush) first.
+    /// This marks the log as cleanly closed, stops background work and releases the lock, so that
+    /// the store can be opened again. A host that supplied its own block store and
+    /// [`Options::owner`] keeps its lock. If the store has no log of its own, call
+    /// [`flush`](Self::flush) first.
+    ///
+    /// After this call, no handle, job or ingestion modifies a file. Writes, flushes and
+    /// checkpoints fail with [`Error::Log`]. Reads still work, but may fail once the next owner has
+    /// deleted a table.
     ///
     /// # Errors
-    /// `Log`; nothing acknowledged is lost, and the store is closed all the same. A second call succeeds.
+    /// [`Error::Log`] if the log cannot be closed cleanly. No acknowledged write is lost, and the
+    /// store is still closed. A second call succeeds.
     pub fn close(&self) -> Result<(), Error> {
         let engine = &self.engine;
         let was_closed = engine.context.close();
@@ -449,5 +491,5 @@ impl Lsm {
     }
 }
 
-/// Another name of [`Lsm`].
+/// An alias for [`Lsm`].
 pub type LsmEngine = Lsm;

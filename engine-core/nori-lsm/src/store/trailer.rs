@@ -7,30 +7,35 @@ use nori_sstable::SeqNo;
 use crate::{Error, Lsm, WriteBatch};
 
 impl Lsm {
-    /// Writes the batch that `trailer` returns before every rotation of a memtable. A caller with
-    /// [`Log::External`](crate::Log::External) can so store its position in its own log once for
-    /// each flush, instead of in each batch. After a crash, the last trailer describes exactly the
-    /// writes that survive.
+    /// Sets a callback that returns a batch, the trailer, which the store writes before every
+    /// memtable rotation.
     ///
-    /// `trailer` may also be called earlier. Writes wait for it, so it must not call the store.
+    /// With [`Log::External`](crate::Log::External), this lets the caller record its position in
+    /// its own log once per flush instead of in every batch. After a crash, the last trailer
+    /// describes exactly the writes that survived.
+    ///
+    /// The callback may also be called before a rotation is due. It blocks writes while it runs, so
+    /// it must not call into the store.
     ///
     /// # Panics
-    /// When the store has a log of its own. Later, when a trailer has a key or value that is too
-    /// large.
+    /// Panics if the store has its own log. If a trailer contains a key or value that is too large,
+    /// the later call that writes the trailer panics.
     pub fn set_trailer(&self, trailer: impl Fn() -> WriteBatch + Send + Sync + 'static) {
         self.assert_no_log();
         (self.engine.writer).set_trailer(Box::new(move || trailer().0));
     }
 
-    /// As [`write`](Self::write), and passes the batch's last seqno to `note` before a reader or the
-    /// [trailer](Self::set_trailer) can see the batch. The write cannot fail after that. An empty
-    /// batch is not noted. Writes wait for `note`, so it must not call the store.
+    /// Like [`write`](Self::write), but calls `note` with the batch's last sequence number before
+    /// the batch becomes visible to readers or to the [trailer](Self::set_trailer) callback.
+    ///
+    /// Once `note` has been called, the write cannot fail. `note` is not called for an empty batch.
+    /// It blocks writes while it runs, so it must not call into the store.
     ///
     /// # Errors
-    /// Those of [`write`](Self::write); `note` was not called.
+    /// Same as [`write`](Self::write). On error, `note` was not called.
     ///
     /// # Panics
-    /// When the store has a log of its own.
+    /// Panics if the store has its own log.
     pub fn write_noting(&self, batch: WriteBatch, note: impl Fn(SeqNo)) -> Result<SeqNo, Error> {
         self.assert_no_log();
         self.engine.scheduler.admit(&batch.0)?;

@@ -33,11 +33,14 @@ use crate::store::writing_methods::writing_methods;
 use crate::write::read_set::ReadSet;
 use crate::write::reservation::Reservation;
 
-/// An optimistic transaction: it blocks no other thread, and [`commit`](Self::commit) fails with
-/// [`Error::Conflict`] when something that it read was written or has expired meanwhile. Then
-/// nothing was written; try again with a new transaction. Dropping a transaction discards it.
+/// An optimistic transaction, which reads from a snapshot and sees its own writes.
 ///
-/// Only reads can conflict. Blind writes and operands are therefore always accepted.
+/// A transaction does not block other threads. Instead, [`commit`](Self::commit) fails with
+/// [`Error::Conflict`] if any data that the transaction read has since been written or has expired.
+/// Nothing is written in that case, so retry with a new transaction, or use [`Lsm::update`], which
+/// retries for you. Dropping a transaction discards its writes.
+///
+/// Only reads can conflict. Blind writes and merge operands never cause a conflict.
 pub struct Transaction {
     lsm: Lsm,
     /// The snapshot that it began with.
@@ -76,52 +79,57 @@ impl Transaction {
         }
     }
 
-    /// The store as it was when the transaction began, without its own writes. Reads there are not
-    /// recorded and cannot conflict.
+    /// Returns the snapshot that was taken when the transaction began. It does not include the
+    /// transaction's own writes. Reads through it are not tracked and cannot conflict.
     #[must_use]
     pub const fn snapshot(&self) -> &Snapshot {
         &self.base
     }
 
-    /// The value of `key`, with the transaction's own writes.
+    /// Returns the value of `key` in the default keyspace, including the transaction's own writes.
     ///
     /// # Errors
-    /// As [`Lsm::get`].
+    /// Same as [`Lsm::get`].
     pub fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.read(DEFAULT, key)
     }
 
-    /// As [`get`](Self::get), in a keyspace.
+    /// Like [`get`](Self::get), but in `keyspace`.
     ///
     /// # Errors
-    /// As [`get`](Self::get).
+    /// The errors of [`get`](Self::get), and [`Error::WrongStore`] if the keyspace belongs to
+    /// another store.
     pub fn get_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.lsm.id().check(keyspace.store())?;
         self.read(keyspace.id(), key)
     }
 
-    /// The keys of `range`, in order, with the transaction's own writes so far. All of the range
-    /// counts as read, however far the iterator goes.
+    /// Returns an [`Iter`] over the entries in `range`, in key order, including the transaction's
+    /// writes so far.
+    ///
+    /// The whole range counts as read for conflict detection, no matter how far the iterator
+    /// advances.
     #[must_use]
     pub fn iter(&mut self, range: impl RangeBounds<Bytes>) -> Iter {
         self.read_range(keys::tree_range(DEFAULT, &bounds::of(&range)))
     }
 
-    /// As [`iter`](Self::iter), in a keyspace.
+    /// Like [`iter`](Self::iter), but in `keyspace`.
     #[must_use]
     pub fn iter_in(&mut self, keyspace: &Keyspace, range: impl RangeBounds<Bytes>) -> Iter {
         self.read_range(keys::tree_range(keyspace.id(), &bounds::of(&range)))
             .in_store(keyspace.store())
     }
 
-    /// As [`iter`](Self::iter), with keys of any type and as an [`Iterator`].
+    /// Like [`iter`](Self::iter), but accepts any [`KeyBounds`] and returns a standard
+    /// [`Iterator`].
     #[must_use]
     pub fn range(&mut self, range: impl KeyBounds) -> Entries {
         self.read_range(keys::tree_range(DEFAULT, &range))
             .into_iter()
     }
 
-    /// As [`range`](Self::range), in a keyspace.
+    /// Like [`range`](Self::range), but in `keyspace`.
     #[must_use]
     pub fn range_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> Entries {
         self.read_range(keys::tree_range(keyspace.id(), &range))
@@ -129,19 +137,21 @@ impl Transaction {
             .into_iter()
     }
 
-    /// The first key of `range` and its value. Only the keys up to it count as read, so writes
-    /// after it do not conflict.
+    /// Returns the first entry in `range`.
+    ///
+    /// Only the keys up to and including that entry count as read, so writes to later keys do not
+    /// conflict. If there is no entry, the whole range counts as read.
     ///
     /// # Errors
-    /// As [`Iter::next`].
+    /// Same as [`Iter::next`].
     pub fn first(&mut self, range: impl KeyBounds) -> Result<Option<(Bytes, Bytes)>, Error> {
         self.read_first(DEFAULT, &range)
     }
 
-    /// As [`first`](Self::first), in a keyspace.
+    /// Like [`first`](Self::first), but in `keyspace`.
     ///
     /// # Errors
-    /// As [`first`](Self::first).
+    /// Same as [`first`](Self::first).
     pub fn first_in(
         &mut self,
         keyspace: &Keyspace,
@@ -151,8 +161,8 @@ impl Transaction {
         self.read_first(keyspace.id(), &range)
     }
 
-    /// A cursor over `range` with the transaction's own writes so far. All of the range counts as
-    /// read.
+    /// Returns a cursor over `range` in the default keyspace, including the transaction's writes so
+    /// far. The whole range counts as read for conflict detection.
     #[must_use]
     pub fn cursor(&mut self, range: impl RangeBounds<Bytes>) -> Cursor {
         let range = keys::tree_range(DEFAULT, &bounds::of(&range));
@@ -162,18 +172,19 @@ impl Transaction {
 
     writing_methods!();
 
-    /// The error that the commit will return, once the writes exceed a limit; see
-    /// [`WriteBatch::refusal`](crate::WriteBatch::refusal).
+    /// Returns the error that the commit will fail with, if the writes are invalid, for example
+    /// because they exceed a limit. See [`WriteBatch::refusal`].
     #[must_use]
     pub const fn refusal(&self) -> Option<&Error> {
         self.batch.refusal()
     }
 
-    /// Writes everything at once, if nothing that was read has changed; returns the number of the
-    /// last write.
+    /// Applies the transaction's writes atomically, provided that nothing it read has changed.
+    /// Returns the sequence number of the last write.
     ///
     /// # Errors
-    /// `Conflict`: nothing was written; begin again. Otherwise as [`Lsm::write`].
+    /// [`Error::Conflict`] if data that the transaction read has changed or expired. Nothing was
+    /// written, so retry with a new transaction. Other errors are the same as for [`Lsm::write`].
     pub fn commit(self) -> Result<SeqNo, Error> {
         self.commit_with(None)
     }

@@ -13,14 +13,15 @@ use norikv_types::Threshold;
 use crate::Error;
 use crate::store::verify::{verify_table, verify_value_file};
 
-/// The progress of a long operation.
+/// The progress of a backup, restore, checkpoint or verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
     /// The object that is being processed.
     pub object: ObjectId,
-    /// Bytes that were read, copied or verified.
+    /// The number of bytes read, copied or verified so far.
     pub done: u64,
-    /// Bytes in all, as far as they are known.
+    /// The total number of bytes to process, as far as it is known. Copied bytes count twice,
+    /// because they are read back for verification.
     pub total: u64,
 }
 

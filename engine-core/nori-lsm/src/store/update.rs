@@ -5,19 +5,21 @@ use core::time::Duration;
 use crate::{Error, Lsm, Transaction};
 
 impl Lsm {
-    /// Runs `body` in a transaction and commits it, retrying for as long as the commit conflicts.
-    /// `body` may therefore run several times, and should have no side effects.
+    /// Runs `body` in a transaction and commits it, retrying on conflicts. `body` may run several
+    /// times, so it should have no side effects.
     ///
-    /// After four conflicts the call reserves what `body` has read, so that a busy writer cannot
-    /// starve it. Other writes to those keys wait until the call returns. Each waits at most one
-    /// second plus four times the duration of the fourth attempt, so `body` cannot deadlock with a
-    /// writer. Reads, and writes to other keys, do not wait.
+    /// After four conflicts, the call reserves the keys that `body` has read, so that a busy writer
+    /// cannot starve it. Other writes to those keys then wait until the call returns. Each of them
+    /// waits at most one second plus four times the duration of the fourth attempt, so `body`
+    /// cannot deadlock with a writer. Reads, and writes to other keys, do not wait.
     ///
     /// # Errors
-    /// An error of `body`, which ends the transaction without a write, or any error of
-    /// [`Transaction::commit`]. `Conflict` only if, in 64 attempts, a value that `body` had read
-    /// expired before the commit: no reservation can prevent that. Read fewer expiring values, or
-    /// read them in [`Transaction::snapshot`].
+    /// An error from `body`, which aborts the transaction without writing anything, or any error
+    /// from [`Transaction::commit`].
+    ///
+    /// A commit conflict is returned as [`Error::Conflict`] only after 64 attempts in which a value
+    /// that `body` had read expired before the commit. A reservation cannot prevent expiry. To
+    /// avoid this, read fewer expiring values, or read them through [`Transaction::snapshot`].
     pub fn update<T, E: From<Error>>(
         &self,
         mut body: impl FnMut(&mut Transaction) -> Result<T, E>,

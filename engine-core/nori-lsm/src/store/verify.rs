@@ -23,22 +23,23 @@ use crate::{Damage, Error, Lsm};
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Verified {
-    /// Objects that were read.
+    /// The number of objects that were read.
     pub objects: u64,
-    /// Their bytes.
+    /// The number of bytes that were read.
     pub bytes: u64,
-    /// Objects that nothing names, which the next open deletes; they were not read.
+    /// The number of objects that no manifest references. They were not read, and the next open
+    /// deletes them.
     pub orphans: u64,
-    /// Everything that is wrong; empty in a sound store.
+    /// All corruption that was found. Empty if the store is intact.
     pub findings: Vec<Finding>,
 }
 
 impl Lsm {
-    /// Reads every byte of every live object: manifest, tables, value files and log. The store may
-    /// be written meanwhile.
+    /// Reads and verifies every byte of every live object: the manifest, tables, value files and
+    /// log. Writes can continue during the verification.
     ///
     /// # Errors
-    /// When the host fails. Damage is not an error: it is part of the result.
+    /// An I/O error. Corruption is not an error; it is reported in [`Verified::findings`].
     pub fn verify(&self, progress: &mut dyn FnMut(Progress)) -> Result<Verified, Error> {
         let engine = &self.engine;
         let mut verification = Verification::new(progress);
@@ -82,12 +83,14 @@ impl Lsm {
     }
 }
 
-/// Reads every byte of a store, or of a store of backups, even if it does not open. Takes no lock,
-/// so the store must not be open. `log` is the block store of its log, or `None` if it has no log.
+/// Reads and verifies every byte of a store or a backup repository, even one that cannot be opened.
+///
+/// This takes no lock, so the store must not be open. `log` is the block store that holds the
+/// store's log, or `None` if it has no log.
 ///
 /// # Errors
-/// `NoStore` when there is nothing to verify, or an I/O error of the host. Damage is reported in
-/// the result.
+/// [`Error::NoStore`] if there is nothing to verify, or an I/O error. Corruption is reported in
+/// [`Verified::findings`].
 pub fn verify_store(
     store: &dyn BlockStore,
     log: Option<&dyn BlockStore>,
@@ -129,12 +132,13 @@ pub fn verify_store(
     Ok(verification.verified)
 }
 
-/// Reads every byte of a standalone log, such as the replicated log of a node. Takes no lock, so
-/// the log must not be open. A torn tail does not count as damage.
+/// Reads and verifies every byte of a standalone log, such as the replicated log of a node.
+///
+/// This takes no lock, so the log must not be open. A torn tail does not count as corruption.
 ///
 /// # Errors
-/// `NoStore` when there is no segment, or an I/O error of the host. Damage is reported in the
-/// result.
+/// [`Error::NoStore`] if the log has no segments, or an I/O error. Corruption is reported in
+/// [`Verified::findings`].
 pub fn verify_log(
     log: &dyn BlockStore,
     progress: &mut dyn FnMut(Progress),

@@ -22,13 +22,13 @@ use crate::store::writing_methods::writing_methods;
 pub struct WriteBatch(pub(crate) Batch);
 
 impl WriteBatch {
-    /// An empty batch.
+    /// Creates an empty batch.
     #[must_use]
     pub fn new() -> Self {
         Self(Batch::new())
     }
 
-    /// An empty batch with room for `bytes` of keys and values.
+    /// Creates an empty batch with capacity for `bytes` of keys and values.
     #[must_use]
     pub fn with_capacity(bytes: usize) -> Self {
         Self(Batch::with_capacity(bytes))
@@ -36,26 +36,28 @@ impl WriteBatch {
 
     writing_methods!();
 
-    /// Number of writes.
+    /// Returns the number of writes in the batch.
     #[must_use]
     pub const fn len(&self) -> u32 {
         self.0.len()
     }
 
-    /// Whether nothing is in it.
+    /// Returns `true` if the batch contains no writes.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Bytes that it takes in the log.
+    /// Returns the encoded size of the batch in the log, in bytes.
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.0.bytes()
     }
 
-    /// The error that writing the batch will return, once a key, a value or the batch itself
-    /// exceeds its limit, or it names keyspaces of two stores. Further writes are then ignored.
+    /// Returns the error that writing this batch will fail with, if the batch is invalid.
+    ///
+    /// A batch becomes invalid when a key, a value or the batch itself exceeds its size limit, or
+    /// when it uses keyspaces from two different stores. An invalid batch ignores further writes.
     #[must_use]
     pub const fn refusal(&self) -> Option<&Error> {
         self.0.refusal()

@@ -12,12 +12,15 @@ use crate::store::lsm::Lsm;
 use crate::tree::guards::KeyRange;
 
 impl Lsm {
-    /// Starts a [`compact_range`](Self::compact_range) of all keyspaces, with the present
-    /// memtables, and returns at once. Ordinary jobs do the work, and retry after a failure.
-    /// Closing the store ends the request.
+    /// Starts a [`compact_range`](Self::compact_range) of all keyspaces, including the current
+    /// memtables, and returns immediately.
+    ///
+    /// Regular background jobs do the work, and are retried if they fail. Closing the store cancels
+    /// the request.
     ///
     /// # Errors
-    /// `ReadOnly`, or `Failed` when jobs cannot be installed any more; nothing happened.
+    /// [`Error::ReadOnly`], [`Error::Log`] if the store is closed, or [`Error::Failed`] if the
+    /// results of jobs can no longer be installed. The call had no effect.
     pub fn request_compaction(&self) -> Result<CompactionProgress, Error> {
         let (from, to) = (Bytes::new(), None);
         self.engine
@@ -25,13 +28,16 @@ impl Lsm {
             .request_compaction(KeyRange { from, to })
     }
 
-    /// The key ranges of the default keyspace in which tables would become due if the
-    /// [time of its filter](crate::CompactionFilter::expired_until) were `now`, each with the time
-    /// from which that is so. A host for which advancing that time is costly needs to do so only
-    /// there. Ranges may overlap. There are none until a 64th of `memtable_bytes` can be dropped.
+    /// Returns the key ranges of the default keyspace whose tables would become due for compaction
+    /// if the compaction filter's [expiry cutoff](crate::CompactionFilter::expired_until) were
+    /// `now`.
     ///
-    /// Reads nothing from the disk. A new table counts once a job has sampled it, after about a
-    /// second.
+    /// Each range comes with the earliest cutoff at which it becomes due. If advancing the cutoff
+    /// is expensive for the host, it only needs to do so for these ranges. Ranges may overlap. The
+    /// result is empty until at least 1/64 of `memtable_bytes` can be dropped.
+    ///
+    /// This method does no disk I/O. A new table is included once a job has sampled it, which
+    /// happens after about a second.
     #[must_use]
     pub fn expiring_ranges(&self, now: WallMs) -> Vec<(RangeInclusive<Bytes>, WallMs)> {
         self.engine.scheduler.expiring_ranges(now)

@@ -17,98 +17,104 @@ use super::recovery::load;
 use crate::tree::version_edit::{LiveSet, VersionEdit};
 use crate::{Damage, Error};
 
-/// A part of a manifest.
+/// A byte range of a manifest and its decoded contents, as returned by [`inspect_manifest`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ManifestPart {
-    /// First byte.
+    /// The byte offset at which the part starts.
     pub start: u64,
-    /// The end (exclusive).
+    /// The byte offset at which the part ends (exclusive).
     pub end: u64,
-    /// The content of the part.
+    /// The decoded contents.
     pub what: ManifestContent,
 }
 
-/// The content of a part of a manifest.
+/// The decoded contents of a [`ManifestPart`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ManifestContent {
-    /// The head.
+    /// The header.
     Head {
-        /// Salts every checksum.
+        /// The manifest's unique ID, which salts every checksum.
         uid: u64,
-        /// Records begin at multiples of this.
+        /// The record alignment: every record starts at a multiple of this many bytes.
         align: u32,
     },
-    /// The first record: everything that was live when the manifest was begun.
+    /// The first record, which lists everything that was live when the manifest was created.
     Base(EditInfo),
-    /// A change.
+    /// An incremental change to the live state.
     Edit(EditInfo),
     /// A seal, which proves that the preceding records were durable.
     Seal,
-    /// Names the manifest that replaces this one.
+    /// A reference to the manifest that replaces this one.
     Superseded {
-        /// Its number.
+        /// The number of the new manifest.
         number: u64,
-        /// Its uid.
+        /// The unique ID of the new manifest.
         uid: u64,
     },
-    /// Bytes that were durable once and fail a check.
+    /// Corrupt bytes: they were once durable, and now fail a check.
     Bad(Damage),
-    /// Bytes at the end that fail their checks and that nothing proves to have been durable.
+    /// A torn tail: bytes at the end that fail their checks and are not known to have been durable.
     Torn,
 }
 
-/// The content of an edit.
+/// The contents of a manifest edit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct EditInfo {
-    /// Every table made from now on has this number or a higher one.
+    /// The lowest number that a table created after this edit can have.
     pub next_table: u64,
-    /// The highest seqno recorded for tables. Unflushed writes may be above it.
+    /// The highest sequence number recorded for tables. Unflushed writes may have higher ones.
     pub last_seqno: SeqNo,
-    /// The log's batches up to here are in tables.
+    /// The logged batches up to this sequence number have been flushed to tables.
     pub flushed_seqno: SeqNo,
-    /// Levels and numbers of removed tables.
+    /// The removed tables, as `(level, number)`.
     pub removed: Vec<(u8, u64)>,
-    /// Added tables.
+    /// The added tables.
     pub added: Vec<TableInfo>,
-    /// Guards, each with the uppermost level that it cuts.
+    /// The guards (slot boundaries), each with the topmost level that it divides.
     pub guards: Vec<(u8, Bytes)>,
-    /// New keyspaces: numbers and names.
+    /// The new keyspaces, as `(id, name)`.
     pub keyspaces: Vec<(u16, Arc<str>)>,
-    /// Numbers of keyspaces that are dropped.
+    /// The IDs of the dropped keyspaces.
     pub dropped_keyspaces: Vec<u16>,
-    /// Added value files: numbers, and what their footers are checked against.
+    /// The added value files: the number of each, and the metadata that its footer is checked
+    /// against.
     pub values: Vec<(u64, ValueFileMeta)>,
-    /// The LSN from which the log is needed, if it changes; 0: no log is needed.
+    /// The first LSN that recovery needs from the log, or `None` if it is unchanged. 0 means that
+    /// no log is needed.
     pub log_from: Option<Lsn>,
-    /// In a store of backups: when the backup was taken.
+    /// The time at which the backup was taken. Set only in a backup repository.
     pub taken: Option<WallMs>,
 }
 
-/// A table that a manifest names.
+/// A table that a manifest references.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct TableInfo {
-    /// Its level.
+    /// The level that contains the table.
     pub level: u8,
-    /// The run: in level 0 a higher number is newer; in other levels it is the lane.
+    /// The table's sorted run. In level 0, a higher number means a newer run. In other levels, this
+    /// is the index of the run within the level, where 0 is the oldest.
     pub run: u64,
-    /// The number in its object's name.
+    /// The table number, which is part of its object name.
     pub number: u64,
-    /// What its footer is checked against.
+    /// The metadata that the table's footer is checked against.
     pub meta: TableMeta,
-    /// Numbers of the value files that it points into, each with the bytes that it points to.
+    /// The value files that the table references, as `(file number, referenced bytes)`.
     pub values: Vec<(u64, u64)>,
 }
 
-/// Every part of the manifest in `object`, front to back, and the tables that are live at its end,
-/// as far as its records show.
+/// Decodes the manifest in `object`, even if it is corrupt.
+///
+/// Returns all of its parts in file order, and the tables that are live at its end according to the
+/// readable records.
 ///
 /// # Errors
-/// `Corrupt` when the device cannot read it; `Unsupported` for another format version; `Io`. Damage
-/// is reported among the parts, not as an error.
+/// [`Error::Corrupt`] if the device cannot read the object, [`Error::Unsupported`] if it has
+/// another format version, or [`Error::Io`] for other I/O errors. Corrupt contents are not an
+/// error; they are reported as [`ManifestContent::Bad`].
 pub fn inspect_manifest(
     object: &dyn BlockObject,
 ) -> Result<(Vec<ManifestPart>, Vec<TableInfo>), Error> {
