@@ -13,10 +13,10 @@ pub enum Error {
     #[error("{0}{at}", at = FailedOpen(self))]
     Io(IoError),
     /// An operation on the write-ahead log failed. No acknowledged write is lost.
-    #[error("the log: {0}{at}", at = FailedOpen(self))]
+    #[error("log error: {0}{at}", at = FailedOpen(self))]
     Log(#[from] nori_wal::Error),
     /// An operation on a table or value file failed. Other tables can still be read.
-    #[error("a table: {0}{at}", at = FailedOpen(self))]
+    #[error("table error: {0}{at}", at = FailedOpen(self))]
     Table(#[from] nori_sstable::Error),
     /// Stored data failed an integrity check. If this happens during an open, the open fails and
     /// leaves the store unchanged.
@@ -65,9 +65,7 @@ pub enum Error {
     /// The write would have to wait, because background work has fallen behind or an
     /// [`update`](crate::Lsm::update) has reserved one of its keys. The batch was not written. Run
     /// the pending jobs and retry.
-    #[error(
-        "the store is behind with flushes or compactions, or a key is reserved; nothing was written"
-    )]
+    #[error("flushes or compactions have fallen behind, or a key is reserved; nothing was written")]
     Stalled,
     /// An earlier sync failed, so the store can no longer make data durable. The operation had no
     /// effect. Reads still work. Reopen the store to write again.
@@ -75,7 +73,7 @@ pub enum Error {
     Failed,
     /// A key has merge operands, but its keyspace was opened without a merge operator. Nothing was
     /// changed.
-    #[error("keyspace {keyspace} has operands to merge, but no merge operator was given")]
+    #[error("keyspace {keyspace} has merge operands, but no merge operator is configured")]
     NoMergeOperator {
         /// The ID of the keyspace.
         keyspace: u16,
@@ -121,7 +119,7 @@ pub enum Error {
     /// A keyspace handle or a snapshot belongs to another store, or a keyspace handle was obtained
     /// before this store was reopened. Nothing was read or written.
     #[error(
-        "the keyspace handle or snapshot belongs to another store, or predates a reopen; get a new one from this store"
+        "the keyspace handle or snapshot belongs to another store, or the handle predates a reopen; get a new one from this store"
     )]
     WrongStore,
     /// The keyspace name is invalid, or the caller tried to drop the default keyspace.
@@ -132,7 +130,7 @@ pub enum Error {
     },
     /// The store has reached the maximum number of keyspaces. Nothing was changed.
     #[error(
-        "a store has at most 65,534 keyspaces; a dropped one counts until its handles and older snapshots are gone"
+        "a store has at most 65,534 keyspaces; a dropped one counts until its handles and older snapshots are released"
     )]
     KeyspacesFull,
     /// An entry is out of order or out of range.
@@ -190,17 +188,17 @@ pub enum Damage {
     #[error("an edit conflicts with the live tables")]
     Edit,
     /// Two tables in the same sorted run overlap.
-    #[error("tables of one level overlap")]
+    #[error("tables in the same sorted run overlap")]
     Overlap,
     /// A table crosses a guard (a slot boundary) of its level, or a level has an empty sorted run
     /// below a non-empty one.
-    #[error("a table is in the wrong place")]
+    #[error("a table crosses a slot boundary or is in an invalid sorted run")]
     Misplaced,
     /// The manifest is not the one that the previous manifest references as its successor.
-    #[error("it is not the manifest that its predecessor names")]
+    #[error("it is not the successor that the previous manifest references")]
     NotTheSuccessor,
     /// The manifest contains edits, but no previous manifest references it.
-    #[error("it has edits although no predecessor names it")]
+    #[error("it contains edits, but no previous manifest references it")]
     Unnamed,
     /// The store has tables or a log, but no manifest.
     #[error("the store has data but no manifest")]

@@ -56,8 +56,8 @@ impl Finding {
             Error::Corrupt { what, .. } => what.to_string(),
             Error::Table(nori_sstable::Error::Corrupt { what, .. }) => what.to_string(),
             Error::Log(nori_wal::Error::Corrupt(range)) => match range.damage {
-                nori_wal::Damage::Header => "the header does not verify".into(),
-                nori_wal::Damage::Frame => "groups that were durable do not verify".into(),
+                nori_wal::Damage::Header => "the segment header is corrupt".into(),
+                nori_wal::Damage::Frame => "durable log frames are corrupt".into(),
                 nori_wal::Damage::Missing => "the segment is missing".into(),
             },
             Error::Io(error) => error.kind.to_string(),

@@ -44,6 +44,6 @@ impl Lsm {
 
     fn assert_no_log(&self) {
         let has_log = self.engine.writer.log().is_some();
-        assert!(!has_log, "a trailer needs `Log::External`");
+        assert!(!has_log, "a trailer requires `Log::External`");
     }
 }

@@ -249,7 +249,7 @@ impl Staging {
     /// After 2⁵⁵ writes.
     pub(super) fn numbers(&self, batch: &Batch) -> (SeqNo, SeqNo) {
         let last = SeqNo(self.last.0 + u64::from(batch.len()));
-        assert!(last < OWN_SEQNO_MIN, "seqnos are used up");
+        assert!(last < OWN_SEQNO_MIN, "sequence numbers are exhausted");
         (SeqNo(self.last.0 + 1), last)
     }
 
